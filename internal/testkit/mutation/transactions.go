@@ -64,7 +64,7 @@ func (t *Table) enqueue(`}
 		rule("finish-deposed", "a primary of an earlier epoch confirms a Finish",
 			Edit{txnQueue, "kind == Finish && s.position.Epoch > t.epoch:", "false:"}),
 		rule("inquire-uncommitted", "a home answers for a transaction before its entry is committed",
-			Edit{txnTable, "x.After = t.lastStepLSN // the keys", "// the keys"}),
+			Edit{txnTable, "x.After = t.lastStepLSN // the answer", "// the answer"}),
 		rule("confirm-uncommitted", "a repeated Finish is confirmed before the first is committed",
 			Edit{txnTable, "x.After = t.lastStepLSN // an earlier", "// an earlier"}),
 		rule("lock-uncommitted", "a repeated Lock is confirmed before the first is committed",

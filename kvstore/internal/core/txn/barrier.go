@@ -2,16 +2,18 @@ package txn
 
 import "slices"
 
-// Barrier lets a scan wait for the transactions that have keys locked. One of them may be committed
-// already, and the scan must not miss its writes.
+// Barrier lets a scan wait for the transactions that have keys locked when it begins. One of them
+// may have committed in its home already, while its writes have yet to reach this partition. The
+// scan must not miss these writes. It does not wait for transactions that lock keys later.
 type Barrier struct {
 	table   *Table
 	intents []*intent
 	waiter  Waiter
 }
 
-// Barrier returns a barrier for the present intents on keys that match, or nil if there are none.
-// wake is called when [Barrier.Passed] may have changed. The caller closes the barrier.
+// Barrier returns a barrier for the intents that now lock a key for which matches is true, or nil
+// if there are none. wake is called when [Barrier.Passed] may have changed. The caller closes the
+// barrier.
 func (t *Table) Barrier(matches func(key []byte) bool, wake func()) *Barrier {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -28,13 +30,13 @@ func (t *Table) Barrier(matches func(key []byte) bool, wake func()) *Barrier {
 	return b
 }
 
-// Passed reports whether the log has a Finish for each of the intents. The scan must still wait
-// until the log is committed.
+// Passed reports whether all intents of the barrier are gone, because the primary has appended a
+// [Finish] for each. The scan must still wait until these entries are committed.
 func (b *Barrier) Passed() bool {
 	b.table.mu.Lock()
 	defer b.table.mu.Unlock()
 	return !slices.ContainsFunc(b.intents, func(i *intent) bool { return slices.Contains(b.table.intents, i) })
 }
 
-// Close ends the calls of wake.
+// Close removes the barrier from the table, which then no longer calls its wake function.
 func (b *Barrier) Close() { b.table.Leave(&b.waiter) }

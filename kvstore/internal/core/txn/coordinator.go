@@ -7,40 +7,54 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// maxEvaluations limits how often a group runs while its scripts use new keys.
+// maxEvaluations limits how often the requests of a group are run because of undeclared keys. If a
+// script uses a key that it has not declared, the coordinator locks that key too, and runs all
+// requests again. Without a limit, a script that uses a new key each time would never end.
 const maxEvaluations = 16
 
 var (
-	// errRetry ends an attempt that has written nothing, and has prepared the next one.
+	// errRetry ends an attempt that has written nothing, usually because it could not get a lock. The
+	// coordinator releases its locks, and makes another attempt with what it has learned.
 	errRetry = errors.New("the keys are contended")
-	// errRequeue is like errRetry, but the next attempt belongs to another group.
+	// errRequeue ends an attempt that has written nothing, because keys in its home are locked. Its
+	// request goes back to the waitlist: see [Group.requeue].
 	errRequeue = errors.New("the keys in the home are locked")
-	// errWithdrawn ends a group that a member has left.
+	// errWithdrawn ends a group without any write, because the caller of one of its requests has
+	// given up. [Group.Fail] starts the other requests again.
 	errWithdrawn = api.Errorf(api.CodeUnavailable, "the request was cancelled, and was not executed")
 )
 
-// coordinator executes one group on the primary of its home.
+// coordinator executes one [Group] with two-phase commit, on the primary of the group's home (see
+// [ID]). It may need several attempts, and keeps what it learns from one for the next.
 type coordinator struct {
 	table   *Table
 	cluster Cluster
 	group   *Group
-	// requests are those of the group. They gain keys if their scripts use some that they have not declared.
+	// requests are those of the group. If their scripts use keys that they have not declared, they
+	// are replaced by requests that have these keys too.
 	requests *command.Group
-	// parts have the keys of the requests, in ascending order.
+	// parts have the keys of the requests by partition, in ascending order of the partitions.
 	parts []part
 
-	// awaited are the partitions in which a lock waits for its turn. In the others it is only tried.
+	// waitsIn has the partitions to which the coordinator sends a [Lock], which waits for the keys.
+	// The others get a [TryLock].
 	waitsIn map[uint32]bool
-	// probes are reads without keys, which the next attempt sends first.
+	// probes are [Read] steps without keys, for the partitions in which the last attempt has met an
+	// error. The next attempt sends them first, to wait until these partitions have a primary.
 	probes []*Step
-	// locksHome is set if the keys of the home get an intent too.
+	// locksHome is set if the keys in the home are locked by an [Intent] too. Normally they need
+	// none, because [Decide] reads and writes them in one step.
 	locksHome bool
-	// evaluations counts the runs of the requests.
+	// evaluations counts the [Decide] steps of all attempts, for [maxEvaluations].
 	evaluations int
 }
 
-// Coordinate executes a group whose home is the partition of the table. The members get their
-// answers at the commit. Coordinate returns later, when the other partitions have their effects.
+// Coordinate executes a group as one transaction. The table is that of the group's home (see [ID]).
+// The callers of the requests get their answers as soon as the home has committed. Coordinate
+// returns later, when it has sent the writes to the other partitions.
+//
+// If the transaction fails, each submission of the group either gets the error, or starts again in
+// another group.
 func (t *Table) Coordinate(cluster Cluster, group *Group) {
 	c := coordinator{table: t, cluster: cluster, group: group, waitsIn: map[uint32]bool{}}
 	err := c.setRequests(group.Requests())
@@ -63,7 +77,8 @@ func (t *Table) Coordinate(cluster Cluster, group *Group) {
 	}
 }
 
-// makeAttempts returns the error of the first attempt that is final.
+// makeAttempts repeats [coordinator.transact] while it fails with [errRetry], and returns the
+// result of the last attempt.
 func (c *coordinator) makeAttempts() error {
 	for {
 		err := c.transact()
@@ -89,8 +104,12 @@ func (c *coordinator) setRequests(requests *command.Group) (err error) {
 	return err
 }
 
-// transact makes one attempt, under an ID of its own. Without an error, the group has its answers.
-// Only the error of [Decide] can mean that it may have been executed.
+// transact makes one attempt at the two-phase commit, under a new ID: it locks the keys, runs the
+// requests in the home, and sends the writes to the other partitions.
+//
+// If it returns nil, the callers have their answers. After an error, nothing was executed, with one
+// exception: if [Decide] has failed after it has appended its entry, the transaction may still
+// commit.
 func (c *coordinator) transact() error {
 	id, err := c.table.begin(c.cluster)
 	if err != nil {
@@ -108,7 +127,9 @@ func (c *coordinator) transact() error {
 			wanted := c.group.answer(decide.answers)
 			c.finish(id, locks, decide.writeSets, !wanted)
 			return nil
-		case decide.appended: // only the log of the home knows the outcome, so recovery takes over
+		case decide.appended:
+			// The entry may or may not commit, so the locks must stay. [Table.Recover] will finish or
+			// release them when the log of the home shows the outcome.
 			return decide.Err
 		default:
 			locks, err = c.afterRefusal(id, locks, decide.Err)
@@ -118,7 +139,8 @@ func (c *coordinator) transact() error {
 	return err
 }
 
-// decide executes the requests on the home, with the keys that the locks have fetched.
+// decide sends the [Decide] step, which runs the requests in the home on the keys that the locks
+// have fetched. It returns the step with its outcome.
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	_, local := c.lockedParts()
 	pages := &remotePages{cluster: c.cluster, errChanged: errUnlocked}
@@ -128,13 +150,19 @@ func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	c.evaluations++
 	c.cluster.Do(s)
 	if pages.failure != nil && s.Err != nil && !s.appended {
-		s.Err = pages.failure // the group starts again, as after a lock that has failed
+		// Another partition has failed to send pages of a collection. This error names it, so that the
+		// requests that do not need it can start again: see [Group.failIn].
+		s.Err = pages.failure
 	}
 	return s
 }
 
-// afterRefusal handles a [Decide] that has appended nothing. Without an error, it has added the locks
-// for another one.
+// afterRefusal handles a [Decide] that has failed without appending anything. It returns all locks
+// that the attempt now holds.
+//
+// If scripts have used undeclared keys, it tries to lock these too. A nil error means that it has,
+// and the caller sends another Decide. If the keys of the home were busy, it ends the attempt with
+// [errRequeue], or with [errRetry] so that the next attempt waits for a lock on them.
 func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step, error) {
 	if errors.Is(refusal, ErrBusy) && c.group.mayRequeue() {
 		return locks, errRequeue
@@ -154,7 +182,12 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 	return c.lockMore(id, locks)
 }
 
-// finish applies the shares, and releases all locks. Recovery repeats what fails.
+// finish is the second phase of the commit. It sends a [Finish] for each lock, which unlocks the
+// keys and applies their write set, if there is one. Without write sets, it aborts the attempt.
+// lazy becomes [Step.Lazy].
+//
+// It ignores errors, and skips the locks that have failed. [Table.Recover] deals with any intent
+// that remains.
 func (c *coordinator) finish(id ID, locks []*Step, writeSets []writeSet, lazy bool) {
 	var steps []*Step
 	for _, lock := range locks {
@@ -172,7 +205,8 @@ func (c *coordinator) finish(id ID, locks []*Step, writeSets []writeSet, lazy bo
 	c.table.finish(c.cluster, steps)
 }
 
-// begin registers a new attempt, after any pause.
+// begin registers a new attempt of a transaction as running, and returns its ID. If a backup has
+// paused the partition, it first waits for the end of the [pause].
 func (t *Table) begin(cluster Cluster) (ID, error) {
 	for {
 		id, ok := t.tryBegin()
@@ -187,7 +221,8 @@ func (t *Table) begin(cluster Cluster) (ID, error) {
 	}
 }
 
-// tryBegin registers a new attempt, unless the home is paused. The ID has no Seq then.
+// tryBegin registers a new attempt as running. If the partition is paused, it returns false, and an
+// ID that has only the home and the epoch.
 func (t *Table) tryBegin() (id ID, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -201,7 +236,8 @@ func (t *Table) tryBegin() (id ID, ok bool) {
 	return id, true
 }
 
-// end records that an attempt will append nothing more.
+// end records that the coordinator of an attempt has stopped, and will append nothing more. From
+// now on, [Table.Recover] may finish or release the intents that it has left.
 func (t *Table) end(id ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

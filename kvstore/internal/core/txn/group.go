@@ -9,28 +9,46 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// Group is the submissions that one transaction executes, in their order. Most groups have one submission
-// with one request. The exported fields do not change after the start.
+// Group is the submissions that run as one transaction, and so share its locks and its commit.
+// [command.Group] defines the word, and runs the commands. This type adds the callers that wait for
+// the answers, and decides what becomes of each if the transaction fails.
+//
+// For example, while one "MSET a 1 b 1" holds its locks, three more clients send an MSET of a and
+// b. The [Waitlist] makes one group of the three. It locks the keys once, runs the requests in the
+// order of their arrival, and gives each client its own answer. Without such contention, a group
+// has a single [Submission].
+//
+// The exported fields do not change once the group has started.
 type Group struct {
 	Submissions []*Submission
-	// Home is the partition that coordinates.
+	// Home is the partition whose primary coordinates the transaction: see [ID].
 	Home uint32
 
 	waitlist *Waitlist
+	// requests is the result of [Group.Requests], or nil before its first call.
 	requests *command.Group
-	// keys and bytes are the size of the submissions. ids are those of their requests.
+	// keys and bytes are the number of keys and the size of the requests in all submissions.
 	keys, bytes int
-	ids         []api.RequestID
+	// ids are the request IDs of the requests that have one.
+	ids []api.RequestID
 
-	// patient is set if all submissions need the partition for which the group may have to wait.
+	// patient is the result of [Group.Patient].
 	patient bool
 
-	// These fields need the lock of the waitlist. claims is set while later submissions wait for the
-	// group. sealed is set when the submissions can no longer leave unexecuted.
-	hasClaims, sealed, ended bool
+	// The mutex of the waitlist guards the remaining fields.
+
+	// hasClaims is set while the waitlist holds back later submissions that want the group's keys:
+	// see [Waitlist]. It is never set for a group from [Waitlist.StartAlone] or [Group.restart].
+	hasClaims bool
+	// sealed is set when the home is about to append the group's writes. A caller that gives up can
+	// no longer prevent them: see [Group.seal].
+	sealed bool
+	// ended is set when each submission has got its result, or has been passed on to start again.
+	ended bool
 }
 
-// takes reports whether a submission fits into the group.
+// accepts reports whether a submission may join the group. It must fit within the limits of size,
+// and its request IDs must not conflict with those of the group.
 func (g *Group) accepts(s *Submission) bool {
 	if g.keys+len(s.keys) > MaxGroupKeys || g.bytes+s.bytes > MaxGroupBytes {
 		return false
@@ -39,7 +57,9 @@ func (g *Group) accepts(s *Submission) bool {
 		if request.ID == nil {
 			continue
 		}
-		// The home remembers the answer. A repetition must find that, so it waits for the next group.
+		// The answer to a request with an ID is stored in its home, so that a repetition is not
+		// executed again. A group has one home, so all such requests must have the same. And a
+		// repetition must wait for a later group, because the answer is stored only at the commit.
 		if len(g.ids) > 0 && g.Home != s.Home || slices.Contains(g.ids, *request.ID) {
 			return false
 		}
@@ -60,17 +80,24 @@ func (g *Group) add(s *Submission) {
 	}
 }
 
-// Patient reports whether the group waits for its locks until its deadline, and through failovers.
-// Other groups give up early, because they would hold up requests that do not need that partition.
+// Patient reports whether the group may wait for its locks until its deadline, and through
+// failovers.
+//
+// A group from [Waitlist.Join] is not patient, and its [Cluster] gives up after about a second.
+// Otherwise one unavailable partition would hold up all its requests, also those without a key
+// there. The submissions that need this partition then start again in patient groups: see
+// [Group.failIn]. A group from [Waitlist.StartAlone] is patient from the start.
 func (g *Group) Patient() bool { return g.patient }
 
-// isLone reports whether the group is a single request whose keys are all known.
+// isLone reports whether the group is a single request whose keys are all known in advance, so that
+// no script can add undeclared ones.
 func (g *Group) isLone() bool {
 	first := g.Submissions[0]
 	return len(g.Submissions) == 1 && len(first.Requests) == 1 && !first.Requests[0].Extends
 }
 
-// Requests returns the requests of all submissions, in order. Only the task that has started with the group may call it.
+// Requests returns the requests of all submissions, in order. It is not safe for concurrent use:
+// only the task that coordinates the group may call it.
 func (g *Group) Requests() *command.Group {
 	if g.requests == nil {
 		var all []*command.Request
@@ -82,14 +109,17 @@ func (g *Group) Requests() *command.Group {
 	return g.requests
 }
 
-// Deadline returns the time at which the last submission gives up.
+// Deadline returns the latest deadline of the submissions. Until then, a caller may wait for the
+// group.
 func (g *Group) Deadline() time.Time {
 	byDeadline := func(a, b *Submission) int { return a.Deadline.Compare(b.Deadline) }
 	return slices.MaxFunc(g.Submissions, byDeadline).Deadline
 }
 
-// seal reports whether the effects of the group may be appended. They may not if a submission has left,
-// because its client was told that nothing was executed.
+// seal is the point of no return: the home calls it just before it appends the group's writes, and
+// drops them if seal returns false. That happens if a caller has given up with [Waitlist.Leave],
+// because its client was told that nothing was executed. A caller that gives up after a successful
+// seal learns that its requests may be executed.
 func (g *Group) seal() bool {
 	g.waitlist.mu.Lock()
 	defer g.waitlist.mu.Unlock()
@@ -99,8 +129,12 @@ func (g *Group) seal() bool {
 	return g.sealed
 }
 
-// answer ends the group with one answer for each request. If submissions wait for its keys, it keeps them
-// until [Group.release]. Its own callers can then join those submissions with their next requests.
+// answer ends a group that has committed, and hands each caller the answers to its requests. It
+// reports whether other submissions wait for the group's keys.
+//
+// If so, the waitlist holds them back until [Group.release], which the coordinator calls after it
+// has unlocked the keys. The callers that were just answered can meanwhile submit their next
+// requests, and get into the same group as those that have waited.
 func (g *Group) answer(answers []command.Answer) (wanted bool) {
 	w := g.waitlist
 	w.mu.Lock()
@@ -117,15 +151,21 @@ func (g *Group) answer(answers []command.Answer) (wanted bool) {
 	return wanted
 }
 
-// release starts the submissions that wait for the keys of a group that has ended.
+// release tells the waitlist that a group which has its answers has unlocked its keys too. That
+// starts the submissions which wait for them.
 func (g *Group) release() {
 	g.waitlist.mu.Lock()
 	defer g.waitlist.mu.Unlock()
 	g.waitlist.release(g)
 }
 
-// Fail ends the group with an error, unless it has ended. If the error proves that nothing was
-// executed, it may concern only one of several submissions. So they start again in two halves.
+// Fail ends the group after an error, unless it has ended already. If it has one submission, that
+// gets the error.
+//
+// With several, the error may be the fault of only one, for example of a request that is too large.
+// So they start again as two groups of half the size, until the one at fault is alone. The
+// exception is [api.ErrOutcomeUnknown]: the group may have committed, so the submissions that write
+// get this error, and only the others start again.
 func (g *Group) Fail(err error) {
 	unknown := errors.Is(err, api.ErrOutcomeUnknown)
 	g.end(func() {
@@ -142,19 +182,27 @@ func (g *Group) Fail(err error) {
 	})
 }
 
-// failIn ends a group that has not got its locks in a partition. The submissions start again, and stay
-// together only if they need the same keys there.
+// failIn ends a group that could not lock or fetch its keys in one partition, for example because
+// that has no primary. A group that is [Group.Patient] has waited as long as it may, and fails.
+//
+// Any other group is divided, so that the partition holds up only the requests that need it. The
+// submissions without a key there start again as one group. Those with the same keys there start
+// again together, as a patient group.
 func (g *Group) failIn(partition uint32, err error) {
 	if g.patient {
 		g.Fail(err)
 		return
 	}
 	g.end(func() {
-		var keySets []string // in the order of the submissions, so that a simulation can be repeated
+		// keySets has the keys of the map in a fixed order, so that a run of the simulator can be
+		// repeated.
+		var keySets []string
 		byKeySet := map[string][]*Submission{}
 		for _, s := range g.Submissions {
 			keySet := g.waitlist.keysIn(partition, s)
-			if keySet != "" && len(s.Requests) > 1 { // the caller of a pipeline has a way without locks
+			// A pipeline gets the error. Its caller then runs the requests one by one, so that only those
+			// for this partition fail.
+			if keySet != "" && len(s.Requests) > 1 {
 				s.finish(nil, err)
 				continue
 			}
@@ -164,13 +212,15 @@ func (g *Group) failIn(partition uint32, err error) {
 			byKeySet[keySet] = append(byKeySet[keySet], s)
 		}
 		for _, keySet := range keySets {
-			// If no submission has declared a key there, a script has found it.
+			// If no submission has declared a key in the partition, a script has used an undeclared one
+			// there. The group cannot be divided then, and becomes patient as a whole.
 			g.restart(byKeySet[keySet], keySet != "" || len(byKeySet[keySet]) == len(g.Submissions))
 		}
 	})
 }
 
-// restart starts another group with those of some submissions that have not left.
+// restart starts some submissions of a failed group at once, as a new group. It leaves out those
+// whose callers have given up.
 func (g *Group) restart(submissions []*Submission, patient bool) {
 	next := &Group{Home: g.Home, waitlist: g.waitlist, patient: patient}
 	for _, s := range submissions {
@@ -186,11 +236,16 @@ func (g *Group) restart(submissions []*Submission, patient bool) {
 	}
 }
 
-// mayRequeue reports whether the group is one request that has not claimed the keys in its home.
+// mayRequeue reports whether [Group.requeue] is allowed. It is for a single request that has come
+// through [Waitlist.Join], and only once.
 func (g *Group) mayRequeue() bool { return g.hasClaims && g.isLone() && !g.Submissions[0].requeued }
 
-// requeue ends such a group, and lets its submission wait for all its keys. Each of many requests would
-// otherwise lock the home for itself, and make the next ones do the same.
+// requeue ends a group of one request that has found keys in its home locked, and puts the request
+// first among the waiting submissions. Unlike the first time, its next group will claim the keys in
+// the home too, so that later requests for them gather in the waitlist.
+//
+// The alternative is to lock these keys with an intent. But the next request would then find them
+// locked and do the same, and so would all that follow, each with commits of its own.
 func (g *Group) requeue() {
 	g.end(func() {
 		s := g.Submissions[0]
@@ -200,8 +255,9 @@ func (g *Group) requeue() {
 	})
 }
 
-// end calls conclude under the lock of the waitlist, unless the group has ended. It then starts the
-// submissions that wait for the keys.
+// end marks the group as ended, and calls conclude to give each submission its result or start it
+// again. conclude runs under the mutex of the waitlist, and not at all if the group has ended
+// before. In both cases, end then starts the submissions that wait for the group's keys.
 func (g *Group) end(conclude func()) {
 	w := g.waitlist
 	w.mu.Lock()

@@ -6,15 +6,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// A coordinator waits for a lock only while all its locks are in lower partitions, so there is no
-// deadlock. Each such lock costs a commit of its own. So it waits only where it has met another
-// transaction, and tries all other locks at once.
+// This file has the order in which a coordinator locks its keys.
+//
+// A coordinator waits for keys in a partition only while all locks that it holds are in partitions
+// with lower numbers. So no two coordinators can wait for each other. But taking locks one after
+// the other is slow, because each costs a commit. So a coordinator first tries all locks at once,
+// with [TryLock], which never waits. If one is busy, it releases the others. Its next attempt waits
+// in the busy partition first, and then tries the rest at once.
 
-// maxNewWaits limits the busy partitions in which the next attempt begins to wait. If many are busy,
-// one transaction probably has them all, and they become free together.
+// maxNewWaits limits how many busy partitions one failed attempt adds to those in which the next
+// attempt waits for its locks, one after the other. If many are busy, one transaction probably has
+// them all. They then become free together, and waiting in each would only cost time.
 const maxNewWaits = 2
 
-// lockError is the error of a lock.
+// lockError says in which partition a transaction could not lock or fetch its keys, so that
+// [Group.failIn] can separate the requests that need this partition from the others.
 type lockError struct {
 	partition uint32
 	err       error
@@ -22,13 +28,18 @@ type lockError struct {
 
 func (e *lockError) Error() string { return e.err.Error() }
 
-// chooseLocks prepares the first attempt.
+// chooseLocks decides whether the first attempt locks the keys of the home too, and in which
+// partitions it waits for its locks instead of only trying them.
 func (c *coordinator) chooseLocks() {
-	// A script may name its further keys by any value, so none may change between its runs.
-	// The members that write one key get their versions from its lock.
+	// The keys of the home need an intent in two cases. A script with undeclared keys runs several
+	// times, and may compute their names from any value, so no value may change between the runs. And
+	// if several requests write one key, they need the versions that only a lock provides: see
+	// [Step.SpareEntries].
 	_, local := split(c.parts, c.table.partition)
 	c.locksHome = c.requests.Extends || c.requests.SpareVersions(local) > 0
-	// One lock is as fast in order, and a failed try would use up the reservations.
+	// Trying all locks at once gains nothing if there is only one. And a client that has reserved its
+	// keys must not risk a second attempt, because each lock of the first ends its reservations in
+	// that partition.
 	if parts, _ := c.lockedParts(); len(parts) <= 1 || c.table.HasReserved(c.requests) {
 		for _, p := range parts {
 			c.waitsIn[p.partition] = true
@@ -36,7 +47,8 @@ func (c *coordinator) chooseLocks() {
 	}
 }
 
-// lockedParts returns the parts that need an intent, and the keys of the home that need none.
+// lockedParts returns the keys that need an [Intent], by partition. local are the keys of the home
+// if they need none.
 func (c *coordinator) lockedParts() (parts []part, local []command.State) {
 	if c.locksHome {
 		return c.parts, nil
@@ -44,14 +56,20 @@ func (c *coordinator) lockedParts() (parts []part, local []command.State) {
 	return split(c.parts, c.table.partition)
 }
 
-// waitsAtHome reports whether [Decide] may wait for the keys of the home. That has no limit but the
-// deadline, so several requests do it only if they are patient.
+// waitsAtHome reports whether [Decide] may wait if keys of the home are busy. The coordinator holds
+// all its locks by then. So it may only wait if none is in a higher partition, or it could
+// deadlock.
+//
+// Only the deadline limits this wait, which would hold up the requests of the group that do not
+// need these keys. So the group must also be a single request, or be [Group.Patient].
 func (c *coordinator) waitsAtHome() bool {
 	isHighest := len(c.parts) == 0 || c.parts[len(c.parts)-1].partition <= c.table.partition
 	return isHighest && (c.group.isLone() || c.group.patient)
 }
 
-// lock takes the locks of one attempt. After an error, the caller must release those that it returns.
+// lock takes the locks of one attempt, and returns their steps. It first waits for those in
+// waitsIn, in ascending order of the partitions, and then tries all others at once. Also after an
+// error, the caller must release the locks that it returns.
 func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 	if err := c.awaitPrimaries(); err != nil {
 		return nil, err
@@ -73,8 +91,10 @@ func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 	return c.tryLocks(id, locks, tried)
 }
 
-// awaitPrimaries waits until the partitions answer in which a try has failed. The attempt has no
-// locks yet, so a partition without a primary keeps no keys of the others locked.
+// awaitPrimaries waits for an answer from each partition in which a [TryLock] of the last attempt
+// has met an error, for example during a failover. It runs before the attempt takes any lock.
+// Otherwise the keys in the other partitions would stay locked for as long as this one has no
+// primary.
 func (c *coordinator) awaitPrimaries() error {
 	probes := c.probes
 	c.probes = nil
@@ -87,7 +107,12 @@ func (c *coordinator) awaitPrimaries() error {
 	return nil
 }
 
-// tryLocks adds the locks for some parts. It waits for none, so their order does not matter.
+// tryLocks sends a [TryLock] to the partitions of parts, all at once, and appends the steps to
+// locks. None of them waits, so their order cannot cause a deadlock.
+//
+// It returns [errRetry] if the next attempt can do better by waiting in some partitions, and adds
+// these to waitsIn. That is so if the keys were busy, or if their values were larger than the
+// step's fraction of the byte budget. Any other error ends the group, unless it is [Group.Patient].
 func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, error) {
 	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks), c.requests)
 	locks = append(locks, tries...)
@@ -115,7 +140,9 @@ func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, err
 	return locks, failure
 }
 
-// lockMore adds the locks for the keys that the requests have gained. A partition may get a second intent.
+// lockMore tries to lock the undeclared keys that scripts have turned out to use, and keeps the
+// locks that the attempt has. So a partition may get a second intent. It returns [errRetry] if the
+// requests now need more from an existing lock than it has provided: see [coordinator.suffices].
 func (c *coordinator) lockMore(id ID, locks []*Step) ([]*Step, error) {
 	lockOf := map[string]*Step{}
 	for _, s := range locks {
@@ -147,8 +174,10 @@ func (c *coordinator) lockMore(id ID, locks []*Step) ([]*Step, error) {
 	return c.tryLocks(id, locks, added)
 }
 
-// suffices reports whether a lock has fetched all that the requests now want of its keys, and has enough
-// spare versions.
+// suffices reports whether a lock that was taken before the scripts gained keys still serves the
+// requests. It must have fetched as much of each key as they now want, for example the value and
+// not only the version. It must also have enough versions for their writes: see
+// [Step.SpareEntries].
 func (c *coordinator) suffices(lock *Step, wants []command.State) bool {
 	fetched := make(map[string]command.Depth, len(lock.fetch.States))
 	for i := range lock.fetch.States {

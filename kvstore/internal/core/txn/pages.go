@@ -9,26 +9,35 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A fetch brings only the head of a collection, because no partition knows which pages the commands
-// will need. So the evaluation in the home asks for them as it goes. The step waits for no key, so
-// it adds no deadlock.
+// A large collection, such as a hash with a million fields, is stored as a small head under its
+// key, and many pages. A [Read] or a [Lock] fetches only the head, because no partition knows in
+// advance which pages the commands will need. So the home asks for pages while it runs the
+// commands, with steps of the kind [Pages]. Such a step waits for no key, so it cannot cause a
+// deadlock.
 
+// errUnlocked is returned if a collection has been written after a transaction has locked it. The
+// transaction must have lost its lock, so it gives up.
 var errUnlocked = api.Errorf(api.CodeUnavailable, "a collection has changed under its lock, and the transaction was not executed: retry")
 
-// remotePages has the pages that one evaluation has fetched. It implements [command.RemotePages].
+// remotePages fetches the pages of collections in other partitions for one [Decide], and keeps them
+// until that ends. It implements [command.RemotePages].
 type remotePages struct {
 	cluster Cluster
-	// errChanged is returned if a head is no longer the fetched one.
+	// errChanged is the error to return if a collection has been written since its head was fetched.
+	// Its pages then no longer fit that head.
 	errChanged error
 	fetched    map[remotePage][]byte
-	// steps and bytes count what has been fetched.
+	// steps counts the [Pages] steps that were sent, and bytes the size of the pages in their
+	// answers.
 	steps, bytes int
-	// failure is the error of a step, or nil.
+	// failure is the error of the last [Pages] step that has failed, or nil.
 	failure *lockError
 }
 
-// After manySteps, an evaluation probably looks many members up, as SINTER does. It then fetches the
-// siblings of each leaf too, until it has maxSpareBytes.
+// Commands that have needed more than manySteps round trips for pages probably look up many single
+// elements, as SINTER does. The pages of a collection form a tree. From then on, a step for a leaf
+// also asks for the other leaves of the same parent, until maxReadAheadBytes have been fetched in
+// all.
 const (
 	manySteps         = 32
 	maxReadAheadBytes = 16 << 20
@@ -81,7 +90,8 @@ func (s *Step) appendPagesQuestion(b []byte) []byte {
 	return message.AppendBytes(b, s.pages.Hint)
 }
 
-// parsePagesQuestion reads what follows the kind.
+// parsePagesQuestion decodes a step of the kind [Pages]. The caller has read its first byte, the
+// kind.
 func parsePagesQuestion(d *message.Decoder) (*Step, error) {
 	partitionID := uint32(d.Unsigned())
 	fetch := &command.PageFetch{

@@ -8,27 +8,32 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// part has the keys of a request in one partition.
+// part is the keys of a transaction that are in one partition. For example, "MSET a 1 b 2 c 3" has
+// two parts if a and c are in one partition, and b is in another.
 type part struct {
 	partition uint32
-	wants     []command.State
+	// wants has each key, and how much of it the commands may read.
+	wants []command.State
 }
 
-// maxKeys and maxKeyBytes limit the different keys of a transaction, so that a participant can
-// always log the deletion of all. It could not release its keys otherwise.
+// maxKeys and maxKeyBytes limit the number of distinct keys of a transaction, and the total size of
+// their names. Within these limits, the deletion of all keys fits into one log entry. A participant
+// that could not append the entry of a [Finish] would keep its keys locked.
 const (
 	maxKeys     = 10_000
 	maxKeyBytes = api.MaxBatchBytes
 )
 
-// divide sorts the keys of a group into one part for each partition, in ascending order.
+// divide returns the keys of the requests as one [part] for each partition, in ascending order of
+// the partitions. It fails if there are too many keys.
 func divide(cluster Cluster, requests *command.Group) ([]part, error) {
 	wants := requests.Wants()
 	if err := checkSize(wants); err != nil {
 		return nil, err
 	}
 
-	// Sorting numbers moves less memory than sorting the keys.
+	// Each number has the partition of a key in its upper half, and the key's index in its lower
+	// half. Sorting these moves less memory than sorting the keys.
 	order := make([]uint64, len(wants))
 	for i := range wants {
 		order[i] = uint64(cluster.PartitionOf(wants[i].Key[1:]))<<32 | uint64(i)
@@ -61,7 +66,8 @@ func checkSize(wants []command.State) error {
 	return nil
 }
 
-// split separates the keys of the home, which may be none, from the other parts.
+// split takes the part of the home out of parts. It returns the parts of the other partitions, and
+// the keys in the home, which may be none.
 func split(parts []part, home uint32) (others []part, local []command.State) {
 	byPartition := func(p part, id uint32) int { return cmp.Compare(p.partition, id) }
 	i, found := slices.BinarySearchFunc(parts, home, byPartition)
@@ -71,19 +77,21 @@ func split(parts []part, home uint32) (others []part, local []command.State) {
 	return slices.Concat(parts[:i], parts[i+1:]), parts[i].wants
 }
 
-// fetchStep returns a step that fetches the keys of a part for a group, within a budget of bytes.
+// fetchStep returns a [Read], [Lock] or [TryLock] for the keys that the requests have in one
+// partition. The step fetches at most budget bytes of values.
 func fetchStep(kind Kind, id ID, p part, budget int, requests *command.Group) *Step {
 	needs := &requests.Needs
 	if kind == Read {
 		needs = nil
 	}
 	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, needs)
-	s.owner = requests.Owner() // a read ends a reservation too
+	s.owner = requests.Owner() // the step uses up the client's reservations, even if it only reads
 	s.spareVersions = requests.SpareVersions(p.wants)
 	return s
 }
 
-// fetchAtOnce sends a step for each part, with an equal share of the budget.
+// fetchAtOnce sends a [fetchStep] to the partition of each part, all at once, and returns the steps
+// with their answers. Each may fetch an equal fraction of the budget of bytes.
 func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, requests *command.Group) []*Step {
 	steps := make([]*Step, len(parts))
 	for i, p := range parts {
@@ -93,8 +101,8 @@ func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, re
 	return steps
 }
 
-// decideStep returns the step that executes a group on the home. Each key of the group is among the
-// local ones, or in one of the fetches.
+// decideStep returns the [Decide] that runs the requests in their home. Each of their keys must be
+// either in local, which the home reads itself, or in the answer to one of the fetches.
 func decideStep(pages *remotePages, id ID, requests *command.Group, local []command.State, fetches []*Step) *Step {
 	keys := make([][]byte, len(local))
 	for i := range local {
@@ -104,7 +112,8 @@ func decideStep(pages *remotePages, id ID, requests *command.Group, local []comm
 	return &Step{Kind: Decide, Partition: id.Home, Plan: requests.Plan(keys, remote), id: id, remote: remote}
 }
 
-// remoteKeys returns the fetched keys by their names.
+// remoteKeys collects the keys that steps have fetched, by name, in the form in which the commands
+// of a [Decide] read them. Collections outside the home get their pages through pages.
 func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*command.Remote {
 	count := 0
 	for _, s := range fetches {
@@ -112,7 +121,9 @@ func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*co
 	}
 	byName := make(map[string]*command.Remote, count)
 	remotes := make([]command.Remote, count)
-	states := make([]*command.State, count) // most names are used in one database
+	// A name has one state for each database in which it is used. Most have one, and this slice has
+	// room for that, which saves an allocation for each name.
+	states := make([]*command.State, count)
 	for _, s := range fetches {
 		for i := range s.fetch.States {
 			name := s.fetch.States[i].Key[1:]
@@ -145,7 +156,8 @@ func (s *Step) fetched() (bytes int) {
 	return bytes
 }
 
-// budgetAfter returns how many bytes a transaction may fetch after some steps.
+// budgetAfter returns how many bytes of values a transaction may still fetch, given the steps that
+// have fetched some already.
 func budgetAfter(steps []*Step) int {
 	budget := command.MaxAnswerBytes
 	for _, s := range steps {

@@ -10,10 +10,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// Between calls f at a time when every transaction has either finished in all partitions, or has
-// written nothing. name must be unique. Two calls return the same mark only if no transaction has
-// written outside its home between them. After an error, what f has read may contain parts of
-// transactions.
+// Between calls f between transactions: at a time when each has either been applied in all its
+// partitions, or has written nothing. A backup uses it to read log positions of all partitions that
+// fit together. It pauses all partitions, waits for their running transactions, calls f, and
+// resumes them. A pause ends by itself after two seconds, so f must be quick.
+//
+// name identifies the pause, and must be unique. mark is a hash of the position of each partition's
+// newest [decision]. So two calls return the same mark only if no transaction has written outside
+// its home between them. After an error, what f has read may contain a transaction only in part.
 func Between(cluster Cluster, partitions int, name string, f func() error) (mark string, err error) {
 	all := pauser{cluster: cluster, name: name, positions: make([]partition.Position, partitions)}
 	err = all.pauseAndDrain()
@@ -39,7 +43,8 @@ func Between(cluster Cluster, partitions int, name string, f func() error) (mark
 type pauser struct {
 	cluster Cluster
 	name    string
-	// serials has the position in each partition's last answer, which the next step carries back.
+	// positions has the position from the last answer of each partition, which the next step sends
+	// back. In this way, [Resume] names the serial number of the [pause] that [Drain] has reported.
 	positions []partition.Position
 }
 
@@ -51,7 +56,8 @@ func (p *pauser) pauseAndDrain() error {
 	return err
 }
 
-// send executes a step in each partition, and returns the first error.
+// send executes a step of one kind in all partitions at once. It returns the steps with their
+// answers, and the first error.
 func (p *pauser) send(kind Kind) (steps []*Step, err error) {
 	for i, position := range p.positions {
 		s := newStep(kind, uint32(i), ID{}, nil, 0, nil)
@@ -67,18 +73,23 @@ func (p *pauser) send(kind Kind) (steps []*Step, err error) {
 	return steps, err
 }
 
-// pause is a time in which a home begins no transaction.
+// pause is a time in which a partition begins no transaction as its home. [Between] asks for it.
 type pause struct {
-	// serial has the epoch and the number of the pause. A late copy of a step can begin another
-	// pause with the same name.
+	// serial is the serial number of the pause: the epoch, and in place of an LSN the count of pauses
+	// in that epoch. The name is not enough to recognize a pause. After it has expired, a delayed
+	// copy of its [Pause] step can begin another one with the same name, and transactions may have
+	// run in between.
 	serial partition.Position
-	// until is the tick at which the pause ends by itself.
+	// until is the value of [Table.ticks] at which the pause ends by itself, in case no [Resume]
+	// comes.
 	until uint64
-	// drained is set when all earlier transactions have finished.
+	// drained is set when all transactions that began before the pause have been applied in all their
+	// partitions, or have given up.
 	drained bool
 }
 
-// pause begins a pause, unless a repeated step has done so.
+// pause begins the pause with a name. It does nothing if that is in force, because the step is a
+// repetition.
 func (t *Table) pause(name string) {
 	if t.pauses[name] != nil {
 		return
@@ -90,7 +101,9 @@ func (t *Table) pause(name string) {
 	}
 }
 
-// drain reports whether a [Drain] may end: because the home is quiet, or because the pause is over.
+// drain reports whether a [Drain] may stop waiting. It may when no coordinator of this home is
+// running and all decisions are applied, which drain records in the pause. It also may when the
+// pause has ended. The later [Resume] then reports that it has not lasted.
 func (t *Table) drain(name string) bool {
 	p := t.pauses[name]
 	if p == nil {
@@ -100,7 +113,8 @@ func (t *Table) drain(name string) bool {
 	return p.drained
 }
 
-// drainedPause returns the serial of a pause, or zero unless it lasts and is drained.
+// drainedPause returns the answer to a [Drain]: the serial number of the pause, if that is still in
+// force and all earlier transactions have finished. Otherwise it returns zero, which no pause has.
 func (t *Table) drainedPause(name string) partition.Position {
 	if p := t.pauses[name]; p != nil && p.drained {
 		return p.serial
@@ -108,7 +122,8 @@ func (t *Table) drainedPause(name string) partition.Position {
 	return partition.Position{}
 }
 
-// resume ends a pause, and reports whether it is still the one that was drained.
+// resume ends the pause with a name. It reports whether that has lasted since the [Drain], whose
+// answer was the serial number in drained.
 func (t *Table) resume(name string, drained partition.Position) (lasted bool) {
 	p := t.pauses[name]
 	delete(t.pauses, name)
@@ -116,7 +131,9 @@ func (t *Table) resume(name string, drained partition.Position) (lasted bool) {
 	return p != nil && p.serial == drained
 }
 
-// waitsForPause reports whether a step waits for the pauses to end, or for its own to drain.
+// waitsForPause reports whether a step must wait because of a [pause]. An [Await] waits until all
+// pauses have ended. A [Drain] waits for the transactions that began before the pause with its
+// name.
 func (t *Table) waitsForPause(kind Kind, name string) bool {
 	switch kind {
 	case Await:

@@ -7,13 +7,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// ErrOtherEpoch is returned for a step that this primary must not execute. Nothing was executed.
+// ErrOtherEpoch is returned for a step that only the primary of another epoch may execute, for
+// example because this node has been replaced and does not know it yet. Nothing was executed.
 var ErrOtherEpoch = errors.New("the step belongs to another primary")
 
-// Waiter is a request or a step that is about to be evaluated. The caller sets the exported fields.
+// Waiter is a request or a step that asks [Table.Enter] whether it may be evaluated, and may have
+// to wait for its keys. The caller sets the exported fields.
 type Waiter struct {
 	Plan *command.Plan
-	// Step is nil for a request of a client on the keys of one partition.
+	// Step is nil unless the plan is that of a step of a transaction. For example, it is nil for a
+	// GET.
 	Step *Step
 	// Wake is called when [Table.Enter] may succeed. It must not block, or use the table.
 	Wake func()
@@ -22,13 +25,20 @@ type Waiter struct {
 	queued bool
 }
 
-// Free reports whether no key is locked or reserved. A request without a step then needs no
-// [Table.Enter]. The caller holds the latches of its keys.
+// Free reports whether no key of the partition is locked or reserved. Work that is not a [Step] may
+// then skip [Table.Enter] and its mutex. The caller must hold the latches of its keys, which keeps
+// transactions from locking them after the check.
 func (t *Table) Free() bool { return !t.contended.Load() }
 
-// Enter reports whether the waiter may be evaluated now. The caller holds the latches of its keys.
-// If not, the waiter keeps its place in the queues until Enter succeeds or the caller calls
-// [Table.Leave]. The error is [ErrBusy] or [ErrOtherEpoch].
+// Enter reports whether the waiter may be evaluated now, or must wait, usually because a
+// transaction has locked one of its keys. The caller holds the latches of these keys.
+//
+// After false without an error, the caller releases the latches, waits for [Waiter.Wake], and tries
+// again. The waiter keeps its place in the queue of each key until Enter succeeds or the caller
+// calls [Table.Leave]. The error is [ErrBusy] or [ErrOtherEpoch].
+//
+// A successful Enter also begins the pause of a [Pause], and makes the reservations of a [Reserve].
+// Any other waiter ends the reservations that its client has in this partition.
 func (t *Table) Enter(w *Waiter) (bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,7 +59,9 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	}
 	t.leave(w)
 	if kind == Lock || kind == TryLock {
-		// A Finish takes no latches, so a deletion by a repeated step could follow its effects.
+		// A fetch normally deletes the expired values that it finds. A repeated lock must not: the
+		// [Finish] of its transaction takes no latches, so it may write a new value meanwhile, which
+		// the deletion would then remove.
 		w.Step.fetch.KeepsExpired = t.intentOf(w.Step) != nil
 	}
 	switch {
@@ -63,7 +75,8 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	return true, nil
 }
 
-// describe returns the kind of the step, and the owner of the reservations that the waiter may use.
+// describe returns the kind of the waiter's step, or [noStep], and the name under which the waiter
+// may use a [reservation]. For the steps of a pause, the name is that of the pause.
 func (w *Waiter) describe() (Kind, string) {
 	switch {
 	case w.Step == nil:
@@ -75,7 +88,11 @@ func (w *Waiter) describe() (Kind, string) {
 	}
 }
 
-// check refuses the steps about which this table may not know everything.
+// check returns [ErrOtherEpoch] for a step that this primary cannot judge:
+//   - A local step, such as [Decide], of an attempt that has begun in another epoch. Participants
+//     may have released its locks since.
+//   - An [Inquire] or a [Finish] about a transaction or an intent of a later epoch. This primary
+//     has been replaced, so its table may lack the decision or the intent.
 func (t *Table) check(kind Kind, s *Step) error {
 	switch {
 	case kind.Local() && s.id.Epoch != t.epoch,
@@ -87,12 +104,17 @@ func (t *Table) check(kind Kind, s *Step) error {
 	}
 }
 
-// blocked reports whether a waiter has to wait for one of its keys. Waiters that will hold their
-// keys take turns. The others cannot delay them, and pass whenever the keys are free.
+// blocked reports whether a waiter has to wait for one of its keys. Every waiter waits for a locked
+// key. For a key that another client has reserved, all wait but plain reads.
+//
+// A step that will go on holding its keys, by a lock or a reservation, must also be first in the
+// queue of each key. Otherwise a series of transactions could starve an earlier request. Other
+// waiters, such as a SET, ignore the queue, because they leave the key free for those that they
+// pass.
 func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
 	willHold := kind == Lock || kind == TryLock || kind == Reserve
 	if willHold && t.intentOf(w.Step) != nil {
-		return false
+		return false // a repeated step must not wait for its own intent
 	}
 	for _, key := range w.Plan.Keys {
 		if t.locked[string(key)] != nil {
@@ -100,7 +122,7 @@ func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
 		}
 		r, reserved := t.reserved[string(key)]
 		if reserved && r.owner == owner {
-			continue // the queue waits for the owner
+			continue // the owner passes the queue, whose waiters wait for its reservation to end
 		}
 		if reserved && (willHold || w.Plan.Writes) {
 			return true
@@ -131,7 +153,8 @@ func (t *Table) addEventWaiter(w *Waiter) {
 	}
 }
 
-// Leave removes a waiter that gives up.
+// Leave removes a waiter that gives up from all queues. It does nothing for one that is not
+// waiting.
 func (t *Table) Leave(w *Waiter) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -160,10 +183,12 @@ func (t *Table) leave(w *Waiter) {
 	}
 }
 
-// wake wakes the waiters that may use a key which has become free.
+// wake wakes the waiters that may be able to use a key which is no longer locked or reserved.
 func (t *Table) wake(key []byte) {
 	for i, w := range t.queues[string(key)] {
-		// A Lock waits for its turn, unless its owner has reserved the key.
+		// A Lock that is not first in the queue would only have to wait again, so it is left asleep.
+		// The exception is one whose client has reserved the key, which is possible if any key is
+		// reserved.
 		mayPass := w.Step == nil || w.Step.Kind != Lock || len(t.reserved) > 0
 		if i == 0 || mayPass {
 			w.Wake()
@@ -171,7 +196,9 @@ func (t *Table) wake(key []byte) {
 	}
 }
 
-// changed is called when an intent, a reservation, a transaction or a pause has ended.
+// changed updates contended, and wakes the waiters that wait for something other than a key. It is
+// called when an intent, a reservation, an attempt or a pause has ended, or a decision may have
+// finished.
 func (t *Table) changed() {
 	t.contended.Store(len(t.locked)+len(t.reserved) > 0)
 	for _, w := range t.eventWaiters {

@@ -7,14 +7,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// ErrChanged is returned by [Table.Read] if a key was written meanwhile.
+// ErrChanged is returned by [Table.Read] if a key was written or has expired during the read, so
+// that the values may not be from one moment.
 var ErrChanged = errors.New("a key has changed during the read")
 
-// Read executes a group that does not write, without locks. The result counts if no key of another
-// partition has changed from before the evaluation until after it.
+// Read executes requests that only read, such as an MGET, as one transaction without locks. The
+// table is that of their home (see [ID]). Read fetches the keys of the other partitions, runs the
+// commands in the home, and then fetches the versions of these keys again. If none has changed, all
+// keys had the values that the commands saw at the moment when they ran.
 //
-// It returns one answer for each member. With [ErrChanged], it returns only
-// those of the members before the first that has a changed key.
+// It returns one answer for each request. With [ErrChanged], it returns at most the answers before
+// the first request that has a changed key. These are valid, and the caller executes the rest in
+// another way.
 func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer, error) {
 	parts, err := divide(cluster, requests)
 	if err != nil {
@@ -35,7 +39,10 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	if err != nil {
 		return nil, err
 	}
-	if len(decide.writeSets) > 0 { // a value has expired meanwhile, and must be deleted first
+	// A read writes only to delete a value that has expired since it was fetched. No client may see
+	// it as absent before its partition has logged the deletion, and the home cannot order that
+	// without a lock.
+	if len(decide.writeSets) > 0 {
 		return nil, ErrChanged
 	}
 	if len(changed) > 0 {
@@ -44,8 +51,9 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	return decide.answers, nil
 }
 
-// fetchForRead fetches the keys of the parts. It asks a partition again, with the unused budget of
-// the others, if its share of the budget was too small.
+// fetchForRead sends a [Read] for the keys in each partition. Each first gets an equal fraction of
+// the bytes that a transaction may fetch. A partition whose values are larger is asked again, with
+// all the bytes that the others have not used.
 func fetchForRead(cluster Cluster, parts []part, requests *command.Group) ([]*Step, error) {
 	reads := fetchAtOnce(cluster, Read, ID{}, parts, command.MaxAnswerBytes, requests)
 	for i, s := range reads {
@@ -86,9 +94,12 @@ func changedKeys(cluster Cluster, before []*Step) (map[string]bool, error) {
 	return changed, nil
 }
 
+// unchanged reports whether two fetches of a key prove that it was not written between them. An
+// absent key has no version. Its Absence differs instead if it was set and deleted again.
 func unchanged(a, b *command.State) bool { return a.Version == b.Version && a.Absence == b.Absence }
 
-// unchangedMembers returns the number of members before the first that has a changed key.
+// unchangedMembers returns how many requests of a group come before the first that has a changed
+// key.
 func unchangedMembers(requests *command.Group, changed map[string]bool) int {
 	isChanged := func(key []byte) bool { return changed[string(key)] }
 	for i, member := range requests.Members {

@@ -11,19 +11,27 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Intents and decisions are values in key spaces of their own, so they are replicated, copied and
-// compared like all others. The rest of the key is the number of a slot. A primary uses few slots
-// again and again, so most records never reach the storage.
+// IntentSpace and DecisionSpace are the first byte of the keys under which a partition stores each
+// [Intent] and each [decision]. These two are called records. They are ordinary values, so they are
+// replicated, copied and compared like the data of clients.
+//
+// The rest of the key is a small number, the slot of the record. A new record takes the lowest slot
+// that is not in use. So a primary overwrites the same few keys again and again, and most records
+// are replaced in memory before they would be written to the storage. The values are:
 //
 //	intent   = ID | list of keys
-//	decision = ID | list of (partition | position of the intent | effects)
+//	decision = ID | list of (partition | log position of the intent | effects)
 //
-// The version of the empty value in decision slot 0 is the position of the last deleted decision.
+// Slot 0 of DecisionSpace has no decision, but an empty value. When a primary deletes decisions, it
+// keeps the log position of the newest decision as the version of that value. [Between] needs this
+// position, also after a failover.
 const (
 	IntentSpace   = 3
 	DecisionSpace = 4
 )
 
+// recordKey returns the key of an intent or a decision. space is [IntentSpace] or [DecisionSpace],
+// which explain slots.
 func recordKey(space byte, slot uint32) []byte {
 	return binary.BigEndian.AppendUint32([]byte{space}, slot)
 }
@@ -35,7 +43,17 @@ func slotOf(key []byte) (uint32, error) {
 	return binary.BigEndian.Uint32(key[1:]), nil
 }
 
-// ID names one attempt of a transaction. Only the primary of Home in Epoch can commit it.
+// ID names one attempt of a transaction. A coordinator that releases its locks and starts again
+// takes a new ID.
+//
+// Home is the home of the transaction: the partition whose primary coordinates it, and whose log
+// says whether it has committed. Only the primary of Home in Epoch can commit it. Seq counts the
+// attempts that this primary has begun.
+//
+// For example, "RENAME a b" has a in partition 2 and b in partition 5, and the router chooses 5 as
+// its home. The ID 5.3.17 is then the 17th attempt that the primary of partition 5 has begun in
+// epoch 3. Partition 2 stores this ID with its lock on a, and so knows which partition to ask if
+// the coordinator fails.
 type ID struct {
 	Home       uint32
 	Epoch, Seq uint64
@@ -43,10 +61,18 @@ type ID struct {
 
 func (id ID) String() string { return fmt.Sprintf("%d.%d.%d", id.Home, id.Epoch, id.Seq) }
 
-// Intent locks keys of one partition for a transaction.
+// Intent is the record with which a partition locks some of its keys for a transaction. It is the
+// "prepared" state of two-phase commit, but has no new values: these are not known yet. Until a
+// [Finish] deletes the intent, all other requests for the keys wait, also those that only read. The
+// intent is in the partition's log, so the lock survives a failover.
+//
+// For example, for "RENAME a b" with its home in partition 5, the partition of a stores the intent
+// {ID: 5.3.17, Keys: [a]}. A "GET a" then waits until the transaction has deleted a, or has given
+// up.
 type Intent struct {
 	ID ID
-	// Keys are the names that clients use. The lock covers them in all key spaces.
+	// Keys are the names that clients use, without the byte for the database. So the intent locks
+	// each name in all databases.
 	Keys [][]byte
 }
 
@@ -60,7 +86,7 @@ func (i *Intent) encode() []byte {
 	return b
 }
 
-// DecodeIntent decodes a value of [IntentSpace]. The result shares its memory.
+// DecodeIntent decodes a value of [IntentSpace]. The keys of the result point into b.
 func DecodeIntent(b []byte) (Intent, error) {
 	d := message.NewDecoder(b)
 	i := Intent{ID: readID(&d)}
@@ -70,19 +96,23 @@ func DecodeIntent(b []byte) (Intent, error) {
 	return i, d.End()
 }
 
-// share is what a committed transaction writes to the keys of one intent.
+// writeSet is what a committed transaction writes to the keys of one [Intent]. The home keeps it in
+// its [decision], and sends it to the partition of the intent in a [Finish].
 type writeSet struct {
 	partition uint32
-	intent    partition.Position
-	effects   []effect.Effect
+	// intent is the position of the intent in the log of that partition.
+	intent  partition.Position
+	effects []effect.Effect
 }
 
-// isFor reports whether the share belongs to an intent in a partition.
+// isFor reports whether the write set belongs to the intent at a position in the log of a
+// partition.
 func (s writeSet) isFor(partitionID uint32, intent partition.Position) bool {
 	return s.partition == partitionID && s.intent == intent
 }
 
-// indexOfShare returns the index of the share for an intent, or -1.
+// indexOfWriteSet returns the index of the write set for an intent, or -1 if the transaction writes
+// none of the intent's keys.
 func indexOfWriteSet(writeSets []writeSet, partitionID uint32, intent partition.Position) int {
 	return slices.IndexFunc(writeSets, func(s writeSet) bool { return s.isFor(partitionID, intent) })
 }

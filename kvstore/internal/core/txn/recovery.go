@@ -8,21 +8,26 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// TickEvery is how often a primary calls [Table.Tick]. Ticks only decide when something happens,
-// and never whether a transaction commits.
+// TickEvery is how often a primary calls [Table.Tick]. The table has no clock, and measures time by
+// counting these calls, its ticks. They only decide when recovery acts and when waits end. No
+// guarantee of a transaction depends on them.
 const TickEvery = 100 * time.Millisecond
 
 const (
-	// inquireTicks is the age from which a primary asks the home about an intent.
+	// inquireTicks is how long a primary keeps an intent, in ticks of [TickEvery], before it suspects
+	// that the coordinator has failed. It then sends an [Inquire] to the home.
 	inquireTicks = 2
-	// forgetTicks is how long spent decisions wait for a new one to overwrite them.
+	// forgetTicks is how long a home must have made no decision before it deletes the finished ones.
+	// A busy home saves that log entry, because each new decision overwrites a finished one.
 	forgetTicks = 5
-	// reserveTicks and pauseTicks are how long a reservation and a pause last at most.
+	// reserveTicks is how long a [reservation] lasts at most: a little more than a second.
 	reserveTicks = 11
-	pauseTicks   = 20
+	// pauseTicks is how long a [pause] lasts at most: two seconds.
+	pauseTicks = 20
 )
 
-// Tick ends old reservations and pauses. It reports whether [Table.Recover] has work to do.
+// Tick advances the table's time by [TickEvery], and ends the reservations and pauses that have
+// expired. It reports whether [Table.Recover] has work to do.
 func (t *Table) Tick() (due bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -38,16 +43,22 @@ func (t *Table) Tick() (due bool) {
 
 func (t *Table) isOld(i *intent) bool { return i != nil && i.knownSince+inquireTicks <= t.ticks }
 
-// isAbandoned reports whether a decision has shares that no coordinator will send.
+// isAbandoned reports whether a decision has writes that a partition has not confirmed, and its
+// coordinator has stopped. Only [Table.Recover] will send them then.
 func (t *Table) isAbandoned(d *decision) bool { return d.unfinished() && !t.isRunning(d.id) }
 
 func (t *Table) shouldForget() bool {
 	return t.lastDecisionTick+forgetTicks <= t.ticks && slices.ContainsFunc(t.decisions, (*decision).finished)
 }
 
-// Recover completes what coordinators have left undone. As a home, the primary sends the effects of
-// its decisions. As a participant, it releases the intents for which no decision can come. committed
-// is the LSN through which the log is committed.
+// Recover completes what coordinators have left undone, for example because their node has crashed:
+//   - As a home, the primary sends the writes of its decisions whose coordinator has stopped.
+//   - As a participant, it asks the home about each old intent. It deletes the intent if the home
+//     confirms that no writes will come for it.
+//   - It deletes the decisions that are no longer needed.
+//
+// committed is the LSN through which the log is committed. A later decision is not sent yet,
+// because a failover could still undo it. A step that fails is made again by a later call.
 func (t *Table) Recover(cluster Cluster, committed uint64) {
 	steps := t.recoverySteps(committed)
 	t.finish(cluster, steps)
@@ -62,8 +73,8 @@ func (t *Table) Recover(cluster Cluster, committed uint64) {
 	cluster.Do(releases...)
 }
 
-// recoverySteps returns a Finish for each abandoned share, an Inquire for each old intent, and a
-// Forget if one is due.
+// recoverySteps returns a [Finish] for each write set of a committed decision whose coordinator has
+// stopped, an [Inquire] for each old intent, and a [Forget] if one is due.
 func (t *Table) recoverySteps(committed uint64) []*Step {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,7 +100,9 @@ func (t *Table) recoverySteps(committed uint64) []*Step {
 	return steps
 }
 
-// finish returns the step that applies the share. It needs no disk space, because it cannot be refused.
+// finish returns the [Finish] that applies the write set and deletes its intent. The step asks for
+// no disk space, so a partition that is short of space still accepts it. It must, because the
+// transaction may be committed already.
 func (s writeSet) finish(id ID) *Step {
 	step := newStep(Finish, s.partition, id, nil, 0, nil)
 	step.position = s.intent
@@ -97,7 +110,8 @@ func (s writeSet) finish(id ID) *Step {
 	return step
 }
 
-// finish executes steps, and removes the shares that they have applied from the decisions.
+// finish executes steps. For each [Finish] that succeeds, it removes the write set from its
+// decision, because the partition has now committed these writes.
 func (t *Table) finish(cluster Cluster, steps []*Step) {
 	cluster.Do(steps...)
 	t.mu.Lock()
@@ -123,7 +137,8 @@ func (t *Table) decisionOf(id ID) *decision {
 	return nil
 }
 
-// Stuck returns the number of intents that are older than a second.
+// Stuck returns the number of intents that this primary has had for more than a second. A
+// transaction normally takes far less, so they suggest that a home is unavailable.
 func (t *Table) Stuck() (intents int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,42 +10,54 @@ import (
 // Kind is what a [Step] does.
 type Kind uint8
 
-// noStep stands for a client's request on the keys of one partition, which needs no step.
+// noStep is the kind that [Table.Enter] assumes for work that is not a step of a transaction, such
+// as a client's request on the keys of one partition.
 const noStep Kind = 0
 
-// The kinds. Their numbers are sent to other nodes. Each of these steps can be repeated.
+// The kinds of steps. The numbers of those up to [Pages] are sent to other nodes, so they must not
+// change. These steps are also safe to repeat, for example when an answer is lost.
 const (
-	// Read fetches keys when no transaction has them locked.
+	// Read returns the state of some keys, as soon as no transaction has them locked. It locks
+	// nothing.
 	Read Kind = iota + 1
-	// Lock waits for its turn, stores an intent, and fetches the keys.
+	// Lock waits until its keys are free, and no earlier request waits for them. It then stores an
+	// [Intent], which locks them, and returns their state.
 	Lock
 	// TryLock is like Lock, but fails with [ErrBusy] instead of waiting.
 	TryLock
-	// Finish applies the effects, if any, and deletes the intent. Without the intent, it does nothing.
+	// Finish deletes an intent, which unlocks its keys. If the transaction has committed, the same
+	// log entry applies its writes to these keys. If the intent is gone already, Finish does nothing.
 	Finish
-	// Inquire asks the home whether an intent can be deleted without effects.
+	// Inquire asks the home of a transaction whether one of its intents may be deleted without any
+	// writes. A partition sends it when it has waited too long for the Finish.
 	Inquire
-	// Reserve makes other writers of the keys wait for a while.
+	// Reserve makes other writers of the keys wait for about a second: see [reservation].
 	Reserve
-	// Pause keeps a home from beginning transactions for a while. Drain waits until those that it
-	// has begun have finished. Resume ends the pause, and reports whether it has lasted.
+	// Pause keeps a partition from beginning transactions as their home, for at most two seconds. A
+	// backup sends Pause, Drain and Resume to all partitions: see [Between].
 	Pause
+	// Drain waits until the transactions that the partition has begun before the Pause have finished.
 	Drain
+	// Resume ends the pause, and reports whether it has lasted without a gap since the Drain.
 	Resume
-	// Pages fetches pages of a collection whose head a Read or a Lock has fetched.
+	// Pages fetches pages of a large collection, such as a hash, of which a Read or a Lock has
+	// fetched only the head: see [remotePages].
 	Pages
 
-	// The next kinds never leave the primary of their table, and are not repeated.
+	// The home sends the next kinds only to itself, and never repeats them: see [Kind.Local].
 
-	// Await waits until no pause is left.
+	// Await waits until the partition is no longer paused, so that a new transaction can begin.
 	Await
-	// Decide executes the requests of the clients, and commits the transaction.
+	// Decide runs the commands of the clients, on the home's own keys and those that earlier steps
+	// have fetched. It appends the writes to the home's keys and the [decision] as one log entry,
+	// whose commit is the commit of the transaction.
 	Decide
-	// Forget deletes the decisions that are no longer needed.
+	// Forget deletes the decisions whose writes all participants have applied.
 	Forget
 )
 
-// Local reports whether the step must run on the primary and in the epoch of the table that made it.
+// Local reports whether a step of this kind must run on the primary that has made it, and in the
+// same epoch. Such a step is never sent to another node, and fails if the primary has changed.
 func (k Kind) Local() bool { return k >= Await }
 
 // Waits reports whether the step may have to wait for other transactions.
@@ -53,14 +65,18 @@ func (k Kind) Waits() bool {
 	return k == Lock || k == Reserve || k == Drain || k == Await || k == Decide
 }
 
-// Optional reports whether the sender has another way to go on if the step fails. It then does not
-// wait for a failover.
+// Optional reports whether the sender has another way to go on if a step of this kind fails. For
+// example, [Table.Recover] repeats a failed [Finish] later. If the partition has no primary, such a
+// step fails at once, and does not wait for the failover.
 func (k Kind) Optional() bool { return k == TryLock || k == Finish || k == Inquire || k == Resume }
 
-// ErrBusy is the answer to a step that would have to wait, and may not.
+// ErrBusy is the answer to a step that may not wait, such as a [TryLock], if its keys are locked,
+// reserved, or promised to an earlier request. The step has changed nothing.
 var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the keys")
 
-// Step is one request of the protocol to the primary of a partition. It also receives the answer.
+// Step is one message of the two-phase commit to the primary of a partition, for example "lock the
+// key a for transaction 5.3.17". The sender passes it to [Cluster.Do], and then finds the answer in
+// the same value.
 //
 // Invariants:
 //   - The work of Plan is a [command.Group] for [Decide], a [command.PageFetch] for [Pages], and
@@ -73,49 +89,73 @@ type Step struct {
 	// Plan is what the primary evaluates. It also says which keys to latch, and how much disk
 	// space is needed.
 	Plan command.Plan
-	// Lazy is set if no request waits for the step. Its entry may then wait a moment for others, with
-	// which it shares a write to the disks.
+	// Lazy is set on a [Finish] if no request is known to wait for the keys that it unlocks. The
+	// primary may then delay its log entry for a moment, so that it shares a disk write with later
+	// entries.
 	Lazy bool
-	// DayOffset is part of the answer. The primary sets it to its [command.Time.DayOffset], unless the
-	// sender may be too old for that.
+	// DayOffset is part of the answer: the [command.Time.DayOffset] of the primary that has the keys.
+	// The home needs it to convert their expiry to and from dates, as for PEXPIRETIME. It is nil if
+	// the step has no keys, or if the cluster may have nodes of release 0.2.0, which cannot read it.
 	DayOffset *int64
-	// Err is the outcome that [Cluster.Do] reports.
+	// Err is the error with which the step has failed, or nil. [Cluster.Do] sets it.
 	Err error
 
+	// id is the attempt to which the step belongs. It is zero in a step that needs none, such as a
+	// [Read].
 	id ID
-	// owner is the request ID to which reservations belong, or the name of a pause.
+	// owner is the [command.Request.Owner] of the client's request, which lets the step make or use
+	// that client's reservations. In [Pause], [Drain] and [Resume], it is the name of the pause.
 	owner string
 	// fetch has the keys that the step reads, and receives their states. It is the work of Plan.
 	fetch command.Fetch
-	// spare is the number of entries that change nothing before the intent. Their positions become versions.
+	// spareVersions is the number of log entries that a [Lock] or [TryLock] appends before its
+	// intent, only to get more versions for the keys: see [Step.SpareEntries].
 	spareVersions int
-	// at is the position of the intent. In the answer to Drain and in Resume, it is the serial of the
-	// pause. In the answer to Resume, it is the position of the last decision.
+	// position has a meaning that depends on the kind:
+	//   - In the answer to [Lock] and [TryLock], it is the log position of the intent. [Finish] and
+	//     [Inquire] name the intent by it.
+	//   - In the answer to [Drain], it is the serial number of the [pause], which [Resume] sends
+	//     back.
+	//   - In the answer to [Resume], it is the log position of the partition's newest [decision].
 	position partition.Position
-	effects  []effect.Effect
-	// pages is the question and the answer of Pages.
+	// effects are the writes that a [Finish] applies.
+	effects []effect.Effect
+	// pages says which pages a step of the kind [Pages] asks for, and receives them.
 	pages *command.PageFetch
-	// yes is the answer to Inquire and Resume.
+	// confirmed is the answer to [Inquire]: the intent may be deleted. It is also the answer to
+	// [Resume]: the pause has lasted.
 	confirmed bool
 
-	// slots are those of the records that the step writes or deletes.
+	// slots are the numbers in the keys of the intents or decisions that the step writes or deletes:
+	// see [IntentSpace]. [Table.Effects] sets them for [Table.Appended].
 	slots []uint32
-	// group is the one for which a Decide writes. It is nil for a read without locks.
+	// group has the requests that a [Decide] executes. It is nil in the Decide of [Table.Read], which
+	// takes no locks.
 	group *Group
-	// remote has the keys that earlier steps have fetched for a Decide, by name.
+	// remote has the state of the keys that earlier steps have fetched for a [Decide], by name.
 	remote map[string]*command.Remote
-	// impatient makes a Decide fail with [ErrBusy] instead of waiting.
+	// failsIfBusy makes a [Decide] fail with [ErrBusy] if it would have to wait for keys of the home.
 	failsIfBusy bool
-	// These fields are the outcome of Decide. shares are the effects for the intents. appended is set
-	// if the home has logged anything, and answered if that is committed. withdrawn is set if it has
-	// dropped the effects, because a member had left.
-	writeSets                     []writeSet
-	appended, answered, withdrawn bool
-	answers                       []command.Answer
+
+	// The remaining fields are the outcome of a [Decide].
+
+	// writeSets are the writes to the fetched keys, one set for each intent whose keys are written.
+	writeSets []writeSet
+	// appended is set if the home has appended a log entry. The transaction may then commit, even if
+	// the step fails.
+	appended bool
+	// answered is set if the step has succeeded: its entry, if it has one, is committed.
+	answered bool
+	// withdrawn is set if the home has dropped all writes, because the caller of one of the requests
+	// had given up: see [Group.seal].
+	withdrawn bool
+	// answers has the result of each request, if answered is set.
+	answers []command.Answer
 }
 
-// newStep returns a step that fetches some keys within a budget of bytes. needs is the disk space
-// for which the partition must have room, or nil if the step is accepted on a full disk.
+// newStep returns a step that fetches the keys in states, which may be none, with at most budget
+// bytes of values. needs says which kinds of writes the partition must have disk space for. If it
+// is nil, the step does not count as a write, and a full disk does not refuse it.
 func newStep(kind Kind, partitionID uint32, id ID, states []command.State, budget int, needs *command.Needs) *Step {
 	s := &Step{
 		Kind:      kind,
@@ -132,9 +172,17 @@ func newStep(kind Kind, partitionID uint32, id ID, states []command.State, budge
 	return s
 }
 
-// SpareEntries returns how many entries the primary appends before that of the step, and their
-// effects. It is valid after [Table.Effects]. The entries delete the free slot of the intent, because
-// one without effects would be a mark of the engine.
+// SpareEntries returns how many spare entries the primary must append to its log before the entry
+// of the step, and the effects of each. It is valid after [Table.Effects].
+//
+// A spare entry changes nothing, and only uses up a log position. A value that a transaction writes
+// to a locked key has the position of the [Intent] as its version. If three requests of a [Group]
+// write the same key, they need three versions. So the lock appends two spare entries. With the
+// intent at LSN 12, the writes then get the versions 10, 11 and 12.
+//
+// Each spare entry deletes the key under which the intent is about to be stored, and which is still
+// absent. It needs some effect, because the replication engine takes an empty entry for one of its
+// own.
 func (s *Step) SpareEntries() (count int, effects []effect.Effect) {
 	if len(s.slots) == 0 || s.spareVersions == 0 {
 		return 0, nil
@@ -142,5 +190,5 @@ func (s *Step) SpareEntries() (count int, effects []effect.Effect) {
 	return s.spareVersions, []effect.Effect{{Kind: effect.Delete, Key: recordKey(IntentSpace, s.slots[0])}}
 }
 
-// Transaction returns the attempt to which the step belongs.
+// Transaction returns the ID of the transaction's attempt to which the step belongs.
 func (s *Step) Transaction() ID { return s.id }

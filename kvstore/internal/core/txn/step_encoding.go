@@ -38,7 +38,9 @@ func (s *Step) Message() message.Request {
 		b = append(b, byte(s.fetch.States[i].Depth))
 		b = message.AppendBytes(b, s.fetch.States[i].Key)
 	}
-	if s.spareVersions > 0 { // only groups need them, which begin with protocol 3
+	// Nodes of release 0.2.0 cannot read this field. It is 0 while the cluster has such nodes,
+	// because each transaction then has only one request.
+	if s.spareVersions > 0 {
 		b = binary.AppendUvarint(b, uint64(s.spareVersions))
 	}
 	return stepRequest(b)
@@ -48,9 +50,11 @@ func stepRequest(step []byte) message.Request {
 	return message.Request{Commands: []message.Args{{[]byte(Name), step}}}
 }
 
+// errInvalidStep is returned for a message that is damaged, or has a step that no node would send.
 var errInvalidStep = api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
 
-// ParseStep is the inverse of [Step.Message]. The step shares the memory of the request.
+// ParseStep is the inverse of [Step.Message], for a request that has passed [IsStep]. The keys and
+// values of the step point into the memory of the request.
 func ParseStep(r message.Request) (*Step, error) {
 	d := message.NewDecoder(r.Commands[0][1])
 	kind := Kind(d.Byte())
@@ -91,10 +95,12 @@ func ParseStep(r message.Request) (*Step, error) {
 	return s, nil
 }
 
-// Within reports whether the step names only partitions of a cluster with this many.
+// Within reports whether the partition of the step and the home of its transaction both exist in a
+// cluster with the given number of partitions.
 func (s *Step) Within(partitions int) bool { return int(max(s.Partition, s.id.Home)) < partitions }
 
-// onlyClientKeys reports whether a step reads and writes only the keys of clients, and no records.
+// onlyClientKeys reports whether a step reads and writes only the data of clients. A step from
+// another node must not name the store's own keys, such as those of intents and decisions.
 func onlyClientKeys(states []command.State, effects []effect.Effect) bool {
 	for i := range states {
 		if _, _, ok := command.SplitKey(states[i].Key); !ok {
@@ -109,8 +115,11 @@ func onlyClientKeys(states []command.State, effects []effect.Effect) bool {
 	return true
 }
 
-// Answer returns the answer to the step. The primary calls it when the execution may be answered:
-// its entry is committed, or the lease has covered it.
+// Answer encodes the answer to the step, for [Step.Answered] on the sender's side. The primary
+// calls it when the result x can no longer be undone: the step's log entry is committed or, if the
+// step has only read, the node has confirmed that it is still the primary.
+//
+// A [Decide] never leaves its node, so its answers are stored in the step, and not encoded.
 func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 	if s.Kind == Decide {
 		s.answered = true
@@ -134,7 +143,8 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 	return []message.Reply{message.Value(b)}, nil
 }
 
-// Answered records the result of [Step.Answer], or the error that took its place.
+// Answered stores the answer in the step, on the sender's side. It takes the replies that
+// [Step.Answer] has made, or the error with which the step has failed.
 func (s *Step) Answered(replies []message.Reply, err error) {
 	s.Err = err
 	if err != nil || s.Kind == Decide {
@@ -167,7 +177,7 @@ func (s *Step) readAnswer(d *message.Decoder) {
 
 // appendState appends what a step has fetched of one key.
 func appendState(b []byte, state *command.State) []byte {
-	found := flag(state.Found) + byte(state.Type) // an absent key has the type 0
+	found := flag(state.Found) + byte(state.Type) // 0 for an absent key, otherwise 1 + its type
 	b = append(b, found, flag(state.Skipped))
 	b = binary.AppendUvarint(b, uint64(state.Unread))
 	b = binary.AppendUvarint(b, state.Expires)

@@ -7,28 +7,41 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// Submission is what one caller wants executed. The caller sets the exported fields.
+// Submission is what one caller hands to the [Waitlist]: a single request, such as an MSET, or the
+// requests of a pipeline. They stay together in one [Group]. The caller sets the exported fields.
 type Submission struct {
-	// Requests are executed in order. Their memory belongs to the submission, because its group may outlast the caller.
+	// Requests are executed in order. They must not point into the caller's buffers, because the
+	// group may still use them after the caller has given up.
 	Requests []*command.Request
-	// Home is a partition whose primary is this node. A request with an ID is executed only there.
+	// Home is the partition that the caller proposes as the home of the transaction (see [ID]). Its
+	// primary must be this node. A group of several submissions may have another home, unless a
+	// request has a request ID: its answer is remembered in Home, where a repetition looks for it.
 	Home uint32
-	// Deadline is the time at which the caller gives up. Only the sender of the steps uses it.
+	// Deadline is the time at which the caller gives up. This package has no clock, and only passes
+	// it on in [Group.Deadline]. The caller must call [Waitlist.Leave] itself.
 	Deadline time.Time
 	// Wake is called when [Waitlist.Result] has the result. It must not block.
 	Wake func()
 
-	// keys are the hashes of the keys, and locked of those outside the home. bytes is the size of the requests.
-	keys, keysOutsideHome []uint64
-	bytes                 int
+	// keys has a hash of each key of the requests. Two keys with the same hash only cause a needless
+	// wait.
+	keys []uint64
+	// keysOutsideHome has the hashes of the keys in other partitions than Home, which always need
+	// locks.
+	keysOutsideHome []uint64
+	// bytes is the size of the requests.
+	bytes int
 
-	// The other fields need the lock of the waitlist. group is nil while the submission waits.
+	// The mutex of the waitlist guards the remaining fields.
+
+	// group is the group that executes the submission, or nil while it waits for one.
 	group *Group
-	// requeued is set once the submission has found the keys in its home locked.
+	// requeued is set once the submission has been sent back to the waitlist: see [Group.requeue].
 	requeued bool
-	ended    bool
-	answers  []command.Answer
-	err      error
+	// ended is set when the submission has its result in answers or err, or its caller has given up.
+	ended   bool
+	answers []command.Answer
+	err     error
 }
 
 // Writes reports whether one of the requests may change a key.
@@ -36,7 +49,8 @@ func (s *Submission) Writes() bool {
 	return slices.ContainsFunc(s.Requests, func(r *command.Request) bool { return r.Writes })
 }
 
-// finish gives the submission its result, unless it has left.
+// finish gives the submission its result, and wakes its caller. It does nothing if the caller has
+// given up.
 func (s *Submission) finish(answers []command.Answer, err error) {
 	if !s.ended {
 		s.ended = true

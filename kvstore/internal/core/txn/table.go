@@ -13,15 +13,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Table has the transactions of one partition, as its primary knows them in one epoch. It shows
-// everything that the primary has appended, committed or not. It is safe for concurrent use.
+// Table is what the primary of one partition knows about transactions: the keys that are locked and
+// the requests that wait for them, and the transactions that it coordinates as their home (see
+// [ID]).
+//
+// A table is in memory, and valid for one epoch. A new primary builds its own from the stored
+// intents and decisions. It reflects every entry that the primary has appended, committed or not.
+// It is safe for concurrent use.
 //
 // Invariants, whenever mu is free:
-//   - locked[key] == i exactly if i is in intents and has the key. So no two intents share a key.
+//   - locked[key] == i exactly if i is in intents and has the key. So no two intents have the same
+//     key.
 //   - contended is set if locked or reserved has an entry.
 //   - No queue is empty, and each has its waiters in the order of their arrival.
-//   - A free slot of intents or decisions is nil. decisions[0] is always nil.
-//   - A decision keeps a share until its partition has confirmed the Finish.
+//   - A slot of intents or decisions that has no record is nil. decisions[0] is always nil.
+//   - A decision keeps each write set until its partition has confirmed the [Finish].
 //   - No transaction begins while pauses has an entry.
 type Table struct {
 	partition uint32
@@ -30,54 +36,76 @@ type Table struct {
 	contended atomic.Bool
 
 	mu sync.Mutex
-	// ticks counts the calls of Tick.
+	// ticks counts the calls of [Table.Tick]. It is the table's only measure of time.
 	ticks uint64
-	// last is the LSN of the last entry of a step.
+	// lastStepLSN is the LSN of the last entry that a step has appended. Once that is committed, no
+	// failover can undo an intent or a decision that the table shows.
 	lastStepLSN uint64
 
-	// The partition as a participant. intents are by slot, and locked and reserved by key.
-	intents  []*intent
-	locked   map[string]*intent
+	// The next fields are about the keys of this partition.
+
+	// intents are indexed by their slot, the number in the key of the record: see [IntentSpace].
+	intents []*intent
+	// locked has the intent that locks each key.
+	locked map[string]*intent
+	// reserved has the reservation of each reserved key.
 	reserved map[string]reservation
-	queues   map[string][]*Waiter
-	// watchers wait for something else than keys.
+	// queues has the requests and steps that wait for each key.
+	queues map[string][]*Waiter
+	// eventWaiters wait for something other than a key: for the end of a pause, of running
+	// transactions, or of the intents of a [Barrier]. [Table.changed] wakes them all.
 	eventWaiters []*Waiter
 
-	// The partition as a home. running has the Seq of each transaction whose coordinator is at work.
-	seq     uint64
+	// The remaining fields are about the transactions that have this partition as their home.
+
+	// seq is the [ID.Seq] of the last attempt that has begun.
+	seq uint64
+	// running has the Seq of each attempt whose coordinator is still at work.
 	running map[uint64]bool
-	// decisions are by slot.
+	// decisions are indexed by their slot, like intents.
 	decisions []*decision
-	// decided is the position of the last decision, and decidedTick the tick at which it was made.
-	lastDecision     partition.Position
+	// lastDecision is the log position of the newest decision, even if that has been deleted since.
+	lastDecision partition.Position
+	// lastDecisionTick is the value of ticks when the table has last gained a decision.
 	lastDecisionTick uint64
-	// pauses are by name. paused counts them all.
-	pauses     map[string]*pause
+	// pauses has the pauses that are in force, by name.
+	pauses map[string]*pause
+	// pauseCount counts all pauses that have begun, and so gives each its serial number.
 	pauseCount uint64
 }
 
-// intent is an [Intent] in the log.
+// intent is an [Intent] that is in the log, with its position there.
 type intent struct {
 	Intent
 	position partition.Position
-	// tick is when this primary has learned of the intent.
+	// knownSince is the value of [Table.ticks] when this primary has appended or loaded the intent.
 	knownSince uint64
 }
 
-// decision is the record of a committed transaction. It is spent when no shares are left. The next
-// decision then takes its slot.
+// decision is the record with which a home commits a transaction. It has the writes to all locked
+// keys, so that a later primary of the home can still send them if the coordinator fails. A
+// transaction that gives up needs no record, and neither does one that writes no locked key.
+//
+// For example, "RENAME a b" has its home in the partition of b. One log entry there sets b, and
+// stores the decision "transaction 5.3.17 deletes a under the intent at LSN 12 of partition 2". The
+// transaction is committed as soon as this entry is.
 type decision struct {
-	id        ID
-	position  partition.Position
+	id       ID
+	position partition.Position
+	// writeSets are those that their partitions have not confirmed yet. The stored record keeps all.
 	writeSets []writeSet
 }
 
-// spent and unfinished are both false for a free slot.
-func (d *decision) finished() bool   { return d != nil && len(d.writeSets) == 0 }
+// finished reports whether all partitions have applied the writes of the decision. It is then no
+// longer needed, and the next decision may overwrite it. finished is false for nil, an unused slot.
+func (d *decision) finished() bool { return d != nil && len(d.writeSets) == 0 }
+
+// unfinished reports whether a partition has yet to confirm that it has applied its writes. It is
+// false for nil, an unused slot.
 func (d *decision) unfinished() bool { return d != nil && len(d.writeSets) > 0 }
 
-// NewTable returns the table of a primary that has begun to serve. The caller passes all committed
-// records to [Table.Load] before it uses the table.
+// NewTable returns the empty table of a primary that has begun to serve in an epoch. The caller
+// passes all committed intents and decisions to [Table.Load] before it uses the table.
 func NewTable(partitionID uint32, epoch uint64) *Table {
 	return &Table{
 		partition: partitionID,
@@ -94,7 +122,9 @@ func NewTable(partitionID uint32, epoch uint64) *Table {
 // Epoch returns the epoch for which the table is valid.
 func (t *Table) Epoch() uint64 { return t.epoch }
 
-// Load adds a value of [IntentSpace] or [DecisionSpace], with its version.
+// Load adds a stored intent or decision to a new table. key and value are from [IntentSpace] or
+// [DecisionSpace]. at is the version of the value, which is the log position at which it was
+// written.
 func (t *Table) Load(key, value []byte, at partition.Position) error {
 	if err := t.load(key, value, at); err != nil {
 		return fmt.Errorf("the record %x of a transaction: %w", key, err)
@@ -127,9 +157,12 @@ func (t *Table) load(key, value []byte, at partition.Position) error {
 	return nil
 }
 
-// Effects completes the evaluation of a step with the records to write. The table does not have
-// them yet, so the caller may still give up. The caller holds the lock of the log until [Table.Appended].
-// logEnd is the LSN of the last entry.
+// Effects completes x, the result of evaluating a step, with all that depends on the table. It adds
+// the intent or decision that the step writes or deletes, and computes the answers to [Inquire],
+// [Drain] and [Resume]. logEnd is the LSN of the last entry in the log.
+//
+// The table shows the new records only after [Table.Appended], so the caller may still give up. It
+// holds the mutex of the log across both calls, so that no other step chooses the same slot.
 func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -141,7 +174,9 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 		t.removeIntent(s, x)
 	case Inquire:
 		s.confirmed = !t.isRunning(s.id) && !t.hasWritesFor(s.id, s.position)
-		x.After = t.lastStepLSN // the keys that a transaction has only read stay locked until its commit
+		// A coordinator may have stopped after it has appended its entry. The keys that it has only
+		// read have no write set, but must stay locked until that entry is committed.
+		x.After = t.lastStepLSN // the answer must wait for that commit
 	case Drain:
 		s.position = t.drainedPause(s.owner)
 	case Resume:
@@ -159,7 +194,9 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 	}
 }
 
-// addIntent makes a Lock write its intent, unless an earlier attempt of the step has done so.
+// addIntent adds the intent of a [Lock] or [TryLock] to its effects. If the step is a repetition
+// and its intent exists, it adds nothing. The step then answers with the position of that intent,
+// once it is committed.
 func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 	if stored := t.intentOf(s); stored != nil {
 		s.position = stored.position
@@ -168,7 +205,10 @@ func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 	}
 	slot := lowestFreeSlot(t.intents, 0, func(i *intent) bool { return i == nil })
 	s.slots = []uint32{slot}
-	if s.spareVersions > 0 { // the deletions of expired values come before the first spare version
+	// The effects so far delete expired values that the step has found. They get the position of the
+	// first spare entry as their version (see [Step.SpareEntries]). With that of the intent, they
+	// would seem newer than the writes of the transaction that get spare versions.
+	if s.spareVersions > 0 {
 		for i := range x.Effects() {
 			x.Effects()[i].Version = partition.Position{Epoch: t.epoch, LSN: logEnd + 1}
 		}
@@ -178,7 +218,8 @@ func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 	x.SetEffects(append(x.Effects(), set))
 }
 
-// removeIntent makes a Finish write its effects and delete its intent, unless the intent is gone.
+// removeIntent gives a [Finish] its effects: the writes of the transaction, and the deletion of the
+// intent. If the intent is gone, an earlier Finish has done both, and this one writes nothing.
 func (t *Table) removeIntent(s *Step, x *execute.Execution) {
 	slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.position == s.position })
 	if slot < 0 {
@@ -190,7 +231,10 @@ func (t *Table) removeIntent(s *Step, x *execute.Execution) {
 	x.SetEffects(append(slices.Clip(s.effects), deletion))
 }
 
-// decisionEffects replaces the effects for locked keys by the decision that has them.
+// decisionEffects returns what a [Decide] appends to the log of the home. all are the writes of the
+// commands. Those to keys without an intent, which are in the home, stay as they are. Those to
+// locked keys are sorted into s.writeSets, and replaced by one effect that stores them as the
+// [decision].
 func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Effect) {
 	s.writeSets = nil
 	for _, e := range all {
@@ -207,18 +251,24 @@ func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Ef
 		e.Version = e.VersionIn(remote.Version)
 		s.writeSets[i].effects = append(s.writeSets[i].effects, e)
 	}
-	if len(s.writeSets) == 0 || !t.isRunning(s.id) { // a reader has no locks, and starts again with them
+	// The attempt is not running if the step is from [Table.Read]. That has no locks, so it must not
+	// write to other partitions, not even to delete an expired value. It finds s.writeSets, and fails
+	// with [ErrChanged].
+	if len(s.writeSets) == 0 || !t.isRunning(s.id) {
 		return local
 	}
 	slot := lowestFreeSlot(t.decisions, 1, func(d *decision) bool { return !d.unfinished() })
 	s.slots = []uint32{slot}
 	record := encodeDecision(s.id, s.writeSets)
-	// The decision may outlive the memory of the request.
+	// The write sets point into the memory of the request, which the decision may outlive. Decoding
+	// makes them point into the record.
 	_, s.writeSets, _ = decodeDecision(record)
 	return append(local, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, slot), Value: record})
 }
 
-// forgetEffects deletes spent decisions, and keeps the position of the last one in slot 0.
+// forgetEffects returns the effects of a [Forget]: the deletions of the decisions that all
+// partitions have applied. One more effect stores the position of the newest decision in slot 0 of
+// [DecisionSpace], so that the next primary still knows it.
 func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
 	for slot, d := range t.decisions {
 		if d.finished() && len(effects) < maxForgotten {
@@ -232,10 +282,12 @@ func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
 	return append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, 0), Version: t.lastDecision})
 }
 
-// maxForgotten limits the deletions in one entry.
+// maxForgotten limits the decisions that one [Forget] deletes, and so the size of its log entry.
 const maxForgotten = 1024
 
-// Appended records that the effects of a step are in the log, and in p.
+// Appended updates the table after the primary has appended the entry of a step at a position. For
+// example, the keys of a [Lock] are locked from now on. p has the partition's uncommitted writes,
+// which include those of the entry.
 func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -252,7 +304,9 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 			t.lock(slot, Intent{ID: s.id, Keys: keys}, at)
 		case Finish:
 			if len(s.effects) > 0 {
-				p.Placed(at.LSN) // the transaction is committed, so no read may miss its writes
+				// A read may normally ignore uncommitted writes. But these belong to a transaction that has
+				// committed in its home, so reads must see them, and wait for this entry.
+				p.Placed(at.LSN)
 			}
 			t.unlock(slot)
 		case Decide:
@@ -294,7 +348,8 @@ func (t *Table) noteDecision(at partition.Position) {
 	}
 }
 
-// intentOf returns the intent that an earlier attempt of the same step has stored, or nil.
+// intentOf returns the intent that a repeated [Lock] or [TryLock] has stored when it first arrived,
+// or nil. One key is enough to find it, because a step locks all its keys or none.
 func (t *Table) intentOf(s *Step) *intent {
 	if len(s.Plan.Keys) == 0 {
 		return nil
@@ -306,15 +361,19 @@ func (t *Table) intentOf(s *Step) *intent {
 	return held
 }
 
+// isRunning reports whether the coordinator of an attempt is still at work on this primary. An
+// attempt of an earlier epoch never is.
 func (t *Table) isRunning(id ID) bool { return id.Epoch == t.epoch && t.running[id.Seq] }
 
-// owes reports whether a decision has effects for an intent.
+// hasWritesFor reports whether the decision of a transaction has unconfirmed writes for the intent
+// at a log position.
 func (t *Table) hasWritesFor(id ID, intent partition.Position) bool {
 	d := t.decisionOf(id)
 	return d != nil && slices.ContainsFunc(d.writeSets, func(s writeSet) bool { return s.intent == intent })
 }
 
-// free returns the lowest slot from first on that is unused.
+// lowestFreeSlot returns the lowest index, from first on, whose record is unused. If there is none,
+// it returns the index after the last.
 func lowestFreeSlot[T any](slots []T, first int, unused func(T) bool) uint32 {
 	if i := slices.IndexFunc(slots[first:], unused); i >= 0 {
 		return uint32(first + i)
@@ -322,7 +381,7 @@ func lowestFreeSlot[T any](slots []T, first int, unused func(T) bool) uint32 {
 	return uint32(len(slots))
 }
 
-// put stores a record in a slot, and adds free slots before it if necessary.
+// putInSlot stores a record at an index. If slots is too short, it grows by nil entries.
 func putInSlot[T any](slots []*T, slot uint32, record *T) []*T {
 	for len(slots) <= int(slot) {
 		slots = append(slots, nil)

@@ -9,37 +9,49 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// MaxGroupKeys and MaxGroupBytes limit the requests of a group, so that their effects usually fit
-// into one log entry.
+// MaxGroupKeys and MaxGroupBytes limit the number of keys and the size of the requests that are
+// joined into one group, so that their writes usually fit into one log entry. A single request may
+// be larger.
 const (
 	MaxGroupKeys  = 2048
 	MaxGroupBytes = 512 << 10
 )
 
-// Waitlist makes groups of the transactions that one node coordinates. A transaction holds its keys
-// for two commits. Those that want one of these keys meanwhile wait here, and then run as one.
+// Waitlist joins transactions that want the same keys into one [Group]. Each node has one, for the
+// transactions that it coordinates.
 //
-// Safety does not depend on the waitlist, because every group takes locks. It is safe for concurrent use.
+// A transaction keeps its keys locked for two commits, so transactions on a popular key would
+// follow each other slowly. So a group that starts claims its keys: it notes them in the waitlist.
+// A later [Submission] that wants a claimed key waits here. When the group has ended, those that
+// have waited for its keys run together as the next group.
+//
+// Claims only make the store faster. Correctness does not depend on them, because every group still
+// locks its keys in the partitions. A waitlist is safe for concurrent use.
 //
 // Invariants:
-//   - claimed has the keys that the running groups lock, if they have waited for their turn. Requests
-//     on a key in their home need no group, because they share its commits anyway.
-//   - wanted has at least the keys of the waiting submissions. No later submission begins a group with them.
-//   - A submission that leaves before its group is sealed is never executed.
+//   - claimed has the keys of each group with hasClaims. A single request normally claims no keys
+//     in its home: it does not lock them, so other requests can use them meanwhile.
+//   - wanted has at least the keys of the waiting submissions. A later submission with such a key
+//     does not start a group of its own, so it cannot starve those that wait.
+//   - A submission whose caller gives up before [Group.seal] is never executed.
 type Waitlist struct {
 	start       func(*Group)
 	partitionOf func(key []byte) uint32
 	seed        maphash.Seed
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// claimed has the group that has claimed each key, by the hash of the key.
 	claimed map[uint64]*Group
-	wanted  map[uint64]bool
-	// waiting is in the order of arrival.
+	// wanted has the hashes of the keys that waiting submissions use.
+	wanted map[uint64]bool
+	// waiting has the submissions without a group, in the order of their arrival. One that is sent
+	// back by [Group.requeue] goes first.
 	waiting []*Submission
 }
 
-// NewWaitlist returns an empty waitlist. start makes another task pass the group to
-// [Table.Coordinate] or [Group.Fail]. It must not block.
+// NewWaitlist returns an empty waitlist. It calls start for each group that is ready to run, while
+// it holds its mutex. So start must not block: it hands the group to another task, which calls
+// [Table.Coordinate], or [Group.Fail] if it cannot.
 func NewWaitlist(start func(*Group), partitionOf func(key []byte) uint32) *Waitlist {
 	return &Waitlist{
 		start:       start,
@@ -50,7 +62,9 @@ func NewWaitlist(start func(*Group), partitionOf func(key []byte) uint32) *Waitl
 	}
 }
 
-// Join starts a submission now if its keys are free, and otherwise with the next group that has them.
+// Join adds a submission. It starts at once if no running group has claimed one of its keys, and no
+// earlier submission waits for one. Otherwise it waits, and runs in a later group. The caller waits
+// for [Submission.Wake], and then calls [Waitlist.Result].
 func (w *Waitlist) Join(s *Submission) {
 	for _, request := range s.Requests {
 		s.bytes += message.RequestBytes(request.Request)
@@ -62,7 +76,10 @@ func (w *Waitlist) Join(s *Submission) {
 			}
 		}
 	}
-	if len(s.Requests) == 1 && s.Requests[0].Extends { // the script stands for the keys that it will find
+	// The undeclared keys of a script are not known yet, but calls of the same script probably use
+	// the same ones. So the source of the script counts as a key, which brings these calls into one
+	// group.
+	if len(s.Requests) == 1 && s.Requests[0].Extends {
 		s.keys = append(s.keys, maphash.Bytes(w.seed, s.Requests[0].FirstScript()))
 	}
 	w.mu.Lock()
@@ -70,7 +87,9 @@ func (w *Waitlist) Join(s *Submission) {
 	w.begin(w.place(s, nil))
 }
 
-// StartAlone starts a submission now, and without others. It takes the place of Join.
+// StartAlone is like [Waitlist.Join], but starts the submission at once, in a group of its own. It
+// ignores the keys that other groups have claimed, and claims none. It is for a request that must
+// not share a group, such as one that holds a [reservation].
 func (w *Waitlist) StartAlone(s *Submission) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -79,14 +98,17 @@ func (w *Waitlist) StartAlone(s *Submission) {
 	w.start(g)
 }
 
-// Result returns one answer for each request of a submission, or an error for all. done is false until then.
+// Result returns the result of a submission: one answer for each request, or one error for all.
+// done is false while there is no result yet.
 func (w *Waitlist) Result(s *Submission) (answers []command.Answer, done bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return s.answers, s.ended, s.err
 }
 
-// Leave removes a submission whose caller gives up. It reports whether the submission may be executed.
+// Leave withdraws a submission whose caller gives up, for example at its deadline. It returns false
+// if the requests are certain never to take effect. It returns true if it is too late for that,
+// because the home has begun to append the writes of their group.
 func (w *Waitlist) Leave(s *Submission) (mayExecute bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -98,7 +120,8 @@ func (w *Waitlist) Leave(s *Submission) (mayExecute bool) {
 	return s.group.sealed
 }
 
-// regroup starts the waiting submissions whose keys have become free.
+// regroup goes through the waiting submissions in order, makes groups of those whose keys have
+// become free, and starts these groups. It drops the submissions whose callers have given up.
 func (w *Waitlist) regroup() {
 	if len(w.waiting) == 0 {
 		return
@@ -115,7 +138,12 @@ func (w *Waitlist) regroup() {
 	w.begin(forming)
 }
 
-// place adds a submission to one of the groups that are forming, to a new one, or to the waiting submissions.
+// place finds the place for a submission. forming are the new groups that have not started yet, and
+// so can still grow. place returns them, with any that it adds.
+//   - If no key of the submission is claimed or waited for, it begins a new group.
+//   - If its claimed keys all belong to one forming group, and that accepts it, it joins that
+//     group.
+//   - Otherwise it waits.
 func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 	g, several := w.claimant(s)
 	switch {
@@ -127,6 +155,8 @@ func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 		return forming
 	}
 	g.add(s)
+	// A single request claims only the keys outside its home, because it locks no others. When a
+	// second submission joins, the group claims the remaining keys of the first.
 	switch {
 	case len(g.Submissions) == 2:
 		w.claim(g, g.Submissions[0].keys)
@@ -139,7 +169,7 @@ func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 	return forming
 }
 
-// wait gives a submission a place among the waiting ones.
+// wait inserts a submission into the list of the waiting ones, at the index place.
 func (w *Waitlist) wait(s *Submission, place int) {
 	w.waiting = slices.Insert(w.waiting, place, s)
 	for _, key := range s.keys {
@@ -147,17 +177,21 @@ func (w *Waitlist) wait(s *Submission, place int) {
 	}
 }
 
+// isWanted reports whether a waiting submission uses one of the keys, which are given as hashes.
 func (w *Waitlist) isWanted(keys []uint64) bool {
 	return len(w.waiting) > 0 && slices.ContainsFunc(keys, func(key uint64) bool { return w.wanted[key] })
 }
 
+// claim notes that a group uses some keys, so that later submissions with one of them join it or
+// wait for it.
 func (w *Waitlist) claim(g *Group, keys []uint64) {
 	for _, key := range keys {
 		w.claimed[key] = g
 	}
 }
 
-// claimant returns a group that has claimed a key of the submission, or nil.
+// claimant returns a running or forming group that has claimed a key of the submission (see
+// [Waitlist]), or nil. several is set if more than one group has.
 func (w *Waitlist) claimant(s *Submission) (g *Group, several bool) {
 	for _, key := range s.keys {
 		other := w.claimed[key]
@@ -171,7 +205,8 @@ func (w *Waitlist) claimant(s *Submission) (g *Group, several bool) {
 	return g, false
 }
 
-// keysIn returns a text that is the same for submissions with the same keys in a partition, or "" for none.
+// keysIn returns the keys that a submission has in a partition, joined into one string that can be
+// compared with that of another submission. It returns "" if there are none.
 func (w *Waitlist) keysIn(partition uint32, s *Submission) string {
 	var text []byte
 	for _, request := range s.Requests {
@@ -190,7 +225,8 @@ func (w *Waitlist) begin(groups []*Group) {
 	}
 }
 
-// release frees the keys that a group has claimed, and starts the submissions that wait for them.
+// release removes the claims of a group that has ended (see [Waitlist]), and starts the submissions
+// that wait for its keys. A second call does nothing.
 func (w *Waitlist) release(g *Group) {
 	if !g.hasClaims {
 		return
