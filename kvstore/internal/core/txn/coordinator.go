@@ -183,8 +183,8 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 }
 
 // finish is the second phase of the commit. It sends a [Finish] for each lock, which unlocks the
-// keys and applies their write set, if there is one. Without write sets, it aborts the attempt.
-// lazy becomes [Step.Lazy].
+// keys and applies their [writeSet], if there is one. Without write sets, it only unlocks, as for
+// an attempt that gives up. lazy becomes [Step.Lazy].
 //
 // It ignores errors, and skips the locks that have failed. [Table.Recover] deals with any intent
 // that remains.
@@ -221,8 +221,8 @@ func (t *Table) begin(cluster Cluster) (ID, error) {
 	}
 }
 
-// tryBegin registers a new attempt as running. If the partition is paused, it returns false, and an
-// ID that has only the home and the epoch.
+// tryBegin registers a new attempt of a transaction as running. During a [pause] it returns false,
+// and an ID that has only the home and the epoch.
 func (t *Table) tryBegin() (id ID, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -107,12 +107,14 @@ func (c *coordinator) awaitPrimaries() error {
 	return nil
 }
 
-// tryLocks sends a [TryLock] to the partitions of parts, all at once, and appends the steps to
-// locks. None of them waits, so their order cannot cause a deadlock.
+// tryLocks sends a [TryLock] for each [part], all at once, and appends the steps to locks. None of
+// them waits, so their order cannot cause a deadlock.
 //
-// It returns [errRetry] if the next attempt can do better by waiting in some partitions, and adds
-// these to waitsIn. That is so if the keys were busy, or if their values were larger than the
-// step's fraction of the byte budget. Any other error ends the group, unless it is [Group.Patient].
+// It returns [errRetry] if the next attempt can do better with a waiting [Lock] in some partitions,
+// and adds these to waitsIn. That is so if the keys were busy. It is also so if their values were
+// too large: steps that are sent at once divide the bytes that a transaction may fetch, while a
+// Lock may use all that are left. Any other error ends the attempts, unless the group is
+// [Group.Patient].
 func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, error) {
 	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks), c.requests)
 	locks = append(locks, tries...)

@@ -66,7 +66,7 @@ func checkSize(wants []command.State) error {
 	return nil
 }
 
-// split takes the part of the home out of parts. It returns the parts of the other partitions, and
+// split takes the [part] of the home out of parts. It returns those of the other partitions, and
 // the keys in the home, which may be none.
 func split(parts []part, home uint32) (others []part, local []command.State) {
 	byPartition := func(p part, id uint32) int { return cmp.Compare(p.partition, id) }
@@ -90,8 +90,9 @@ func fetchStep(kind Kind, id ID, p part, budget int, requests *command.Group) *S
 	return s
 }
 
-// fetchAtOnce sends a [fetchStep] to the partition of each part, all at once, and returns the steps
-// with their answers. Each may fetch an equal fraction of the budget of bytes.
+// fetchAtOnce sends a [fetchStep] for each [part] to its partition, all at once, and returns the
+// steps with their answers. budget limits the bytes of all values, and each step gets an equal
+// fraction.
 func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, requests *command.Group) []*Step {
 	steps := make([]*Step, len(parts))
 	for i, p := range parts {
@@ -143,12 +144,13 @@ func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*co
 	return byName
 }
 
-// skipped reports whether the answer lacks a value that did not fit into the budget.
+// skipped reports whether the answer to the step lacks a value, because the values of its keys have
+// more bytes than the step may fetch: see [command.Fetch.Budget].
 func (s *Step) skipped() bool {
 	return slices.ContainsFunc(s.fetch.States, func(s command.State) bool { return s.Skipped })
 }
 
-// fetched returns the size of the values in the answer.
+// fetched returns the total size of the values in the answer to the step.
 func (s *Step) fetched() (bytes int) {
 	for i := range s.fetch.States {
 		bytes += len(s.fetch.States[i].Data)

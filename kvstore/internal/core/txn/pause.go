@@ -113,8 +113,9 @@ func (t *Table) drain(name string) bool {
 	return p.drained
 }
 
-// drainedPause returns the answer to a [Drain]: the serial number of the pause, if that is still in
-// force and all earlier transactions have finished. Otherwise it returns zero, which no pause has.
+// drainedPause returns the answer to a [Drain]: the [pause.serial] of the pause with a name, if
+// that is still in force and all earlier transactions have finished. Otherwise it returns zero,
+// which no pause has.
 func (t *Table) drainedPause(name string) partition.Position {
 	if p := t.pauses[name]; p != nil && p.drained {
 		return p.serial

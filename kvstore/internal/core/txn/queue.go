@@ -15,7 +15,7 @@ var ErrOtherEpoch = errors.New("the step belongs to another primary")
 // to wait for its keys. The caller sets the exported fields.
 type Waiter struct {
 	Plan *command.Plan
-	// Step is nil unless the plan is that of a step of a transaction. For example, it is nil for a
+	// Step is the step of a transaction that Plan belongs to. It is nil for other work, such as a
 	// GET.
 	Step *Step
 	// Wake is called when [Table.Enter] may succeed. It must not block, or use the table.

@@ -100,19 +100,19 @@ func DecodeIntent(b []byte) (Intent, error) {
 // its [decision], and sends it to the partition of the intent in a [Finish].
 type writeSet struct {
 	partition uint32
-	// intent is the position of the intent in the log of that partition.
+	// intent identifies the intent, by its position in the log of the partition that stores it.
 	intent  partition.Position
 	effects []effect.Effect
 }
 
-// isFor reports whether the write set belongs to the intent at a position in the log of a
+// isFor reports whether these are the writes for the intent at a position in the log of a
 // partition.
 func (s writeSet) isFor(partitionID uint32, intent partition.Position) bool {
 	return s.partition == partitionID && s.intent == intent
 }
 
-// indexOfWriteSet returns the index of the write set for an intent, or -1 if the transaction writes
-// none of the intent's keys.
+// indexOfWriteSet returns the index of the [writeSet] for an intent, or -1 if the transaction
+// writes none of the intent's keys.
 func indexOfWriteSet(writeSets []writeSet, partitionID uint32, intent partition.Position) int {
 	return slices.IndexFunc(writeSets, func(s writeSet) bool { return s.isFor(partitionID, intent) })
 }

@@ -73,8 +73,9 @@ func (t *Table) Recover(cluster Cluster, committed uint64) {
 	cluster.Do(releases...)
 }
 
-// recoverySteps returns a [Finish] for each write set of a committed decision whose coordinator has
-// stopped, an [Inquire] for each old intent, and a [Forget] if one is due.
+// recoverySteps returns the steps that [Table.Recover] begins with. These are a [Finish] for each
+// [writeSet] of a committed decision whose coordinator has stopped, an [Inquire] for each intent
+// that is older than [inquireTicks], and a [Forget] if one is due.
 func (t *Table) recoverySteps(committed uint64) []*Step {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -110,7 +111,7 @@ func (s writeSet) finish(id ID) *Step {
 	return step
 }
 
-// finish executes steps. For each [Finish] that succeeds, it removes the write set from its
+// finish executes steps. For each [Finish] that succeeds, it removes the [writeSet] from its
 // decision, because the partition has now committed these writes.
 func (t *Table) finish(cluster Cluster, steps []*Step) {
 	cluster.Do(steps...)

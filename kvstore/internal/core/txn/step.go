@@ -60,7 +60,8 @@ const (
 // same epoch. Such a step is never sent to another node, and fails if the primary has changed.
 func (k Kind) Local() bool { return k >= Await }
 
-// Waits reports whether the step may have to wait for other transactions.
+// Waits reports whether a step of this kind may have to wait in a queue, or for the end of other
+// transactions. A slow answer to it is then no sign that its primary has failed.
 func (k Kind) Waits() bool {
 	return k == Lock || k == Reserve || k == Drain || k == Await || k == Decide
 }
@@ -70,8 +71,8 @@ func (k Kind) Waits() bool {
 // step fails at once, and does not wait for the failover.
 func (k Kind) Optional() bool { return k == TryLock || k == Finish || k == Inquire || k == Resume }
 
-// ErrBusy is the answer to a step that may not wait, such as a [TryLock], if its keys are locked,
-// reserved, or promised to an earlier request. The step has changed nothing.
+// ErrBusy is the answer to a step that may not wait, such as a [TryLock], if one of its keys is
+// locked or reserved, or an earlier request waits for it. The step has changed nothing.
 var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the keys")
 
 // Step is one message of the two-phase commit to the primary of a partition, for example "lock the
@@ -106,7 +107,8 @@ type Step struct {
 	// owner is the [command.Request.Owner] of the client's request, which lets the step make or use
 	// that client's reservations. In [Pause], [Drain] and [Resume], it is the name of the pause.
 	owner string
-	// fetch has the keys that the step reads, and receives their states. It is the work of Plan.
+	// fetch has the keys that the step reads, and receives their values, versions and expiry. It is
+	// the work of Plan, except in a [Decide] or a [Pages].
 	fetch command.Fetch
 	// spareVersions is the number of log entries that a [Lock] or [TryLock] appends before its
 	// intent, only to get more versions for the keys: see [Step.SpareEntries].

@@ -48,7 +48,7 @@ type Table struct {
 	intents []*intent
 	// locked has the intent that locks each key.
 	locked map[string]*intent
-	// reserved has the reservation of each reserved key.
+	// reserved has the keys on which a client has priority for a moment: see [reservation].
 	reserved map[string]reservation
 	// queues has the requests and steps that wait for each key.
 	queues map[string][]*Waiter
@@ -62,15 +62,16 @@ type Table struct {
 	seq uint64
 	// running has the Seq of each attempt whose coordinator is still at work.
 	running map[uint64]bool
-	// decisions are indexed by their slot, like intents.
+	// decisions are indexed by their slot, the number in the key of the record: see [DecisionSpace].
 	decisions []*decision
 	// lastDecision is the log position of the newest decision, even if that has been deleted since.
 	lastDecision partition.Position
 	// lastDecisionTick is the value of ticks when the table has last gained a decision.
 	lastDecisionTick uint64
-	// pauses has the pauses that are in force, by name.
+	// pauses has each [pause] that is in force, by name. No transaction begins while there is one.
 	pauses map[string]*pause
-	// pauseCount counts all pauses that have begun, and so gives each its serial number.
+	// pauseCount counts the pauses that have begun in this epoch, which gives each its
+	// [pause.serial].
 	pauseCount uint64
 }
 
@@ -92,16 +93,18 @@ type intent struct {
 type decision struct {
 	id       ID
 	position partition.Position
-	// writeSets are those that their partitions have not confirmed yet. The stored record keeps all.
+	// writeSets has the writes that participants have not confirmed yet. It shrinks with each
+	// successful [Finish], while the stored record keeps all.
 	writeSets []writeSet
 }
 
 // finished reports whether all partitions have applied the writes of the decision. It is then no
-// longer needed, and the next decision may overwrite it. finished is false for nil, an unused slot.
+// longer needed, and the next decision may overwrite it. finished is false for nil, an unused
+// element of [Table.decisions].
 func (d *decision) finished() bool { return d != nil && len(d.writeSets) == 0 }
 
-// unfinished reports whether a partition has yet to confirm that it has applied its writes. It is
-// false for nil, an unused slot.
+// unfinished reports whether a partition has yet to confirm that it has applied the writes of the
+// decision. It is false for nil, an unused element of [Table.decisions].
 func (d *decision) unfinished() bool { return d != nil && len(d.writeSets) > 0 }
 
 // NewTable returns the empty table of a primary that has begun to serve in an epoch. The caller
@@ -162,7 +165,8 @@ func (t *Table) load(key, value []byte, at partition.Position) error {
 // [Drain] and [Resume]. logEnd is the LSN of the last entry in the log.
 //
 // The table shows the new records only after [Table.Appended], so the caller may still give up. It
-// holds the mutex of the log across both calls, so that no other step chooses the same slot.
+// holds the mutex of the log across both calls, so that no other step chooses the same key for its
+// record.
 func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -372,8 +376,9 @@ func (t *Table) hasWritesFor(id ID, intent partition.Position) bool {
 	return d != nil && slices.ContainsFunc(d.writeSets, func(s writeSet) bool { return s.intent == intent })
 }
 
-// lowestFreeSlot returns the lowest index, from first on, whose record is unused. If there is none,
-// it returns the index after the last.
+// lowestFreeSlot chooses the slot for a new intent or decision: see [IntentSpace]. It returns the
+// lowest index, from first on, that is unused. If there is none, it returns the index after the
+// last.
 func lowestFreeSlot[T any](slots []T, first int, unused func(T) bool) uint32 {
 	if i := slices.IndexFunc(slots[first:], unused); i >= 0 {
 		return uint32(first + i)

@@ -40,7 +40,8 @@ type Waitlist struct {
 	seed        maphash.Seed
 
 	mu sync.Mutex
-	// claimed has the group that has claimed each key, by the hash of the key.
+	// claimed has the group that uses each key, by the hash of the key. Later submissions with this
+	// key wait for that group.
 	claimed map[uint64]*Group
 	// wanted has the hashes of the keys that waiting submissions use.
 	wanted map[uint64]bool
@@ -190,8 +191,9 @@ func (w *Waitlist) claim(g *Group, keys []uint64) {
 	}
 }
 
-// claimant returns a running or forming group that has claimed a key of the submission (see
-// [Waitlist]), or nil. several is set if more than one group has.
+// claimant returns a group that has claimed one of the submission's keys, or nil: see [Waitlist]
+// for claims. The group may be running, or about to start. several is set if there is more than
+// one.
 func (w *Waitlist) claimant(s *Submission) (g *Group, several bool) {
 	for _, key := range s.keys {
 		other := w.claimed[key]
