@@ -44,10 +44,11 @@ func (s *store) evaluate(text string) command.Outcome {
 	for word := range strings.FieldsSeq(text) {
 		args = append(args, []byte(word))
 	}
-	var plan command.Plan
-	if err := plan.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
+	var request command.Request
+	if err := request.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
 		s.t.Fatalf("%.60s: %v", text, err)
 	}
+	plan := request.Plan()
 	s.reads = 0
 	s.now.Seed++
 	outcome, err := new(command.Tx).Evaluate(&plan, s.now, s, nil)
