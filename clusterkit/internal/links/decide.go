@@ -10,18 +10,19 @@ import (
 
 // Decide returns the roles of the servers that should leave work to others.
 //
-// It chooses the best group of servers that all reach each other. The other servers stay out.
-// Within that group it chooses the best one without slow links, and the rest is avoided. A group
-// needs a majority of the voters. If there is none, standing aside would not help, and no server does.
+// It chooses the best [clique], which is a set of servers that all reach each other. The other
+// servers stay out. Within that clique it chooses the best one without slow links, and the rest is
+// avoided. A clique needs a majority of the voters. If there is none, standing aside would not help,
+// and no server does.
 func Decide(v *View) map[string]Role {
 	roles := map[string]Role{}
 	running := v.running()
 	cuts := v.uselessLinks()
-	connected := v.bestGroup(running, cuts)
+	connected := v.bestClique(running, cuts)
 	if connected == nil {
 		return roles
 	}
-	if fast := v.bestGroup(connected, v.slowLinks()); fast != nil {
+	if fast := v.bestClique(connected, v.slowLinks()); fast != nil {
 		for _, server := range connected.without(fast...) {
 			roles[server] = Role{Avoided: true, Follows: true}
 		}
@@ -36,10 +37,10 @@ func Decide(v *View) map[string]Role {
 	return roles
 }
 
-// hasLastCopy reports whether a group lacks a partition that the server has.
-func (v *View) hasLastCopy(server string, group servers) bool {
-	joined := append(slices.Clone(group), server)
-	return v.copiesIn(joined).complete > v.copiesIn(group).complete
+// hasLastCopy reports whether the members lack a partition that the server has.
+func (v *View) hasLastCopy(server string, members servers) bool {
+	joined := append(slices.Clone(members), server)
+	return v.copiesIn(joined).complete > v.copiesIn(members).complete
 }
 
 // chooseLeaderFor keeps the Raft leadership from the servers that cannot renew the session of a
@@ -79,16 +80,16 @@ func (v *View) isAwaited(server string) bool {
 	})
 }
 
-// maxGroups limits the search, whose effort can double with each bad link. It tries large groups first.
-const maxGroups = 256
+// maxCliques limits the search, whose effort can double with each bad link. It tries large cliques first.
+const maxCliques = 256
 
-// bestGroup returns the best subset of the candidates that has a majority and no bad link, or nil.
-func (v *View) bestGroup(candidates servers, bad badLinks) servers {
-	var best *group
+// bestClique returns the best subset of the candidates that has a majority and no bad link, or nil.
+func (v *View) bestClique(candidates servers, bad badLinks) servers {
+	var best *clique
 	tried := 0
 	var search func(members servers)
 	search = func(members servers) {
-		if tried >= maxGroups || !v.hasMajority(members) {
+		if tried >= maxCliques || !v.hasMajority(members) {
 			return
 		}
 		worst, found := members.worst(bad)
@@ -98,8 +99,8 @@ func (v *View) bestGroup(candidates servers, bad badLinks) servers {
 			return
 		}
 		tried++
-		if g := v.rate(members); best == nil || g.compare(best) > 0 {
-			best = g
+		if c := v.rate(members); best == nil || c.compare(best) > 0 {
+			best = c
 		}
 	}
 	search(candidates)
@@ -120,8 +121,9 @@ func (s servers) worst(bad badLinks) (worst string, found bool) {
 	return worst, most > 0
 }
 
-// group is a set of servers without bad links, and what speaks for it.
-type group struct {
+// clique is a set of servers without bad links among them, with the counts by which it is ranked.
+// For example, if only the link between a and b is cut, a and c form a clique, and so do b and c.
+type clique struct {
 	members servers
 	copies
 	// lossless counts the members whose links mostly lose no packets.
@@ -132,33 +134,33 @@ type group struct {
 	leads int
 }
 
-func (v *View) rate(members servers) *group {
-	g := &group{members: members, copies: v.copiesIn(members)}
+func (v *View) rate(members servers) *clique {
+	c := &clique{members: members, copies: v.copiesIn(members)}
 	for _, server := range members {
 		report := v.Reports[server]
 		if !report.Lossy {
-			g.lossless++
+			c.lossless++
 		}
 		if v.hasSession(server) && !report.Role.Avoided {
-			g.active++
+			c.active++
 		}
 		if server == v.Leader {
-			g.leads = 1
+			c.leads = 1
 		}
 	}
-	return g
+	return c
 }
 
-// compare is positive if g is better. Of two groups that serve equally well, the one that changes
+// compare is positive if c is better. Of two cliques that serve equally well, the one that changes
 // the fewest roles wins, so a choice stays once it is made.
-func (g *group) compare(other *group) int {
+func (c *clique) compare(other *clique) int {
 	return cmp.Or(
-		cmp.Compare(g.complete, other.complete),
-		cmp.Compare(g.writable, other.writable),
-		cmp.Compare(len(g.members), len(other.members)),
-		cmp.Compare(g.lossless, other.lossless),
-		cmp.Compare(g.active, other.active),
-		cmp.Compare(g.leads, other.leads),
-		slices.Compare(other.members, g.members),
+		cmp.Compare(c.complete, other.complete),
+		cmp.Compare(c.writable, other.writable),
+		cmp.Compare(len(c.members), len(other.members)),
+		cmp.Compare(c.lossless, other.lossless),
+		cmp.Compare(c.active, other.active),
+		cmp.Compare(c.leads, other.leads),
+		slices.Compare(other.members, c.members),
 	)
 }

@@ -90,27 +90,27 @@ func TestDecide(t *testing.T) {
 		view *View
 		want string
 	}{
-		"a healthy cluster":                  {three(), ""},
-		"a node that is down":                {three().down("c"), ""},
-		"a cut between followers":            {three().cut("bc"), "c out"},
-		"a choice stays":                     {three().cut("bc").edit("b", out), "b out"},
-		"two nodes have stood aside at once": {three().cut("bc").edit("b", out).edit("c", out), "c out"},
-		"the leader stays":                   {three().cut("ba"), "b out"},
-		"the ports of the leader":            {three().cut("ba", "ca"), "a out"},
-		"no majority would be left":          {three().down("a").cut("bc"), ""},
-		"every link is cut":                  {three().cut("ab", "bc", "ca"), ""},
-		"two nodes":                          {viewOf("ab", 2, "ab").cut("ab"), ""},
-		"the larger group, not the leader's": {viewOf("abcde", 2, "abc", "cde").cut("ad", "ae"), "a out"},
-		"the group with enough copies":       {viewOf("abcde", 2, "ae", "bcd").cut("de"), "d out"},
-		"the voters, not the larger group":   {viewOf("abcdefg", 2, "abcdefg").cut("af", "ag", "bf", "bg", "cf", "cg", "ad", "ae", "bd", "be", "cd", "ce"), "d out, e out, f out, g out"},
-		"an only copy keeps its session":     {viewOf("abc", 1, "a", "b", "c").cut("bc"), "b follows, c avoided"},
-		"and needs a leader that reaches it": {viewOf("abc", 1, "a", "b", "c").cut("ac"), "a follows, c avoided"},
-		"slow links of the leader":           {three().slow(far, "ba", "ca"), "a avoided"},
-		"one slow link":                      {three().slow(far, "bc"), "c avoided"},
-		"the node that loses most packets":   {three().slow(0, "ba").edit("a", func(r *Report) { r.Lossy = true }), "a avoided"},
-		"too slow for a lease":               {three().slow(time.Second, "ac", "bc"), "c out"},
-		"slow, but needed for the majority":  {three().down("a").slow(far, "bc"), ""},
-		"distant on purpose":                 {three().slow(far, "ac", "bc").edit("c", func(r *Report) { r.Distant = true }), ""},
+		"a healthy cluster":                   {three(), ""},
+		"a node that is down":                 {three().down("c"), ""},
+		"a cut between followers":             {three().cut("bc"), "c out"},
+		"a choice stays":                      {three().cut("bc").edit("b", out), "b out"},
+		"two nodes have stood aside at once":  {three().cut("bc").edit("b", out).edit("c", out), "c out"},
+		"the leader stays":                    {three().cut("ba"), "b out"},
+		"the ports of the leader":             {three().cut("ba", "ca"), "a out"},
+		"no majority would be left":           {three().down("a").cut("bc"), ""},
+		"every link is cut":                   {three().cut("ab", "bc", "ca"), ""},
+		"two nodes":                           {viewOf("ab", 2, "ab").cut("ab"), ""},
+		"the larger clique, not the leader's": {viewOf("abcde", 2, "abc", "cde").cut("ad", "ae"), "a out"},
+		"the clique with enough copies":       {viewOf("abcde", 2, "ae", "bcd").cut("de"), "d out"},
+		"the voters, not the larger clique":   {viewOf("abcdefg", 2, "abcdefg").cut("af", "ag", "bf", "bg", "cf", "cg", "ad", "ae", "bd", "be", "cd", "ce"), "d out, e out, f out, g out"},
+		"an only copy keeps its session":      {viewOf("abc", 1, "a", "b", "c").cut("bc"), "b follows, c avoided"},
+		"and needs a leader that reaches it":  {viewOf("abc", 1, "a", "b", "c").cut("ac"), "a follows, c avoided"},
+		"slow links of the leader":            {three().slow(far, "ba", "ca"), "a avoided"},
+		"one slow link":                       {three().slow(far, "bc"), "c avoided"},
+		"the node that loses most packets":    {three().slow(0, "ba").edit("a", func(r *Report) { r.Lossy = true }), "a avoided"},
+		"too slow for a lease":                {three().slow(time.Second, "ac", "bc"), "c out"},
+		"slow, but needed for the majority":   {three().down("a").slow(far, "bc"), ""},
+		"distant on purpose":                  {three().slow(far, "ac", "bc").edit("c", func(r *Report) { r.Distant = true }), ""},
 	} {
 		if got := describe(Decide(tc.view)); got != tc.want {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
@@ -118,8 +118,8 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// TestDecideFindsAServingGroupAndKeepsIt compares Decide with a search of all subsets.
-func TestDecideFindsAServingGroupAndKeepsIt(t *testing.T) {
+// TestDecideFindsAServingCliqueAndKeepsIt compares Decide with a search of all subsets.
+func TestDecideFindsAServingCliqueAndKeepsIt(t *testing.T) {
 	for seed := range uint64(400) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		letters := "abcdefghi"[:3+rng.IntN(7)]
@@ -133,9 +133,9 @@ func TestDecideFindsAServingGroupAndKeepsIt(t *testing.T) {
 			order := rng.Perm(len(letters))
 			v.cut(string([]byte{letters[order[0]], letters[order[1]]}))
 		}
-		serves := func(group servers) bool {
-			_, cut := group.worst(v.cuts())
-			return !cut && v.hasMajority(group) && v.copiesIn(group).writable == len(partitions)
+		serves := func(set servers) bool {
+			_, cut := set.worst(v.cuts())
+			return !cut && v.hasMajority(set) && v.copiesIn(set).writable == len(partitions)
 		}
 		largest := 0
 		for set := range uint(1) << len(letters) {
@@ -146,7 +146,7 @@ func TestDecideFindsAServingGroupAndKeepsIt(t *testing.T) {
 		roles := Decide(v)
 		kept := v.running().only(func(s string) bool { return !roles[s].Out })
 		if largest > 0 && (!serves(kept) || len(kept) != largest) {
-			t.Fatalf("seed %d: %v are kept, but a group of %d serves: %+v", seed, kept, largest, v.Reports)
+			t.Fatalf("seed %d: %v are kept, but a clique of %d serves: %+v", seed, kept, largest, v.Reports)
 		}
 		for server, role := range roles {
 			v.edit(server, func(r *Report) { r.Role = role })

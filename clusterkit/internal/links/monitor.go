@@ -178,7 +178,7 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	}
 	self := m.node.Server
 	var wanted Role
-	if cut, slow := s.Count(); cut+slow > 0 { // a node without bad links is in the best group
+	if cut, slow := s.Count(); cut+slow > 0 { // a node without bad links is in the best clique
 		wanted = Decide(&s.view)[self]
 	}
 	lease := cmp.Or(cluster.Map, new(topology.Map)).Config.LeaseDuration

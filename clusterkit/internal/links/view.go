@@ -98,36 +98,36 @@ func (v *View) addSlowLinks(to badLinks, minRoundTrip time.Duration) {
 	}
 }
 
-// hasMajority reports whether a group can elect a Raft leader.
-func (v *View) hasMajority(group servers) bool {
+// hasMajority reports whether a set of servers can elect a Raft leader.
+func (v *View) hasMajority(set servers) bool {
 	votes := 0
 	for _, voter := range v.Voters {
-		if group.has(voter) {
+		if set.has(voter) {
 			votes++
 		}
 	}
 	return votes > len(v.Voters)/2
 }
 
-// copies counts the partitions that a group could serve alone.
+// copies counts the partitions that a set of servers could serve alone.
 type copies struct {
-	// complete partitions have an in-sync copy in the group.
+	// complete partitions have an in-sync copy in the set.
 	complete int
 	// writable partitions also have enough members there to accept writes, once these have caught up.
 	writable int
 }
 
-func (v *View) copiesIn(group servers) (count copies) {
+func (v *View) copiesIn(set servers) (count copies) {
 	if v.Map == nil {
 		return count
 	}
-	inGroup := make(map[string]bool, len(group))
-	for _, server := range group {
-		inGroup[raftnode.NodeIDOf(server)] = true
+	inSet := make(map[string]bool, len(set))
+	for _, server := range set {
+		inSet[raftnode.NodeIDOf(server)] = true
 	}
 	inside := func(members []topology.Member) (n int) {
 		for _, member := range members {
-			if inGroup[member.Node] {
+			if inSet[member.Node] {
 				n++
 			}
 		}
