@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
 )
 
 // Check is like [Options.Validate], and also compares the options with the data directory. It
@@ -28,11 +29,8 @@ func (o Options) Check() error {
 // checkPurpose checks that the node has a cluster to return to, to create or to join,
 // and that the options match it.
 func (s *settings) checkPurpose(id datadir.Identity) error {
-	if id.Forking != "" {
-		return errPartlyForked(s.DataDir, id)
-	}
-	if len(id.Recovering) > 0 {
-		return errPartlyRecovered(s.DataDir, id)
+	if err := offline.CheckFinished(s.DataDir, id); err != nil {
+		return err
 	}
 	if id.ClusterUUID == "" && !s.Bootstrap && len(s.joinAddrs) == 0 {
 		return errNoCluster(s.DataDir)

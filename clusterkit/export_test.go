@@ -54,7 +54,6 @@ type (
 // These functions are for the tests of package clusterkit_test.
 var (
 	Announced = announced
-	ForkUUID  = forkUUID
 	HangDisk  = hangDisk
 	RaftDB    = raftDB
 	Samples   = samples

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 )
 
@@ -113,7 +114,7 @@ func TestInterruptedForkIsRepeated(t *testing.T) {
 				t.Fatalf("a directory that is partly forked: %v", err)
 			}
 		}
-		want := clusterkit.ForkUUID(original, "staging")
+		want := offline.ForkUUID(original, "staging")
 		for range 2 {
 			if got, err := fork("staging"); err != nil || got != want {
 				t.Fatalf("cluster %s, %v; want %s", got, err, want)
@@ -121,7 +122,7 @@ func TestInterruptedForkIsRepeated(t *testing.T) {
 		}
 		c.Restart("node-1")
 		c.WaitReady("node-1")
-		if got := c.Node("node-1").Map().ClusterUUID; got != want || got == clusterkit.ForkUUID(original, "other") {
+		if got := c.Node("node-1").Map().ClusterUUID; got != want || got == offline.ForkUUID(original, "other") {
 			t.Errorf("the node is in cluster %s, want %s", got, want)
 		}
 	})

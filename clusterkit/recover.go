@@ -1,32 +1,18 @@
 package clusterkit
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
-
-// recoveryFile keeps the report of the last recovery in the data directory. The recovered map
-// no longer shows what was lost.
-const recoveryFile = "clusterkit-recovery.json"
 
 // PlanRecovery returns what [Recover] would do with the same arguments, and changes nothing.
 func PlanRecovery(dataDir string, survivors ...string) (*Recovery, error) {
-	return withSurvivor(dataDir, survivors, raftnode.OpenStoreReadOnly, (*survivor).plan)
+	report, err := offline.PlanRecovery(dataDir, survivors...)
+	return publicRecovery(report), err
 }
 
 // Recover makes a new cluster of the nodes that are left after a majority was lost for good.
@@ -46,180 +32,93 @@ func PlanRecovery(dataDir string, survivors ...string) (*Recovery, error) {
 // after a success changes nothing, until the node has run again. The errors match [ErrOptions]
 // or [ErrDataDir], for example if the node is running.
 func Recover(dataDir string, survivors ...string) (*Recovery, error) {
-	open := func(dir string) (*raftnode.Store, error) {
-		return raftnode.OpenStore(dir, func(error) {}, hclog.NewNullLogger())
-	}
-	return withSurvivor(dataDir, survivors, open, (*survivor).recover)
+	report, err := offline.Recover(dataDir, survivors...)
+	return publicRecovery(report), err
 }
 
-// survivor is the locked data directory of a stopped node.
-type survivor struct {
-	dir   *datadir.Dir
-	store *raftnode.Store
-	// last is the map at the end of the Raft log.
-	last *Map
-	// all are the IDs of all survivors, sorted.
-	all []string
+// EpochMargin is how far the epochs of a recovered or restored cluster begin above the highest
+// epoch that is known of the old one. Epochs and lock tokens then continue above those that the
+// old cluster gave out, unless it changed the primary of a partition that often afterwards.
+const EpochMargin = topology.EpochMargin
+
+// Recovery is the report of [Recover] and [PlanRecovery]. It follows from the last map of one
+// survivor. With several survivors, the report with the latest LastContact describes the result.
+type Recovery struct {
+	// NodeID is the node of the data directory.
+	NodeID string `json:"node_id"`
+	// From is the UUID of the old cluster, and ClusterUUID that of the new one. All survivors
+	// must report the same ClusterUUID.
+	From        string `json:"from"`
+	ClusterUUID string `json:"cluster_uuid"`
+	// Config is that of both clusters.
+	Config Config `json:"config"`
+	// Survivors and Lost are the IDs of the nodes that stay and of all others, sorted.
+	Survivors []string `json:"survivors"`
+	Lost      []string `json:"lost"`
+	// HasMajority is true if the survivors are a majority of the voters. They then work
+	// without a recovery.
+	HasMajority bool `json:"has_majority"`
+	// LastContact is when the node last heard from its cluster, by the clock of the Raft leader.
+	// It is zero if that is unknown.
+	LastContact time.Time `json:"last_contact,omitzero"`
+	// Epoch is the highest known epoch plus [EpochMargin]. All new primaries have higher ones.
+	Epoch uint64 `json:"epoch"`
+	// Partitions are indexed by Partition.Index.
+	Partitions []RecoveredPartition `json:"partitions"`
+	// Done is true if the directory belongs to the new cluster, and the node can start.
+	Done bool `json:"-"`
 }
 
-// withSurvivor opens a data directory, calls do, and closes it.
-func withSurvivor(dataDir string, all []string, open func(string) (*raftnode.Store, error), do func(*survivor) (*Recovery, error)) (_ *Recovery, err error) {
-	dir, err := datadir.OpenExisting(dataDir)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, dir.Close()) }()
-	id := dir.Identity()
-	if err := checkRecoverable(dataDir, id); err != nil {
-		return nil, err
-	}
-	s := &survivor{dir: dir, all: slices.Compact(slices.Sorted(slices.Values(all)))}
-	if len(all) == 0 {
-		s.all = []string{id.NodeID}
-	}
-	if s.store, err = open(dir.RaftDir()); err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, s.store.Close()) }()
-	var failed error
-	history := state.Machine{Failed: func(err error) { failed = err }}
-	if err := s.store.Replay(&history); err != nil || failed != nil {
-		return nil, fault.DataDir("the Raft log in %q cannot be read: %w: recover another survivor, or restore a backup", dataDir, errors.Join(err, failed))
-	}
-	s.last = history.Map()
-	return do(s)
+// RecoveredPartition says what is left of a partition.
+type RecoveredPartition struct {
+	ID string `json:"id"`
+	// Epoch is the last one that the node knows.
+	Epoch uint64 `json:"epoch"`
+	// Nodes are the survivors from whose copies the partition continues. With [LossTotal],
+	// there are none.
+	Nodes []string `json:"nodes"`
+	Loss  Loss     `json:"loss"`
 }
 
-func checkRecoverable(path string, id datadir.Identity) error {
-	switch {
-	case id.ClusterUUID == "" || id.Incarnation == 0:
-		return errNeverJoined(path)
-	case id.Forking != "":
-		return errPartlyForked(path, id)
-	case id.IsProtocol0():
-		return fault.DataDir("%q has the format of release 0.0.1: start this program on it once, which converts it, then stop the node and recover it", path)
-	}
-	_, err := datadir.Inspect(path, id.NodeID)
-	return err
-}
+// Loss says whether a recovered partition may lack acknowledged writes.
+type Loss string
 
-func errNeverJoined(path string) error {
-	return fault.DataDir("%q has no data of a cluster, because its node has never completed a join: recover another survivor", path)
-}
+const (
+	// LossNone means that the copy has every acknowledged write. It was in sync, and the lost
+	// nodes could not change that without its vote.
+	LossNone Loss = "none"
+	// LossPossible means that the copy was in sync at Recovery.LastContact. It lacks writes
+	// only if the lost nodes went on without it afterwards, which no survivor can know.
+	LossPossible Loss = "possible"
+	// LossLikely means that the copy was not in sync. It had fallen behind, or was still being
+	// made. It may lack any number of writes.
+	LossLikely Loss = "likely"
+	// LossTotal means that no survivor has a copy. The partition starts empty.
+	LossTotal Loss = "total"
+)
 
-func errPartlyRecovered(path string, id datadir.Identity) error {
-	return fault.DataDir("%q is only partly recovered: repeat \"kvnode recover --yes\" or clusterkit.Recover with the survivors %s", path, strings.Join(id.Recovering, ","))
-}
-
-// plan returns the report. For a recovery that has begun, and after which the node has not run,
-// that is the saved report.
-func (s *survivor) plan() (*Recovery, error) {
-	id := s.dir.Identity()
-	interrupted := len(id.Recovering) > 0
-	switch {
-	case interrupted && !slices.Equal(id.Recovering, s.all):
-		return nil, errPartlyRecovered(s.dir.Path, id)
-	case s.last == nil || s.last.Node(id.NodeID) == nil || s.last.Node(id.NodeID).RaftID != raftnode.ServerID(id.NodeID, id.Store):
-		return nil, fault.DataDir("%q belongs to a node that was removed from its cluster, or has never completed a join: recover another survivor", s.dir.Path)
+// publicRecovery converts a report to the type that applications see. It returns nil for nil.
+func publicRecovery(r *offline.Recovery) *Recovery {
+	if r == nil {
+		return nil
 	}
-	if err := checkSurvivors(s.last, id.NodeID, s.all); err != nil {
-		return nil, err
+	var partitions []RecoveredPartition
+	for _, p := range r.Partitions {
+		partitions = append(partitions, RecoveredPartition{ID: p.ID, Epoch: p.Epoch, Nodes: p.Nodes, Loss: Loss(p.Loss)})
 	}
-	var earlier *Recovery
-	if s.last.Node(id.NodeID).Process == state.RecoveredProcess {
-		var err error
-		if earlier, err = s.saved(); err != nil {
-			return nil, err
-		}
-		if earlier.ClusterUUID == s.last.ClusterUUID && slices.Equal(earlier.Survivors, s.all) {
-			earlier.Done = !interrupted
-			return earlier, nil
-		}
+	return &Recovery{
+		NodeID:      r.NodeID,
+		From:        r.From,
+		ClusterUUID: r.ClusterUUID,
+		Config:      r.Config,
+		Survivors:   r.Survivors,
+		Lost:        r.Lost,
+		HasMajority: r.HasMajority,
+		LastContact: r.LastContact,
+		Epoch:       r.Epoch,
+		Partitions:  partitions,
+		Done:        r.Done,
 	}
-	voters, votersErr := s.store.Voters()
-	_, contact, err := s.store.End()
-	if err = errors.Join(votersErr, err); err != nil {
-		return nil, err
-	}
-	r := planRecovery(s.last, id.NodeID, s.all, voters, contact.UTC().Truncate(time.Millisecond))
-	if earlier != nil {
-		r.include(earlier)
-	}
-	return r, nil
-}
-
-func (s *survivor) saved() (*Recovery, error) {
-	var r Recovery
-	name := filepath.Join(s.dir.Path, recoveryFile)
-	data, err := os.ReadFile(name)
-	if err == nil {
-		err = json.Unmarshal(data, &r)
-	}
-	if err == nil && len(r.Partitions) != len(s.last.Partitions) {
-		err = errors.New(recoveryFile + " has other partitions")
-	}
-	if err != nil {
-		return nil, fault.DataDir("%q was recovered before, and its report cannot be read: %w: restore that file, or start the node", s.dir.Path, err)
-	}
-	return &r, nil
-}
-
-func (s *survivor) recover() (_ *Recovery, err error) {
-	r, err := s.plan()
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, s.dir.RestoreOwner()) }()
-	if r.Done {
-		return r, nil
-	}
-	if err := s.begin(r); err != nil {
-		return nil, err
-	}
-	if err := s.finish(r); err != nil {
-		return nil, fmt.Errorf("%w, after this is corrected: %w", errPartlyRecovered(s.dir.Path, s.dir.Identity()), err)
-	}
-	r.Done = true
-	return r, nil
-}
-
-// begin saves the report, and takes the node out of its old cluster. The node cannot start
-// until finish has succeeded. The new protocol version keeps older programs away too.
-func (s *survivor) begin(r *Recovery) error {
-	name := filepath.Join(s.dir.Path, recoveryFile)
-	report, err := json.MarshalIndent(r, "", "  ")
-	if err == nil {
-		err = datadir.ReplaceFile(name, append(report, '\n'))
-	}
-	if err != nil {
-		return fault.DataDir("%q cannot be written: %w: check free space and access", name, err)
-	}
-	return s.dir.Update(func(id *datadir.Identity) {
-		id.ClusterUUID, id.Recovering, id.Processes = r.ClusterUUID, r.Survivors, []string{state.RecoveredProcess}
-		id.Protocol = max(id.Protocol, protocol.Recovery)
-	})
-}
-
-// finish replaces the Raft history by the recovered map. Each step can be repeated.
-func (s *survivor) finish(r *Recovery) error {
-	if s.last.ClusterUUID != r.ClusterUUID {
-		m := state.Recovery{ClusterUUID: r.ClusterUUID, Survivors: r.Survivors, Epoch: r.Epoch}.Map(s.last)
-		voters := make(map[string]string)
-		for _, n := range m.Nodes {
-			voters[n.RaftID] = n.RaftAddr
-		}
-		snapshot, err := state.EncodeSnapshot(m)
-		if err == nil {
-			err = s.store.Restart(snapshot, voters)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if err := errors.Join(s.store.DropLog(), addresses.RemoveFile(s.dir.Path)); err != nil {
-		return err
-	}
-	return s.dir.Update(func(id *datadir.Identity) { id.Recovering = nil })
 }
 
 // awaitsSurvivors reports whether the node has had no session since its recovery. It then votes

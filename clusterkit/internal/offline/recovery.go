@@ -1,4 +1,4 @@
-package clusterkit
+package offline
 
 import (
 	"slices"
@@ -10,46 +10,26 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// EpochMargin is how far the epochs of a recovered or restored cluster begin above the highest
-// epoch that is known of the old one. Epochs and lock tokens then continue above those that the
-// old cluster gave out, unless it changed the primary of a partition that often afterwards.
-const EpochMargin = topology.EpochMargin
-
-// Recovery is the report of [Recover] and [PlanRecovery]. It follows from the last map of one
-// survivor. With several survivors, the report with the latest LastContact describes the result.
+// Recovery is the report of [Recover] and [PlanRecovery], as the data directory keeps it. Package
+// clusterkit converts it to its own type with this name, whose comments explain the fields.
 type Recovery struct {
-	// NodeID is the node of the data directory.
-	NodeID string `json:"node_id"`
-	// From is the UUID of the old cluster, and ClusterUUID that of the new one. All survivors
-	// must report the same ClusterUUID.
-	From        string `json:"from"`
-	ClusterUUID string `json:"cluster_uuid"`
-	// Config is that of both clusters.
-	Config Config `json:"config"`
-	// Survivors and Lost are the IDs of the nodes that stay and of all others, sorted.
-	Survivors []string `json:"survivors"`
-	Lost      []string `json:"lost"`
-	// HasMajority is true if the survivors are a majority of the voters. They then work
-	// without a recovery.
-	HasMajority bool `json:"has_majority"`
-	// LastContact is when the node last heard from its cluster, by the clock of the Raft leader.
-	// It is zero if that is unknown.
-	LastContact time.Time `json:"last_contact,omitzero"`
-	// Epoch is the highest known epoch plus [EpochMargin]. All new primaries have higher ones.
-	Epoch uint64 `json:"epoch"`
-	// Partitions are indexed by Partition.Index.
-	Partitions []RecoveredPartition `json:"partitions"`
-	// Done is true if the directory belongs to the new cluster, and the node can start.
-	Done bool `json:"-"`
+	NodeID      string               `json:"node_id"`
+	From        string               `json:"from"`
+	ClusterUUID string               `json:"cluster_uuid"`
+	Config      topology.Config      `json:"config"`
+	Survivors   []string             `json:"survivors"`
+	Lost        []string             `json:"lost"`
+	HasMajority bool                 `json:"has_majority"`
+	LastContact time.Time            `json:"last_contact,omitzero"`
+	Epoch       uint64               `json:"epoch"`
+	Partitions  []RecoveredPartition `json:"partitions"`
+	Done        bool                 `json:"-"`
 }
 
 // RecoveredPartition says what is left of a partition.
 type RecoveredPartition struct {
-	ID string `json:"id"`
-	// Epoch is the last one that the node knows.
-	Epoch uint64 `json:"epoch"`
-	// Nodes are the survivors from whose copies the partition continues. With [LossTotal],
-	// there are none.
+	ID    string   `json:"id"`
+	Epoch uint64   `json:"epoch"`
 	Nodes []string `json:"nodes"`
 	Loss  Loss     `json:"loss"`
 }
@@ -57,22 +37,16 @@ type RecoveredPartition struct {
 // Loss says whether a recovered partition may lack acknowledged writes.
 type Loss string
 
+// The values of [Loss], from the best to the worst. Package clusterkit explains each.
 const (
-	// LossNone means that the copy has every acknowledged write. It was in sync, and the lost
-	// nodes could not change that without its vote.
-	LossNone Loss = "none"
-	// LossPossible means that the copy was in sync at Recovery.LastContact. It lacks writes
-	// only if the lost nodes went on without it afterwards, which no survivor can know.
+	LossNone     Loss = "none"
 	LossPossible Loss = "possible"
-	// LossLikely means that the copy was not in sync. It had fallen behind, or was still being
-	// made. It may lack any number of writes.
-	LossLikely Loss = "likely"
-	// LossTotal means that no survivor has a copy. The partition starts empty.
-	LossTotal Loss = "total"
+	LossLikely   Loss = "likely"
+	LossTotal    Loss = "total"
 )
 
 // checkSurvivors returns an error unless the survivors are nodes of the map, and include self.
-func checkSurvivors(m *Map, self string, survivors []string) error {
+func checkSurvivors(m *topology.Map, self string, survivors []string) error {
 	for _, id := range survivors {
 		if m.Node(id) != nil {
 			continue
@@ -90,8 +64,8 @@ func checkSurvivors(m *Map, self string, survivors []string) error {
 }
 
 // planRecovery returns the report for a node's last map. voters are Raft IDs.
-func planRecovery(m *Map, self string, survivors, voters []string, contact time.Time) *Recovery {
-	r := &Recovery{NodeID: self, From: m.ClusterUUID, Config: m.Config, Survivors: survivors, LastContact: contact, Epoch: state.HighestEpoch(m) + EpochMargin}
+func planRecovery(m *topology.Map, self string, survivors, voters []string, contact time.Time) *Recovery {
+	r := &Recovery{NodeID: self, From: m.ClusterUUID, Config: m.Config, Survivors: survivors, LastContact: contact, Epoch: state.HighestEpoch(m) + topology.EpochMargin}
 	var servers []string
 	for _, n := range m.Nodes {
 		if slices.Contains(survivors, n.ID) {
@@ -101,7 +75,7 @@ func planRecovery(m *Map, self string, survivors, voters []string, contact time.
 		}
 	}
 	// No name of a fork has a comma. Other survivors, or other disks, give another cluster.
-	r.ClusterUUID = forkUUID(m.ClusterUUID, "recovery,"+strings.Join(servers, ","))
+	r.ClusterUUID = ForkUUID(m.ClusterUUID, "recovery,"+strings.Join(servers, ","))
 	lostVotes := len(slices.DeleteFunc(slices.Clone(voters), func(id string) bool { return slices.Contains(servers, id) }))
 	r.HasMajority = 2*lostVotes < len(voters)
 	// The map is the last one if nothing could be committed without this node. Of two voters,

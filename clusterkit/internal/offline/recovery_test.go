@@ -1,4 +1,4 @@
-package clusterkit
+package offline
 
 import (
 	"errors"
@@ -8,20 +8,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // lastMap returns a map of the nodes a to e. Each text describes a partition by the nodes of its
 // copies, oldest first. Those in capitals are in sync.
-func lastMap(partitions ...string) *Map {
-	m := &Map{ClusterUUID: "old", Protocol: 1, Paused: true, Config: Config{ReplicationFactor: 3, MinInSync: 2}}
+func lastMap(partitions ...string) *topology.Map {
+	m := &topology.Map{ClusterUUID: "old", Protocol: 1, Paused: true, Config: topology.Config{ReplicationFactor: 3, MinInSync: 2}}
 	for id := range strings.SplitSeq("abcde", "") {
-		m.Nodes = append(m.Nodes, Node{ID: id, Store: "disk", RaftID: id + "/disk", Alive: true, Draining: true})
+		m.Nodes = append(m.Nodes, topology.Node{ID: id, Store: "disk", RaftID: id + "/disk", Alive: true, Draining: true})
 	}
 	for i, copies := range partitions {
-		p := Partition{ID: fmt.Sprint("partition-", i), Index: i, Epoch: uint64(7 + i), Version: 9, Began: 1}
+		p := topology.Partition{ID: fmt.Sprint("partition-", i), Index: i, Epoch: uint64(7 + i), Version: 9, Began: 1}
 		for age, node := range strings.Split(copies, "") {
-			c := Member{Node: strings.ToLower(node), Store: "disk", Incarnation: uint64(1 + age)}
+			c := topology.Member{Node: strings.ToLower(node), Store: "disk", Incarnation: uint64(1 + age)}
 			if p.Members = append(p.Members, c); c.Node != node {
 				p.InSync, p.Primary = append(p.InSync, c), c.Node
 			}
@@ -43,7 +45,7 @@ func TestRecoveryKeepsTheBestCopies(t *testing.T) {
 	} {
 		left, p := r.Partitions[i], m.Partitions[i]
 		got := fmt.Sprintf("%s %v: %d members, %d in sync, forced %d, only reads %t, began %d", left.Loss, left.Nodes, len(p.Members), len(p.InSync), p.Forced, p.Recovered, p.Began)
-		if got != want || p.Epoch != 10+EpochMargin || len(left.Nodes) > 0 && p.InSync[0].Node != left.Nodes[0] {
+		if got != want || p.Epoch != 10+topology.EpochMargin || len(left.Nodes) > 0 && p.InSync[0].Node != left.Nodes[0] {
 			t.Errorf("%s is %q, want %q: %+v", p.ID, got, want, p)
 		}
 	}
@@ -80,7 +82,7 @@ func TestRecoveryRulesOutALossOnlyIfTheLostNodesNeededItsVote(t *testing.T) {
 
 func TestWrongSurvivorsAreRefused(t *testing.T) {
 	for list, want := range map[string]string{"a,x": `"x" is not in the last map`, "b,c": "a is missing", "a,": `"" is not`} {
-		if err := checkSurvivors(lastMap(), "a", strings.Split(list, ",")); !errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), want) {
+		if err := checkSurvivors(lastMap(), "a", strings.Split(list, ",")); !errors.Is(err, fault.ErrOptions) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", list, err)
 		}
 	}

@@ -1,0 +1,103 @@
+package offline
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	"github.com/google/uuid"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/protocol0"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+)
+
+// Fork turns a copy of a node's data directory into a node of a new cluster, and returns the UUID
+// of that cluster. The comment of clusterkit.Fork says how to use it.
+func Fork(dataDir, name string) (clusterUUID string, err error) {
+	if !raftnode.NodeIDPattern.MatchString(name) {
+		return "", fault.Option("name", "%q: use 1 to 64 letters, digits, dots, hyphens or underscores, such as \"staging\"", name)
+	}
+	dir, err := datadir.OpenExisting(dataDir)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	id := dir.Identity()
+	switch {
+	case id.ClusterUUID == "":
+		return "", fault.DataDir("%q belongs to no cluster yet: copy the directory of a node that has joined one", dataDir)
+	case len(id.Recovering) > 0:
+		return "", errPartlyRecovered(dataDir, id)
+	case id.Forking != "" && id.Forking != name:
+		return "", errForkInterrupted(dir)
+	case !isFork(id.ClusterUUID, name):
+		id.ClusterUUID = ForkUUID(id.ClusterUUID, name)
+	case id.Forking == "":
+		return id.ClusterUUID, nil
+	}
+	if err := fork(dir, name, id.ClusterUUID); err != nil {
+		return "", err
+	}
+	return id.ClusterUUID, nil
+}
+
+// fork rewrites the directory. Each step can be repeated, and Forking is set meanwhile.
+func fork(dir *datadir.Dir, name, cluster string) (err error) {
+	if err := dir.CheckUnshared(); err != nil {
+		return err
+	}
+	if err := protocol0.Convert(dir); err != nil {
+		return err
+	}
+	store, err := raftnode.OpenStore(dir.RaftDir(), func(error) {}, hclog.NewNullLogger())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	if empty, err := store.Empty(); err != nil || empty {
+		return errors.Join(err, fault.DataDir("%q has no Raft log: copy the whole directory", dir.Path))
+	}
+	if err := dir.Update(func(id *datadir.Identity) { id.ClusterUUID, id.Forking = cluster, name }); err != nil {
+		return err
+	}
+	history := state.Fork{ClusterUUID: cluster, Address: addresses.Erase}
+	err = store.Rewrite(raftnode.Edits{Command: history.Entry, Snapshot: history.Snapshot, Address: addresses.Erase})
+	if err = errors.Join(err, addresses.RemoveFile(dir.Path)); err != nil {
+		return fmt.Errorf("%w, after this is corrected: %w", errForkInterrupted(dir), err)
+	}
+	return dir.Update(func(id *datadir.Identity) { id.Forking = "" })
+}
+
+func errForkInterrupted(dir *datadir.Dir) error { return errPartlyForked(dir.Path, dir.Identity()) }
+
+func errPartlyForked(path string, id datadir.Identity) error {
+	return fault.DataDir("%q is only partly forked: repeat \"kvnode fork\" or clusterkit.Fork with the name %q", path, id.Forking)
+}
+
+// markAt is where the mark begins in the UUID of a fork. The mark is a hash of the name.
+// So Fork recognizes its work also on nodes that joined the new cluster later.
+const markAt = 10
+
+// ForkUUID returns the UUID of the fork of a cluster.
+func ForkUUID(original, name string) string {
+	id := uuid.NewSHA1(uuid.Nil, []byte(original+"/"+name))
+	copy(id[markAt:], forkMark(id, name))
+	return id.String()
+}
+
+// isFork reports whether the cluster is a fork with this name.
+func isFork(cluster, name string) bool {
+	id, err := uuid.Parse(cluster)
+	return err == nil && bytes.Equal(id[markAt:], forkMark(id, name))
+}
+
+func forkMark(id uuid.UUID, name string) []byte {
+	sum := sha256.Sum256(append([]byte(name), id[:markAt]...))
+	return sum[:len(id)-markAt]
+}
