@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -148,7 +149,7 @@ func TestFollowersPassAnnouncementsOn(t *testing.T) {
 				continue
 			}
 			server := id + "-friend/s"
-			req := clusterkit.AnnounceRequest{ClusterUUID: ck.Map().ClusterUUID, From: clusterkit.Announced(server, 0, 1, "friend:1")}
+			req := admission.AnnounceRequest{ClusterUUID: ck.Map().ClusterUUID, From: clusterkit.Announced(server, 0, 1, "friend:1")}
 			succeeds(t, inside(ck).HandleAnnouncement(t.Context(), req))
 			if got, err := inside(leader).AddressBook.ServerAddr(raft.ServerID(server)); err != nil || got != raft.ServerAddress(server+"@friend:1") {
 				t.Errorf("what %s was told reached the leader as %q, %v", id, got, err)

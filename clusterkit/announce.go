@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -20,32 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
 
-// announceRequest tells other nodes the address of a node without a lease. The node has
-// started or was cut off, and the others may have moved as well.
-type announceRequest struct {
-	ClusterUUID string                 `json:"cluster_uuid"`
-	From        addresses.Announcement `json:"from"`
-	// Log is the end of the Raft log of that node.
-	Log raftnode.LogEnd `json:"log,omitzero"`
-	// Relayed is true if another node forwards the announcement to the leader.
-	Relayed bool `json:"relayed,omitempty"`
-	// Claim names the process that sends the request. Older releases omit and ignore it.
-	Claim claim `json:"claim,omitzero"`
-}
-
-// announceResponse contains the addresses that the other node knows.
-type announceResponse struct {
-	Code    fault.Code               `json:"code,omitempty"`
-	Message string                   `json:"message,omitempty"`
-	Known   []addresses.Announcement `json:"known,omitempty"`
-	// Log is the end of the Raft log of the node that answers.
-	Log raftnode.LogEnd `json:"log,omitzero"`
-	// Vacant is true if that node knows that no other process holds the claimed session.
-	Vacant bool `json:"vacant,omitempty"`
-}
-
 const (
-	announceTimeout = 2 * time.Second
 	// relayTimeout is shorter, because the announcing node waits for the answer.
 	relayTimeout     = 300 * time.Millisecond
 	minAnnounceDelay = 50 * time.Millisecond
@@ -103,16 +79,16 @@ func (ck *ClusterKit) announce() {
 // by HTTP, and to the Raft voters, one of which is or will be the leader. It returns
 // when all have answered or failed, and records which voters have answered.
 func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
-	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, admission.AnnounceTimeout)
 	defer cancel()
-	request := announceRequest{ClusterUUID: ck.dir.Identity().ClusterUUID, From: ck.announcement(), Log: ck.logEnd(), Claim: ck.claim()}
+	request := admission.AnnounceRequest{ClusterUUID: ck.dir.Identity().ClusterUUID, From: ck.announcement(), Log: ck.logEnd(), Claim: ck.claim()}
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var errs []error
 	var vacant atomic.Bool
-	tell := func(whom string, call func(*announceResponse) error) {
+	tell := func(whom string, call func(*admission.AnnounceResponse) error) {
 		wg.Go(func() {
-			var answer announceResponse
+			var answer admission.AnnounceResponse
 			err := call(&answer)
 			if err == nil {
 				err = fault.FromCode(answer.Code, answer.Message)
@@ -131,7 +107,7 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 		})
 	}
 	for _, addr := range ck.candidates(ctx) {
-		tell(addr, func(answer *announceResponse) error {
+		tell(addr, func(answer *admission.AnnounceResponse) error {
 			return askNode(ctx, ck.http, addr, pathAnnounceHTTP, request, answer)
 		})
 	}
@@ -139,7 +115,7 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 	answered := make([]bool, len(servers))
 	for i, id := range servers {
 		if answered[i] = string(id) == request.From.Server; !answered[i] {
-			tell(string(id), func(answer *announceResponse) error {
+			tell(string(id), func(answer *admission.AnnounceResponse) error {
 				peer, err := ck.addressBook.ServerAddr(id)
 				if err != nil {
 					return err
@@ -175,48 +151,48 @@ func (ck *ClusterKit) logEnd() raftnode.LogEnd {
 // handleAnnouncement records the announcement of another node. It forwards it to the
 // leader and answers with the known addresses. The error matches ErrJoinRefused if that
 // node was removed, and fault.ErrNodeIDInUse while another process holds its session.
-func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req announceRequest) (announceResponse, error) {
+func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req admission.AnnounceRequest) (admission.AnnounceResponse, error) {
 	own := ck.dir.Identity().ClusterUUID
 	server := raft.ServerID(req.From.Server)
 	switch {
 	case own == "":
-		return announceResponse{}, httpapi.NoClusterError{}
+		return admission.AnnounceResponse{}, httpapi.NoClusterError{}
 	case req.ClusterUUID != own && wasLost(ck.Map(), req.ClusterUUID, server):
-		return announceResponse{}, errLost(server, own)
+		return admission.AnnounceResponse{}, errLost(server, own)
 	case req.ClusterUUID != own:
-		return announceResponse{}, fmt.Errorf("%w: this node belongs to cluster %s, not %s", fault.ErrAnotherCluster, own, req.ClusterUUID)
+		return admission.AnnounceResponse{}, fmt.Errorf("%w: this node belongs to cluster %s, not %s", fault.ErrAnotherCluster, own, req.ClusterUUID)
 	case !req.From.IsUsable():
-		return announceResponse{}, fmt.Errorf("%w: server and raft_addr are required", fault.ErrBadRequest)
+		return admission.AnnounceResponse{}, fmt.Errorf("%w: server and raft_addr are required", fault.ErrBadRequest)
 	case ck.addressBook.Raft.Load() == nil || ck.stopping.Load():
-		return announceResponse{}, fmt.Errorf("%w: this node is not running", ErrNoLeader)
+		return admission.AnnounceResponse{}, fmt.Errorf("%w: this node is not running", ErrNoLeader)
 	}
 	if ck.mayEnd(ctx, server) {
-		return announceResponse{}, errRemoved(server)
+		return admission.AnnounceResponse{}, admission.ErrRemoved(server)
 	}
 	if err := ck.checkClaim(ctx, req.Claim); err != nil {
-		return announceResponse{}, err
+		return admission.AnnounceResponse{}, err
 	}
 	ck.addressBook.Record(req.From)
 	ck.voteGate.RecordLogEnd(server, req.Log)
 	if leader, err := ck.proposer.leader(); err == nil && !req.Relayed {
 		if id, _ := raftnode.SplitPeerAddr(leader); id != req.From.Server {
 			req.Relayed = true
-			var answer announceResponse
+			var answer admission.AnnounceResponse
 			ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 			defer cancel()
 			if err := ck.net.client.Call(ctx, leader, pathAnnounce, req, &answer); err != nil {
 				ck.log.Debug("cannot forward an announcement to the leader", "error", err)
 			}
 			if err := fault.FromCode(answer.Code, answer.Message); errors.Is(err, ErrJoinRefused) {
-				return announceResponse{}, err
+				return admission.AnnounceResponse{}, err
 			}
 			for _, a := range answer.Known {
 				ck.addressBook.Record(a)
 			}
 		}
 	}
-	vacant := ck.HoldsLease() && req.Claim.holder(ck.Map()) == nil
-	return announceResponse{Known: append(ck.addressBook.Known(), ck.announcement()), Log: ck.logEnd(), Vacant: vacant}, nil
+	vacant := ck.HoldsLease() && req.Claim.Holder(ck.Map()) == nil
+	return admission.AnnounceResponse{Known: append(ck.addressBook.Known(), ck.announcement()), Log: ck.logEnd(), Vacant: vacant}, nil
 }
 
 // wasLost reports whether a server still belongs to the cluster from which this one was
@@ -231,8 +207,4 @@ const lostReason = "the survivors were recovered without"
 
 func errLost(id raft.ServerID, cluster string) error {
 	return fmt.Errorf("%w: "+lostReason+" %s, as cluster %s: keep this node off, or move its DataDir aside and start it with an empty one to let it join", ErrJoinRefused, raftnode.NodeIDOf(string(id)), cluster)
-}
-
-func errRemoved(id raft.ServerID) error {
-	return fmt.Errorf("%w: %s was removed from the cluster: start the node with an empty DataDir to let it join again", ErrJoinRefused, id)
 }

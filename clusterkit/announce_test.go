@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
@@ -33,17 +34,17 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 		cluster := ck.Map().ClusterUUID
 		for _, tt := range []struct {
 			name   string
-			req    announceRequest
+			req    admission.AnnounceRequest
 			status int
 			answer string
 		}{
-			{"of this cluster", announceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, `"n9/s9"`},
-			{"with what is in the map", announceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, other.serverID()},
-			{"with itself", announceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, ck.serverID()},
-			{"of another cluster", announceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
-			{"of no cluster", announceRequest{From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
-			{"without an address", announceRequest{ClusterUUID: cluster, From: announced("n8/s8", 0, 1, "")}, http.StatusBadRequest, `"bad_request"`},
-			{"told again, from before", announceRequest{ClusterUUID: cluster, From: old}, http.StatusOK, now},
+			{"of this cluster", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, `"n9/s9"`},
+			{"with what is in the map", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, other.serverID()},
+			{"with itself", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, ck.serverID()},
+			{"of another cluster", admission.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
+			{"of no cluster", admission.AnnounceRequest{From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
+			{"without an address", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n8/s8", 0, 1, "")}, http.StatusBadRequest, `"bad_request"`},
+			{"told again, from before", admission.AnnounceRequest{ClusterUUID: cluster, From: old}, http.StatusOK, now},
 		} {
 			w := httptest.NewRecorder()
 			ck.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, pathAnnounceHTTP, strings.NewReader(string(statetest.JSON(tt.req)))))
@@ -69,10 +70,10 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 // lost everything but its identity.
 func TestRemovedNodeIsNotLetInAgain(t *testing.T) {
 	m := statetest.Apply(t, statetest.Lose(statetest.ThreeNodes(t), t, "n3"), state.Remove{Node: "n3"})
-	if err := (joinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "s3", RaftAddr: "n3:1"}).refusal(m); !errors.Is(err, ErrJoinRefused) || !strings.Contains(err.Error(), "was removed") {
+	if err := (admission.JoinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "s3", RaftAddr: "n3:1"}).Refusal(m); !errors.Is(err, ErrJoinRefused) || !strings.Contains(err.Error(), "was removed") {
 		t.Errorf("got %v", err)
 	}
-	if err := (joinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "new", RaftAddr: "n3:1"}).refusal(m); err != nil {
+	if err := (admission.JoinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "new", RaftAddr: "n3:1"}).Refusal(m); err != nil {
 		t.Errorf("with an empty directory: %v", err)
 	}
 }
@@ -83,7 +84,7 @@ func announced(server string, incarnation, starts uint64, addr string) addresses
 }
 
 func TestARemovalReadsTheSameFromEverySource(t *testing.T) {
-	refusal := errRemoved("node-2")
+	refusal := admission.ErrRemoved("node-2")
 	const want = "this node has left the cluster: node-2 was removed from the cluster: start the node with an empty DataDir to let it join again"
 	for _, err := range []error{refusal, fmt.Errorf("node-1:8080: %w", refusal)} {
 		if got := (removedError{refusal: err}).Error(); got != want {

@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
 
 // Check is like [Options.Validate], and also compares the options with the data directory. It
@@ -36,7 +37,7 @@ func (s *settings) checkPurpose(id datadir.Identity) error {
 		return errNoCluster(s.DataDir)
 	}
 	if id.Config != nil {
-		if reason := configContradiction(s.wanted, *id.Config); reason != "" {
+		if reason := state.ConfigContradiction(s.wanted, *id.Config); reason != "" {
 			return fmt.Errorf("%w %s", ErrOptions, reason)
 		}
 	}

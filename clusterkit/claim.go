@@ -5,43 +5,27 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
 
-// claim says that a process wants to act as a Raft server. Two processes claim the same
-// server if one of them runs on a copy of the other's data directory.
-type claim struct {
-	Server  string `json:"server"`
-	Process string `json:"process"`
-}
-
 // holderTimeout is how long the holder of a session has to answer before it counts as silent.
 const holderTimeout = 250 * time.Millisecond
 
 // claim returns the claim of this process.
-func (ck *ClusterKit) claim() claim { return claim{Server: ck.serverID(), Process: ck.process} }
-
-// holder returns the node if another process has the server's open session, and nil otherwise.
-func (c claim) holder(m *Map) *Node {
-	if m == nil {
-		return nil
-	}
-	n := m.Node(raftnode.NodeIDOf(c.Server))
-	if n == nil || !n.Alive || n.RaftID != c.Server || n.Process == c.Process {
-		return nil
-	}
-	return n
+func (ck *ClusterKit) claim() admission.Claim {
+	return admission.Claim{Server: ck.serverID(), Process: ck.process}
 }
 
 // checkClaim returns an error that matches fault.ErrNodeIDInUse while another process holds
 // the session. A node that has not registered cannot judge, because its map may be old.
-func (ck *ClusterKit) checkClaim(ctx context.Context, c claim) error {
+func (ck *ClusterKit) checkClaim(ctx context.Context, c admission.Claim) error {
 	if !ck.registered() {
 		return nil
 	}
-	if holder := c.holder(ck.Map()); holder != nil {
+	if holder := c.Holder(ck.Map()); holder != nil {
 		return checkHolder(ctx, ck.net.client, holder, ck.HoldsLease())
 	}
 	return nil
@@ -50,7 +34,7 @@ func (ck *ClusterKit) checkClaim(ctx context.Context, c claim) error {
 // checkRegistration is checkClaim on the leader. It protects only sessions that were
 // renewed in this term, so that a cluster that restarts waits for none.
 func (c *controller) checkRegistration(ctx context.Context, n Node) error {
-	holder, sm := claim{Server: n.RaftID, Process: n.Process}.holder(c.state.Map()), c.sessionManager.Load()
+	holder, sm := admission.Claim{Server: n.RaftID, Process: n.Process}.Holder(c.state.Map()), c.sessionManager.Load()
 	if holder == nil || sm == nil || sm.AppliedIndex(state.Session{Node: holder.ID, Incarnation: holder.Incarnation}) == 0 {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
@@ -40,13 +41,13 @@ type proposeRequest struct {
 type leaderAPI interface {
 	renew(ctx context.Context, req lease.RenewRequest) (lease.RenewResponse, error)
 	applyEncoded(ctx context.Context, command []byte) (state.Result, error)
-	admit(ctx context.Context, req joinRequest) (joinResponse, error)
+	admit(ctx context.Context, req admission.JoinRequest) (admission.JoinResponse, error)
 }
 
 // controlHandler handles the requests of other nodes. handleAnnouncement handles
 // announcements, and processEnded the reports of companions, on any node. process is the ID
 // of this process.
-func controlHandler(api leaderAPI, process string, handleAnnouncement func(context.Context, announceRequest) (announceResponse, error), processEnded func(context.Context, companion.Report) companion.Answer) *http.ServeMux {
+func controlHandler(api leaderAPI, process string, handleAnnouncement func(context.Context, admission.AnnounceRequest) (admission.AnnounceResponse, error), processEnded func(context.Context, companion.Report) companion.Answer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+pathRenew, func(w http.ResponseWriter, r *http.Request) {
 		var req lease.RenewRequest
@@ -73,13 +74,13 @@ func controlHandler(api leaderAPI, process string, handleAnnouncement func(conte
 		writeControl(w, verdict)
 	})
 	mux.HandleFunc("POST "+pathAnnounce, func(w http.ResponseWriter, r *http.Request) {
-		var req announceRequest
+		var req admission.AnnounceRequest
 		if !readControl(w, r, &req) {
 			return
 		}
 		resp, err := handleAnnouncement(r.Context(), req)
 		if err != nil {
-			resp = announceResponse{Code: fault.CodeOf(err), Message: err.Error()}
+			resp = admission.AnnounceResponse{Code: fault.CodeOf(err), Message: err.Error()}
 		}
 		writeControl(w, resp)
 	})
@@ -92,13 +93,13 @@ func controlHandler(api leaderAPI, process string, handleAnnouncement func(conte
 		}
 	})
 	mux.HandleFunc("POST "+pathJoin, func(w http.ResponseWriter, r *http.Request) {
-		var req joinRequest
+		var req admission.JoinRequest
 		if !readControl(w, r, &req) {
 			return
 		}
 		resp, err := api.admit(r.Context(), req)
 		if err != nil {
-			resp = refusedJoin(err)
+			resp = admission.RefusedJoin(err)
 		}
 		writeControl(w, resp)
 	})

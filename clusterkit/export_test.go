@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
@@ -44,12 +45,6 @@ func (ck *ClusterKit) HasServer(raftID string) bool {
 	}
 	return false
 }
-
-// These are the messages with which a node announces its address.
-type (
-	AnnounceRequest = announceRequest
-	Claim           = claim
-)
 
 // These functions are for the tests of package clusterkit_test.
 var (
@@ -102,7 +97,7 @@ func (in Internals) ProcessEnded(ctx context.Context, report companion.Report) c
 
 func (in Internals) Propose(ctx context.Context, c state.Command) error { return in.ck.propose(ctx, c) }
 
-func (in Internals) HandleAnnouncement(ctx context.Context, req AnnounceRequest) error {
+func (in Internals) HandleAnnouncement(ctx context.Context, req admission.AnnounceRequest) error {
 	_, err := in.ck.handleAnnouncement(ctx, req)
 	return err
 }

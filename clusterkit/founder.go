@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
@@ -69,7 +70,7 @@ func (f *founder) candidate() bool {
 }
 
 // asked answers a join request while this node has no cluster.
-func (f *founder) asked(req joinRequest) error {
+func (f *founder) asked(req admission.JoinRequest) error {
 	if asker := raftnode.ServerID(req.NodeID, req.Store); req.Bootstrap && sortsBefore(asker, f.id) {
 		f.yield(asker + " creates it")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
@@ -177,18 +178,18 @@ func (a *api) consensusStats(w *httpapi.Responder, _ *http.Request) error {
 
 // join takes the request to the leader. Only a refusal is final.
 func (a *api) join(w *httpapi.Responder, r *http.Request) error {
-	var req joinRequest
+	var req admission.JoinRequest
 	if err := readFromNode(w, r, &req); err != nil {
 		return err
 	}
 	if err := a.ck.speaksFor(r, req.NodeID); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), joinTimeout-time.Second)
+	ctx, cancel := context.WithTimeout(r.Context(), admission.JoinTimeout-time.Second)
 	defer cancel()
 	resp, err := a.ck.admitAnywhere(ctx, req)
 	if err == nil {
-		err = resp.err()
+		err = resp.Err()
 	}
 	if err != nil {
 		return err
@@ -198,14 +199,14 @@ func (a *api) join(w *httpapi.Responder, r *http.Request) error {
 
 // announce answers a node that knows an HTTP address of this one.
 func (a *api) announce(w *httpapi.Responder, r *http.Request) error {
-	var req announceRequest
+	var req admission.AnnounceRequest
 	if err := readFromNode(w, r, &req); err != nil {
 		return err
 	}
 	if err := a.ck.speaksFor(r, req.From.Server); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), announceTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), admission.AnnounceTimeout)
 	defer cancel()
 	resp, err := a.ck.handleAnnouncement(ctx, req)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
@@ -26,59 +27,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
-// joinRequest asks the cluster to accept a node. Zero fields make no demands on the
-// cluster.
-type joinRequest struct {
-	// Protocol and OldestProtocol are the latest and the oldest protocol version that the
-	// program knows.
-	Protocol       int    `json:"protocol"`
-	OldestProtocol int    `json:"oldest_protocol,omitempty"`
-	NodeID         string `json:"node_id"`
-	// Store is the ID of the data directory.
-	Store          string `json:"store"`
-	RaftAddr       string `json:"raft_addr"`
-	HTTPAddr       string `json:"http_addr"`
-	ClusterName    string `json:"cluster_name,omitempty"`
-	PartitionCount int    `json:"partition_count,omitempty"`
-	Hash           string `json:"hash,omitempty"`
-	// ClusterUUID is set by a node that was accepted before.
-	ClusterUUID string `json:"cluster_uuid,omitempty"`
-	// Bootstrap is set by a node that may create a cluster if it finds none.
-	Bootstrap bool `json:"bootstrap,omitempty"`
-	// Converts is set by programs that can run in a cluster that is [ClusterKit.Converted].
-	Converts bool `json:"converts,omitempty"`
-}
-
-type joinResponse struct {
-	Code        fault.Code `json:"code,omitempty"`
-	Message     string     `json:"message,omitempty"`
-	ClusterUUID string     `json:"cluster_uuid,omitempty"`
-	Protocol    int        `json:"protocol,omitempty"`
-	Config      Config     `json:"config,omitzero"`
-	Converted   bool       `json:"converted,omitempty"`
-	// Lease is the LeaseDuration of the cluster. It is set with fault.CodeConflict.
-	Lease time.Duration `json:"lease_ns,omitempty"`
-}
-
-// err returns the refusal, or nil if the node was accepted.
-func (r joinResponse) err() error {
-	if r.Code == fault.CodeConflict {
-		return lease.NodeIDInUse{Reason: r.Message, Lease: r.Lease}
-	}
-	return fault.FromCode(r.Code, r.Message)
-}
-
-// refusedJoin returns the response that reports the error.
-func refusedJoin(err error) joinResponse {
-	refusal, _ := errors.AsType[lease.NodeIDInUse](err)
-	return joinResponse{Code: fault.CodeOf(err), Message: err.Error(), Lease: refusal.Lease}
-}
-
 const (
 	pathJoinHTTP     = "/cluster/join"
 	pathAnnounceHTTP = "/cluster/announce"
 
-	joinTimeout = 5 * time.Second
 	// firstContact is how long an accepted node waits for the leader before it asks
 	// again.
 	firstContact = 5 * time.Second
@@ -87,72 +39,21 @@ const (
 	maxJoinDelay = time.Second
 )
 
-// refusal returns why the cluster cannot accept the node, or nil if it can.
-func (r joinRequest) refusal(m *Map) error {
-	if !raftnode.NodeIDPattern.MatchString(r.NodeID) || r.Store == "" || r.RaftAddr == "" {
-		return fmt.Errorf("%w: node_id, store and raft_addr are required", fault.ErrBadRequest)
-	}
-	if err := protocol.Check(m.Protocol, r.OldestProtocol, r.Protocol); err != nil {
-		return fmt.Errorf("%w: %w", fault.ErrProtocol, err)
-	}
-	wanted := Config{ClusterName: r.ClusterName, PartitionCount: r.PartitionCount, Hash: r.Hash}
-	if reason := configContradiction(wanted, m.Config); reason != "" {
-		return fmt.Errorf("%w: %s", ErrJoinRefused, reason)
-	}
-	if id := raft.ServerID(raftnode.ServerID(r.NodeID, r.Store)); voters.WasRemoved(m, id) {
-		return errRemoved(id)
-	}
-	if r.ClusterUUID != "" && r.ClusterUUID != m.ClusterUUID {
-		return fmt.Errorf("%w: DataDir belongs to cluster %s, but JoinAddr points to cluster %s: correct one of the two", ErrJoinRefused, r.ClusterUUID, m.ClusterUUID)
-	}
-	if n := m.Node(r.NodeID); n != nil && n.Alive && n.RaftID != raftnode.ServerID(r.NodeID, r.Store) {
-		return lease.NodeIDInUse{
-			Reason: fmt.Sprintf("NodeID %q is used by a running node at %s: give this node another ID", n.ID, n.RaftAddr),
-			Lease:  m.Config.LeaseDuration,
-		}
-	}
-	for i := range m.Nodes {
-		if reason := r.unreachable(&m.Nodes[i]); reason != "" {
-			return fmt.Errorf("%w: %s", ErrJoinRefused, reason)
-		}
-	}
-	return nil
-}
-
-// unreachable returns why the two nodes could not reach each other, or "" if they may:
-// only one of them has a loopback address.
-func (r joinRequest) unreachable(n *Node) string {
-	for _, addr := range []struct{ field, own, other string }{
-		{"RaftAddr", r.RaftAddr, n.RaftAddr},
-		{"HTTPAddr", r.HTTPAddr, n.IP},
-	} {
-		own, other := isLoopback(addr.own), isLoopback(addr.other)
-		switch {
-		case n.ID == r.NodeID || addr.own == "" || own == other:
-		case own:
-			return fmt.Sprintf("%s: %s is a loopback address, which %s at %s cannot reach: set AdvertiseAddr to this host's name or address", addr.field, addr.own, n.ID, addr.other)
-		default:
-			return fmt.Sprintf("%s: %s advertises the loopback address %s, which this node at %s cannot reach: set AdvertiseAddr on %s first", addr.field, n.ID, addr.other, addr.own, n.ID)
-		}
-	}
-	return ""
-}
-
 // admit accepts the node, on the leader. Raft replicates to it from now on. The call
 // may be repeated.
-func (c *controller) admit(ctx context.Context, req joinRequest) (joinResponse, error) {
+func (c *controller) admit(ctx context.Context, req admission.JoinRequest) (admission.JoinResponse, error) {
 	if c.sessionManager.Load() == nil {
-		return joinResponse{}, fmt.Errorf("%w: this node is not the leader", ErrNoLeader)
+		return admission.JoinResponse{}, fmt.Errorf("%w: this node is not the leader", ErrNoLeader)
 	}
 	m := c.state.Map()
-	if err := req.refusal(m); err != nil {
-		return joinResponse{}, err
+	if err := req.Refusal(m); err != nil {
+		return admission.JoinResponse{}, err
 	}
 	if c.converted() && !req.Converts {
 		// Not ErrProtocol, whose code release d6d9e75 does not know.
-		return joinResponse{}, fmt.Errorf("%w: the cluster was converted from release 0.0.1: start the newer program that the other nodes run", ErrJoinRefused)
+		return admission.JoinResponse{}, fmt.Errorf("%w: the cluster was converted from release 0.0.1: start the newer program that the other nodes run", ErrJoinRefused)
 	}
-	admitted := joinResponse{ClusterUUID: m.ClusterUUID, Protocol: m.Protocol, Config: m.Config, Converted: c.converted()}
+	admitted := admission.JoinResponse{ClusterUUID: m.ClusterUUID, Protocol: m.Protocol, Config: m.Config, Converted: c.converted()}
 	id := raft.ServerID(raftnode.ServerID(req.NodeID, req.Store))
 	addr := raft.ServerAddress(raftnode.PeerAddr(string(id), req.RaftAddr))
 	if slices.ContainsFunc(c.addressBook.Servers(), func(s raft.Server) bool { return s.ID == id }) {
@@ -161,16 +62,16 @@ func (c *controller) admit(ctx context.Context, req joinRequest) (joinResponse, 
 	}
 	added := make(chan error, 1)
 	if !c.proposer.pending.Run(func() { added <- c.raft.AddNonvoter(id, addr, 0, voters.ChangeTimeout).Error() }) {
-		return joinResponse{}, fmt.Errorf("%w: %w", ErrNoLeader, ErrStopped)
+		return admission.JoinResponse{}, fmt.Errorf("%w: %w", ErrNoLeader, ErrStopped)
 	}
 	select {
 	case err := <-added:
 		if err != nil {
-			return joinResponse{}, raftError(err)
+			return admission.JoinResponse{}, raftError(err)
 		}
 		return admitted, nil
 	case <-ctx.Done():
-		return joinResponse{}, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+		return admission.JoinResponse{}, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	}
 }
 
@@ -178,13 +79,13 @@ func (c *controller) admit(ctx context.Context, req joinRequest) (joinResponse, 
 type joiner struct {
 	http    *http.Client
 	addrs   []string
-	request joinRequest
+	request admission.JoinRequest
 }
 
 // attempt asks one address after the other until a cluster accepts or refuses this
 // node. After a refusal, the error matches ErrJoinRefused or fault.ErrNodeIDInUse. If no
 // cluster was found, it is a joinError.
-func (j *joiner) attempt(ctx context.Context) (joinResponse, error) {
+func (j *joiner) attempt(ctx context.Context) (admission.JoinResponse, error) {
 	failed := joinError{addrs: j.addrs}
 	for _, addr := range j.addrs {
 		resp, err := j.ask(ctx, addr)
@@ -193,7 +94,7 @@ func (j *joiner) attempt(ctx context.Context) (joinResponse, error) {
 		}
 		failed.reasons = append(failed.reasons, err)
 	}
-	return joinResponse{}, failed
+	return admission.JoinResponse{}, failed
 }
 
 // joinError reports that no cluster was found at any address, with one reason for each.
@@ -210,10 +111,10 @@ func (e joinError) Error() string {
 	return "no cluster at JoinAddr: " + strings.Join(reasons, "; ")
 }
 
-func (j *joiner) ask(ctx context.Context, addr string) (joinResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+func (j *joiner) ask(ctx context.Context, addr string) (admission.JoinResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, admission.JoinTimeout)
 	defer cancel()
-	var answer joinResponse
+	var answer admission.JoinResponse
 	if err := askNode(ctx, j.http, addr, pathJoinHTTP, j.request, &answer); err != nil {
 		if strings.Contains(err.Error(), "the node speaks protocol version") { // as only d6d9e75 says
 			err = errOldRelease("the node at JoinAddr " + addr)
@@ -266,9 +167,9 @@ func (ck *ClusterKit) joiner(ctx context.Context) *joiner {
 	return &joiner{http: ck.http, addrs: ck.candidates(ctx), request: ck.joinRequest()}
 }
 
-func (ck *ClusterKit) joinRequest() joinRequest {
+func (ck *ClusterKit) joinRequest() admission.JoinRequest {
 	self := ck.Self()
-	return joinRequest{
+	return admission.JoinRequest{
 		Protocol: protocol.Latest, OldestProtocol: protocol.OldestPeer, Converts: true,
 		NodeID: self.ID, Store: ck.dir.Identity().Store, RaftAddr: self.RaftAddr, HTTPAddr: self.IP,
 		ClusterName: ck.opts.wanted.ClusterName, PartitionCount: ck.opts.wanted.PartitionCount, Hash: ck.opts.wanted.Hash,
@@ -318,7 +219,7 @@ func (ck *ClusterKit) registered() bool {
 }
 
 // adopt records the cluster that has accepted this node.
-func (ck *ClusterKit) adopt(resp joinResponse) error {
+func (ck *ClusterKit) adopt(resp admission.JoinResponse) error {
 	ck.log.Info("accepted by the cluster", "name", resp.Config.ClusterName, "cluster", resp.ClusterUUID)
 	if resp.Converted {
 		if err := ck.dir.MarkConverted(); err != nil {
@@ -371,7 +272,7 @@ func (ck *ClusterKit) expand(ctx context.Context, addr string) []string {
 	if err != nil || !ok || net.ParseIP(host) != nil {
 		return []string{addr}
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	ctx, cancel := context.WithTimeout(ctx, admission.JoinTimeout)
 	defer cancel()
 	hosts, err := names.LookupHost(ctx, host)
 	if err != nil || !severalHosts(hosts) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -34,7 +35,7 @@ func TestConflictTellsTheLease(t *testing.T) {
 			j := joiner{
 				http:    &http.Client{Transport: &http.Transport{DialContext: host.DialContext, DisableKeepAlives: true}},
 				addrs:   []string{id + ":8080"},
-				request: joinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "other", RaftAddr: "other:9001"},
+				request: admission.JoinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "other", RaftAddr: "other:9001"},
 			}
 			_, err := j.attempt(t.Context())
 			if refusal, ok := errors.AsType[lease.NodeIDInUse](err); !ok || refusal.Lease != o.Config.LeaseDuration || !errors.Is(err, fault.ErrNodeIDInUse) {
@@ -73,57 +74,12 @@ func TestRemovedBeforeItRegisteredAsksAgain(t *testing.T) {
 	})
 }
 
-func TestJoinRefusals(t *testing.T) {
-	at := func(http, raft string) *Map {
-		c := statetest.Register("n1", "s1", 1)
-		c.Node.IP, c.Node.RaftAddr = http, raft
-		return statetest.Apply(t, statetest.NewMap(16, 3), c)
-	}
-	hosts, local, names := at("10.0.0.1:80", "10.0.0.1:81"), at("127.0.0.1:80", "127.0.0.1:81"), at("kv-1:80", "kv-1:81")
-	tests := []struct {
-		name string
-		m    *Map
-		edit func(*joinRequest)
-		want string
-	}{
-		{"nothing against it", hosts, func(*joinRequest) {}, ""},
-		{"an older program", hosts, func(r *joinRequest) { r.Protocol = hosts.Protocol - 1 }, "start the newer program"},
-		{"a program that is too new", hosts, func(r *joinRequest) { r.OldestProtocol, r.Protocol = hosts.Protocol+1, hosts.Protocol+2 }, "a release in between"},
-		{"the next program", hosts, func(r *joinRequest) { r.OldestProtocol, r.Protocol = hosts.Protocol, hosts.Protocol+1 }, ""},
-		{"another cluster name", hosts, func(r *joinRequest) { r.ClusterName = "theirs" }, "Config.ClusterName"},
-		{"another partition count", hosts, func(r *joinRequest) { r.PartitionCount = 5 }, "Config.PartitionCount"},
-		{"another hash", hosts, func(r *joinRequest) { r.Hash = HashCRC16Slots }, "Config.Hash"},
-		{"the directory of another cluster", hosts, func(r *joinRequest) { r.ClusterUUID = "theirs" }, "DataDir belongs to cluster theirs"},
-		{"its own directory", hosts, func(r *joinRequest) { r.ClusterUUID = hosts.ClusterUUID }, ""},
-		{"the ID of a live node", hosts, func(r *joinRequest) { r.NodeID = "n1" }, "NodeID"},
-		{"the ID of a dead node", statetest.Lose(hosts, t, "n1"), func(r *joinRequest) { r.NodeID = "n1" }, ""},
-		{"again", hosts, func(r *joinRequest) { r.NodeID, r.Store = "n1", "s1" }, ""},
-		{"loopback among hosts", hosts, func(r *joinRequest) { r.RaftAddr = "127.0.0.1:81" }, "RaftAddr: 127.0.0.1:81 is a loopback address"},
-		{"loopback HTTP among hosts", hosts, func(r *joinRequest) { r.HTTPAddr = "localhost:80" }, "HTTPAddr: localhost:80 is a loopback address"},
-		{"loopback among names", names, func(r *joinRequest) { r.RaftAddr = "[::1]:81" }, "AdvertiseAddr"},
-		{"a name among hosts", hosts, func(r *joinRequest) { r.RaftAddr = "kv-2:81" }, ""},
-		{"a host among loopback", local, func(*joinRequest) {}, "n1 advertises the loopback address 127.0.0.1:81"},
-		{"loopback among loopback", local, func(r *joinRequest) { r.RaftAddr, r.HTTPAddr = "localhost:82", "127.0.0.1:83" }, ""},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			req := joinRequest{Protocol: protocol.Latest, NodeID: "n2", Store: "s2", RaftAddr: "10.0.0.2:81", HTTPAddr: "10.0.0.2:80"}
-			tt.edit(&req)
-			err := req.refusal(tt.m)
-			definite := errors.Is(err, ErrJoinRefused) || errors.Is(err, fault.ErrNodeIDInUse)
-			if definite != (tt.want != "") || err != nil && !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v, want a refusal with %q", err, tt.want)
-			}
-		})
-	}
-}
-
 // TestJoiningAgainChangesNothing repeats the join request of a node that is
 // already a member.
 func TestJoiningAgainChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ck := startReady(t, aloneOptions(t))
-		req := joinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "s2", RaftAddr: "node-2:9001", HTTPAddr: "node-2:8080"}
+		req := admission.JoinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "s2", RaftAddr: "node-2:9001", HTTPAddr: "node-2:8080"}
 		var index uint64
 		for range 2 {
 			if _, err := ck.admitAnywhere(t.Context(), req); err != nil {

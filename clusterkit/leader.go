@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -72,17 +73,17 @@ func whileLeads(ctx context.Context, r *raft.Raft, leader string) (context.Conte
 }
 
 // admitAnywhere sends a join request to the leader, which may be this node.
-func (ck *ClusterKit) admitAnywhere(ctx context.Context, req joinRequest) (joinResponse, error) {
+func (ck *ClusterKit) admitAnywhere(ctx context.Context, req admission.JoinRequest) (admission.JoinResponse, error) {
 	if ck.dir.Identity().ClusterUUID == "" {
-		return joinResponse{}, ck.founder.asked(req)
+		return admission.JoinResponse{}, ck.founder.asked(req)
 	}
 	if ck.addressBook.Raft.Load() == nil || ck.stopping.Load() {
-		return joinResponse{}, fmt.Errorf("%w: this node is not running", ErrNoLeader)
+		return admission.JoinResponse{}, fmt.Errorf("%w: this node is not running", ErrNoLeader)
 	}
 	if ck.controller.sessionManager.Load() != nil {
 		return ck.controller.admit(ctx, req)
 	}
-	var resp joinResponse
+	var resp admission.JoinResponse
 	leader, err := ck.proposer.leader()
 	if err != nil {
 		return resp, err

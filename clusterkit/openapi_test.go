@@ -19,6 +19,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
@@ -302,10 +303,10 @@ func TestSchemasAreTheTypes(t *testing.T) {
 		"Changes": Changes{}, "PlannedStep": plannedStep{}, "NodeLoad": NodeLoad{}, "Plan": planAnswer{},
 		"Metadata": metadataAnswer{}, "MetadataEntry": entryAnswer{}, "Draining": drainingAnswer{}, "Leader": leaderAnswer{},
 		"RaftServer": serverView{}, "Consensus": consensusAnswer{}, "Check": httpapi.Check{}, "Probe": probeAnswer{},
-		"Health": healthAnswer{}, "Copy": copyStats{}, "JoinRequest": joinRequest{}, "Error": httpapi.ErrorBody{},
+		"Health": healthAnswer{}, "Copy": copyStats{}, "JoinRequest": admission.JoinRequest{}, "Error": httpapi.ErrorBody{},
 		"Relocation": Relocation{}, "Relocated": Relocated{},
 		"Survey": surveyAnswer{}, "PartitionState": partitionState{}, "NodeState": nodeState{}, "Warning": warning{},
-		"Announcement": addresses.Announcement{}, "AnnounceRequest": announceRequest{},
+		"Announcement": addresses.Announcement{}, "AnnounceRequest": admission.AnnounceRequest{},
 		"AnnounceAnswer": struct {
 			Known  []addresses.Announcement `json:"known,omitempty"`
 			Log    raftnode.LogEnd          `json:"log,omitzero"`

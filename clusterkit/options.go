@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -325,10 +325,10 @@ func (s *settings) resolveAddresses() error {
 	s.RaftAddr = net.JoinHostPort(raftHost, raftPort)
 	s.HTTPAddr = net.JoinHostPort(httpHost, httpPort)
 	if !s.Insecure && s.Token == "" && s.Network == nil {
-		if !isLoopback(s.RaftAddr) {
+		if !addresses.IsLoopback(s.RaftAddr) {
 			return errNotLoopback("RaftAddr", s.RaftAddr)
 		}
-		if !s.ExternalHTTP && !isLoopback(s.HTTPAddr) {
+		if !s.ExternalHTTP && !addresses.IsLoopback(s.HTTPAddr) {
 			return errNotLoopback("HTTPAddr", s.HTTPAddr)
 		}
 	}
@@ -403,21 +403,6 @@ func configWithDefaults(c Config) (Config, error) {
 	return c, state.CheckConfig(c)
 }
 
-// configContradiction returns how c differs from the configuration of the cluster, or "".
-// Zero fields of c match everything.
-func configContradiction(c Config, cluster Config) string {
-	switch {
-	case c.ClusterName != "" && c.ClusterName != cluster.ClusterName:
-		return fmt.Sprintf("Config.ClusterName is %q, but the cluster is called %q: correct the name, or join another cluster", c.ClusterName, cluster.ClusterName)
-	case c.PartitionCount != 0 && c.PartitionCount != cluster.PartitionCount:
-		return fmt.Sprintf("Config.PartitionCount is %d, but the cluster has %d partitions, which can never change: set %d or leave it out", c.PartitionCount, cluster.PartitionCount, cluster.PartitionCount)
-	case c.Hash != "" && c.Hash != cluster.Hash:
-		return fmt.Sprintf("Config.Hash is %q, but the cluster uses %q, which can never change: set that or leave it out", c.Hash, cluster.Hash)
-	default:
-		return ""
-	}
-}
-
 func splitAddr(field, addr string) (host, port string, err error) {
 	if addr == "" {
 		return "", "", fault.Option(field, "it is empty: use host:port")
@@ -437,12 +422,6 @@ func splitAddr(field, addr string) (host, port string, err error) {
 		return "", "", fault.Option(field, "%q has no usable port: use 1 to 65535", addr)
 	}
 	return host, port, nil
-}
-
-// isLoopback reports whether host:port can be reached from its own host only.
-func isLoopback(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
 func hasPort(host string) bool {

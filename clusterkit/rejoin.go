@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 )
@@ -46,7 +47,7 @@ func (r rejoiner) try(ctx context.Context) error {
 
 // askAll sends the request to every known server, because only the leader answers it.
 func (r rejoiner) askAll(ctx context.Context) []error {
-	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, admission.AnnounceTimeout)
 	defer cancel()
 	request := r.ck.joinRequest()
 	servers := r.ck.addressBook.Known()
@@ -54,10 +55,10 @@ func (r rejoiner) askAll(ctx context.Context) []error {
 	var wg sync.WaitGroup
 	for i, server := range servers {
 		wg.Go(func() {
-			var answer joinResponse
+			var answer admission.JoinResponse
 			errs[i] = r.ck.net.client.Call(ctx, raftnode.PeerAddr(server.Server, server.RaftAddr), pathJoin, request, &answer)
 			if errs[i] == nil {
-				errs[i] = answer.err()
+				errs[i] = answer.Err()
 			}
 		})
 	}

@@ -130,7 +130,7 @@ func (ck *ClusterKit) serves(path string, r *http.Request) bool {
 	case ck.identity.FromConsole(r):
 		return true
 	default:
-		return ck.opts.ExternalHTTP || ck.opts.Insecure || isLoopback(ck.opts.HTTPAddr)
+		return ck.opts.ExternalHTTP || ck.opts.Insecure || addresses.IsLoopback(ck.opts.HTTPAddr)
 	}
 }
 

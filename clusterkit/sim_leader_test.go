@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -306,7 +307,7 @@ func (n *simNode) admit(joiner *simNode, reply func(simAdmission)) {
 	}
 	id := joiner.raftID
 	_, disk, _ := strings.Cut(id, "/")
-	if err := (joinRequest{Protocol: protocol.Latest, NodeID: joiner.name, Store: disk, RaftAddr: joiner.name + ":1"}).refusal(n.m); err != nil {
+	if err := (admission.JoinRequest{Protocol: protocol.Latest, NodeID: joiner.name, Store: disk, RaftAddr: joiner.name + ":1"}).Refusal(n.m); err != nil {
 		reply(simAdmission{leader: n, refused: errors.Is(err, ErrJoinRefused)})
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -274,7 +275,7 @@ func (n *simNode) join() {
 	if n.leader != nil {
 		peer, n.leader = n.leader, nil
 	}
-	simCall(n, peer, joinTimeout, func(reply func(simAdmission)) { peer.admit(n, reply) }, func(a simAdmission, _ error) {
+	simCall(n, peer, admission.JoinTimeout, func(reply func(simAdmission)) { peer.admit(n, reply) }, func(a simAdmission, _ error) {
 		if n.leader = a.leader; a.refused {
 			n.leave()
 		}

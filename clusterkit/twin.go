@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -153,8 +154,8 @@ func (s *twinSearch) found(addr string) {
 // askServer asks another node where this one runs, and whether it accepts the claim. The
 // request announces that node's own address, so every release answers and records nothing.
 func (s *twinSearch) askServer(ctx context.Context, server, addr string) {
-	request := announceRequest{ClusterUUID: s.cluster, From: addresses.Announcement{Server: server, RaftAddr: addr}, Claim: s.ck.claim(), Relayed: true}
-	var answer announceResponse
+	request := admission.AnnounceRequest{ClusterUUID: s.cluster, From: addresses.Announcement{Server: server, RaftAddr: addr}, Claim: s.ck.claim(), Relayed: true}
+	var answer admission.AnnounceResponse
 	if s.control.Call(ctx, raftnode.PeerAddr(server, addr), pathAnnounce, request, &answer) != nil {
 		return
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -173,9 +174,9 @@ func TestDirectoryThatWasLeftBehindIsRefused(t *testing.T) {
 		t.Log("a process that was cut off at its start can neither announce nor register")
 		twin, witness := c.Node("node-3").Self(), c.Node("node-1")
 		twin.Process, twin.RaftAddr, twin.Incarnation = "twin", old.RaftAddr, twin.Incarnation+10
-		err := inside(witness).HandleAnnouncement(t.Context(), clusterkit.AnnounceRequest{
+		err := inside(witness).HandleAnnouncement(t.Context(), admission.AnnounceRequest{
 			ClusterUUID: witness.Map().ClusterUUID, From: clusterkit.Announced(twin.RaftID, twin.Incarnation, 9, twin.RaftAddr),
-			Claim: clusterkit.Claim{Server: twin.RaftID, Process: twin.Process},
+			Claim: admission.Claim{Server: twin.RaftID, Process: twin.Process},
 		})
 		if !errors.Is(err, fault.ErrNodeIDInUse) {
 			t.Errorf("the announcement: %v", err)

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -33,4 +34,19 @@ func CheckConfig(c topology.Config) error {
 		return fault.Option("Config.LeaseDuration", "%s is out of range: use %s to 1m", c.LeaseDuration, minLeaseDuration)
 	}
 	return nil
+}
+
+// ConfigContradiction returns how c differs from the configuration of the cluster, or "".
+// Zero fields of c match everything.
+func ConfigContradiction(c topology.Config, cluster topology.Config) string {
+	switch {
+	case c.ClusterName != "" && c.ClusterName != cluster.ClusterName:
+		return fmt.Sprintf("Config.ClusterName is %q, but the cluster is called %q: correct the name, or join another cluster", c.ClusterName, cluster.ClusterName)
+	case c.PartitionCount != 0 && c.PartitionCount != cluster.PartitionCount:
+		return fmt.Sprintf("Config.PartitionCount is %d, but the cluster has %d partitions, which can never change: set %d or leave it out", c.PartitionCount, cluster.PartitionCount, cluster.PartitionCount)
+	case c.Hash != "" && c.Hash != cluster.Hash:
+		return fmt.Sprintf("Config.Hash is %q, but the cluster uses %q, which can never change: set that or leave it out", c.Hash, cluster.Hash)
+	default:
+		return ""
+	}
 }
