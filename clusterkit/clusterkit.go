@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
@@ -52,7 +53,7 @@ type ClusterKit struct {
 	hooks       *hooks.Runner
 	fence       hooks.Fence
 	events      *eventFeeds
-	handover    *handover
+	handover    *handover.Handover
 	tasks       *primaryTasks
 	session     *lease.Client
 	controller  *controller
@@ -210,7 +211,12 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		ck.hooks.Node.Rebuild = ck.rebuild
 	}
 	ck.events = &eventFeeds{joined: ck.joined, log: ck.log}
-	ck.handover = &handover{nodeID: opts.NodeID, transfer: ck.Transfer, log: ck.log}
+	ck.handover = &handover.Handover{
+		NodeID: opts.NodeID, Log: ck.log,
+		Transfer: func(ctx context.Context, req state.TransferRequest) error {
+			return ck.Transfer(ctx, TransferRequest(req))
+		},
+	}
 	ck.tasks = &primaryTasks{log: ck.log, last: make(map[int]*primaryTask)}
 	ck.session = &lease.Client{
 		Self: func() Node { return *ck.self.Load() }, Dir: dir, State: ck.state, Clock: ck.clock, Log: ck.log,
@@ -374,7 +380,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	}
 	if !ck.opts.ManagedReplication {
 		changes := ck.watch.Watch(ck.ctx)
-		ck.wg.Go(func() { ck.handover.run(ck.ctx, changes) })
+		ck.wg.Go(func() { ck.handover.Run(ck.ctx, changes) })
 	}
 	// A node that was accepted but did not register in time was removed again, and has
 	// to join again.

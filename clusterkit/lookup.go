@@ -96,7 +96,7 @@ func (ck *ClusterKit) IsPrimary(partition *Partition) bool {
 	}
 	p := &m.Partitions[partition.Index]
 	return p.Epoch == partition.Epoch && p.Primary == ck.opts.NodeID && state.HasInSync(p, ck.opts.NodeID, ck.storeID) &&
-		!ck.handover.handedOver(p) && !ck.fence.Blocks(p) && ck.mayAct(m)
+		!ck.handover.HandedOver(p) && !ck.fence.Blocks(p) && ck.mayAct(m)
 }
 
 // IsReplica reports whether this node has or is making a copy of the partition, and is

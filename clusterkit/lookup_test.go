@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
@@ -28,7 +29,7 @@ func TestIsPrimaryJudgesOneMapByOneLease(t *testing.T) {
 		statetest.Register("n1", "s1", 2))
 	machine := &state.Machine{}
 	s := &lease.Client{State: machine, Clock: lease.SystemClock{}}
-	ck := &ClusterKit{opts: settings{Options: Options{NodeID: "n1"}}, storeID: "s1", state: machine, session: s, handover: &handover{}}
+	ck := &ClusterKit{opts: settings{Options: Options{NodeID: "n1"}}, storeID: "s1", state: machine, session: s, handover: &handover.Handover{}}
 	valid := s.Clock.Now() + time.Hour
 	first, over, second := &lease.Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: valid}, &lease.Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: 0}, &lease.Lease{Session: state.Session{Node: "n1", Incarnation: 2}, Until: valid}
 

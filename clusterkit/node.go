@@ -105,7 +105,7 @@ func (ck *ClusterKit) Transfer(ctx context.Context, req TransferRequest) error {
 		case p.Epoch < req.Epoch:
 			return fmt.Errorf("%w: this node has seen only epoch %d of %s, not epoch %d", ErrNoLeader, p.Epoch, p.ID, req.Epoch)
 		case p.Epoch == req.Epoch && p.Primary == req.From:
-			ck.handover.giveUp(req.Partition, req.Epoch)
+			ck.handover.GiveUp(req.Partition, req.Epoch)
 			ck.tasks.end(ctx, req.Partition)
 		}
 	}

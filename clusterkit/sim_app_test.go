@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -215,7 +216,7 @@ func (n *simNode) replicate() {
 			})
 			continue
 		}
-		if req, due := dueTransfer(n.m, p, n.name); due && !n.ended.has(p) && (w.healing || w.chance(0.3)) {
+		if req, due := handover.DueTransfer(n.m, p, n.name); due && !n.ended.Has(p) && (w.healing || w.chance(0.3)) {
 			n.hand(req, func() {})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -55,7 +56,7 @@ type simNode struct {
 	// abandon cancels the last renewal or registration that was sent to another
 	// node.
 	abandon  func()
-	ended    endedEpochs
+	ended    handover.EndedEpochs
 	handing  bool
 	fired    map[int]Member
 	proposed map[int]uint64

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -206,13 +207,13 @@ func (n *simNode) mayAct() bool {
 
 func (n *simNode) leads(i int) bool {
 	p := &n.m.Partitions[i]
-	return p.Primary == n.name && state.HasInSync(p, n.name, n.store) && !n.ended.has(p)
+	return p.Primary == n.name && state.HasInSync(p, n.name, n.store) && !n.ended.Has(p)
 }
 
 // handOver transfers partitions to their planned primaries, one at a time.
 func (n *simNode) handOver() {
 	for i := range n.m.Partitions {
-		req, due := dueTransfer(n.m, &n.m.Partitions[i], n.name)
+		req, due := handover.DueTransfer(n.m, &n.m.Partitions[i], n.name)
 		if due && !n.stopping {
 			n.hand(req, n.handOver)
 			return
@@ -223,13 +224,13 @@ func (n *simNode) handOver() {
 
 // hand ends the node's role, if its map still shows that epoch. Then it repeats
 // the transfer until it succeeds.
-func (n *simNode) hand(req TransferRequest, then func()) {
+func (n *simNode) hand(req state.TransferRequest, then func()) {
 	p := &n.m.Partitions[req.Partition]
 	if p.Epoch == req.Epoch && p.Primary == req.From && n.w.opt.broken != breakGiveUp {
-		n.ended = n.ended.with(req.Partition, req.Epoch)
+		n.ended = n.ended.With(req.Partition, req.Epoch)
 	}
 	n.step(func() {
-		n.propose(state.Transfer{TransferRequest: state.TransferRequest(req)}, func(_ state.Result, err error) {
+		n.propose(state.Transfer{TransferRequest: req}, func(_ state.Result, err error) {
 			if err == nil || errors.Is(err, ErrStale) {
 				n.w.result.handOvers++
 				// The new map arrives a little later.
