@@ -132,7 +132,7 @@ documented: ## test the store from the documentation with every fault, SETS=10 t
 	CGO_ENABLED=1 $(SUITE) documented $(MEASURE) -race -count $(SETS)
 
 planted: ## break one rule at a time, and record which check finds it and how soon (about five minutes)
-	$(SUITE) planted ./clusterkit
+	$(SUITE) planted ./clusterkit/internal/sim
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
 convict: ## test stores that are known to be wrong, and record which check finds it (five minutes)

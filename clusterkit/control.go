@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
@@ -27,9 +26,6 @@ const (
 	pathAnnounce = "/announce"
 	pathProcess  = "/process"
 	pathProtocol = "/protocol"
-
-	// proposeTimeout limits a call whose context has no deadline.
-	proposeTimeout = 5 * time.Second
 )
 
 type proposeRequest struct {
@@ -65,7 +61,7 @@ func controlHandler(api leaderAPI, process string, handleAnnouncement func(conte
 		if !readControl(w, r, &req) {
 			return
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), proposeTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), raftnode.ProposeTimeout)
 		defer cancel()
 		verdict, err := proposeForPeer(ctx, api, req.Command)
 		if err != nil {

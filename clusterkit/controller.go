@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
@@ -50,11 +48,7 @@ type controller struct {
 	sessionManager atomic.Pointer[lease.Manager]
 }
 
-const (
-	barrierTimeout = 5 * time.Second
-	// reviewInterval is the longest time between two reviews of the map.
-	reviewInterval = 500 * time.Millisecond
-)
+const barrierTimeout = 5 * time.Second
 
 // run leads whenever Raft reports that this node is the leader. It always receives
 // Raft's notifications promptly. It returns when the context has ended and all work has
@@ -148,11 +142,11 @@ func (c *controller) spread(ctx context.Context) {
 	}
 }
 
-// plan reviews the map after each change, and at least every reviewInterval.
+// plan reviews the map after each change, and at least every [state.ReviewInterval].
 func (c *controller) plan(ctx context.Context, sm *lease.Manager) {
 	review := planner{controller: c, sessionManager: sm, deadSince: make(map[string]time.Duration), servers: voters.NewWatch(c.serverID, c.serverTimeouts)}
 	maps := c.watch.Watch(ctx)
-	ticker := time.NewTicker(reviewInterval)
+	ticker := time.NewTicker(state.ReviewInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -175,22 +169,11 @@ type planner struct {
 	deadSince map[string]time.Duration
 	servers   voters.Watch
 	// planned is the input of the last plan.
-	planned planBasis
+	planned state.PlanBasis
 	// settled is the last map in which no copy could be moved.
 	settled *Map
 	// nextResignation is the earliest time for another transfer of the leadership after a drain.
 	nextResignation time.Duration
-}
-
-// planBasis is the input of a plan, apart from the previous plan.
-type planBasis struct {
-	nodes    []placement.Node
-	replicas int
-	paused   bool
-}
-
-func (b planBasis) equal(other planBasis) bool {
-	return slices.Equal(b.nodes, other.nodes) && b.replicas == other.replicas && b.paused == other.paused
 }
 
 func (p *planner) once(ctx context.Context) error {
@@ -226,8 +209,8 @@ func (p *planner) raiseProtocol(ctx context.Context, m *Map) error {
 
 func (p *planner) desire(ctx context.Context, m *Map, now time.Duration) error {
 	nodes := state.Placeable(m, p.deadSince, now, p.reReplicationDelay)
-	basis := planBasis{nodes: nodes, replicas: m.Config.ReplicationFactor, paused: m.Paused}
-	if basis.equal(p.planned) {
+	basis := state.PlanBasis{Nodes: nodes, Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
+	if basis.Equal(p.planned) {
 		return nil
 	}
 	changes, err := state.Replan(m, nodes)

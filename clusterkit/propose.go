@@ -64,7 +64,7 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, has := ctx.Deadline(); has {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, proposeTimeout)
+	return context.WithTimeout(ctx, raftnode.ProposeTimeout)
 }
 
 // once makes one attempt. A registration does not wait for a leader that was replaced,

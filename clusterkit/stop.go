@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
@@ -21,9 +22,6 @@ const (
 	// application has routes. Nodes that do not know the new primary yet forward requests
 	// here, and are told to try another node.
 	lastForwards = 200 * time.Millisecond
-	// endSessionTimeout limits how long a stopping node tries to end its session.
-	// Without that, the session expires.
-	endSessionTimeout = 1500 * time.Millisecond
 )
 
 // PrepareStop announces that this node is about to stop, so that it is no longer
@@ -104,7 +102,7 @@ func (ck *ClusterKit) endSession(ctx context.Context) {
 	if r == nil || r.State() == raft.Shutdown {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, endSessionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lease.EndSessionTimeout)
 	defer cancel()
 	if err := ck.session.Stop(ctx); err != nil {
 		ck.log.Debug("cannot end the session of this node: it will expire", "error", err)

@@ -59,6 +59,10 @@ const defaultLease = time.Second
 // RenewalsPerLease is how often a node renews its session per lease.
 const RenewalsPerLease = 4
 
+// EndSessionTimeout limits how long a stopping node tries to end its session.
+// Without that, the session expires.
+const EndSessionTimeout = 1500 * time.Millisecond
+
 // HoldsIn reports whether this node may act in the roles that the map gives it. It is
 // false for a nil map.
 func (s *Client) HoldsIn(m *topology.Map) bool {

@@ -19,6 +19,9 @@ import (
 // MaxBody limits a request and a response.
 const MaxBody = 4 << 20
 
+// ProposeTimeout limits a call whose context has no deadline.
+const ProposeTimeout = 5 * time.Second
+
 // ErrNoSuchCall is returned when the program of the peer lacks the path of a call.
 var ErrNoSuchCall = errors.New("its program does not know this call")
 

@@ -172,3 +172,18 @@ func NextMoves(m *topology.Map) []Step {
 	}
 	return out
 }
+
+// ReviewInterval is the longest time between two reviews of the map.
+const ReviewInterval = 500 * time.Millisecond
+
+// PlanBasis is the input of a plan, apart from the previous plan.
+type PlanBasis struct {
+	Nodes    []placement.Node
+	Replicas int
+	Paused   bool
+}
+
+// Equal reports whether both lead to the same plan.
+func (b PlanBasis) Equal(other PlanBasis) bool {
+	return slices.Equal(b.Nodes, other.Nodes) && b.Replicas == other.Replicas && b.Paused == other.Paused
+}

@@ -1,9 +1,10 @@
-package clusterkit
+package sim
 
 import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // A simCompanion reports the end of one process of a node. It runs on the node's machine,
@@ -69,7 +70,7 @@ func (n *simNode) endProcess(c *simCompanion) {
 		c.settled = true
 		return
 	}
-	if next := (Node{ID: session.Node, Incarnation: session.Incarnation + 1}); !w.opt.managed && !leader.table.KnowsOthers(n.m, next, n.clock()) {
+	if next := (topology.Node{ID: session.Node, Incarnation: session.Incarnation + 1}); !w.opt.managed && !leader.table.KnowsOthers(n.m, next, n.clock()) {
 		return
 	}
 	w.say("%s ends %v, whose process %s has ended", n.name, session, c.process)

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"flag"
@@ -22,7 +22,7 @@ var (
 
 // TestSchedules simulates many random schedules. To replay one, and read it:
 //
-//	go test ./clusterkit -run TestSchedules -v -seeds 1 -seed N
+//	go test ./clusterkit/internal/sim -run TestSchedules -v -seeds 1 -seed N
 //
 //suite:sim
 func TestSchedules(t *testing.T) {
@@ -117,8 +117,8 @@ func TestReplay(t *testing.T) {
 // TestDecisionsReadNoClock checks that decisions use only the clock readings
 // that they are given.
 func TestDecisionsReadNoClock(t *testing.T) {
-	files := []string{"internal/lease/table.go", "internal/lease/session.go"}
-	for _, dir := range []string{"topology", "internal/state"} {
+	files := []string{"../lease/table.go", "../lease/session.go"}
+	for _, dir := range []string{"../../topology", "../state"} {
 		found, err := filepath.Glob(dir + "/*.go")
 		if err != nil || len(found) < 3 {
 			t.Fatalf("%s has %v, %v", dir, found, err)

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"fmt"
@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // The simulation runs whole clusters in simulated time. It uses the real state
@@ -21,7 +24,7 @@ type simOptions struct {
 	// nodes is the number of nodes. joiners of them start later.
 	nodes, joiners       int
 	partitions, replicas int
-	// managed, volatile and reReplicate are as in [Options].
+	// managed, volatile and reReplicate are as in [clusterkit.Options].
 	managed, volatile bool
 	reReplicate       time.Duration
 	// removals lets operators remove nodes. Then no disks are lost, because
@@ -165,12 +168,12 @@ func (w *simWorld) run() {
 	w.heal()
 	healed := w.now
 	// Delayed messages may still arrive, and the sessions that they held up may expire.
-	w.runUntil(healed+simLongestDelay+lease.SessionTimeout(DefaultLeaseDuration), func() bool { return false })
+	w.runUntil(healed+simLongestDelay+lease.SessionTimeout(clusterkit.DefaultLeaseDuration), func() bool { return false })
 	w.runUntil(healed+simLivenessBound, w.settled)
 	w.checkSettled()
 	w.result.healed = w.now - healed
 	// The cluster must stay settled.
-	w.runUntil(w.now+2*lease.SessionTimeout(DefaultLeaseDuration), func() bool { return false })
+	w.runUntil(w.now+2*lease.SessionTimeout(clusterkit.DefaultLeaseDuration), func() bool { return false })
 	w.checkSettled()
 }
 
@@ -275,16 +278,16 @@ func simCall[A any](from, to *simNode, timeout time.Duration, serve func(reply f
 		}
 	}
 	if !to.up && !w.isCut(from, to) && w.chance(0.9) {
-		from.later(w.between(50*time.Microsecond, time.Millisecond), func() { end(*new(A), ErrNoLeader) })
+		from.later(w.between(50*time.Microsecond, time.Millisecond), func() { end(*new(A), fault.ErrNoLeader) })
 		return
 	}
 	w.send(from, to, func() {
 		serve(func(a A) { w.send(to, from, func() { end(a, nil) }) })
 	})
-	from.sleep(timeout, func() { end(*new(A), ErrUnknown) })
+	from.sleep(timeout, func() { end(*new(A), fault.ErrUnknown) })
 }
 
-func simMembers(members []Member) string {
+func simMembers(members []topology.Member) string {
 	var out []string
 	for _, c := range members {
 		out = append(out, fmt.Sprintf("%s/%s/%d", c.Node, c.Store, c.Incarnation))

@@ -1,6 +1,6 @@
 //go:build planted
 
-package clusterkit
+package sim
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"slices"
@@ -8,15 +8,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// This file is the planner of controller.go during the term of a leader.
+// This file is the planner of clusterkit/controller.go during the term of a leader.
 
 // tick reviews the map at intervals, as long as the term of the table lasts.
 func (c *simControl) tick(table *lease.Table) {
 	if c.table == table {
 		c.review()
-		c.n.sleep(reviewInterval, func() { c.tick(table) })
+		c.n.sleep(state.ReviewInterval, func() { c.tick(table) })
 	}
 }
 
@@ -51,12 +52,12 @@ func (c *simControl) desire() {
 			c.deadSince[node.ID] = now
 		}
 	}
-	basis := planBasis{nodes: state.Placeable(m, c.deadSince, now, n.w.opt.reReplicate), replicas: m.Config.ReplicationFactor, paused: m.Paused}
-	if basis.equal(c.planned) {
+	basis := state.PlanBasis{Nodes: state.Placeable(m, c.deadSince, now, n.w.opt.reReplicate), Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
+	if basis.Equal(c.planned) {
 		c.move()
 		return
 	}
-	changes, err := state.Replan(m, basis.nodes)
+	changes, err := state.Replan(m, basis.Nodes)
 	if err != nil {
 		n.w.violate("plan: %v", err)
 	}
@@ -92,7 +93,7 @@ func (c *simControl) changeServers() {
 		c.reviewed()
 		return
 	}
-	servers := c.servers.Observe(n.w.raft.servers, n.m, func(node Node) bool {
+	servers := c.servers.Observe(n.w.raft.servers, n.m, func(node topology.Node) bool {
 		applied := c.table.Applied[state.Session{Node: node.ID, Incarnation: node.Incarnation}]
 		return applied > 0 && applied+voters.PromotionLag >= uint64(n.applied)
 	}, n.clock())

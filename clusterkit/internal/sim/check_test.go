@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"slices"
@@ -51,7 +51,7 @@ func (w *simWorld) checkPrimary(n *simNode, i int) {
 
 // committed checks a change of the map against the guarantees of the state
 // machine.
-func (w *simWorld) committed(prev, next *Map, c state.Command) {
+func (w *simWorld) committed(prev, next *topology.Map, c state.Command) {
 	if next.Version != prev.Version+1 {
 		w.violate("%T: version %d of the map follows %d", c, next.Version, prev.Version)
 	}
@@ -91,7 +91,7 @@ func (w *simWorld) committed(prev, next *Map, c state.Command) {
 
 // keepsMinInSync checks that only an operator lowers MinInSync, and that neither its rise nor
 // a primary leaves a partition with too few copies.
-func (w *simWorld) keepsMinInSync(prev, next *Map, c state.Command) {
+func (w *simWorld) keepsMinInSync(prev, next *topology.Map, c state.Command) {
 	was, is := prev.Config.MinInSync, next.Config.MinInSync
 	if _, ordered := c.(state.SetMinInSync); is < was && !ordered || state.CheckConfig(next.Config) != nil {
 		w.violate("%T: the configuration goes from %+v to %+v", c, prev.Config, next.Config)
@@ -112,7 +112,7 @@ func (w *simWorld) keepsMinInSync(prev, next *Map, c state.Command) {
 
 // orderedFor checks that a node is drained only by a command for this very
 // node.
-func (w *simWorld) orderedFor(prev, next *Map, c state.Command) {
+func (w *simWorld) orderedFor(prev, next *topology.Map, c state.Command) {
 	order, _ := c.(state.Drain)
 	for _, is := range next.Nodes {
 		was := prev.Node(is.ID)
@@ -125,7 +125,7 @@ func (w *simWorld) orderedFor(prev, next *Map, c state.Command) {
 
 // complete checks the in-sync copies where copies are dropped. None of them may
 // miss a write of the primary.
-func (w *simWorld) complete(p *Partition, m *Map) {
+func (w *simWorld) complete(p *topology.Partition, m *topology.Map) {
 	if n := m.Node(p.Primary); n == nil || !n.Alive {
 		return
 	}
@@ -138,7 +138,7 @@ func (w *simWorld) complete(p *Partition, m *Map) {
 
 // elected checks that a new primary is present. It must have been in sync
 // before, or have become so with this entry.
-func (w *simWorld) elected(was, is *Partition, m *Map, c state.Command) {
+func (w *simWorld) elected(was, is *topology.Partition, m *topology.Map, c state.Command) {
 	w.result.epochs++
 	added := false
 	switch c.(type) {
@@ -152,7 +152,7 @@ func (w *simWorld) elected(was, is *Partition, m *Map, c state.Command) {
 }
 
 // beginsEmpty checks that a partition starts empty only when all its data are lost.
-func (w *simWorld) beginsEmpty(was, is *Partition) {
+func (w *simWorld) beginsEmpty(was, is *topology.Partition) {
 	for _, c := range was.InSync {
 		if n := w.named(c.Node); n.up && n.store == c.Store {
 			w.violate("%s begins empty, but %s runs with all its data", is.ID, n.name)

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // simNode is one node: a clock, a disk that survives a crash, and a process
@@ -46,7 +47,7 @@ type simNode struct {
 	term     uint64
 	leader   *simNode // the last leader that the node was told
 	applied  int
-	m        *Map
+	m        *topology.Map
 
 	localSession lease.LocalSession
 	lease        lease.Lease
@@ -58,7 +59,7 @@ type simNode struct {
 	abandon  func()
 	ended    handover.EndedEpochs
 	handing  bool
-	fired    map[int]Member
+	fired    map[int]topology.Member
 	proposed map[int]uint64
 	control  *simControl
 }
@@ -201,7 +202,7 @@ func (n *simNode) start() {
 	n.up, n.paused, n.stopping, n.lag = true, 0, false, 0
 	n.ruling, n.term, n.leader, n.control = nil, 0, nil, nil
 	n.lease, n.session, n.abandon, n.ended, n.handing = lease.Lease{}, 0, nil, nil, false
-	n.fired, n.proposed = make(map[int]Member), make(map[int]uint64)
+	n.fired, n.proposed = make(map[int]topology.Member), make(map[int]uint64)
 	if w.opt.volatile {
 		n.newStore()
 	}
@@ -260,7 +261,7 @@ func (n *simNode) stopFor(d time.Duration) {
 		end()
 		return
 	}
-	n.sleep(endSessionTimeout, end)
+	n.sleep(lease.EndSessionTimeout, end)
 	n.step(func() {
 		n.propose(state.EndSession{Sessions: []state.Session{ref}, DropCopies: !n.w.opt.managed}, func(state.Result, error) { end() })
 	})

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // simRule names a rule that a run breaks on purpose, or "" for none. The
@@ -49,7 +50,7 @@ func (r simRule) begun(t *lease.Table) {
 }
 
 // sessionOf returns the session that a companion's report ends.
-func (r simRule) sessionOf(m *Map, node, process string) (state.Session, bool) {
+func (r simRule) sessionOf(m *topology.Map, node, process string) (state.Session, bool) {
 	if n := m.Node(node); n != nil && r == breakProof {
 		process = n.Process
 	}
@@ -92,7 +93,7 @@ func (r simRule) holds(n *simNode, l lease.Lease) bool {
 }
 
 // apply applies a command to the map, with the rule broken.
-func (r simRule) apply(c state.Command, m *Map, term uint64) (*Map, state.Result) {
+func (r simRule) apply(c state.Command, m *topology.Map, term uint64) (*topology.Map, state.Result) {
 	switch c := c.(type) {
 	case state.EndSession:
 		if r == breakTerm && c.Term != 0 {
@@ -136,8 +137,8 @@ func (r simRule) apply(c state.Command, m *Map, term uint64) (*Map, state.Result
 }
 
 // elect elects members that are not in sync, if there are any.
-func (r simRule) elect(prev *Map) func(*Map, state.Result) (*Map, state.Result) {
-	return func(next *Map, verdict state.Result) (*Map, state.Result) {
+func (r simRule) elect(prev *topology.Map) func(*topology.Map, state.Result) (*topology.Map, state.Result) {
+	return func(next *topology.Map, verdict state.Result) (*topology.Map, state.Result) {
 		if r != breakInSync || next == prev {
 			return next, verdict
 		}

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"slices"

@@ -1,10 +1,11 @@
-package clusterkit
+package sim
 
 import (
 	"errors"
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
@@ -90,7 +91,7 @@ func (n *simNode) write(i int) {
 	w.writes[i].next++
 	n.data[i].add(id)
 	began, epoch := n.m.Partitions[i].Began, n.m.Partitions[i].Epoch
-	var have []Member
+	var have []topology.Member
 	acknowledge := func() {
 		if !n.isPrimary(i) || n.m.Partitions[i].Epoch != epoch || n.m.Partitions[i].Began != began {
 			return
@@ -148,7 +149,7 @@ func (n *simNode) copyLearners() {
 }
 
 // copy is the hook. It returns when the copy is complete, or no longer wanted.
-func (n *simNode) copy(i int, c Member) {
+func (n *simNode) copy(i int, c topology.Member) {
 	w := n.w
 	p := &n.m.Partitions[i]
 	if n.stopping || !p.IsMember(c) || p.IsInSync(c) {
@@ -177,12 +178,12 @@ func (n *simNode) copy(i int, c Member) {
 	})
 }
 
-func (n *simNode) acknowledge(i int, c Member) {
+func (n *simNode) acknowledge(i int, c topology.Member) {
 	n.propose(state.Acknowledge{Partition: i, Member: c}, func(_ state.Result, err error) {
 		switch {
 		case err == nil:
 			n.w.result.copies++
-		case !errors.Is(err, ErrStale):
+		case !errors.Is(err, fault.ErrStale):
 			n.sleep(wait.MaxRetry, func() { n.acknowledge(i, c) })
 		}
 	})
@@ -225,7 +226,7 @@ func (n *simNode) replicate() {
 // nextInSync returns the next in-sync set, or false if nothing changes. It
 // removes silent members, and sometimes others, and adds one that has caught
 // up.
-func (n *simNode) nextInSync(p *Partition) ([]Member, bool) {
+func (n *simNode) nextInSync(p *topology.Partition) ([]topology.Member, bool) {
 	w := n.w
 	for _, c := range p.InSync {
 		silent := !n.m.Present(c) && w.chance(0.3)

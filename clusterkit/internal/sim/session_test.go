@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
@@ -13,10 +14,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // This file contains what a node does for its session and its roles. It follows
-// the loops in session.go, propose.go and handover.go.
+// the loops of lease.Client, handover.Handover and clusterkit/propose.go.
 
 func (n *simNode) awaitMap() {
 	if n.m == nil {
@@ -51,9 +53,9 @@ func (n *simNode) open() {
 					n.keep()
 				case errors.Is(err, fault.ErrStaleIncarnation):
 					n.open()
-				case errors.Is(err, ErrJoinRefused):
+				case errors.Is(err, fault.ErrJoinRefused):
 					n.leave()
-				case errors.Is(err, ErrUnknown):
+				case errors.Is(err, fault.ErrUnknown):
 					n.sleep(wait.MinRetry, n.open)
 				default:
 					n.sleep(wait.MaxRetry, n.open)
@@ -65,8 +67,8 @@ func (n *simNode) open() {
 
 // self returns the node as it sees itself. It may have read this in the log,
 // about an earlier node with the same ID.
-func (n *simNode) self(incarnation uint64) Node {
-	self := Node{ID: n.name, Store: n.store, RaftID: n.raftID, RaftAddr: n.name + ":1", Incarnation: incarnation, Process: n.processID()}
+func (n *simNode) self(incarnation uint64) topology.Node {
+	self := topology.Node{ID: n.name, Store: n.store, RaftID: n.raftID, RaftAddr: n.name + ":1", Incarnation: incarnation, Process: n.processID()}
 	if zones := n.w.opt.zones; zones != "" {
 		self.Zone = string(zones[n.id%len(zones)])
 	}
@@ -98,7 +100,7 @@ func (n *simNode) keep() {
 					return
 				}
 				if err != nil {
-					n.sleep(DefaultLeaseDuration/lease.RenewalsPerLease/10, n.keep)
+					n.sleep(clusterkit.DefaultLeaseDuration/lease.RenewalsPerLease/10, n.keep)
 					return
 				}
 				was := n.localSession.Session
@@ -136,11 +138,11 @@ func (n *simNode) renew(req lease.RenewRequest, done func(lease.RenewResponse, e
 		leader = n
 	}
 	if leader == nil || leader == n && n.sessionManager() == nil {
-		n.step(func() { finish(lease.RenewResponse{}, ErrNoLeader) })
+		n.step(func() { finish(lease.RenewResponse{}, fault.ErrNoLeader) })
 		return
 	}
 	finish = whileSimLeads(n, leader, finish)
-	simCall(n, leader, DefaultLeaseDuration, func(reply func(lease.RenewResponse)) { serve(leader, reply) }, finish)
+	simCall(n, leader, clusterkit.DefaultLeaseDuration, func(reply func(lease.RenewResponse)) { serve(leader, reply) }, finish)
 }
 
 // whileSimLeads ends the call when the node learns of another leader.
@@ -153,7 +155,7 @@ func whileSimLeads[A any](n, leader *simNode, finish func(A, error)) func(A, err
 		}
 	}
 	if leader != n {
-		n.abandon = func() { end(*new(A), ErrUnknown) }
+		n.abandon = func() { end(*new(A), fault.ErrUnknown) }
 	}
 	return end
 }
@@ -167,7 +169,7 @@ type simVerdict struct {
 // propose sends a command to the leader. It retries as long as it is certain
 // that nothing was proposed.
 func (n *simNode) propose(c state.Command, done func(state.Result, error)) {
-	n.proposeUntil(c, n.clock()+proposeTimeout, wait.MinRetry, done)
+	n.proposeUntil(c, n.clock()+raftnode.ProposeTimeout, wait.MinRetry, done)
 }
 
 func (n *simNode) proposeUntil(c state.Command, deadline, delay time.Duration, done func(state.Result, error)) {
@@ -178,7 +180,7 @@ func (n *simNode) proposeUntil(c state.Command, deadline, delay time.Duration, d
 		if err == nil && a.verdict.Code != fault.CodeOK {
 			err = a.verdict.Err()
 		}
-		if !errors.Is(err, ErrNoLeader) || n.clock() >= deadline {
+		if !errors.Is(err, fault.ErrNoLeader) || n.clock() >= deadline {
 			done(a.verdict, err)
 			return
 		}
@@ -189,7 +191,7 @@ func (n *simNode) proposeUntil(c state.Command, deadline, delay time.Duration, d
 		leader = n
 	}
 	if leader == nil || leader == n && n.ruling == nil {
-		n.step(func() { finish(simVerdict{}, ErrNoLeader) })
+		n.step(func() { finish(simVerdict{}, fault.ErrNoLeader) })
 		return
 	}
 	if _, registers := c.(state.Register); registers {
@@ -231,7 +233,7 @@ func (n *simNode) hand(req state.TransferRequest, then func()) {
 	}
 	n.step(func() {
 		n.propose(state.Transfer{TransferRequest: req}, func(_ state.Result, err error) {
-			if err == nil || errors.Is(err, ErrStale) {
+			if err == nil || errors.Is(err, fault.ErrStale) {
 				n.w.result.handOvers++
 				// The new map arrives a little later.
 				n.sleep(5*time.Millisecond, then)

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"errors"
@@ -38,7 +38,7 @@ type simControl struct {
 	waits     int
 	deadSince map[string]time.Duration
 	servers   voters.Watch
-	planned   planBasis
+	planned   state.PlanBasis
 	reviewing bool
 	again     bool
 }
@@ -93,7 +93,7 @@ func (c *simControl) lead() {
 				c.number = number
 				c.table = lease.NewTable(number, m, now, !n.w.opt.managed)
 				n.w.opt.broken.begun(c.table)
-				c.deadSince, c.planned = make(map[string]time.Duration), planBasis{}
+				c.deadSince, c.planned = make(map[string]time.Duration), state.PlanBasis{}
 				c.servers = voters.NewWatch(raft.ServerID(n.raftID), voters.DefaultTimeouts)
 				c.wait()
 				c.review()
@@ -254,7 +254,7 @@ func (n *simNode) accept(command state.Command, reply func(simVerdict)) {
 func (n *simNode) acceptRemoval(command state.Command, reply func(simVerdict)) {
 	t := n.ruling
 	if t == nil || t.removing {
-		reply(simVerdict{err: ErrNoLeader})
+		reply(simVerdict{err: fault.ErrNoLeader})
 		return
 	}
 	t.removing = true
@@ -264,7 +264,7 @@ func (n *simNode) acceptRemoval(command state.Command, reply func(simVerdict)) {
 	}
 	n.w.raft.propose(n, nil, nil, func(_ state.Result, err error) {
 		if err != nil {
-			done(state.Result{}, ErrNoLeader)
+			done(state.Result{}, fault.ErrNoLeader)
 		} else if err := n.precheck(command); err != nil {
 			done(state.Result{}, err)
 		} else {
@@ -279,10 +279,10 @@ func (n *simNode) precheck(command state.Command) error {
 	switch c := command.(type) {
 	case state.Register:
 		if sm := n.sessionManager(); c.DropCopies && (sm == nil || !sm.table.KnowsOthers(n.m, c.Node, n.clock())) {
-			return ErrNoLeader
+			return fault.ErrNoLeader
 		}
 		if id := raft.ServerID(c.Node.RaftID); n.m != nil && voters.WasRemoved(n.m, id) && slices.ContainsFunc(n.w.raft.servers, func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {
-			return ErrNoLeader
+			return fault.ErrNoLeader
 		}
 	case state.Remove:
 		if node, _ := state.NodeMeant(n.m, c.Node, c.RaftID); node != nil {
@@ -308,7 +308,7 @@ func (n *simNode) admit(joiner *simNode, reply func(simAdmission)) {
 	id := joiner.raftID
 	_, disk, _ := strings.Cut(id, "/")
 	if err := (admission.JoinRequest{Protocol: protocol.Latest, NodeID: joiner.name, Store: disk, RaftAddr: joiner.name + ":1"}).Refusal(n.m); err != nil {
-		reply(simAdmission{leader: n, refused: errors.Is(err, ErrJoinRefused)})
+		reply(simAdmission{leader: n, refused: errors.Is(err, fault.ErrJoinRefused)})
 		return
 	}
 	n.w.raft.propose(n, nil, func(servers []raft.Server) []raft.Server {

@@ -1,4 +1,4 @@
-package clusterkit
+package sim
 
 import (
 	"slices"
@@ -6,9 +6,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // simRaft guarantees exactly what Raft guarantees: one leader per term, and one log
@@ -20,7 +23,7 @@ type simRaft struct {
 	w *simWorld
 	// log contains the committed entries. state is the map after the last one.
 	log     []simEntry
-	state   *Map
+	state   *topology.Map
 	servers []raft.Server
 	// terms contains the terms that had a leader, with the newest last.
 	terms []*simTerm
@@ -34,7 +37,7 @@ type simRaft struct {
 type simEntry struct {
 	term uint64
 	// m is the map after the entry.
-	m *Map
+	m *topology.Map
 }
 
 // simTerm is one term and its leader.
@@ -79,8 +82,15 @@ func (p *simProposal) end(verdict state.Result, err error) {
 
 func newSimRaft(w *simWorld) *simRaft {
 	r := &simRaft{w: w, electionTimeout: w.between(0, time.Second)}
-	config, err := configWithDefaults(Config{PartitionCount: w.opt.partitions, ReplicationFactor: w.opt.replicas})
-	if err != nil {
+	config := topology.Config{
+		ClusterName:       clusterkit.DefaultClusterName,
+		PartitionCount:    w.opt.partitions,
+		ReplicationFactor: w.opt.replicas,
+		MinInSync:         min(2, w.opt.replicas),
+		Hash:              topology.HashXX64,
+		LeaseDuration:     clusterkit.DefaultLeaseDuration,
+	}
+	if err := state.CheckConfig(config); err != nil {
 		panic(err)
 	}
 	if w.opt.grows {
@@ -301,7 +311,7 @@ func (r *simRaft) stepDown(t *simTerm) {
 		t.leader.step(func() { c.ended = true })
 	}
 	for _, p := range slices.Clone(t.waiting) {
-		p.end(state.Result{}, ErrUnknown)
+		p.end(state.Result{}, fault.ErrUnknown)
 	}
 }
 
@@ -310,7 +320,7 @@ func (r *simRaft) stepDown(t *simTerm) {
 func (r *simRaft) propose(n *simNode, c state.Command, change func([]raft.Server) []raft.Server, done func(state.Result, error)) {
 	t := n.ruling
 	if t == nil {
-		done(state.Result{}, ErrNoLeader)
+		done(state.Result{}, fault.ErrNoLeader)
 		return
 	}
 	p := &simProposal{term: t, command: c, change: change, done: done}
@@ -325,7 +335,7 @@ func (r *simRaft) confirm(n *simNode, term uint64, done func(error)) {
 	n.later(r.w.between(100*time.Microsecond, time.Millisecond), func() {
 		switch t := n.ruling; {
 		case t == nil || t.number != term:
-			done(ErrNoLeader)
+			done(fault.ErrNoLeader)
 		case t == r.newest() && r.hasQuorum(n), r.w.opt.broken == breakConfirm:
 			n.step(func() { done(nil) })
 		default:
