@@ -7,40 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
-// copyStats is how far the hooks of this node are with a copy on it.
-type copyStats struct {
-	Partition string      `json:"partition"`
-	Phase     hooks.Phase `json:"phase"`
-	// Since is when the phase began.
-	Since time.Time `json:"since"`
-	// Attempt counts the calls so far.
-	Attempt int `json:"attempt"`
-	// Error is why the last call failed.
-	Error string `json:"error,omitempty"`
-	// Waiting is as in [ClusterKit.Moves].
-	Waiting string `json:"waiting,omitempty"`
-	// Report is missing in the answers of release 0.3.0 and earlier ones.
-	Report migration.Report `json:"report,omitzero"`
-}
-
-// complete adds to the move of this copy what only its node knows.
-func (c copyStats) complete(move *Move) {
-	move.From = cmp.Or(c.Report.Source, move.From)
-	// A hook that still runs matters more than a source that is missing in the map.
-	if c.Waiting != "" && (move.Waiting == "" || c.Report.Phase == phaseInHook) {
-		move.Waiting = c.Waiting
-	}
-}
-
 // ownCopies returns the copies on this node that hooks are called for, in the
 // order of the partitions.
-func (ck *ClusterKit) ownCopies() []copyStats {
-	copies := []copyStats{}
+func (ck *ClusterKit) ownCopies() []status.CopyStats {
+	copies := []status.CopyStats{}
 	m := ck.Map()
 	if m == nil {
 		return copies
@@ -54,14 +29,14 @@ func (ck *ClusterKit) ownCopies() []copyStats {
 }
 
 // ownCopy returns false unless hooks are called for a copy of the partition on this node.
-func (ck *ClusterKit) ownCopy(p *Partition) (copyStats, bool) {
+func (ck *ClusterKit) ownCopy(p *Partition) (status.CopyStats, bool) {
 	member, ok := state.CopyOn(p, ck.opts.NodeID, ck.storeID)
 	if !ok {
-		return copyStats{}, false
+		return status.CopyStats{}, false
 	}
 	progress, ok := ck.hooks.Progress(p.Index, member)
 	if !ok {
-		return copyStats{}, false
+		return status.CopyStats{}, false
 	}
 	report := migration.Report{Partition: p.ID, Node: ck.opts.NodeID, Phase: phaseWaiting, Failures: max(0, progress.Attempt-1)}
 	if c := ck.copier.Load(); c != nil {
@@ -77,7 +52,7 @@ func (ck *ClusterKit) ownCopy(p *Partition) (copyStats, bool) {
 	report.Reason = progress.Reason
 	report.Waiting = cmp.Or(progress.Waiting, report.Waiting)
 
-	stats := copyStats{Partition: p.ID, Phase: progress.Phase, Since: progress.Since, Attempt: progress.Attempt, Waiting: report.Waiting}
+	stats := status.CopyStats{Partition: p.ID, Phase: progress.Phase, Since: progress.Since, Attempt: progress.Attempt, Waiting: report.Waiting}
 	if !ck.opts.ManagedReplication { // otherwise only the application knows the source and the progress
 		stats.Report = report
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -38,7 +39,7 @@ func viewCluster(s mapView) any {
 // nodeView is a node and what it holds.
 type nodeView struct {
 	Node
-	roles
+	status.Roles
 }
 
 type nodesAnswer struct {
@@ -53,9 +54,9 @@ type nodeAnswer struct {
 
 func viewNodes(s mapView) any {
 	answer := nodesAnswer{s.m.Version, make([]nodeView, len(s.m.Nodes))}
-	held := summarize(s.m).Nodes
+	held := status.Summarize(s.m).Nodes
 	for i, n := range s.m.Nodes {
-		answer.Nodes[i] = nodeView{n, held[i].roles}
+		answer.Nodes[i] = nodeView{n, held[i].Roles}
 	}
 	return answer
 }
@@ -65,7 +66,7 @@ func viewNode(r *http.Request, m *Map) (any, error) {
 	if n == nil {
 		return nil, unknown.Err()
 	}
-	return nodeAnswer{m.Version, nodeView{*n, rolesOf(m, n.ID)}}, nil
+	return nodeAnswer{m.Version, nodeView{*n, status.RolesOf(m, n.ID)}}, nil
 }
 
 type partitionsAnswer struct {
@@ -75,7 +76,7 @@ type partitionsAnswer struct {
 
 func viewPartitions(s mapView) any { return partitionsAnswer{s.m.Version, s.m.Partitions} }
 
-func viewStats(s mapView) any { return summarize(s.m) }
+func viewStats(s mapView) any { return status.Summarize(s.m) }
 
 type keyAnswer struct {
 	Version   uint64     `json:"version"`

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
 )
 
 // probeAnswer is the answer of a probe that succeeds.
@@ -69,16 +70,16 @@ func (ck *ClusterKit) readiness() []httpapi.Check {
 type healthAnswer struct {
 	// Status is "ok", "degraded" where a partition has no primary or too few
 	// copies, or "not_ready" where /readyz fails.
-	Status      string          `json:"status"`
-	Node        Node            `json:"node"`
-	Ready       bool            `json:"ready"`
-	HoldsLease  bool            `json:"holds_lease"`
-	Leader      string          `json:"leader"`
-	MapVersion  uint64          `json:"map_version"`
-	ClusterUUID string          `json:"cluster_uuid"`
-	Partitions  *partitionStats `json:"partitions,omitempty"`
+	Status      string                 `json:"status"`
+	Node        Node                   `json:"node"`
+	Ready       bool                   `json:"ready"`
+	HoldsLease  bool                   `json:"holds_lease"`
+	Leader      string                 `json:"leader"`
+	MapVersion  uint64                 `json:"map_version"`
+	ClusterUUID string                 `json:"cluster_uuid"`
+	Partitions  *status.PartitionStats `json:"partitions,omitempty"`
 	// Copies are those on this node that hooks are called for.
-	Copies []copyStats `json:"copies"`
+	Copies []status.CopyStats `json:"copies"`
 	// Warnings are the problems that an operator should fix. They do not change the status.
 	Warnings []string `json:"warnings,omitempty"`
 	// Survey is there if the request has the parameter survey.
@@ -106,7 +107,7 @@ func (ck *ClusterKit) ownHealth() healthAnswer {
 	health.Ready = health.HoldsLease && ck.checkLinks(ck.Map()).Status != httpapi.CheckFailed
 	health.Warnings = ck.healthWarnings()
 	if m := ck.Map(); m != nil {
-		stats := summarize(m)
+		stats := status.Summarize(m)
 		health.MapVersion, health.ClusterUUID, health.Partitions = m.Version, m.ClusterUUID, &stats
 		if stats.WithoutPrimary > 0 || stats.UnderReplicated > 0 {
 			health.Status = "degraded"

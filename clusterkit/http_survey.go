@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -122,7 +123,7 @@ func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) (moves []Move, re
 		return ck.healthOf(ctx, n)
 	}
 	for _, result := range peer.Survey(ctx, ck.opts.NodeID, ck.HoldsLease(), m, ask) {
-		copies := map[string]copyStats{} // by partition ID
+		copies := map[string]status.CopyStats{} // by partition ID
 		for _, c := range result.Answer.Copies {
 			copies[c.Partition] = c
 		}
@@ -131,7 +132,7 @@ func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) (moves []Move, re
 			if result.Err != nil {
 				c.Waiting = move.Node + " does not answer"
 			}
-			c.complete(move)
+			c.Complete(move)
 			if c.Report.Partition != "" {
 				reports = append(reports, c.Report)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
 )
 
@@ -154,10 +155,10 @@ func (s scrape) raft(r *raft.Raft) {
 }
 
 func (s scrape) cluster(m *Map, self string) {
-	stats := summarize(m)
+	stats := status.Summarize(m)
 	s.gauge(metricMapVersion, float64(m.Version))
-	s.gauge(metricNodes, float64(stats.aliveNodes), "alive")
-	s.gauge(metricNodes, float64(len(m.Nodes)-stats.aliveNodes), "dead")
+	s.gauge(metricNodes, float64(stats.AliveNodes), "alive")
+	s.gauge(metricNodes, float64(len(m.Nodes)-stats.AliveNodes), "dead")
 	draining := 0
 	for _, n := range m.Nodes {
 		if n.Draining {
@@ -174,7 +175,7 @@ func (s scrape) cluster(m *Map, self string) {
 		forced += m.Partitions[i].Forced
 	}
 	s.counter(metricForced, forced)
-	own := rolesOf(m, self)
+	own := status.RolesOf(m, self)
 	s.gauge(metricPartitions, float64(own.Primaries), "primary")
 	s.gauge(metricPartitions, float64(own.Replicas), "replica")
 	s.gauge(metricPartitions, float64(own.Learners), "learner")
@@ -196,7 +197,7 @@ func (s scrape) moves(m *Map) {
 	}
 }
 
-func (s scrape) copies(copies []copyStats) {
+func (s scrape) copies(copies []status.CopyStats) {
 	phases := make(map[hooks.Phase]int)
 	for _, c := range copies {
 		phases[c.Phase]++

@@ -26,7 +26,7 @@ func (ck *ClusterKit) Moves() []Move {
 			continue
 		}
 		if stats, ok := ck.ownCopy(&m.Partitions[move.Index]); ok {
-			stats.complete(move)
+			stats.Complete(move)
 		}
 	}
 	return moves

@@ -23,6 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
@@ -299,11 +300,11 @@ func TestSchemasAreTheTypes(t *testing.T) {
 	types := map[string]any{
 		"Config": Config{}, "Node": Node{}, "NodeView": nodeView{}, "Member": Member{}, "Partition": Partition{},
 		"Cluster": clusterAnswer{}, "Nodes": nodesAnswer{}, "NodeAnswer": nodeAnswer{}, "Partitions": partitionsAnswer{},
-		"NodeStats": nodeStats{}, "Stats": partitionStats{}, "Key": keyAnswer{}, "Move": Move{}, "Moves": movesAnswer{},
+		"NodeStats": status.NodeStats{}, "Stats": status.PartitionStats{}, "Key": keyAnswer{}, "Move": Move{}, "Moves": movesAnswer{},
 		"Changes": Changes{}, "PlannedStep": plannedStep{}, "NodeLoad": NodeLoad{}, "Plan": planAnswer{},
 		"Metadata": metadataAnswer{}, "MetadataEntry": entryAnswer{}, "Draining": drainingAnswer{}, "Leader": leaderAnswer{},
 		"RaftServer": serverView{}, "Consensus": consensusAnswer{}, "Check": httpapi.Check{}, "Probe": probeAnswer{},
-		"Health": healthAnswer{}, "Copy": copyStats{}, "JoinRequest": admission.JoinRequest{}, "Error": httpapi.ErrorBody{},
+		"Health": healthAnswer{}, "Copy": status.CopyStats{}, "JoinRequest": admission.JoinRequest{}, "Error": httpapi.ErrorBody{},
 		"Relocation": Relocation{}, "Relocated": Relocated{},
 		"Survey": surveyAnswer{}, "PartitionState": partitionState{}, "NodeState": nodeState{}, "Warning": warning{},
 		"Announcement": addresses.Announcement{}, "AnnounceRequest": admission.AnnounceRequest{},
@@ -363,6 +364,7 @@ func jsonFields(of reflect.Type, to map[string]bool) {
 	for field := range of.Fields() {
 		name, option, _ := strings.Cut(field.Tag.Get("json"), ",")
 		switch {
+		case name == "-":
 		case field.Anonymous && name == "":
 			jsonFields(field.Type, to)
 		case field.IsExported():

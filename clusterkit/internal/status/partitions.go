@@ -1,16 +1,16 @@
-package clusterkit
+// Package status counts the partitions of a map by their condition, and describes the copies that a
+// node is making. The HTTP API and the metrics both report these figures.
+package status
 
-import (
-	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-)
+import "github.com/skshohagmiah/clusterkit/clusterkit/topology"
 
-// partitionStats is the answer of /partitions/stats.
-type partitionStats struct {
+// PartitionStats is the answer of /partitions/stats.
+type PartitionStats struct {
 	Version           uint64 `json:"version"`
 	Partitions        int    `json:"partitions"`
 	ReplicationFactor int    `json:"replication_factor"`
 	MinInSync         int    `json:"min_in_sync"`
-	// Unavailable counts the partitions that are not served: see [Health].
+	// Unavailable counts the partitions that are not served: see [topology.Health].
 	Unavailable int `json:"unavailable"`
 	// WithoutPrimary counts the partitions whose primary is not alive.
 	WithoutPrimary int `json:"without_primary"`
@@ -19,49 +19,51 @@ type partitionStats struct {
 	UnderReplicated int `json:"under_replicated"`
 	// Moving counts those whose copies are not where the planner wants them.
 	Moving int         `json:"moving"`
-	Nodes  []nodeStats `json:"nodes"`
+	Nodes  []NodeStats `json:"nodes"`
 
-	aliveNodes int
+	AliveNodes int `json:"-"`
 }
 
-type nodeStats struct {
+// NodeStats is a node and the number of its partitions.
+type NodeStats struct {
 	Node  string `json:"node"`
 	Alive bool   `json:"alive"`
-	roles
+	Roles
 }
 
-// roles counts the partitions of a node by its role.
-type roles struct {
+// Roles counts the partitions of a node by its role.
+type Roles struct {
 	Primaries int `json:"primaries"`
 	Replicas  int `json:"replicas"`
 	Learners  int `json:"learners"`
 }
 
-func rolesOf(m *Map, nodeID string) roles {
-	for _, n := range summarize(m).Nodes {
+// RolesOf counts the partitions of one node.
+func RolesOf(m *topology.Map, nodeID string) Roles {
+	for _, n := range Summarize(m).Nodes {
 		if n.Node == nodeID {
-			return n.roles
+			return n.Roles
 		}
 	}
-	return roles{}
+	return Roles{}
 }
 
-// summarize returns the nodes in the order of the map.
-func summarize(m *Map) partitionStats {
-	s := partitionStats{
+// Summarize returns the nodes in the order of the map.
+func Summarize(m *topology.Map) PartitionStats {
+	s := PartitionStats{
 		Version:           m.Version,
 		Partitions:        len(m.Partitions),
 		ReplicationFactor: m.Config.ReplicationFactor,
 		Unavailable:       m.Health().Unavailable,
 		MinInSync:         m.Config.MinInSync,
-		Nodes:             make([]nodeStats, len(m.Nodes)),
+		Nodes:             make([]NodeStats, len(m.Nodes)),
 	}
-	byID := make(map[string]*nodeStats, len(m.Nodes))
+	byID := make(map[string]*NodeStats, len(m.Nodes))
 	for i, n := range m.Nodes {
-		s.Nodes[i] = nodeStats{Node: n.ID, Alive: n.Alive}
+		s.Nodes[i] = NodeStats{Node: n.ID, Alive: n.Alive}
 		byID[n.ID] = &s.Nodes[i]
 		if n.Alive {
-			s.aliveNodes++
+			s.AliveNodes++
 		}
 	}
 	for i := range m.Partitions {
