@@ -108,7 +108,7 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 	}
 	for _, addr := range ck.candidates(ctx) {
 		tell(addr, func(answer *admission.AnnounceResponse) error {
-			return askNode(ctx, ck.http, addr, pathAnnounceHTTP, request, answer)
+			return askNode(ctx, ck.http, addr, httpapi.PathAnnounceHTTP, request, answer)
 		})
 	}
 	servers := ck.addressBook.Voters()

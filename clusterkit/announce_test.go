@@ -13,6 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
@@ -47,7 +48,7 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 			{"told again, from before", admission.AnnounceRequest{ClusterUUID: cluster, From: old}, http.StatusOK, now},
 		} {
 			w := httptest.NewRecorder()
-			ck.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, pathAnnounceHTTP, strings.NewReader(string(statetest.JSON(tt.req)))))
+			ck.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, httpapi.PathAnnounceHTTP, strings.NewReader(string(statetest.JSON(tt.req)))))
 			if w.Code != tt.status || !strings.Contains(w.Body.String(), tt.answer) {
 				t.Errorf("%s: answered %d %s, want %d with %s", tt.name, w.Code, w.Body, tt.status, tt.answer)
 			}
@@ -59,7 +60,7 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 			t.Errorf("a stranger is taken to be at %s", got)
 		}
 		w := httptest.NewRecorder()
-		ck.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, pathAnnounceHTTP, strings.NewReader("{")))
+		ck.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, httpapi.PathAnnounceHTTP, strings.NewReader("{")))
 		if w.Code != http.StatusBadRequest {
 			t.Errorf("half a request is answered with %d", w.Code)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
@@ -170,7 +171,7 @@ func isDone(ck *clusterkit.ClusterKit) bool {
 
 // send sends a request to a node, and checks the response against openapi.json. header has
 // pairs of names and values.
-func send(t *testing.T, c *clustertest.Cluster, node, method, path, body string, header ...string) clusterkit.Answer {
+func send(t *testing.T, c *clustertest.Cluster, node, method, path, body string, header ...string) apitest.Answer {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+node+":8080"+path, strings.NewReader(body))
 	succeeds(t, err)
@@ -180,11 +181,11 @@ func send(t *testing.T, c *clustertest.Cluster, node, method, path, body string,
 	resp, err := c.HTTPClient().Do(req)
 	succeeds(t, err)
 	defer resp.Body.Close()
-	return clusterkit.ReadAnswer(t, req, resp)
+	return apitest.ReadAnswer(t, req, resp)
 }
 
 // ask sends a GET request for the path to a node.
-func ask(t *testing.T, c *clustertest.Cluster, node, path string, header ...string) clusterkit.Answer {
+func ask(t *testing.T, c *clustertest.Cluster, node, path string, header ...string) apitest.Answer {
 	t.Helper()
 	return send(t, c, node, http.MethodGet, path, "", header...)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
@@ -44,7 +45,7 @@ type ClusterKit struct {
 	returning bool
 	clock     Clock
 	log       *slog.Logger
-	api       *api
+	api       *httpapi.API
 	// logs holds the lines of log until Options.Logger has written them.
 	logs *logqueue.Queue
 

@@ -68,27 +68,6 @@ const (
 	phaseInHook  = string(migration.InHook)
 )
 
-// throttleAnswer has the limits of [ClusterKit.CopyPartitions], which are the same on all nodes.
-type throttleAnswer struct {
-	BytesPerSecond int64 `json:"bytes_per_second"`
-	Copies         int   `json:"copies"`
-	// Override is what an operator has set, if anything.
-	Override *migration.Override `json:"override,omitempty"`
-}
-
-// throttleIn returns nil if the application makes its copies itself.
-func (ck *ClusterKit) throttleIn(m *Map) *throttleAnswer {
-	if ck.copier.Load() == nil {
-		return nil
-	}
-	limits := migration.Defaults()
-	override, _ := migration.OverrideIn(m.Metadata) // an invalid one is not in force
-	if override != nil {
-		limits = override.On(limits)
-	}
-	return &throttleAnswer{BytesPerSecond: limits.BytesPerSecond, Copies: limits.Copies, Override: override}
-}
-
 // checkThrottle refuses an entry of the metadata that would be a throttle without effect.
 func (ck *ClusterKit) checkThrottle(key, value string) error {
 	if key != migration.OverrideKey || ck.copier.Load() == nil {

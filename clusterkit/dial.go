@@ -1,44 +1,19 @@
 package clusterkit
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
-	"slices"
-	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 )
 
 // An address does not identify a node: when a node is down, another node, another cluster or any
 // other server can get its port. So each new connection first asks which node it has reached.
 // A connection never changes its process, so the answer holds for all requests on it.
 
-const (
-	// identifyPath names the node and its cluster in all releases.
-	identifyPath = "/health/detailed"
-	// identifyHeader asks for a [nameplate] alone. Earlier releases send the whole answer.
-	identifyHeader = "Clusterkit-Identify"
-	// identifyTimeout limits the wait for the answer.
-	identifyTimeout = 5 * time.Second
-)
-
-// nameplate says which node answers at an address.
-type nameplate struct {
-	Node struct {
-		RaftID string `json:"raft_id"`
-	} `json:"node"`
-	// ClusterUUID is "" from an earlier release while it has no map.
-	ClusterUUID string `json:"cluster_uuid"`
-}
-
-func (ck *ClusterKit) nameplate() nameplate {
-	own := nameplate{ClusterUUID: ck.clusterUUID()}
+func (ck *ClusterKit) nameplate() httpapi.Nameplate {
+	own := httpapi.Nameplate{ClusterUUID: ck.clusterUUID()}
 	own.Node.RaftID = ck.serverID()
 	return own
 }
@@ -85,9 +60,9 @@ func (ck *ClusterKit) dialNode(ctx context.Context, network, address string, acc
 		return nil, err
 	}
 	check := func(conn net.Conn) (reusable bool, err error) {
-		found, reusable, err := identify(ctx, conn, address)
+		found, reusable, err := httpapi.Identify(ctx, conn, address)
 		if err == nil && (found.Node.RaftID != "" || !acceptNameless) {
-			err = found.check(m.ClusterUUID, expected)
+			err = found.Check(m.ClusterUUID, expected)
 		}
 		if err != nil {
 			return false, fmt.Errorf("%s at %s: %w", expected[0].ID, address, err)
@@ -141,58 +116,4 @@ func nodesAt(m *Map, address string) []Node {
 		return up
 	}
 	return down
-}
-
-// check returns an error unless the nameplate is that of one of the expected nodes.
-func (p nameplate) check(cluster string, expected []Node) error {
-	switch {
-	case p.Node.RaftID == "":
-		return errors.New("the server that answers there is not a node of this cluster")
-	case p.ClusterUUID != "" && p.ClusterUUID != cluster:
-		return fmt.Errorf("a node of another cluster answers there, %.40q", p.ClusterUUID)
-	case !slices.ContainsFunc(expected, func(n Node) bool { return n.RaftID == p.Node.RaftID }):
-		return fmt.Errorf("another node or data directory answers there, %.128q", p.Node.RaftID)
-	default:
-		return nil
-	}
-}
-
-// identify asks which node is at the other end of a new connection. The nameplate is empty if
-// the answer names none. reusable is false if the connection can take no further request.
-func identify(ctx context.Context, conn net.Conn, address string) (found nameplate, reusable bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
-	defer cancel()
-	keepOpen := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	found, reusable, err = askNameplate(conn, address)
-	if !keepOpen() {
-		return nameplate{}, false, fmt.Errorf("no answer: %w", ctx.Err())
-	}
-	return found, reusable, err
-}
-
-// askNameplate takes no context, because the caller's may have an httptrace.ClientTrace. That
-// would take this request for the caller's own, and report it as sent.
-func askNameplate(conn net.Conn, address string) (found nameplate, reusable bool, err error) {
-	req, err := http.NewRequest(http.MethodGet, "http://"+address+identifyPath, http.NoBody)
-	if err != nil {
-		return nameplate{}, false, err
-	}
-	req.Header.Set(identifyHeader, "1")
-	if err := req.Write(conn); err != nil {
-		return nameplate{}, false, err
-	}
-	answer := bufio.NewReader(io.LimitReader(conn, raftnode.MaxBody))
-	resp, err := http.ReadResponse(answer, req)
-	if err != nil {
-		return nameplate{}, false, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return nameplate{}, false, err
-	}
-	if resp.StatusCode != http.StatusOK || json.Unmarshal(body, &found) != nil {
-		found = nameplate{}
-	}
-	return found, !resp.Close && answer.Buffered() == 0, nil
 }

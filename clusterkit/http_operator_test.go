@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -19,7 +20,7 @@ func TestAdministrationOverHTTP(t *testing.T) {
 	short.Skip(t)
 	inCluster(t, fourNodes(), func(t *testing.T, c *clustertest.Cluster) {
 		via := otherThan(c, c.Leader())
-		do := func(method, path, body string, status int) clusterkit.Answer {
+		do := func(method, path, body string, status int) apitest.Answer {
 			t.Helper()
 			got := send(t, c, via, method, path, body)
 			if got.Status != status {

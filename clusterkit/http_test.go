@@ -8,7 +8,10 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/gorilla/mux"
+
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
@@ -86,4 +89,47 @@ func TestReadinessIsTheLease(t *testing.T) {
 		}
 		stop(t, ck)
 	})
+}
+
+// TestEveryRouteIsDescribed checks that every route has a description, and
+// every description a route.
+func TestEveryRouteIsDescribed(t *testing.T) {
+	ck := newStopped(t)
+	served := make(map[string]bool)
+	if err := ck.api.Router.Walk(func(route *mux.Route, _ *mux.Router, _ []*mux.Route) error {
+		path, err := route.GetPathTemplate()
+		if err != nil {
+			return err
+		}
+		methods, err := route.GetMethods()
+		for _, method := range methods {
+			if method != http.MethodHead {
+				served[strings.ToLower(method)+" "+path] = true
+			}
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	described := make(map[string]bool)
+	ids := make(map[any]bool)
+	for path := range apitest.APISpec().At("paths") {
+		for method := range apitest.APISpec().At("paths", path) {
+			described[method+" "+path] = true
+			ids[apitest.APISpec().At("paths", path, method)["operationId"]] = true
+		}
+	}
+	for operation := range served {
+		if !described[operation] {
+			t.Errorf("%s is served and not described", operation)
+		}
+	}
+	for operation := range described {
+		if !served[operation] {
+			t.Errorf("%s is described and not served", operation)
+		}
+	}
+	if len(ids) != len(described) {
+		t.Errorf("%d operations have %d IDs", len(described), len(ids))
+	}
 }

@@ -28,9 +28,6 @@ import (
 )
 
 const (
-	pathJoinHTTP     = "/cluster/join"
-	pathAnnounceHTTP = "/cluster/announce"
-
 	// firstContact is how long an accepted node waits for the leader before it asks
 	// again.
 	firstContact = 5 * time.Second
@@ -115,7 +112,7 @@ func (j *joiner) ask(ctx context.Context, addr string) (admission.JoinResponse, 
 	ctx, cancel := context.WithTimeout(ctx, admission.JoinTimeout)
 	defer cancel()
 	var answer admission.JoinResponse
-	if err := askNode(ctx, j.http, addr, pathJoinHTTP, j.request, &answer); err != nil {
+	if err := askNode(ctx, j.http, addr, httpapi.PathJoinHTTP, j.request, &answer); err != nil {
 		if strings.Contains(err.Error(), "the node speaks protocol version") { // as only d6d9e75 says
 			err = errOldRelease("the node at JoinAddr " + addr)
 		}

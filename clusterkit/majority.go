@@ -55,11 +55,3 @@ func (e noMajorityError) Error() string {
 }
 
 func (noMajorityError) Unwrap() error { return ErrNoLeader }
-
-// errNoMap returns [ErrNotReady] for a response. It adds the cause if that is known.
-func (ck *ClusterKit) errNoMap() error {
-	if err := ck.CheckMajority(); err != nil {
-		return fmt.Errorf("%w: %s", ErrNotReady, err.Error()) // wrapping would change the code
-	}
-	return ErrNotReady
-}

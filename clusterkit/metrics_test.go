@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 )
@@ -89,7 +90,7 @@ func TestLabelsAreBounded(t *testing.T) {
 		}
 	}
 	known := map[string]bool{httpapi.NoRoute: true}
-	for path := range apiSpec().at("paths") {
+	for path := range apitest.APISpec().At("paths") {
 		known[path] = true
 	}
 	found := 0

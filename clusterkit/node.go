@@ -154,7 +154,7 @@ func (ck *ClusterKit) published(prev, next *Map) {
 	ck.hooks.Observe(prev, next)
 	ck.events.observe(next)
 	ck.watch.Publish(next)
-	ck.api.changed.Notify()
+	ck.api.Changed.Notify()
 	ck.ready.Notify()
 }
 

@@ -3,9 +3,12 @@ package clusterkit
 import (
 	"context"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
@@ -111,3 +114,13 @@ func abort(t *testing.T, ck *ClusterKit) {
 }
 
 var quiet = slog.New(slog.DiscardHandler)
+
+// serve passes a request to a node that may not be listening.
+func serve(t *testing.T, ck *ClusterKit, req *http.Request) apitest.Answer {
+	t.Helper()
+	w := httptest.NewRecorder()
+	ck.Handler().ServeHTTP(w, req)
+	resp := w.Result()
+	defer resp.Body.Close()
+	return apitest.ReadAnswer(t, req, resp)
+}

@@ -110,22 +110,12 @@ func (s settings) hosts() []string {
 	return s.hostNames.With(s.advertiseHTTP, s.HTTPAddr, "localhost", "127.0.0.1", "::1").With(slices.Sorted(maps.Values(s.Services))...)
 }
 
-// guard refuses requests of clients that may not use the endpoint.
-func (a *api) guard(path string, e httpapi.Endpoint) httpapi.Endpoint {
-	return func(w *httpapi.Responder, r *http.Request) error {
-		if !a.ck.serves(path, r) {
-			return httpapi.Error{Code: fault.CodeForbidden, Message: "only nodes and tools with the cluster's token may do this: start them with the token, which kvctl reads from JOIN_TOKEN"}
-		}
-		return e(w, r)
-	}
-}
-
 // serves reports whether the sender of the request may use the endpoint.
 func (ck *ClusterKit) serves(path string, r *http.Request) bool {
 	switch {
 	case ck.FromNode(r), path == "/livez", path == "/readyz":
 		return true
-	case path == pathJoinHTTP, path == pathAnnounceHTTP:
+	case path == httpapi.PathJoinHTTP, path == httpapi.PathAnnounceHTTP:
 		return false
 	case ck.identity.FromConsole(r):
 		return true

@@ -54,7 +54,7 @@ func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 		if ck.started.Load() && ck.ctx.Err() == nil {
 			ck.tasks.stop(ctx)
 			ck.endSession(ctx)
-			if ck.api.extended.Load() {
+			if ck.api.Extended.Load() {
 				wait.Sleep(ctx, lastForwards)
 			}
 		}

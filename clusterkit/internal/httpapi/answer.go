@@ -1,5 +1,3 @@
-// Package httpapi reads the requests to the HTTP API, writes the answers and counts them. It
-// is the only place where an error becomes an answer.
 package httpapi
 
 import (

@@ -7,8 +7,8 @@ var OrdinaryEvents = []Rule{
 		Name: "any-node-answers", Broken: "a node does not check which node answers at an address",
 		Edits: []Edit{{
 			"clusterkit/dial.go",
-			"err = found.check(m.ClusterUUID, expected)",
-			"_ = found.check(m.ClusterUUID, expected)",
+			"err = found.Check(m.ClusterUUID, expected)",
+			"_ = found.Check(m.ClusterUUID, expected)",
 		}},
 	},
 	{

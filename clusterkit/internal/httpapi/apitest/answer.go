@@ -1,15 +1,14 @@
-package clusterkit
+package apitest
 
 import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 )
 
-// Answer is the response of a node. The tests of package clusterkit_test use it too.
+// Answer is the response of a node.
 type Answer struct {
 	Status int
 	Header http.Header
@@ -46,14 +45,4 @@ func ReadAnswer(t *testing.T, req *http.Request, resp *http.Response) Answer {
 		}
 	}
 	return a
-}
-
-// serve passes a request to a node that may not be listening.
-func serve(t *testing.T, ck *ClusterKit, req *http.Request) Answer {
-	t.Helper()
-	w := httptest.NewRecorder()
-	ck.Handler().ServeHTTP(w, req)
-	resp := w.Result()
-	defer resp.Body.Close()
-	return ReadAnswer(t, req, resp)
 }

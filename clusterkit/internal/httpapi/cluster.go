@@ -1,4 +1,4 @@
-package clusterkit
+package httpapi
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
@@ -19,16 +18,16 @@ import (
 )
 
 type clusterAnswer struct {
-	ClusterName string `json:"cluster_name"`
-	ClusterUUID string `json:"cluster_uuid"`
-	Version     uint64 `json:"version"`
-	Protocol    int    `json:"protocol"`
-	Config      Config `json:"config"`
+	ClusterName string          `json:"cluster_name"`
+	ClusterUUID string          `json:"cluster_uuid"`
+	Version     uint64          `json:"version"`
+	Protocol    int             `json:"protocol"`
+	Config      topology.Config `json:"config"`
 	// Leader is the ID of the Raft leader, "" if this node knows of none.
 	Leader string `json:"leader"`
 	// Voters are the IDs of the nodes that vote in Raft.
-	Voters []string `json:"voters"`
-	Nodes  []Node   `json:"nodes"`
+	Voters []string        `json:"voters"`
+	Nodes  []topology.Node `json:"nodes"`
 }
 
 func viewCluster(s mapView) any {
@@ -38,7 +37,7 @@ func viewCluster(s mapView) any {
 
 // nodeView is a node and what it holds.
 type nodeView struct {
-	Node
+	topology.Node
 	status.Roles
 }
 
@@ -61,8 +60,8 @@ func viewNodes(s mapView) any {
 	return answer
 }
 
-func viewNode(r *http.Request, m *Map) (any, error) {
-	n, unknown := state.NodeAt(m, httpapi.PathVar(r, "id"))
+func viewNode(r *http.Request, m *topology.Map) (any, error) {
+	n, unknown := state.NodeAt(m, PathVar(r, "id"))
 	if n == nil {
 		return nil, unknown.Err()
 	}
@@ -70,8 +69,8 @@ func viewNode(r *http.Request, m *Map) (any, error) {
 }
 
 type partitionsAnswer struct {
-	Version    uint64      `json:"version"`
-	Partitions []Partition `json:"partitions"`
+	Version    uint64               `json:"version"`
+	Partitions []topology.Partition `json:"partitions"`
 }
 
 func viewPartitions(s mapView) any { return partitionsAnswer{s.m.Version, s.m.Partitions} }
@@ -79,14 +78,14 @@ func viewPartitions(s mapView) any { return partitionsAnswer{s.m.Version, s.m.Pa
 func viewStats(s mapView) any { return status.Summarize(s.m) }
 
 type keyAnswer struct {
-	Version   uint64     `json:"version"`
-	Key       string     `json:"key"`
-	Partition *Partition `json:"partition"`
-	Primary   *Node      `json:"primary"`
-	Replicas  []Node     `json:"replicas"`
+	Version   uint64              `json:"version"`
+	Key       string              `json:"key"`
+	Partition *topology.Partition `json:"partition"`
+	Primary   *topology.Node      `json:"primary"`
+	Replicas  []topology.Node     `json:"replicas"`
 }
 
-func viewKey(r *http.Request, m *Map) (any, error) {
+func viewKey(r *http.Request, m *topology.Map) (any, error) {
 	key := r.URL.Query().Get("key")
 	if key == "" {
 		return nil, fmt.Errorf("%w: the parameter key is missing or empty: ask for /partitions/key?key=user:1", fault.ErrBadRequest)
@@ -94,7 +93,7 @@ func viewKey(r *http.Request, m *Map) (any, error) {
 	p := &m.Partitions[topology.PartitionOf(m.Config.Hash, key, len(m.Partitions))]
 	replicas := state.ReplicasOf(m, p)
 	if replicas == nil {
-		replicas = []Node{}
+		replicas = []topology.Node{}
 	}
 	return keyAnswer{m.Version, key, p, m.Node(p.Primary), replicas}, nil
 }
@@ -118,11 +117,11 @@ type entryAnswer struct {
 	Value   string `json:"value"`
 }
 
-func viewEntry(r *http.Request, m *Map) (any, error) {
-	key := httpapi.PathVar(r, "key")
+func viewEntry(r *http.Request, m *topology.Map) (any, error) {
+	key := PathVar(r, "key")
 	value, ok := m.Metadata[key]
 	if !ok {
-		return nil, httpapi.Error{Code: fault.CodeNotFound, Message: fmt.Sprintf("there is no metadata entry %q", key)}
+		return nil, Error{Code: fault.CodeNotFound, Message: fmt.Sprintf("there is no metadata entry %q", key)}
 	}
 	return entryAnswer{m.Version, key, value}, nil
 }
@@ -133,12 +132,12 @@ type leaderAnswer struct {
 	IsSelf   bool   `json:"is_self"`
 }
 
-func (a *api) consensusLeader(w *httpapi.Responder, _ *http.Request) error {
-	id, addr := a.ck.leaderNode()
+func (a *API) consensusLeader(w *Responder, _ *http.Request) error {
+	id, addr := a.node.LeaderNode()
 	if id == "" {
-		return fmt.Errorf("%w: this node does not know a leader at the moment", ErrNoLeader)
+		return fmt.Errorf("%w: this node does not know a leader at the moment", fault.ErrNoLeader)
 	}
-	return w.JSON(http.StatusOK, leaderAnswer{id, addr, id == a.ck.opts.NodeID})
+	return w.JSON(http.StatusOK, leaderAnswer{id, addr, id == a.nodeID})
 }
 
 // consensusAnswer is Raft as this node sees it.
@@ -158,10 +157,10 @@ type serverView struct {
 	Voter bool          `json:"voter"`
 }
 
-func (a *api) consensusStats(w *httpapi.Responder, _ *http.Request) error {
-	book := a.ck.addressBook
+func (a *API) consensusStats(w *Responder, _ *http.Request) error {
+	book := a.addressBook
 	stats := consensusAnswer{State: "Stopped", Servers: []serverView{}}
-	stats.Leader, _ = a.ck.leaderNode()
+	stats.Leader, _ = a.node.LeaderNode()
 	if r := book.Raft.Load(); r != nil {
 		stats.State, stats.Term = r.State().String(), r.CurrentTerm()
 		stats.LastIndex, stats.CommitIndex, stats.AppliedIndex = r.LastIndex(), r.CommitIndex(), r.AppliedIndex()
@@ -178,17 +177,17 @@ func (a *api) consensusStats(w *httpapi.Responder, _ *http.Request) error {
 }
 
 // join takes the request to the leader. Only a refusal is final.
-func (a *api) join(w *httpapi.Responder, r *http.Request) error {
+func (a *API) join(w *Responder, r *http.Request) error {
 	var req admission.JoinRequest
 	if err := readFromNode(w, r, &req); err != nil {
 		return err
 	}
-	if err := a.ck.speaksFor(r, req.NodeID); err != nil {
+	if err := a.gate.SpeaksFor(r, req.NodeID); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), admission.JoinTimeout-time.Second)
 	defer cancel()
-	resp, err := a.ck.admitAnywhere(ctx, req)
+	resp, err := a.gate.AdmitAnywhere(ctx, req)
 	if err == nil {
 		err = resp.Err()
 	}
@@ -199,17 +198,17 @@ func (a *api) join(w *httpapi.Responder, r *http.Request) error {
 }
 
 // announce answers a node that knows an HTTP address of this one.
-func (a *api) announce(w *httpapi.Responder, r *http.Request) error {
+func (a *API) announce(w *Responder, r *http.Request) error {
 	var req admission.AnnounceRequest
 	if err := readFromNode(w, r, &req); err != nil {
 		return err
 	}
-	if err := a.ck.speaksFor(r, req.From.Server); err != nil {
+	if err := a.gate.SpeaksFor(r, req.From.Server); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), admission.AnnounceTimeout)
 	defer cancel()
-	resp, err := a.ck.handleAnnouncement(ctx, req)
+	resp, err := a.gate.HandleAnnouncement(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -218,8 +217,8 @@ func (a *api) announce(w *httpapi.Responder, r *http.Request) error {
 
 // readFromNode decodes what another node has sent, which may have fields that
 // this version does not know.
-func readFromNode(w *httpapi.Responder, r *http.Request, into any) error {
-	body, err := httpapi.ReadBody(w, r)
+func readFromNode(w *Responder, r *http.Request, into any) error {
+	body, err := ReadBody(w, r)
 	if err != nil {
 		return err
 	}

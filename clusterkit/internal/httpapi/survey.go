@@ -1,4 +1,4 @@
-package clusterkit
+package httpapi
 
 import (
 	"cmp"
@@ -56,17 +56,17 @@ type warning struct {
 }
 
 // survey asks all nodes of the map.
-func (ck *ClusterKit) survey(ctx context.Context, m *Map) *surveyAnswer {
+func (a *API) survey(ctx context.Context, m *topology.Map) *surveyAnswer {
 	var s surveyAnswer
-	ofCluster := ck.ClusterWarnings()
+	ofCluster := a.checks.ClusterWarnings()
 	for _, message := range ofCluster {
-		s.Warnings = append(s.Warnings, warning{Node: ck.opts.NodeID, Message: message, Cluster: true})
+		s.Warnings = append(s.Warnings, warning{Node: a.nodeID, Message: message, Cluster: true})
 	}
-	if err := ck.CheckMajority(); err != nil {
-		s.Warnings = append(s.Warnings, warning{Node: ck.opts.NodeID, Message: err.Error()})
+	if err := a.node.CheckMajority(); err != nil {
+		s.Warnings = append(s.Warnings, warning{Node: a.nodeID, Message: err.Error()})
 	}
 	reports := map[string]healthAnswer{}
-	for _, result := range peer.Survey(ctx, ck.opts.NodeID, ck.HoldsLease(), m, ck.healthOf) {
+	for _, result := range peer.Survey(ctx, a.nodeID, a.checks.HoldsLease(), m, a.healthOf) {
 		id := result.Node.ID
 		s.Nodes = append(s.Nodes, nodeState{Node: id, Answers: result.Err == nil})
 		if result.Err != nil {
@@ -84,12 +84,12 @@ func (ck *ClusterKit) survey(ctx context.Context, m *Map) *surveyAnswer {
 		s.Partitions = append(s.Partitions, partitionState{Partition: p.ID, Primary: p.Primary, Blocked: whyBlocked(m, p, reports)})
 	}
 	s.Unready = whyUnready(m, reports)
-	s.Unsettled = cmp.Or(whyUnsettled(m, reports), ck.whyNotStop(m))
+	s.Unsettled = cmp.Or(whyUnsettled(m, reports), a.whyNotStop(m))
 	return &s
 }
 
 // whyBlocked returns the reason why a partition is not served, or "". reports are by node ID.
-func whyBlocked(m *Map, p *Partition, reports map[string]healthAnswer) string {
+func whyBlocked(m *topology.Map, p *topology.Partition, reports map[string]healthAnswer) string {
 	report, answered := reports[p.Primary]
 	complete := topology.LiveInSync(m, p)
 	needed := max(1, m.Config.MinInSync)
@@ -107,22 +107,22 @@ func whyBlocked(m *Map, p *Partition, reports map[string]healthAnswer) string {
 
 // surveyMoves returns the moves of the map, and the reports of the nodes on the copies that they
 // make. The move of such a copy has its source, and the reason for which it waits.
-func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) (moves []Move, reports []migration.Report) {
+func (a *API) surveyMoves(ctx context.Context, m *topology.Map) (moves []topology.Move, reports []migration.Report) {
 	moves = m.Moves()
-	copying := map[string][]*Move{} // by node ID
+	copying := map[string][]*topology.Move{} // by node ID
 	for i := range moves {
 		move := &moves[i]
 		if _, assigned := m.CurrentMember(&m.Partitions[move.Index], move.Node); move.Kind == placement.StepCopy && assigned {
 			copying[move.Node] = append(copying[move.Node], move)
 		}
 	}
-	ask := func(ctx context.Context, n *Node) (healthAnswer, error) {
+	ask := func(ctx context.Context, n *topology.Node) (healthAnswer, error) {
 		if len(copying[n.ID]) == 0 {
 			return healthAnswer{}, nil
 		}
-		return ck.healthOf(ctx, n)
+		return a.healthOf(ctx, n)
 	}
-	for _, result := range peer.Survey(ctx, ck.opts.NodeID, ck.HoldsLease(), m, ask) {
+	for _, result := range peer.Survey(ctx, a.nodeID, a.checks.HoldsLease(), m, ask) {
 		copies := map[string]status.CopyStats{} // by partition ID
 		for _, c := range result.Answer.Copies {
 			copies[c.Partition] = c
@@ -142,15 +142,15 @@ func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) (moves []Move, re
 }
 
 // healthOf returns the report of a node on itself. Nodes of all releases give one.
-func (ck *ClusterKit) healthOf(ctx context.Context, n *Node) (healthAnswer, error) {
-	if n.ID == ck.opts.NodeID {
-		return ck.ownHealth(), nil
+func (a *API) healthOf(ctx context.Context, n *topology.Node) (healthAnswer, error) {
+	if n.ID == a.nodeID {
+		return a.ownHealth(), nil
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.IP+identifyPath, http.NoBody)
 	if err != nil {
 		return healthAnswer{}, err
 	}
-	resp, err := ck.http.Do(req)
+	resp, err := a.client.Do(req)
 	if err != nil {
 		return healthAnswer{}, err
 	}

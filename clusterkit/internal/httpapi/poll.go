@@ -1,4 +1,4 @@
-package clusterkit
+package httpapi
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // maxWait limits how long a request may wait for a newer map.
@@ -21,7 +21,7 @@ const maxWait = time.Minute
 // mapView is the state that a response is built from. Equal views lead to equal
 // responses, on all nodes.
 type mapView struct {
-	m *Map
+	m *topology.Map
 	// leader and voters are empty if the response does not contain them. They change
 	// without a new version of the map.
 	leader string
@@ -95,7 +95,7 @@ func parseCondition(r *http.Request) (condition, error) {
 		c.version = &version
 	}
 	var err error
-	c.wait, err = httpapi.Duration(r, "wait", 0, maxWait)
+	c.wait, err = Duration(r, "wait", 0, maxWait)
 	return c, err
 }
 
@@ -116,13 +116,13 @@ func (c condition) covered(s mapView) (tag, bool) {
 // returns it. At the end of the wait, or if the client disconnects, it returns the last
 // one, with covered set to true and the client's tag. A change of only the leader or
 // the voters does not end the wait.
-func (a *api) await(r *http.Request, c condition, look func() mapView) (s mapView, by tag, covered bool, err error) {
+func (a *API) await(r *http.Request, c condition, look func() mapView) (s mapView, by tag, covered bool, err error) {
 	a.Requests.Waiting.Add(1)
 	defer a.Requests.Waiting.Add(-1)
 	end := time.NewTimer(c.wait)
 	defer end.Stop()
 	for last := c.wait == 0; ; {
-		changed := a.changed.Wait()
+		changed := a.Changed.Wait()
 		s = look()
 		if s.m != nil {
 			by, covered = c.covered(s)
@@ -131,7 +131,7 @@ func (a *api) await(r *http.Request, c condition, look func() mapView) (s mapVie
 		case s.m != nil && (last || !covered):
 			return s, by, covered, nil
 		case last:
-			return s, by, covered, a.ck.errNoMap()
+			return s, by, covered, a.errNoMap()
 		}
 		select {
 		case <-changed:
@@ -140,22 +140,22 @@ func (a *api) await(r *http.Request, c condition, look func() mapView) (s mapVie
 		case <-r.Context().Done():
 			last = true
 		case <-a.polls.Done():
-			return s, by, covered, ErrStopped
+			return s, by, covered, fault.ErrStopped
 		}
 	}
 }
 
 // view responds with a part of the map. The response is built once for all clients.
-func (a *api) view(show func(mapView) any) httpapi.Endpoint {
+func (a *API) view(show func(mapView) any) Endpoint {
 	return a.cached(false, show)
 }
 
 // viewWithLeader is like view, for responses that also contain the leader and the voters.
-func (a *api) viewWithLeader(show func(mapView) any) httpapi.Endpoint {
+func (a *API) viewWithLeader(show func(mapView) any) Endpoint {
 	return a.cached(true, show)
 }
 
-func (a *api) cached(withLeader bool, show func(mapView) any) httpapi.Endpoint {
+func (a *API) cached(withLeader bool, show func(mapView) any) Endpoint {
 	var latest rendering
 	return a.polled(withLeader, func(_ *http.Request, s mapView) ([]byte, error) {
 		return latest.of(s, show)
@@ -163,26 +163,26 @@ func (a *api) cached(withLeader bool, show func(mapView) any) httpapi.Endpoint {
 }
 
 // viewOf responds with something that depends on the map and on the request.
-func (a *api) viewOf(show func(*http.Request, *Map) (any, error)) httpapi.Endpoint {
+func (a *API) viewOf(show func(*http.Request, *topology.Map) (any, error)) Endpoint {
 	return a.polled(false, func(r *http.Request, s mapView) ([]byte, error) {
 		body, err := show(r, s.m)
 		if err != nil {
 			return nil, err
 		}
-		return httpapi.Marshal(body)
+		return Marshal(body)
 	})
 }
 
-func (a *api) polled(withLeader bool, body func(*http.Request, mapView) ([]byte, error)) httpapi.Endpoint {
+func (a *API) polled(withLeader bool, body func(*http.Request, mapView) ([]byte, error)) Endpoint {
 	look := func() mapView {
-		s := mapView{m: a.ck.Map()}
+		s := mapView{m: a.node.Map()}
 		if withLeader && s.m != nil {
-			s.leader, _ = a.ck.leaderNode()
-			s.voters = voters.NodeIDs(s.m, a.ck.addressBook.Servers())
+			s.leader, _ = a.node.LeaderNode()
+			s.voters = voters.NodeIDs(s.m, a.addressBook.Servers())
 		}
 		return s
 	}
-	return func(w *httpapi.Responder, r *http.Request) error {
+	return func(w *Responder, r *http.Request) error {
 		c, err := parseCondition(r)
 		if err != nil {
 			return err
@@ -208,7 +208,7 @@ func (a *api) polled(withLeader bool, body func(*http.Request, mapView) ([]byte,
 }
 
 // setTag sets the ETag. Caches must check with the server before they use the response.
-func setTag(w *httpapi.Responder, t tag) {
+func setTag(w *Responder, t tag) {
 	w.Header().Set("ETag", t.String())
 	w.Header().Set("Cache-Control", "no-cache")
 }
@@ -227,10 +227,18 @@ func (l *rendering) of(s mapView, show func(mapView) any) ([]byte, error) {
 	if l.body != nil && l.tag == s.tag() {
 		return l.body, nil
 	}
-	body, err := httpapi.Marshal(show(s))
+	body, err := Marshal(show(s))
 	if err != nil {
 		return nil, err
 	}
 	l.tag, l.body = s.tag(), body
 	return body, nil
+}
+
+// errNoMap returns [fault.ErrNotReady] for a response. It adds the cause if that is known.
+func (a *API) errNoMap() error {
+	if err := a.node.CheckMajority(); err != nil {
+		return fmt.Errorf("%w: %s", fault.ErrNotReady, err.Error()) // wrapping would change the code
+	}
+	return fault.ErrNotReady
 }

@@ -1,4 +1,4 @@
-package clusterkit
+package httpapi
 
 import (
 	"fmt"
@@ -6,11 +6,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // whyUnready names a node that counts as up, but is silent or holds no lease. It returns "" if there
 // is none. reports are those of a survey, by node ID.
-func whyUnready(m *Map, reports map[string]healthAnswer) string {
+func whyUnready(m *topology.Map, reports map[string]healthAnswer) string {
 	for _, n := range m.Nodes {
 		report, answered := reports[n.ID]
 		switch {
@@ -25,7 +26,7 @@ func whyUnready(m *Map, reports map[string]healthAnswer) string {
 }
 
 // whyUnsettled returns a reason to expect moves that the map does not show yet, or "".
-func whyUnsettled(m *Map, reports map[string]healthAnswer) string {
+func whyUnsettled(m *topology.Map, reports map[string]healthAnswer) string {
 	if unready := whyUnready(m, reports); unready != "" {
 		return unready
 	}
@@ -42,14 +43,14 @@ func whyUnsettled(m *Map, reports map[string]healthAnswer) string {
 
 // whyNotStop returns a reason why Raft still needs the draining nodes, or has no vote to spare.
 // It returns "" if there is none.
-func (ck *ClusterKit) whyNotStop(m *Map) string {
-	leader, _ := ck.leaderNode()
-	return voters.Majority(m, ck.addressBook.Voters(), leader).WhyNotStop()
+func (a *API) whyNotStop(m *topology.Map) string {
+	leader, _ := a.node.LeaderNode()
+	return voters.Majority(m, a.addressBook.Voters(), leader).WhyNotStop()
 }
 
 // heldByPause counts the partitions whose plan changes when moves are resumed. It assumes that
 // nodes that are down stay down.
-func heldByPause(m *Map) (int, error) {
+func heldByPause(m *topology.Map) (int, error) {
 	if !m.Paused {
 		return 0, nil
 	}
