@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
@@ -85,7 +86,7 @@ type ClusterKit struct {
 	peers *peer.Client
 	// writes counts the calls of Replicate. No epoch outlasts a process, so it can begin at 0.
 	writes  atomic.Uint64
-	metrics *metrics
+	metrics *metrics.Metrics
 	// ready is notified whenever HoldsLease may have changed.
 	ready *wait.Broadcast
 	// self describes this node as configured, without its session.
@@ -150,7 +151,7 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 		err = ck.checkConversion()
 	}
 	if err == nil {
-		err = ck.metrics.register()
+		err = ck.metrics.Register()
 	}
 	if err != nil {
 		ck.logs.Close()
@@ -187,7 +188,6 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		ck.certificates = certwatch.New(opts.GetCertificate, opts.hostNames.With(opts.advertiseHTTP), ck.log)
 		ck.identity.GetCertificate = ck.certificates.GetCertificate
 	}
-	ck.metrics = &metrics{ck: ck, seen: newMapCounters(ck.joined)}
 	ck.state = &state.Machine{Published: ck.published, Failed: ck.fail}
 	ck.watch = state.NewWatchers(ck.state.Map)
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
@@ -239,6 +239,11 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.founder = newFounder(ck.serverID(), opts.Bootstrap && !ck.returning, len(ck.joinAddrs()) == 0, ck.log)
 	ck.voteGate = raftnode.NewVoteGate(raft.ServerID(ck.serverID()), ck.addressBook.Voters, ck.registered)
 	ck.api = newAPI(ck)
+	ck.metrics = &metrics.Metrics{
+		Registerer: opts.Registerer, NodeID: opts.NodeID, Seen: metrics.NewMapCounters(ck.joined), Requests: ck.api.Requests,
+		Map: ck.Map, HoldsLease: ck.HoldsLease, OwnCopies: ck.ownCopies, Session: ck.session, AddressBook: ck.addressBook,
+		Links: ck.links, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs,
+	}
 	return ck, nil
 }
 

@@ -51,7 +51,6 @@ var (
 	Announced = announced
 	HangDisk  = hangDisk
 	RaftDB    = raftDB
-	Samples   = samples
 )
 
 // Internals are the parts of a node that the tests of package clusterkit_test look at.

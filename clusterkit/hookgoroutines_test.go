@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics/metricstest"
 )
 
 // withHookOnSecondNode runs a test for each kind of hook. node-2 has just been added, and calls
@@ -84,7 +85,7 @@ func TestCopyThatWaitsNamesTheGoroutineAndTheFix(t *testing.T) {
 			return helps(warnings) && strings.Contains(warnings, "partition-0, partition-1")
 		})
 		metric := "clusterkit_hook_goroutine_wait_seconds{goroutine=" + goroutine + ",partition=partition-1}"
-		if got := clusterkit.Samples(t, metrics)[metric]; got < 10 {
+		if got := metricstest.Samples(t, metrics)[metric]; got < 10 {
 			t.Errorf("%s is %v", metric, got)
 		}
 		if node.IsComplete(&c.Map().Partitions[0], "node-2") {
@@ -93,7 +94,7 @@ func TestCopyThatWaitsNamesTheGoroutineAndTheFix(t *testing.T) {
 
 		close(end)
 		c.WaitFor("the copies", copiedToSecondNode)
-		if _, stays := clusterkit.Samples(t, metrics)[metric]; stays || slices.ContainsFunc(node.Warnings(), helps) {
+		if _, stays := metricstest.Samples(t, metrics)[metric]; stays || slices.ContainsFunc(node.Warnings(), helps) {
 			t.Errorf("the wait is still reported: %v", node.Warnings())
 		}
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics/metricstest"
 )
 
 func TestMetricsOfACluster(t *testing.T) {
@@ -21,7 +22,7 @@ func TestMetricsOfACluster(t *testing.T) {
 		lost := len(slices.DeleteFunc(slices.Clone(c.Node(witness).Map().Partitions), func(p clusterkit.Partition) bool { return p.Primary != leader }))
 		want := func(metric string, value float64) {
 			t.Helper()
-			c.Eventually(metric, func() bool { return clusterkit.Samples(t, metrics)[metric] == value })
+			c.Eventually(metric, func() bool { return metricstest.Samples(t, metrics)[metric] == value })
 		}
 		want("clusterkit_nodes{state=alive}", 3)
 		want("clusterkit_cluster_partitions{condition=unavailable}", 0)
@@ -29,10 +30,10 @@ func TestMetricsOfACluster(t *testing.T) {
 		want("clusterkit_raft_servers{suffrage=voter}", 3)
 		want("clusterkit_primary_changes_total{cause=failover}", 0)
 		want("clusterkit_moves{kind=copy,state=waiting}", 0)
-		if left := clusterkit.Samples(t, metrics)["clusterkit_lease_remaining_seconds{}"]; left <= 0 || left > clusterkit.DefaultLeaseDuration.Seconds() {
+		if left := metricstest.Samples(t, metrics)["clusterkit_lease_remaining_seconds{}"]; left <= 0 || left > clusterkit.DefaultLeaseDuration.Seconds() {
 			t.Errorf("the lease lasts %v s", left)
 		}
-		if changes := clusterkit.Samples(t, metrics)["clusterkit_map_changes_total{}"]; changes == 0 {
+		if changes := metricstest.Samples(t, metrics)["clusterkit_map_changes_total{}"]; changes == 0 {
 			t.Error("no change of the map was counted")
 		}
 		c.Kill(leader)
@@ -75,7 +76,7 @@ func TestMetricsOfHooks(t *testing.T) {
 	}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 		c.Add("node-2")
-		c.Eventually("four copies that fail", func() bool { return clusterkit.Samples(t, registry)["clusterkit_hook_copies{phase=failed}"] == 4 })
+		c.Eventually("four copies that fail", func() bool { return metricstest.Samples(t, registry)["clusterkit_hook_copies{phase=failed}"] == 4 })
 		c.Eventually("the reason", func() bool {
 			copies := ask(t, c, "node-2", "/health/detailed").Body["copies"].([]any)
 			failed := slices.ContainsFunc(copies, func(one any) bool { return one.(map[string]any)["error"] == "the disk is full" })

@@ -147,7 +147,7 @@ func (ck *ClusterKit) running() error {
 
 // published is called by the state machine after each change of the map.
 func (ck *ClusterKit) published(prev, next *Map) {
-	ck.metrics.seen.observe(prev, next)
+	ck.metrics.Seen.Observe(prev, next)
 	if prev != nil && prev.Config != next.Config && ck.joined(prev) {
 		ck.log.Info("the number of copies has changed", "replication_factor", next.Config.ReplicationFactor, "min_in_sync", next.Config.MinInSync)
 	}

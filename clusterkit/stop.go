@@ -145,7 +145,7 @@ func (ck *ClusterKit) tearDown(ctx context.Context) error {
 			ck.stopErr = fault.DataDir("%q is still in use and stays locked, because a request or a disk write has not finished: %w", ck.opts.DataDir, ctx.Err())
 		}
 		ck.logs.Close()
-		ck.metrics.unregister()
+		ck.metrics.Unregister()
 		ck.end(ErrStopped)
 	})
 	return ck.stopErr

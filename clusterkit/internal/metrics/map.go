@@ -1,4 +1,4 @@
-package clusterkit
+package metrics
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // primaryCause says why a partition has a new epoch.
@@ -36,7 +37,7 @@ var primaryCauses = []primaryCause{
 
 // causeOf returns why the partition has a new epoch, or "" if it has none. The maps
 // must be consecutive.
-func causeOf(prev, next *Map, i int) primaryCause {
+func causeOf(prev, next *topology.Map, i int) primaryCause {
 	was, is := &prev.Partitions[i], &next.Partitions[i]
 	if was.Epoch == is.Epoch {
 		return ""
@@ -62,18 +63,19 @@ func causeOf(prev, next *Map, i int) primaryCause {
 	}
 }
 
-// mapCounters count the changes of the map since this node has joined.
-type mapCounters struct {
+// MapCounters count the changes of the map since this node has joined.
+type MapCounters struct {
 	// joined reports whether the map includes the start of this node's session.
-	joined func(*Map) bool
+	joined func(*topology.Map) bool
 	live   bool
 
 	changes   prometheus.Counter
 	primaries *prometheus.CounterVec
 }
 
-func newMapCounters(joined func(*Map) bool) *mapCounters {
-	c := &mapCounters{
+// NewMapCounters returns counters that begin with the first map for which joined is true.
+func NewMapCounters(joined func(*topology.Map) bool) *MapCounters {
+	c := &MapCounters{
 		joined: joined,
 		changes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "clusterkit_map_changes_total", Help: "Changes of the cluster map that this node has seen since it joined.",
@@ -88,9 +90,9 @@ func newMapCounters(joined func(*Map) bool) *mapCounters {
 	return c
 }
 
-// observe counts the changes from one map to the next. It is called with every change,
+// Observe counts the changes from one map to the next. It is called with every change,
 // in order, and does not block.
-func (c *mapCounters) observe(prev, next *Map) {
+func (c *MapCounters) Observe(prev, next *topology.Map) {
 	if c.live = c.live || prev != nil && c.joined(prev); !c.live {
 		return
 	}
@@ -106,12 +108,13 @@ func (c *mapCounters) observe(prev, next *Map) {
 }
 
 // Describe implements [prometheus.Collector], like Collect.
-func (c *mapCounters) Describe(ch chan<- *prometheus.Desc) {
+func (c *MapCounters) Describe(ch chan<- *prometheus.Desc) {
 	c.changes.Describe(ch)
 	c.primaries.Describe(ch)
 }
 
-func (c *mapCounters) Collect(ch chan<- prometheus.Metric) {
+// Collect sends the counters.
+func (c *MapCounters) Collect(ch chan<- prometheus.Metric) {
 	c.changes.Collect(ch)
 	c.primaries.Collect(ch)
 }

@@ -1,4 +1,5 @@
-package clusterkit
+// Package metrics has the Prometheus metrics of a node, whose names begin with clusterkit_.
+package metrics
 
 import (
 	"errors"
@@ -8,18 +9,38 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 )
 
-// metrics are those of one node. What is not counted is read at the moment of
-// a scrape.
-type metrics struct {
-	ck   *ClusterKit
-	seen *mapCounters
+// Metrics are those of one node. What is not counted is read at the moment of
+// a scrape. Set all fields before [Metrics.Register].
+type Metrics struct {
+	Registerer prometheus.Registerer
+	NodeID     string
+
+	// Seen and Requests count events as they happen.
+	Seen     *MapCounters
+	Requests prometheus.Collector
+
+	// A scrape reads these parts of the node. Certificates may be nil.
+	Map          func() *topology.Map
+	HoldsLease   func() bool
+	OwnCopies    func() []status.CopyStats
+	Session      *lease.Client
+	AddressBook  *addresses.Book
+	Links        *links.Monitor
+	Hooks        *hooks.Runner
+	Certificates *certwatch.Watcher
+	Logs         *logqueue.Queue
 }
 
 var (
@@ -55,7 +76,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 // Describe is for [prometheus.Collector], as Collect.
-func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
+func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
@@ -64,8 +85,8 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	} {
 		ch <- d
 	}
-	m.seen.Describe(ch)
-	m.ck.api.Requests.Describe(ch)
+	m.Seen.Describe(ch)
+	m.Requests.Describe(ch)
 }
 
 // scrape collects what is read at that moment.
@@ -79,37 +100,38 @@ func (s scrape) counter(d *prometheus.Desc, value uint64, labels ...string) {
 	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(value), labels...)
 }
 
-func (m *metrics) Collect(ch chan<- prometheus.Metric) {
-	m.seen.Collect(ch)
-	m.ck.api.Requests.Collect(ch)
+// Collect reads the node, and sends all metrics.
+func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
+	m.Seen.Collect(ch)
+	m.Requests.Collect(ch)
 	s := scrape(ch)
-	s.session(m.ck)
-	cut, slow := m.ck.links.State().Count()
+	s.session(m)
+	cut, slow := m.Links.State().Count()
 	s.gauge(metricBadLinks, float64(cut), "cut")
 	s.gauge(metricBadLinks, float64(slow), "slow")
-	s.counter(metricDropped, m.ck.logs.Dropped())
-	s.certificates(m.ck.certificates.Report())
-	if r := m.ck.addressBook.Raft.Load(); r != nil {
+	s.counter(metricDropped, m.Logs.Dropped())
+	s.certificates(m.Certificates.Report())
+	if r := m.AddressBook.Raft.Load(); r != nil {
 		s.raft(r)
 	}
-	current := m.ck.Map()
+	current := m.Map()
 	if current == nil {
 		s.gauge(metricMapVersion, 0)
 		return
 	}
-	s.cluster(current, m.ck.GetMyNodeID())
+	s.cluster(current, m.NodeID)
 	s.moves(current)
-	s.copies(m.ck.ownCopies())
-	for _, w := range m.ck.hooks.GoroutineWaits() {
+	s.copies(m.OwnCopies())
+	for _, w := range m.Hooks.GoroutineWaits() {
 		s.gauge(metricGoroutineWait, time.Since(w.Since).Seconds(), w.PartitionID, w.Goroutine.Function)
 	}
 }
 
-func (s scrape) session(ck *ClusterKit) {
-	s.gauge(metricLease, boolMetric(ck.HoldsLease()))
-	s.gauge(metricLeaseLeft, ck.leaseLeft().Seconds())
-	s.counter(metricRenewals, ck.session.Renewals.Load(), "ok")
-	s.counter(metricRenewals, ck.session.Failures.Load(), "error")
+func (s scrape) session(m *Metrics) {
+	s.gauge(metricLease, boolMetric(m.HoldsLease()))
+	s.gauge(metricLeaseLeft, m.leaseLeft().Seconds())
+	s.counter(metricRenewals, m.Session.Renewals.Load(), "ok")
+	s.counter(metricRenewals, m.Session.Failures.Load(), "error")
 }
 
 func (s scrape) certificates(r certwatch.Report) {
@@ -124,11 +146,11 @@ func (s scrape) certificates(r certwatch.Report) {
 }
 
 // leaseLeft is 0 where this node holds no lease.
-func (ck *ClusterKit) leaseLeft() time.Duration {
-	if !ck.HoldsLease() {
+func (m *Metrics) leaseLeft() time.Duration {
+	if !m.HoldsLease() {
 		return 0
 	}
-	return max(0, ck.session.LeaseLeft())
+	return max(0, m.Session.LeaseLeft())
 }
 
 func (s scrape) raft(r *raft.Raft) {
@@ -154,7 +176,7 @@ func (s scrape) raft(r *raft.Raft) {
 	s.gauge(metricServers, float64(others), "nonvoter")
 }
 
-func (s scrape) cluster(m *Map, self string) {
+func (s scrape) cluster(m *topology.Map, self string) {
 	stats := status.Summarize(m)
 	s.gauge(metricMapVersion, float64(m.Version))
 	s.gauge(metricNodes, float64(stats.AliveNodes), "alive")
@@ -181,7 +203,7 @@ func (s scrape) cluster(m *Map, self string) {
 	s.gauge(metricPartitions, float64(own.Learners), "learner")
 }
 
-func (s scrape) moves(m *Map) {
+func (s scrape) moves(m *topology.Map) {
 	s.gauge(metricPaused, boolMetric(m.Paused))
 	running, waiting := make(map[placement.StepKind]int), make(map[placement.StepKind]int)
 	for _, move := range m.Moves() {
@@ -214,9 +236,9 @@ func boolMetric(b bool) float64 {
 	return 0
 }
 
-// register adds the metrics to the registry of the options.
-func (m *metrics) register() error {
-	if err := m.ck.opts.Registerer.Register(m); err != nil {
+// Register adds the metrics to the registry of the options.
+func (m *Metrics) Register() error {
+	if err := m.Registerer.Register(m); err != nil {
 		if errors.As(err, new(prometheus.AlreadyRegisteredError)) {
 			return fault.Option("Registerer", "it already has the clusterkit metrics of another node: give each node in the process its own registry, or wrap it with a label")
 		}
@@ -225,4 +247,5 @@ func (m *metrics) register() error {
 	return nil
 }
 
-func (m *metrics) unregister() { m.ck.opts.Registerer.Unregister(m) }
+// Unregister removes the metrics from that registry.
+func (m *Metrics) Unregister() { m.Registerer.Unregister(m) }
