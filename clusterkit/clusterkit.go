@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/leadership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
@@ -62,7 +63,7 @@ type ClusterKit struct {
 	founder     *founder
 	voteGate    *raftnode.VoteGate
 	proposer    *proposer
-	leadership  *leadership
+	leadership  *leadership.Leadership
 	addressBook *addresses.Book
 	addresses   addresses.File
 	links       *links.Monitor
@@ -193,7 +194,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
 	ck.dialer = links.NewDialer(ck.dialNetwork)
 	ck.links = newMonitor(ck)
-	ck.leadership = &leadership{links: ck.links}
+	ck.leadership = &leadership.Leadership{Links: ck.links}
 	ck.mustFollow = make(chan struct{}, 1)
 	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)

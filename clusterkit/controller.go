@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/leadership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -29,7 +30,7 @@ type controller struct {
 	state       *state.Machine
 	addressBook *addresses.Book
 	proposer    *proposer
-	leadership  *leadership
+	leadership  *leadership.Leadership
 	clock       Clock
 	log         *slog.Logger
 	watch       *state.Watchers
@@ -258,7 +259,7 @@ func (p *planner) changeServers(ctx context.Context, m *Map, now time.Duration) 
 	if change.Kind == voters.Removal && change.Id == p.serverID {
 		// Another leader removes this one.
 		p.log.Info("this node was removed, transferring the Raft leadership")
-		return p.leadership.transfer(ctx, p.raft)
+		return p.leadership.Transfer(ctx, p.raft)
 	}
 	p.log.Info("changing the Raft servers", "server", change.Id, "change", change.Kind)
 	if err := change.Apply(p.raft, future.Index()).Error(); err != nil {
@@ -272,4 +273,17 @@ func (p *planner) changeServers(ctx context.Context, m *Map, now time.Duration) 
 func (p *planner) caughtUp(n Node) bool {
 	applied := p.sessionManager.AppliedIndex(state.Session{Node: n.ID, Incarnation: n.Incarnation})
 	return applied > 0 && applied+voters.PromotionLag >= p.raft.AppliedIndex()
+}
+
+// transferLeadershipTo transfers the Raft leadership to a voter.
+func (c *controller) transferLeadershipTo(ctx context.Context, r *raft.Raft, to raft.ServerID) error {
+	addr, err := c.addressBook.ServerAddr(to)
+	if err != nil {
+		return err
+	}
+	begin := func() raft.Future { return r.LeadershipTransferToServer(to, addr) }
+	if err := c.leadership.Await(ctx, r, begin); err != nil {
+		return fmt.Errorf("transfer the Raft leadership to %s: %w", to, err)
+	}
+	return nil
 }

@@ -56,7 +56,7 @@ func (ck *ClusterKit) probeDisk(ctx context.Context, r *raft.Raft) {
 		return
 	}
 	ck.log.Warn("the disk of the Raft leader does not respond, transferring the leadership")
-	if err := ck.leadership.transfer(ctx, r); err != nil {
+	if err := ck.leadership.Transfer(ctx, r); err != nil {
 		ck.log.Debug("cannot transfer the Raft leadership", "error", err)
 	}
 }

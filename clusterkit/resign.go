@@ -18,14 +18,14 @@ const resignAgain = 3 * time.Second
 // resignDrained transfers the Raft leadership of this draining node to a voter that stays.
 func (p *planner) resignDrained(ctx context.Context, servers []voters.Server) error {
 	// A node with bad links would hand the leadership back.
-	followers := p.leadership.links.State().Followers()
+	followers := p.leadership.Links.State().Followers()
 	successors := slices.DeleteFunc(voters.Successors(servers), func(id raft.ServerID) bool {
 		return slices.Contains(followers, raftnode.NodeIDOf(string(id)))
 	})
 	if len(successors) == 0 || p.clock.Now() < p.nextResignation {
 		return nil
 	}
-	successor := successors[p.leadership.choose(len(successors))]
+	successor := successors[p.leadership.Choose(len(successors))]
 	p.log.Info("this node is draining, transferring the Raft leadership", "to", successor)
 	err := p.transferLeadershipTo(ctx, p.raft, successor)
 	p.nextResignation = p.clock.Now() + resignAgain

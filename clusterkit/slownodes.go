@@ -30,13 +30,13 @@ func (ck *ClusterKit) AvoidSlowNodes(ctx context.Context, slow ...string) error 
 	if len(slow) > 0 && !selfSlow && len(fit) <= majority {
 		forVotes = slowElection // one more failure, and the fast voters are too few
 	}
-	if err := ck.leadership.waitForVotes(r, forVotes); err != nil {
+	if err := ck.leadership.WaitForVotes(r, forVotes); err != nil {
 		return err
 	}
 	if !selfSlow || r.State() != raft.Leader || len(fit) < majority {
 		return nil
 	}
-	to := fit[ck.leadership.choose(len(fit))]
+	to := fit[ck.leadership.Choose(len(fit))]
 	return ck.controller.transferLeadershipTo(ctx, r, to.ID)
 }
 

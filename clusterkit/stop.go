@@ -124,7 +124,7 @@ func (ck *ClusterKit) transferLeadership(ctx context.Context, r *raft.Raft) {
 		// Raft may have stopped answering: see checkedStore.GetLog in package raftnode.
 		return
 	}
-	if err := ck.leadership.transfer(ctx, r); err != nil {
+	if err := ck.leadership.Transfer(ctx, r); err != nil {
 		ck.log.Debug("cannot transfer the Raft leadership", "error", err)
 	}
 }

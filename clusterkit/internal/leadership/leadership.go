@@ -1,4 +1,6 @@
-package clusterkit
+// Package leadership hands the Raft leadership of a node to another voter, and sets the election
+// timeout that slow links need.
+package leadership
 
 import (
 	"context"
@@ -18,11 +20,12 @@ import (
 // the request in flight, one for the newer entries, and one to confirm them.
 const transferRoundTrips = 3
 
-// leadership transfers the Raft leadership of this node. It owns Raft's election timeout, because
+// Leadership transfers the Raft leadership of this node. It owns Raft's election timeout, because
 // that also limits a transfer.
-type leadership struct {
-	links *links.Monitor
-	// choices counts the calls of choose.
+type Leadership struct {
+	// Links knows the round trips to the other nodes.
+	Links *links.Monitor
+	// choices counts the calls of Choose.
 	choices atomic.Uint64
 
 	mu sync.Mutex
@@ -30,12 +33,12 @@ type leadership struct {
 	forVotes, forTransfer time.Duration
 }
 
-// choose returns the index of one of n possible successors. It differs between calls, so that one
+// Choose returns the index of one of n possible successors. It differs between calls, so that one
 // unfit successor cannot block all attempts.
-func (l *leadership) choose(n int) int { return int(l.choices.Add(1) % uint64(n)) }
+func (l *Leadership) Choose(n int) int { return int(l.choices.Add(1) % uint64(n)) }
 
-// waitForVotes sets how long this node waits for votes as a candidate. 0 means the default.
-func (l *leadership) waitForVotes(r *raft.Raft, timeout time.Duration) error {
+// WaitForVotes sets how long this node waits for votes as a candidate. 0 means the default.
+func (l *Leadership) WaitForVotes(r *raft.Raft, timeout time.Duration) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.forVotes = timeout
@@ -43,7 +46,7 @@ func (l *leadership) waitForVotes(r *raft.Raft, timeout time.Duration) error {
 }
 
 // waitForTransfer sets how long Raft tries to transfer the leadership. 0 means the default.
-func (l *leadership) waitForTransfer(r *raft.Raft, timeout time.Duration) error {
+func (l *Leadership) waitForTransfer(r *raft.Raft, timeout time.Duration) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.forTransfer = timeout
@@ -51,7 +54,7 @@ func (l *leadership) waitForTransfer(r *raft.Raft, timeout time.Duration) error 
 }
 
 // reload gives Raft the longest timeout that is needed. The caller holds the lock.
-func (l *leadership) reload(r *raft.Raft) error {
+func (l *Leadership) reload(r *raft.Raft) error {
 	config := r.ReloadableConfig()
 	config.ElectionTimeout = max(raftnode.ElectionTimeout, l.forVotes, l.forTransfer)
 	if err := r.ReloadConfig(config); err != nil {
@@ -60,18 +63,18 @@ func (l *leadership) reload(r *raft.Raft) error {
 	return nil
 }
 
-// transfer transfers the Raft leadership to any other voter. It does nothing if this node is not
+// Transfer transfers the Raft leadership to any other voter. It does nothing if this node is not
 // the leader.
-func (l *leadership) transfer(ctx context.Context, r *raft.Raft) error {
+func (l *Leadership) Transfer(ctx context.Context, r *raft.Raft) error {
 	if r.State() != raft.Leader || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return l.await(ctx, r, r.LeadershipTransfer)
+	return l.Await(ctx, r, r.LeadershipTransfer)
 }
 
-// await begins a transfer, and waits for its outcome.
-func (l *leadership) await(ctx context.Context, r *raft.Raft, begin func() raft.Future) error {
-	timeout := raftnode.ElectionTimeout + transferRoundTrips*l.links.State().LongestRoundTrip()
+// Await begins a transfer, and waits for its outcome.
+func (l *Leadership) Await(ctx context.Context, r *raft.Raft, begin func() raft.Future) error {
+	timeout := raftnode.ElectionTimeout + transferRoundTrips*l.Links.State().LongestRoundTrip()
 	if err := l.waitForTransfer(r, timeout); err != nil {
 		return err
 	}
@@ -87,17 +90,4 @@ func (l *leadership) await(ctx context.Context, r *raft.Raft, begin func() raft.
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// transferLeadershipTo transfers the Raft leadership to a voter.
-func (c *controller) transferLeadershipTo(ctx context.Context, r *raft.Raft, to raft.ServerID) error {
-	addr, err := c.addressBook.ServerAddr(to)
-	if err != nil {
-		return err
-	}
-	begin := func() raft.Future { return r.LeadershipTransferToServer(to, addr) }
-	if err := c.leadership.await(ctx, r, begin); err != nil {
-		return fmt.Errorf("transfer the Raft leadership to %s: %w", to, err)
-	}
-	return nil
 }
