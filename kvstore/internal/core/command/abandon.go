@@ -10,20 +10,43 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// usedGeneration is one that has pages, and the key whose head has named it.
+// This file finds the pages that no collection uses any more.
+//
+// A large collection is a tree. Its root, the head, is the value of its key, and the other nodes are
+// pages with keys of their own. All these pages share a random number, their generation, which the
+// head records. Each generation also has a marker: a small key which says that its pages exist. DEL,
+// SET and expiry remove only the head, so that they are fast at any size. The pages are deleted later,
+// in two steps. For example, the list jobs has pages of generation 42:
+//
+//  1. The marker of (jobs, 42) is set to [pagekey.Abandoned]. "DEL jobs" does that itself, because it
+//     has read the head: see [Tx.markAbandoned]. "SET jobs x" reads nothing, and so cannot. The
+//     primary later finds a marker whose key has no head of generation 42, and runs an [Abandon].
+//  2. A [Purge] deletes the pages of the abandoned marker, and then the marker.
+//
+
+// usedGeneration is a set of pages that a collection has used at some point in a [Tx]. number is their
+// generation, the random number in their keys. head is the entry of the collection's key, which shows
+// at the end whether it still uses them.
 type usedGeneration struct {
 	number uint64
 	head   *entry
 }
 
+// noteGeneration records for [Tx.markAbandoned] that a collection uses the pages of a generation. The
+// number is 0 for a small collection, which has no pages. Only the outermost Tx keeps the record,
+// because the reads and writes of nested ones pass through it.
 func (tx *Tx) noteGeneration(head *entry, number uint64) {
 	if number != 0 && tx.outer == nil {
 		tx.pages.generations = append(tx.pages.generations, usedGeneration{number: number, head: head})
 	}
 }
 
-// markAbandoned marks the generations whose heads the request has deleted or replaced, so that their
-// pages are deleted soon. That is optional, because the primary also compares all markers with their heads.
+// markAbandoned runs at the end of an evaluation. It looks for large collections that the commands
+// have read and then deleted or replaced, as DEL does. It marks their pages as abandoned, so that a
+// [Purge] deletes them soon.
+//
+// This is only a shortcut: the primary also searches for unused pages from time to time, see
+// [Abandon]. So markAbandoned adds nothing to a log entry that is already half full.
 func (tx *Tx) markAbandoned() {
 	for _, g := range tx.pages.generations {
 		if g.head.isHeadOf(g.number) || tx.written > maxEntry/2 {
@@ -37,9 +60,12 @@ func (tx *Tx) markAbandoned() {
 	}
 }
 
-// Abandon is the work that hands unused pages over to a [Purge]. It has the stored keys of markers whose
-// collections seem to be gone, for example because a SET has replaced a large list. It checks that
-// again with the keys latched ([IsOrphan]), and sets each such marker to [pagekey.Abandoned].
+// Abandon is the work that marks the pages of vanished collections as unused, so that a [Purge]
+// deletes them. For example, a SET has replaced a large list, and has left its pages behind.
+//
+// It has the stored keys of markers, the small keys that each stand for the pages of one collection.
+// The primary has found these without latches, so Abandon checks each again ([IsOrphan]) before it
+// sets it to [pagekey.Abandoned].
 type Abandon [][]byte
 
 // Plan returns the plan that executes the work.
@@ -58,10 +84,11 @@ func (a Abandon) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	return tx.outcome(nil), tx.failure
 }
 
-// abandon executes [Abandon] for one marker.
+// abandon sets the marker with this stored key to [pagekey.Abandoned], if it still exists and no
+// collection uses its pages.
 func (tx *Tx) abandon(key []byte) {
 	head, id, _ := pagekey.Split(key)
-	tx.loaded = 0 // it keeps no value
+	tx.loaded = 0 // the values of earlier markers are not kept, so they do not count against maxLoaded
 	item := tx.read(&entry{key: head}, true)
 	marker, err := tx.source.Item(key, Want{Value: true, Latest: true})
 	tx.failure = cmp.Or(tx.failure, err)
@@ -70,8 +97,12 @@ func (tx *Tx) abandon(key []byte) {
 	}
 }
 
-// IsOrphan reports whether no head names a generation, and none is still to come. marker is the value of
-// its marker, and head the state of its key.
+// IsOrphan reports whether the pages of a generation are unused, and so may be deleted. marker is the
+// value of their marker, and head the present state of the key whose collection they were written for.
+//
+// They are in use if that key still has a collection with this generation. They are also kept while an
+// import is writing them, and has yet to write the key. The marker is then [pagekey.Staged], with a
+// deadline on the cluster's clock.
 func IsOrphan(marker []byte, generation uint64, head Item, clock uint64) bool {
 	if text, isStaged := bytes.CutPrefix(marker, []byte(pagekey.Staged)); isStaged {
 		until, _ := strconv.ParseUint(string(text), 10, 64)
@@ -82,12 +113,15 @@ func IsOrphan(marker []byte, generation uint64, head Item, clock uint64) bool {
 	return !head.isHeadOf(generation)
 }
 
-// isHeadOf reports whether the item is a head whose pages have a generation.
+// isHeadOf reports whether the item is a collection that uses the pages of this generation. The item
+// must have been read with its value.
 func (i Item) isHeadOf(generation uint64) bool {
 	return i.Type.IsCollection() && collection.Generation(i.Data) == generation
 }
 
-// isSmallHead reports whether an item is a collection whose head is no larger than most that have pages.
+// isSmallHead reports whether an item is a collection whose head, the value of its key, has at most 2
+// KiB. Such a head is cheap to read. Most collections with pages have one, because their heads only
+// refer to the pages.
 func isSmallHead(item Item) bool {
 	return item.Type.IsCollection() && len(item.Data)+item.Unread <= 2<<10
 }

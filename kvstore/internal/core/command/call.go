@@ -12,40 +12,58 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// The commands that run a method of an application on the value of a key. Each is alone in its
-// request, and can be repeated without running the method again.
+// The internal commands behind objects: Go values of an application that are stored under a key, and
+// whose methods run on the key's primary. Each command must be alone in its request. Its sender can
+// retry it, and the method still takes effect only once.
 const (
-	// Call takes the key, a caller, the number of the call, the method and its argument. The partition
-	// remembers the last answer for each caller. So a caller that makes one call after the other
-	// takes one key, however many calls it makes.
+	// Call runs a method that a client calls. Its arguments are the object's key, a caller, the number
+	// of the call, the method and its argument.
+	//
+	// A caller is a random name under which a client makes one call at a time, with rising numbers.
+	// The partition stores the number and the answer of each caller's last call. So if call 7 arrives
+	// twice, the second gets the stored answer. And however many calls a caller makes, their answers
+	// take only one key.
 	Call = "object.call"
-	// Deliver takes the key, the key of a receipt, and the key of the timer that names the method. It
-	// replies with the receipt, which is empty or says why the method has failed. The receipt stays
-	// until a client deletes it.
+	// Deliver runs a method that a timer has scheduled. Its arguments are the object's key, the key of
+	// the delivery's receipt, and the key of the timer, which names the method.
+	//
+	// The receipt is a key which says that the method has run for this timer. It has nothing to do
+	// with the receipts of replication. It is stored in the same log entry as the method's writes, and
+	// is empty, or says why the method has failed. Deliver replies with its value.
+	//
+	// For example, a timer calls Remind on the object order:7, and the node that has sent Deliver
+	// crashes before it can delete the timer. Another node delivers the timer again. That Deliver
+	// finds the receipt, and does not run Remind. The receipt stays until package objects deletes it,
+	// after the timer.
 	Deliver = "object.deliver"
 )
 
-// OpCall is the operation that these commands count as.
+// OpCall is the [Spec.Op] of the commands that run a method of an object: [Call] and [Deliver].
 const OpCall api.Op = "call"
 
-// Invocation is what a method gets.
+// Invocation is the input for one run of a method of an application's object: see [Methods].
 type Invocation struct {
+	// Key is the key under which the object is stored.
 	Key string
-	// Value is nil if the key is absent. The method does not change it.
+	// Value is the stored object, or nil if the key is absent. The method must not change these bytes.
 	Value []byte
-	// Timer is set for [Deliver], and Method and Arg for [Call].
+	// For a [Call], Method and Arg are the method's name and its argument. For a [Deliver], Timer is
+	// the key of the timer that has both.
 	Timer, Method string
 	Arg           []byte
-	// Read returns the value of another key, or nil, with the writes that are not committed yet. That
-	// key has no latch. So it must be in the same partition, and only calls on Key may write it.
+	// Read returns the value of another key, or nil if it is absent. It sees writes that are not
+	// committed yet. The request has latched only the object, so the other key must be in the same
+	// partition, and only this object's methods may write it.
 	Read func(key string) ([]byte, error)
 }
 
-// MethodResult is what a method has done.
+// MethodResult is what a method of an object has produced: the answer for its caller, and the keys to
+// write.
 type MethodResult struct {
 	Answer []byte
-	// Writes may have other keys than that of the invocation. These are in the same partition, and have
-	// no latches, so their order with the writes of other requests must not matter.
+	// Writes may include other keys than the object's own, such as new timers. These must be in the
+	// same partition. They are not latched, so it must not matter in which order this and other
+	// requests write them.
 	Writes []Write
 }
 
@@ -55,12 +73,13 @@ type Write struct {
 	Value []byte
 }
 
-// Methods runs a method. After an error, the command has had no effect.
+// Methods runs one method of an application's object, and returns what it wants to write. If it
+// returns an error, none of the method's writes take effect.
 type Methods func(Invocation) (MethodResult, error)
 
 // Check returns an error if the result does not fit into a log entry.
 func (r MethodResult) Check() error {
-	const rememberedBytes = 4 * api.MaxKeyBytes // a receipt, or the key of a caller
+	const rememberedBytes = 4 * api.MaxKeyBytes // room for the key and the record that make a retry safe
 	size := len(r.Answer) + rememberedBytes
 	largest := len(r.Answer) + binary.MaxVarintLen64
 	for _, w := range r.Writes {
@@ -77,10 +96,11 @@ func (r MethodResult) Check() error {
 	}
 }
 
-// callerKey returns the key of a caller's last answer.
+// callerKey returns the stored key under which a partition keeps the number and the answer of a
+// caller's last call: see [Call].
 func callerKey(caller []byte) []byte { return append([]byte{callerSpace}, caller...) }
 
-// addCall checks a command that runs a method.
+// addCall checks a [Call] or a [Deliver], and records it in the request.
 func (r *Request) addCall(args message.Args) error {
 	r.Calls = true
 	switch {
@@ -99,7 +119,9 @@ func (r *Request) addCall(args message.Args) error {
 func call(tx *Tx, args message.Args) (message.Reply, error) {
 	key := callerKey(args[2])
 	number := args[3]
-	// Tx.read would let the expiry of an old answer repeat the method.
+	// Ask the source directly. Tx.read would note when the caller's last answer expires. If it expired
+	// during this evaluation, the primary would evaluate the request again, and so run the method a
+	// second time.
 	last, err := tx.source.Item(key, Want{Value: true, Latest: true})
 	if err != nil {
 		tx.failure = err
@@ -126,7 +148,7 @@ func call(tx *Tx, args message.Args) (message.Reply, error) {
 	return message.Value(answer), nil
 }
 
-// maxReceipt limits the text of a failure.
+// maxReceipt limits the bytes of a method's error message that [Deliver] stores and replies with.
 const maxReceipt = 1 << 10
 
 // deliver implements [Deliver].
@@ -158,7 +180,8 @@ func (tx *Tx) readLatest(key string) ([]byte, error) {
 	return bytes.Clone(item.Data), item.need(valuetype.String)
 }
 
-// invoke runs a method on the value of a key, and records its writes.
+// invoke runs a method on the object that is stored under a key, and records its writes in tx. The
+// object keeps its expiry.
 func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
 	item, err := tx.getString(key)
 	if tx.failure != nil {

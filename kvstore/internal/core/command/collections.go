@@ -10,10 +10,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// This file lets a transaction read and write collections, and implements [datatype.Tx].
+// This file lets commands read and write collections: hashes, lists, sets, sorted sets and streams. It
+// implements most of [datatype.Tx].
 //
-// The head of a collection is the value of its key, and every change writes it. So latches, intents,
-// versions and expiry know nothing of pages.
+// A collection is a tree. Its root, the head, is the value of the collection's key. A large collection
+// has further nodes, its pages, under keys that clients do not see. Every change writes the head, so
+// locks, versions and expiry need only deal with the collection's key, as with a string.
 
 var (
 	errPageBytes = api.Errorf(api.CodeTooLarge, "commands: the request would read more than %d bytes of collections: "+
@@ -25,9 +27,12 @@ var (
 		"kvctl partition verify names the key, and counts its lost elements")
 )
 
-// Open implements [datatype.Tx].
+// Open implements [datatype.Tx]. It returns the collection of a key, or an empty one if the key is
+// absent.
 func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, error) {
-	tx.latest = true // a commit between the reads of the head and of a page must not show
+	// Read with the writes that are not committed yet. Otherwise a commit between the reads of the
+	// head and of a page could show the command parts of two different states.
+	tx.latest = true
 	e := tx.entry(tx.space, key)
 	item := tx.read(e, true)
 	if err := item.need(kind); err != nil {
@@ -44,12 +49,14 @@ func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, err
 	return tx.track(c), nil
 }
 
+// track records that the current command has opened a collection, for [Tx.closeCollections].
 func (tx *Tx) track(c *collection.Collection) *collection.Collection {
 	tx.pages.opened = append(tx.pages.opened, c)
 	return c
 }
 
-// closeCollections ends a command, and records the failures of its collections.
+// closeCollections runs after a command. A collection keeps its first error instead of returning it
+// from each method, so closeCollections passes the errors of those that the command has opened to tx.
 func (tx *Tx) closeCollections() {
 	for _, c := range tx.pages.opened {
 		tx.noteFailure(c.Err())
@@ -57,7 +64,8 @@ func (tx *Tx) closeCollections() {
 	tx.pages.opened = nil
 }
 
-// noteFailure records the failure of a collection. One of its pages is recorded already.
+// noteFailure ends the request if err says that a collection is damaged or has passed a size limit.
+// Other errors come from reading a page, and [Tx.readPage] has recorded those already.
 func (tx *Tx) noteFailure(err error) {
 	switch {
 	case errors.Is(err, collection.ErrDamaged):
@@ -69,7 +77,8 @@ func (tx *Tx) noteFailure(err error) {
 	}
 }
 
-// Save implements [datatype.Tx].
+// Save implements [datatype.Tx]. It stores a collection from [Tx.Open] if it has changed, and keeps
+// the key's expiry.
 func (tx *Tx) Save(key []byte, c *collection.Collection) {
 	if c.Changed() {
 		e := tx.entry(tx.space, key)
@@ -77,22 +86,26 @@ func (tx *Tx) Save(key []byte, c *collection.Collection) {
 	}
 }
 
-// Replace implements [datatype.Tx].
+// Replace implements [datatype.Tx]. It stores a new collection in place of any value of the key,
+// without an expiry.
 func (tx *Tx) Replace(key []byte, c *collection.Collection) {
 	e := tx.entry(tx.space, key)
 	tx.read(e, false)
 	tx.storeCollection(e, c, 0)
 }
 
-// copyCollection gives an entry a copy of the collection of a key.
+// copyCollection stores a copy of the collection of the key from under the key to. It copies all
+// pages, because the key of a page contains that of its collection.
 func (tx *Tx) copyCollection(from []byte, kind valuetype.Type, to *entry, expires uint64) {
-	c, _ := tx.Open(from, kind) // the caller has read the type
+	c, _ := tx.Open(from, kind) // cannot fail: the caller has taken kind from this key
 	c.Detach()
 	tx.read(to, false)
 	tx.storeCollection(to, c, expires)
 }
 
-// storeCollection writes the changed pages and the head. The caller has read the entry.
+// storeCollection records the writes that store a collection under the key e: its changed pages, the
+// markers that say which pages are in use, and its head. As in Redis, an empty collection deletes the
+// key, unless it is a stream. The caller has read e.
 func (tx *Tx) storeCollection(e *entry, c *collection.Collection, expires uint64) {
 	tx.noteFailure(c.Err())
 	if c.Err() != nil {
@@ -127,9 +140,9 @@ func (tx *Tx) storeCollection(e *entry, c *collection.Collection, expires uint64
 	}
 }
 
-// Type implements [datatype.Tx].
+// Type implements [datatype.Tx]. It returns the type of a key, without needing its value.
 func (tx *Tx) Type(key []byte) (kind valuetype.Type, found bool) {
-	tx.latest = true // Open may follow
+	tx.latest = true // the command may call Open next, and must see the same state there
 	item := tx.Metadata(key)
 	return item.Type, item.Found
 }

@@ -1,10 +1,3 @@
-// Package command has the commands of the store. Each is one function over a transaction, and
-// one row of the table in this file. Routing, rights, the need for disk space, metrics and the
-// answer to COMMAND follow from that row.
-//
-// From a request and the state of its keys, the package computes the replies for the client and
-// the effects for the log. It uses no clock and no I/O. Only the primary runs commands; the other
-// replicas apply the effects.
 package command
 
 import (
@@ -17,7 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Spec is the row of a command. It is all that the rest of the store knows about the command.
+// Spec describes one command, such as GET. It is a row of the command [table], and all that the rest
+// of the store knows about the command.
 //
 // Invariants:
 //   - Name is in lower case, and has at most 24 bytes.
@@ -29,20 +23,25 @@ type Spec struct {
 	// Arity is the number of arguments, with the name. If it is negative, its absolute value is
 	// the minimum.
 	Arity int
-	// Op is the operation that the command counts as: for rights, disk space and metrics.
-	Op   api.Op
+	// Op is the operation of package api that the command counts as. It decides which rights and how
+	// much free disk space the command needs, and labels its metrics. For example, LPUSH counts as a
+	// set, and LPOP as a delete.
+	Op api.Op
+	// Keys says which of the arguments are keys.
 	Keys Keys
-	// Reads returns how much of its keys the command may read. A transaction fetches that much from
-	// other partitions. The choices are in reads.go.
+	// Reads returns how much of its keys the command may read: nothing, the metadata, or the value
+	// too. If a key is in another partition, that much is fetched from there before the command runs.
+	// The choices are in reads.go.
 	Reads func(args message.Args) Depth
-	// Proof returns which replies prove a change. The choices are in proof.go.
+	// Proof returns the test that tells from a reply whether the command has certainly changed its
+	// keys. Client-side caching needs that: see [Proof]. The choices are in proof.go.
 	Proof func(args message.Args) Proof
 	// Run executes the command. An error undoes the whole request.
 	Run func(tx *Tx, args message.Args) (message.Reply, error)
 }
 
-// Internal reports whether only the store itself sends the command. Its name then has a dot, and the
-// Redis port and scripts refuse it.
+// Internal reports whether the command is one of the store's own, which Redis does not have. Its name
+// then has a dot, as in "watch.stamp". Redis clients and scripts cannot send it.
 func (s *Spec) Internal() bool { return strings.Contains(s.Name, ".") }
 
 // table has all commands. The columns are name, arity, operation, keys, reads, proof and function.
@@ -51,7 +50,9 @@ func (s *Spec) Internal() bool { return strings.Contains(s.Name, ".") }
 // kvstore/internal/conformance/forms_test.go, which compares it with Redis. Tests fail until it has both.
 var table = index(slices.Concat(stringRows, typeRows))
 
-// stringRows are the commands that a cluster has before [protocol.Collections].
+// stringRows are the rows of the command [table] that need no collections: those for strings, for keys
+// of any type and for scripts, and most internal commands. Unlike [typeRows], they are not refused
+// while an upgraded cluster still uses a protocol before [protocol.Collections].
 var stringRows = []Spec{
 	operation(api.OpGet, opGet),
 	{headName, message.OperationArgs, api.OpGet, oneKey, readsMetadata, noProof, opHead},
@@ -137,15 +138,18 @@ func index(rows []Spec) map[string]*Spec {
 // All returns all commands, in any order.
 func All() iter.Seq[*Spec] { return maps.Values(table) }
 
-// Lookup returns the command with this name in any case, or nil.
+// Lookup returns the command with this name, in upper or lower case, or nil if there is none.
 func Lookup(name []byte) *Spec { return Find(table, name) }
 
-// lookup is [Lookup]. The functions in the table cannot name that, because it refers to the table.
+// lookup is [Lookup], for the functions in the command table that run other commands, such as [eval].
+// They cannot call Lookup itself: that reads the table, which refers to them, and Go refuses such an
+// initialization cycle.
 var lookup func(name []byte) *Spec
 
 func init() { lookup = Lookup }
 
-// Find looks a name up in a table whose names are in lower case.
+// Find returns the value for a name in a table whose names are in lower case, or nil. The name may be
+// in any case. Find allocates nothing, and so does not find names of more than 24 bytes.
 func Find[T any](table map[string]*T, name []byte) *T {
 	var lower [24]byte
 	if len(name) > len(lower) {
@@ -160,7 +164,7 @@ func Find[T any](table map[string]*T, name []byte) *T {
 	return table[string(lower[:len(name)])]
 }
 
-// Takes reports whether the command can have this number of arguments.
+// Takes reports whether the command can have this number of arguments, counting its name.
 func (s *Spec) Takes(args int) bool { return args == s.Arity || s.Arity < 0 && args >= -s.Arity }
 
 // Writes reports whether the command may change a key.

@@ -10,10 +10,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A request begins in one database. These commands reach the others. A key has the same partition
-// in all of them.
+// This file has the commands that involve more than one database. A request begins in the one that
+// [message.Request.Database] names. A key has the same partition in all databases, so MOVE never needs
+// another node.
 
-// Select takes the number of the database for the following commands of its request.
+// Select is the internal form of SELECT. It takes the number of a database, in which the following
+// commands of the same request then run. A MULTI needs it if it contains a SELECT, or has watched keys
+// in other databases.
 const Select = "db.select"
 
 // SelectArgs returns the command [Select] for a database.
@@ -38,12 +41,13 @@ func Database(arg []byte) (int, error) {
 	}
 }
 
-// ErrOnlyDatabase0 is returned for other databases while a cluster uses a version before
-// [protocol.Databases].
+// ErrOnlyDatabase0 is returned for a request in another database than 0 during an upgrade from release
+// 0.1.0, until the cluster uses [protocol.Databases].
 var ErrOnlyDatabase0 = api.Errorf(api.CodeConflict, "db: the cluster has only database 0 until it uses protocol version %d: upgrade all nodes first", protocol.Databases)
 
-// Target returns the database that the arguments name, and the key that the command uses there, if
-// any. ok is false if they name none, or if the command will refuse them.
+// Target returns the database that a command names in its arguments, and the key that it uses there.
+// For example, "MOVE k 3" gives 3 and k. [Select] names a database but no key. ok is false if the
+// command names no database, or an invalid one.
 func (s *Spec) Target(args message.Args) (database int, key []byte, ok bool) {
 	var err error
 	switch s.Name {
@@ -61,8 +65,9 @@ func (s *Spec) Target(args message.Args) (database int, key []byte, ok bool) {
 	return database, key, err == nil && database >= 0
 }
 
-// addDatabase records the databases of a command. It checks the rights to the request's own database
-// only if the first command uses it. [Spec.Allow] covers those that commands name.
+// addDatabase notes whether a command names a database other than 0, and checks that it may run in the
+// database in which the request begins. The client needs rights to that one unless the first command
+// is a [Select], which leaves it unused. [Spec.Allow] checks the databases that commands name.
 func (r *Request) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
 	if target, _, ok := spec.Target(args); ok && target != 0 {
 		r.OtherDatabases = true
@@ -86,7 +91,9 @@ func selectDatabase(tx *Tx, a args) (reply, error) {
 	return message.OK, nil
 }
 
-// duplicate gives a key in some space the value and expiry of another key, and reports whether it did.
+// duplicate copies the value and the expiry of the key from to the key to, in the database with this
+// key space. It is the common part of COPY, MOVE and RENAME. It does nothing and returns false if from
+// is absent, if both are the same key, or if to exists and replace is not set.
 func (tx *Tx) duplicate(from []byte, space byte, to []byte, replace bool) bool {
 	if !tx.Metadata(from).Found {
 		return false
@@ -158,7 +165,8 @@ func copyOptions(a args) (database int, replace bool, err error) {
 	return database, replace, err
 }
 
-// ValidFlushOptions reports whether the options of a command that flushes are none, SYNC or ASYNC.
+// ValidFlushOptions reports whether the options of a command such as FLUSHDB or SCRIPT FLUSH are
+// valid: none, SYNC or ASYNC.
 func ValidFlushOptions(options message.Args) bool {
 	if len(options) != 1 {
 		return len(options) == 0

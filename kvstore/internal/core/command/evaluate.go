@@ -10,36 +10,41 @@ import (
 )
 
 const (
-	// maxEntry limits a log entry, which the storage must be able to write in one transaction.
+	// maxEntry limits the bytes of one log entry, and so the writes of one request. The storage engine
+	// must be able to apply an entry in one atomic write.
 	maxEntry = 2 << 20
-	// MaxAnswerBytes limits the replies to one request.
+	// MaxAnswerBytes limits the total size of the replies to one request.
 	MaxAnswerBytes = maxLoaded
 )
 
-// Outcome is the result of evaluating a request.
+// Outcome is the result of evaluating a [Plan]: the writes for the log, and the answer for the client.
 type Outcome struct {
-	// Effects are the effects of the request, and empty if it only reads. A refused
-	// request still deletes the expired items that it found and remembers its
-	// answer, because its refusal depends on them.
+	// Effects are the writes that the primary must append to the log. Even a request that only reads,
+	// or is refused, can have some. It deletes the expired values that it has found, because its
+	// answer relies on their absence. And a refused write with an ID stores its refusal for retries.
 	Effects []effect.Effect
 	// Refused is the reason why the request is not executed, or nil if it is.
 	Refused *api.Error
 	// Changes reports whether Effects include any change that the client asked for.
 	Changes bool
-	// Replies has one reply per command. Versions that the request itself creates
-	// are missing until [Outcome.Written] fills them in.
+	// Replies has one reply for each command. If a reply reports the version of a value that this
+	// request writes, that version is missing until [Outcome.Written] fills it in.
 	Replies []message.Reply
 	// Answers is set in place of Replies and Refused if the work is a [Group]. It has one answer for
 	// each member.
 	Answers []Answer
-	// ValidUntil is when the first value expires that the request has seen.
+	// ValidUntil is the earliest expiry, on the cluster's clock, among the values that were read. From
+	// then on the outcome is out of date, and the primary must evaluate the plan again instead of
+	// appending the effects.
 	ValidUntil uint64
 
+	// unversioned are the results in the replies whose version [Outcome.Written] fills in.
 	unversioned []*api.Result
 }
 
-// Written fills in the versions that the request creates, once the position of
-// its log entry is known.
+// Written completes the replies after the primary has appended the effects at a position of the log.
+// That position is the version of the values that the request has written, so the replies could not
+// report it earlier.
 func (o *Outcome) Written(at partition.Position) {
 	if len(o.unversioned) == 0 {
 		return
@@ -50,9 +55,12 @@ func (o *Outcome) Written(at partition.Position) {
 	}
 }
 
-// Evaluate computes what a plan does, and appends its replies to dst. It reads only keys on
-// which the result depends. Errors are those of the source, and an error if a remembered answer
-// cannot be decoded.
+// Evaluate computes what a plan does to the keys in source, and appends its replies to dst. It changes
+// nothing but tx, and reads only keys on which the result depends.
+//
+// A request that a command refuses is no error here: see [Outcome.Refused]. An error means that there
+// is no outcome. For example, the source has failed, stored data are damaged, a script has used keys
+// that it has not declared, or the members of a [Group] are too large to run together.
 func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply) (Outcome, error) {
 	*tx = Tx{
 		inherited:  inherited{host: &plan.Host, now: now},
@@ -63,7 +71,7 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 	return plan.Work.evaluate(tx, dst)
 }
 
-// outcome ends a transaction that was not refused, and returns its effects with the replies.
+// outcome ends an evaluation that was not refused, and returns its effects with the replies.
 func (tx *Tx) outcome(replies []reply) Outcome {
 	tx.markAbandoned()
 	return Outcome{

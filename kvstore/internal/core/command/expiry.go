@@ -8,9 +8,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Commands compute with dates, in milliseconds since 1970. Items have times on the cluster's clock.
+// This file has the commands for expiry, and converts between two kinds of time. Clients state and get
+// dates: Unix times in milliseconds. A stored value has its expiry on the cluster's clock, which does
+// not jump when the time of day is changed. A date is the clock plus [Time.DayOffset].
 
-// unit is how a command states a time.
+// unit is how a command states a time. millis is the length of one unit: 1000 for seconds. absolute is
+// set for a Unix time, as in EXPIREAT, and not for a time from now, as in EXPIRE.
 type unit struct {
 	millis   int64
 	absolute bool
@@ -25,10 +28,13 @@ var (
 	units = map[string]*unit{"ex": &inSeconds, "px": &inMillis, "exat": &atSeconds, "pxat": &atMillis}
 )
 
+// dateOf converts a time on the cluster's clock to Unix time in milliseconds.
 func (tx *Tx) dateOf(clock uint64) int64 { return int64(clock) + tx.dayOffset }
 
-// dayOffsetOf returns the [Time.DayOffset] of a key's primary. Each node measures its own, so a date
-// that another one converted would come back some milliseconds off.
+// dayOffsetOf returns the difference between Unix time and the cluster's clock, as the primary of a
+// key measures it. Each node measures its own, and they differ slightly. If a transaction on another
+// node used its own for PEXPIREAT, a later PEXPIRETIME on the key's primary would be some milliseconds
+// off.
 func (tx *Tx) dayOffsetOf(key []byte) int64 {
 	if tx.outer != nil {
 		return tx.outer.dayOffsetOf(key)
@@ -39,7 +45,9 @@ func (tx *Tx) dayOffsetOf(key []byte) int64 {
 	return tx.now.DayOffset
 }
 
-// expiryFor returns the expiry at which one key has the same date as another with this expiry.
+// expiryFor converts the expiry of the key from for its copy, the key to. Their primaries may convert
+// the cluster's clock to Unix time slightly differently. So it shifts the expiry, and PEXPIRETIME
+// reports the same for both keys. The result is never in the past.
 func (tx *Tx) expiryFor(to, from []byte, expires uint64) uint64 {
 	if expires == 0 {
 		return 0
@@ -48,7 +56,8 @@ func (tx *Tx) expiryFor(to, from []byte, expires uint64) uint64 {
 	return max(uint64(shifted), tx.now.Clock+1)
 }
 
-// origin returns the date from which the unit counts.
+// origin returns the Unix time in milliseconds from which a time in this unit counts: 0 for an
+// absolute one, and otherwise now.
 func (tx *Tx) origin(u unit) int64 {
 	if u.absolute {
 		return 0
@@ -56,7 +65,8 @@ func (tx *Tx) origin(u unit) int64 {
 	return tx.dateOf(tx.now.Clock)
 }
 
-// expiryAfter returns the expiry for a time to live, where 0 means none.
+// expiryAfter returns the time on the cluster's clock that is ttl milliseconds from now, but at most
+// [api.MaxTTL]. A ttl of 0 gives 0, which means that the value never expires.
 func (tx *Tx) expiryAfter(ttl int64) uint64 {
 	if ttl == 0 {
 		return 0
@@ -64,7 +74,8 @@ func (tx *Tx) expiryAfter(ttl int64) uint64 {
 	return tx.now.Clock + uint64(min(ttl, api.MaxTTL))
 }
 
-// millisUntil returns the milliseconds until a date, or 0 if it has passed.
+// millisUntil returns the milliseconds from now until a Unix time in milliseconds, or 0 if that has
+// passed.
 func (tx *Tx) millisUntil(date int64) int64 {
 	now := tx.dateOf(tx.now.Clock)
 	return max(date, now) - now
@@ -74,7 +85,8 @@ func errExpire(name []byte) error {
 	return refuse("invalid expire time in '%s' command", bytes.ToLower(name))
 }
 
-// date parses a time in the command with this name.
+// date parses an argument that states a time in the unit u, and returns it as Unix time in
+// milliseconds. name is that of the command, for the error.
 func (tx *Tx) date(name, arg []byte, u unit) (int64, error) {
 	n, err := Integer(arg)
 	if n > (math.MaxInt64-tx.origin(u))/u.millis || n < math.MinInt64/u.millis {
@@ -83,7 +95,7 @@ func (tx *Tx) date(name, arg []byte, u unit) (int64, error) {
 	return tx.origin(u) + n*u.millis, err
 }
 
-// positiveDate is like date, and refuses an argument that is not positive.
+// positiveDate is like [Tx.date], but refuses an argument of 0 or less, as SET with EX does.
 func (tx *Tx) positiveDate(name, arg []byte, u unit) (int64, error) {
 	date, err := tx.date(name, arg, u)
 	if err == nil && date <= tx.origin(u) {
@@ -92,7 +104,8 @@ func (tx *Tx) positiveDate(name, arg []byte, u unit) (int64, error) {
 	return date, err
 }
 
-// putUntil gives a key a value until a date, or deletes the key if that has passed.
+// putUntil gives a key a value that expires at a Unix time in milliseconds. If that has passed, it
+// deletes the key.
 func (tx *Tx) putUntil(key, value []byte, date int64) {
 	if ttl := tx.millisUntil(date); ttl > 0 {
 		tx.Put(key, value, tx.expiryAfter(ttl))
@@ -152,7 +165,8 @@ func parseExpireCondition(options args) (c expireCondition, err error) {
 	return c, nil
 }
 
-// allows reports whether a key may get a new date of expiry. Never is later than any date.
+// allows reports whether the options of EXPIRE let a key's expiry change from current to next. expires
+// is false if the key has no expiry, which counts as later than any time.
 func (c expireCondition) allows(expires bool, current, next int64) bool {
 	switch {
 	case !expires:
@@ -191,5 +205,5 @@ func tellExpiry(u unit) func(*Tx, args) (reply, error) {
 	}
 }
 
-// Now implements [datatype.Tx].
+// Now implements [datatype.Tx]. It returns the Unix time in milliseconds.
 func (tx *Tx) Now() int64 { return tx.dateOf(tx.now.Clock) }

@@ -7,24 +7,31 @@ package command
 // and sends the value, the expiry and the version of a there.
 type Fetch struct {
 	States []State
-	// Budget limits the bytes of the values. The states beyond it are marked [State.Skipped].
+	// Budget limits the total bytes of the fetched values. The keys beyond it get only their metadata,
+	// and are marked [State.Skipped].
 	Budget int
-	// KeepsExpired makes the fetch report expired values as they are, and delete none.
+	// KeepsExpired makes the fetch report expired values as they are, and delete none. It is set when
+	// the message that has locked the keys arrives a second time. The transaction may be writing them
+	// at that moment, and a deletion could undo its write.
 	KeepsExpired bool
 }
 
-// State is what a request wants to know of a key, and the result of fetching that.
+// State is both the question and the answer of a [Fetch] for one key. [Group.Wants] fills in Key,
+// Depth and Writers, and the key's primary fills in the rest.
 type State struct {
-	// Key is encoded for the log.
+	// Key is the stored key (see [StoredKey]), and Depth says how much of it to fetch.
 	Key   []byte
 	Depth Depth
-	// Writers is the number of members of a [Group] that may write the key, or report the version of
-	// such a write. With more than one, the key needs a lock and [Group.SpareVersions].
+	// Writers is the number of members of a [Group] that may write the key. In a group that writes,
+	// members with [Operations] count even if they only read, because their results report versions. A
+	// key with several writers needs several versions: see [Group.SpareVersions].
 	Writers int
-	// Skipped is set if the value was not fetched, because the request has too many bytes already.
+	// Skipped is set if the value was wanted but left out, because it would have exceeded
+	// [Fetch.Budget].
 	Skipped bool
 	Item
-	// Absence is the result of [Source.Absence] if the key is absent.
+	// Absence is set if the key does not exist. It is the stamp that WATCH keeps in place of a
+	// version: see [Source.Absence].
 	Absence string
 }
 
@@ -43,10 +50,13 @@ func (f *Fetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	return tx.outcome(nil), tx.failure
 }
 
-// maxFetchedHeads limits the bytes of the heads that a [Fetch] adds for [Tx.markAbandoned].
+// maxFetchedHeads limits the bytes of the collections' heads that a [Fetch] returns although only
+// their metadata were asked for. With the head, a transaction that deletes a collection can have its
+// pages deleted soon: see [Tx.markAbandoned].
 const maxFetchedHeads = 64 << 10
 
-// fetchAll executes a [Fetch].
+// fetchAll reads each key as far as its [State.Depth] asks, and fills in its state. budget is
+// [Fetch.Budget].
 func (tx *Tx) fetchAll(states []State, budget int) {
 	headBytes := 0
 	for i := range states {
@@ -55,8 +65,10 @@ func (tx *Tx) fetchAll(states []State, budget int) {
 			continue
 		}
 		withValue := s.Depth == Whole && budget >= 0
-		tx.loaded = 0                                   // the budget is the limit
-		s.Item = tx.read(&entry{key: s.Key}, withValue) // no key comes twice, so none is kept
+		// Reset the count, so that the budget limits the fetch, and maxLoaded does not.
+		tx.loaded = 0
+		// Each key is read once, so tx need not keep an entry for it.
+		s.Item = tx.read(&entry{key: s.Key}, withValue)
 		s.Absence = ""
 		if !s.Found {
 			s.Absence = tx.source.Absence(s.Key)

@@ -6,32 +6,44 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// maxFetchedPages limits the bytes of the pages that one [PageFetch] reads ahead.
+// maxFetchedPages limits the bytes of one [PageFetch]. Beyond it, the fetch adds no further pages that
+// the reader may need next.
 const maxFetchedPages = 256 << 10
 
-// PageFetch asks for a page of a collection, and for those that its reader will need next.
+// PageFetch is the work that reads pages of a collection for a transaction which another partition
+// evaluates. A large collection is a tree. The transaction has fetched only its root, the head, and
+// asks for the other nodes, the pages, as its commands need them.
+//
+// For example, an HGET in a large hash asks for the first page below the head. Its hint names the
+// field, so the answer has all pages down to the one with that field.
 type PageFetch struct {
-	// Head is the stored key of the collection, and Version that of the head which the reader has.
+	// Head is the stored key of the collection. Version is the version that this key had when the
+	// transaction fetched it.
 	Head    []byte
 	Version partition.Position
-	ID      collection.PageID
-	// Hint is an encoded [collection.Hint].
+	// ID is the page that the command needs now.
+	ID collection.PageID
+	// Hint is an encoded [collection.Hint]. It says what the command looks for, and so which pages it
+	// will need next.
 	Hint []byte
 
-	// Pages are the result. They belong to the head only if it has not Changed.
+	// Pages and Changed are the result. Changed is set if the collection no longer has Version. The
+	// pages must then not be used, because they may not fit the head that the transaction has.
 	Pages   []collection.Page
 	Changed bool
 }
 
-// Plan returns the plan that fills in the result. It has no keys, so it takes no latch and waits for no
-// intent. Waiting could deadlock, because the transaction that asks has locked the collection itself,
-// or holds latches in its own partition meanwhile.
+// Plan returns the plan that fills in the result. It names no keys, so the primary neither latches the
+// collection nor waits until transactions have unlocked it. Waiting could deadlock, because the
+// transaction that asks has locked the collection itself, or holds latches in its own partition
+// meanwhile.
 func (f *PageFetch) Plan() Plan { return Plan{Work: f} }
 
 func (f *PageFetch) evaluate(tx *Tx, _ []reply) (Outcome, error) { return Outcome{}, tx.fetchPages(f) }
 
-// fetchPages executes a [PageFetch]. Each write of a page also writes its head. So the pages fit
-// together if the head still has its version afterwards.
+// fetchPages executes a [PageFetch]. It holds no latch, so the collection may change while it reads.
+// It therefore checks the version of the collection's key last. Every change of a page also writes
+// that key, so the same version proves that no page has changed.
 func (tx *Tx) fetchPages(fetch *PageFetch) error {
 	latest := Want{Value: true, Latest: true}
 	budget := maxFetchedPages

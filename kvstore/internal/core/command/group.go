@@ -9,22 +9,26 @@ import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 // For example, a client sends "INCR a", "HGET a f" and "INCR b" in one pipeline. As a group, they take
 // one commit. The HGET is refused, because a is no hash, and both INCRs still take effect.
 //
-// Every request with keys in several partitions runs in a group, which often has no other member. An
-// error of the evaluation concerns the group and none of its members: they can still run alone.
+// Every request with keys in several partitions runs in a group, which often has no other member. If
+// the evaluation of a group returns an error, for example because the members write too much together,
+// none of them was executed. They can still run alone.
 type Group struct {
 	// Needs are those of all members together.
 	Needs
 	Members []*Request
-	// Extends is set if a member has [Request.Extends].
+	// Extends is set if the group may add keys to a member whose script has not declared them: see
+	// [Request.Extends].
 	Extends bool
 
-	// remote has the keys of other partitions, by name. It is only set in the work of [Group.Plan].
+	// remote has the keys that were fetched from their primaries, by name. It is set only in the copy
+	// of the group that [Group.Plan] puts into a plan.
 	remote map[string]*Remote
-	// firstRun is the clock at the first evaluation of a group that has been extended since, or 0. The
-	// command TIME keeps returning it to the scripts. A script that names a key after the time would
-	// otherwise need another key in each run.
+	// firstRun is the clock at the group's first evaluation, if [Group.Extend] has added keys since.
+	// Otherwise it is 0. In all later evaluations, TIME gives the scripts this time. A script that
+	// builds the name of a key from TIME would otherwise need a new key in each run, and never finish.
 	firstRun uint64
-	// foundBefore has the undeclared keys of the earlier attempts: see [Group.Restart].
+	// foundBefore has the keys that scripts have used without declaring them in the group's earlier
+	// attempts to lock and commit: see [Group.Restart].
 	foundBefore map[foundKey]bool
 }
 
@@ -34,8 +38,8 @@ type Answer struct {
 	Err     error
 }
 
-// NewGroup returns the group that executes requests in order. None of them may call a method, and no
-// two may have the same ID.
+// NewGroup returns the group that executes requests in order. None of them may call a method of an
+// object ([Request.Calls]), and no two may have the same ID.
 func NewGroup(members ...*Request) *Group {
 	g := &Group{Members: members}
 	g.Keys = make([][]byte, 0, len(members))
@@ -49,12 +53,14 @@ func NewGroup(members ...*Request) *Group {
 	return g
 }
 
-// Refused returns a member that has no commands, and answers with an error. It keeps the place of an
-// invalid request in a group.
+// Refused returns a member for a [Group] that has no commands, and answers with err. It stands in for
+// an invalid request, so that the answers still match the requests one to one. label is its
+// [Request.Label].
 func Refused(label string, err error) *Request { return &Request{Label: label, refusal: err} }
 
-// Plan returns the plan that evaluates the group in one partition. local are the keys to latch there.
-// remote has all other keys, as their primaries have reported them.
+// Plan returns the plan that evaluates the group in its home, the partition that coordinates the
+// transaction. local are the keys that the commands read directly there, and that its primary must
+// latch. remote has all other keys by name, as their primaries have reported them.
 func (g *Group) Plan(local [][]byte, remote map[string]*Remote) Plan {
 	work := *g
 	work.remote = remote
@@ -63,13 +69,16 @@ func (g *Group) Plan(local [][]byte, remote map[string]*Remote) Plan {
 	return plan
 }
 
-// Lone reports whether the group is a single request that runs as it would outside a group.
+// Lone reports whether the group is just one ordinary request. That request is then evaluated as it
+// would be outside a group. One that is [Refused], or that may gain keys ([Request.Extends]), does not
+// count as ordinary.
 func (g *Group) Lone() bool {
 	return len(g.Members) == 1 && !g.Extends && g.Members[0].refusal == nil
 }
 
-// Owner is [Request.Owner] for a [Group.Lone] request, and otherwise "". Requests that share a group
-// use no reservations.
+// Owner returns the name under which the group may use keys that a client has reserved: see
+// [Request.Owner]. Only a [Group.Lone] request can use its reservations, so the name is "" for any
+// other group.
 func (g *Group) Owner() string {
 	if !g.Lone() {
 		return ""
@@ -83,12 +92,14 @@ func (g *Group) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	if !g.Lone() {
 		return tx.runMembers(g.Members)
 	}
-	// A single member needs no nested transaction. And if it passes a limit, that is its own refusal.
+	// Nested Txs keep a refused member from affecting the others, so a single member needs none. And
+	// if it passes a size limit, that is its own refusal, and no error of the group.
 	outcome, err := tx.execute(g.Members[0], nil)
 	outcome.Answers = []Answer{outcome.answer()}
 	return outcome, err
 }
 
+// answer returns the outcome of one request in the form that a member of a group gets.
 func (o *Outcome) answer() Answer {
 	if o.Refused != nil {
 		return Answer{Err: o.Refused}

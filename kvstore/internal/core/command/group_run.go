@@ -10,40 +10,49 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
+// These errors end the evaluation of a group with nothing executed. Its members can then run in
+// smaller groups.
 var (
 	errGroupSize = api.Errorf(api.CodeTooLarge, "the requests are too large to be executed together")
 	errGroupTime = api.Errorf(api.CodeUnavailable, "the requests take too long to be executed together")
 )
 
-// groupRun is the state of one evaluation of a [Group]. It is the [Source] of the members.
+// groupRun is the state of one evaluation of a [Group]. Each member runs in a nested [Tx], and the
+// group then collects its effects in the outer one. groupRun is also the [Source] of the nested Txs,
+// so that each member reads what the earlier ones have written.
 //
 // Invariant: the effects of outer are those of the members so far, in their order.
 type groupRun struct {
 	members []*Request
-	// outer is the transaction of the group, and inner that of the current member.
+	// outer is the Tx of the whole group, and inner that of the member which is running.
 	outer *Tx
 	inner Tx
-	// current is the index of that member.
+	// current is the index in members of the one that is running.
 	current int
-	// lastWriter has the last member that has written a key. overwrites is set if two have written one.
+	// lastWriter has, for each written key, the index of the last member that has written it.
+	// overwrites is set if two members have written the same key, and so need different versions for
+	// it.
 	lastWriter map[*entry]int
 	overwrites bool
-	// written has an item for each effect of a member, and reported for each result of such a write.
+	// written records which member has made each write of a key. reported has the results and errors
+	// that must tell the client the version of such a write. [groupRun.assignVersions] uses both.
 	written  []writtenEffect
 	reported []reportedWrite
-	// executed are the members whose answers must be remembered.
+	// executed are the members whose answers must be stored for retries: see [groupRun.remember].
 	executed []executed
-	// incomplete are the scripts that need more keys.
+	// incomplete are the scripts that have used keys which the group has not locked. If there are any,
+	// this evaluation is dropped: see [Incomplete].
 	incomplete []incompleteScript
 }
 
-// executed is a member with a request ID.
+// executed is a member that writes and has a request ID, with the outcome that a retry of it must get.
 type executed struct {
 	member  int
 	outcome Outcome
 }
 
-// runMembers evaluates the members of a group in order, each in a nested transaction.
+// runMembers evaluates the members of a [Group] in order, each in a nested [Tx]. The outcome has the
+// effects of all members that were not refused, and one answer for each member.
 func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 	g := &groupRun{members: members, outer: tx, lastWriter: map[*entry]int{}}
 	tx.keys.expected = len(members)
@@ -62,7 +71,8 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 			return Outcome{}, tx.failure
 		case tx.refusal != nil, tx.written > maxEntry, answerBytes > MaxAnswerBytes:
 			return Outcome{}, errGroupSize
-		case member.refusal == nil && errors.Is(answers[i].Err, api.ErrTooLarge): // alone, it may run in parts
+		// Outside the group, the member may still succeed: a large MGET, for example, is then divided.
+		case member.refusal == nil && errors.Is(answers[i].Err, api.ErrTooLarge):
 			return Outcome{}, errGroupSize
 		}
 	}
@@ -85,7 +95,8 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 	}, nil
 }
 
-// run evaluates one member, and keeps its effects. It appends the replies to dst.
+// run evaluates one member, and adds its effects to those of the group. It appends the replies to dst.
+// If the member is a retry of a request that has been executed, it returns the stored answer instead.
 func (g *groupRun) run(member *Request, dst []message.Reply) Answer {
 	if member.refusal != nil {
 		return Answer{Err: member.refusal}
@@ -109,7 +120,9 @@ func (g *groupRun) run(member *Request, dst []message.Reply) Answer {
 		for _, err := range undeclared {
 			g.incomplete = append(g.incomplete, incompleteScript{member: g.current, err: err})
 		}
-		g.keep(g.inner.effects) // as a guess, by which the later members find their keys in this run too
+		// This evaluation will be dropped, but it goes on with the member's writes. They are probably
+		// close to the real ones, so the later scripts reveal their undeclared keys in the same run.
+		g.keep(g.inner.effects)
 		return Answer{Err: undeclared[0]}
 	}
 	if outcome.Refused != nil {
@@ -122,7 +135,7 @@ func (g *groupRun) run(member *Request, dst []message.Reply) Answer {
 	return outcome.answer()
 }
 
-// keep passes the effects of the current member to the group.
+// keep adds the effects of the current member to the group's [Tx], where the later members see them.
 func (g *groupRun) keep(effects []effect.Effect) {
 	for _, change := range effects {
 		if pagekey.Is(change.Key) {
@@ -130,13 +143,13 @@ func (g *groupRun) keep(effects []effect.Effect) {
 			continue
 		}
 		e := g.outer.storedEntry(change.Key)
-		change.Key = e.key // the next member reuses the memory
+		change.Key = e.key // change.Key may point into g.inner, which the next member overwrites
 		g.noteWrite(e)
 		g.outer.write(e, change)
 	}
 }
 
-// Item implements [Source].
+// Item implements [Source]. It returns a key as the earlier members have left it.
 func (g *groupRun) Item(key []byte, want Want) (Item, error) {
 	item := g.outer.read(g.outer.storedEntry(key), want.Value)
 	if g.outer.refusal != nil {
@@ -145,7 +158,8 @@ func (g *groupRun) Item(key []byte, want Want) (Item, error) {
 	return item, g.outer.failure
 }
 
-// Absence implements [Source]. A key that an earlier member has written matches no stamp.
+// Absence implements [Source]. It returns "" for a key that an earlier member has deleted. No stamp
+// that WATCH has taken equals that, so an EXEC that watches the key fails, as it must.
 func (g *groupRun) Absence(key []byte) string {
 	e := g.outer.storedEntry(key)
 	if _, written := g.lastWriter[e]; written {
@@ -154,7 +168,9 @@ func (g *groupRun) Absence(key []byte) string {
 	return g.outer.absence(e)
 }
 
-// remember adds the effects that remember the answers of the members with a request ID.
+// remember adds one effect for each member that writes and has a request ID. The effect stores the
+// member's answer, so that a retry gets the same answer and is not executed again. The versions in the
+// answers must have been assigned before.
 func (g *groupRun) remember() {
 	tx := g.outer
 	for _, done := range g.executed {

@@ -6,19 +6,40 @@ import (
 	"slices"
 )
 
-// This file changes the keys of a [Group] whose scripts use keys that they have not declared.
+// This file adds keys to a [Group] whose scripts use keys that they have not declared in KEYS. Such a
+// script usually just runs again as a new request with these keys: see undeclared.go. That never ends
+// if the keys change each time, as here:
+//
+//	local id = redis.call("INCR", KEYS[1])
+//	redis.call("SET", "job:" .. id, ARGV[1])
+//
+// By the time of the second run, another client may have raised the counter. A group avoids that,
+// because it keeps its locks between the runs:
+//
+//  1. It locks the counter, and runs the script. The script uses job:7, so the evaluation fails with
+//     [Incomplete], and its writes are dropped.
+//  2. [Group.Extend] adds job:7 to the request. The coordinator locks that key too.
+//  3. The script runs again. The counter is unchanged, so it uses job:7 again, and commits.
+//
+// If another transaction has locked job:7 in step 2, waiting for it could deadlock. The coordinator
+// then releases all locks, and begins a new attempt with [Group.Restart].
 
-// maxIncompleteScripts limits the scripts of one member that get further keys from one run. The member is
-// parsed again for each.
+// maxIncompleteScripts limits how many scripts of one request may report undeclared keys in one
+// evaluation. The request's further commands do not run until the next evaluation. The limit bounds
+// the work of [Group.Extend], which parses the whole request again for each such script.
 const maxIncompleteScripts = 256
 
-// Incomplete is the error of a [Group] whose scripts have used keys that it lacks.
+// Incomplete is the error of evaluating a [Group] whose scripts have used keys that they have not
+// declared, and that the group has therefore not locked. Nothing was executed. The caller passes the
+// error to [Group.Extend], locks the added keys, and evaluates the group again.
 type Incomplete struct {
 	scripts []incompleteScript
-	clock   uint64
+	// clock is the cluster's clock at the failed evaluation.
+	clock uint64
 }
 
-// incompleteScript is the error of one such script.
+// incompleteScript is a script that has used keys which it has not declared. member is the index of
+// its request in [Group.Members]. err names the script and the keys: see [Script.errUndeclared].
 type incompleteScript struct {
 	member int
 	err    error
@@ -26,7 +47,12 @@ type incompleteScript struct {
 
 func (*Incomplete) Error() string { return "the scripts keep using keys that they have not declared" }
 
-// Extend returns the group with the keys that it has lacked.
+// Extend returns the group for the next evaluation, after one that has failed with incomplete. Each
+// script that has used undeclared keys gets them as further keys of its command.
+//
+// That can fail, for example if the client has no right to such a key. For the first script, its
+// member is then [Refused]. A later script only stays as it is. It has run after a script that saw
+// wrong data, so it may not really need the key.
 func (g *Group) Extend(incomplete *Incomplete) *Group {
 	members := slices.Clone(g.Members)
 	for i, script := range incomplete.scripts {
@@ -35,7 +61,7 @@ func (g *Group) Extend(incomplete *Incomplete) *Group {
 		switch {
 		case err == nil:
 			members[script.member] = repeated
-		case i == 0: // the later ones have run on guesses, and may not need these keys
+		case i == 0: // only the first script has certainly seen correct data
 			members[script.member] = Refused(member.Label, err)
 		}
 	}
@@ -45,7 +71,8 @@ func (g *Group) Extend(incomplete *Incomplete) *Group {
 	return extended
 }
 
-// repeated returns the request with the further keys that the error of an incomplete run names.
+// repeated returns a copy of the request in which one script has further keys. undeclared is the error
+// that names the script and these keys: see [Repeat].
 func (r *Request) repeated(undeclared error) (*Request, error) {
 	commands, err := Repeat(r.Commands, undeclared, r.rights)
 	if err != nil {
@@ -54,8 +81,9 @@ func (r *Request) repeated(undeclared error) (*Request, error) {
 	return r.withCommands(commands)
 }
 
-// withCommands returns a member that is like r, but has other commands. It keeps all else of the
-// client's message, such as the database and the permit.
+// withCommands returns a request that is like r but has other commands, and that may gain further keys
+// ([Request.Extends]). It checks the commands against the client's rights. It keeps all other fields
+// of the client's message, such as the database and the [message.Permit].
 func (r *Request) withCommands(commands []args) (*Request, error) {
 	changed := r.Request
 	changed.Commands = commands
@@ -67,15 +95,22 @@ func (r *Request) withCommands(commands []args) (*Request, error) {
 	return next, nil
 }
 
-// foundKey is an undeclared key of one member.
+// foundKey is a key that a script has used without declaring it. member is the index of the script's
+// request in [Group.Members].
 type foundKey struct {
 	member int
 	key    string
 }
 
-// Restart returns the group for a new attempt, after it has released its locks. The values that have
-// named its undeclared keys may change meanwhile, and other scripts may then need these keys. So a
-// member keeps only those that it has found in two attempts.
+// Restart returns the group for a new attempt, after the last one has released its locks without
+// committing. It removes the keys that [Group.Extend] has added, unless the same member has used them
+// in an earlier attempt too.
+//
+// The reason is that such keys may be out of date. Suppose that a script has found job:7 by
+// incrementing a counter. Once the counter is unlocked, another script may take the number 7. If this
+// group locked job:7 again and then waited for the counter, it would hold up that script, for a key
+// that it no longer needs. A key that was found twice probably does not change, so keeping it saves an
+// evaluation.
 func (g *Group) Restart() (*Group, error) {
 	found := map[foundKey]bool{}
 	maps.Copy(found, g.foundBefore)
@@ -105,14 +140,16 @@ func (g *Group) Restart() (*Group, error) {
 	return restarted, nil
 }
 
-// filterUndeclared returns a command with only some of the keys that [Repeat] has added to it.
+// filterUndeclared returns a script's command without some of the keys that [Repeat] has added to it.
+// It retains those for which keeps returns true, and all that the client has declared. Any other
+// command is returned as it is.
 func filterUndeclared(a args, keeps func(key []byte) bool) args {
 	if !isRepetition(Lookup(a[0])) {
 		return a
 	}
 	keys, err := countedKeys(a)
 	if err != nil {
-		return a // its run reports that
+		return a // eval reports the error when the command runs
 	}
 	s := Script{Keys: keys, Args: a[3+len(keys):]}
 	if !s.takeRepetition() {

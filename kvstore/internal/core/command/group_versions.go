@@ -8,14 +8,39 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// A version is a position in a log, and names one value of a key. So the members of a group that
-// write the same key need different positions. Such a key is always [Remote], and its lock has appended
-// spare entries before its intent: see [Group.SpareVersions].
+// This file gives versions to the values that the members of a [Group] write.
 //
-// The distance of a write says how many positions before the intent its version is. It is greater
-// than that of every later write of the key, and the same for all keys of the member in that intent.
+// A version is a position in a partition's log, and must name only one value of a key. Otherwise a
+// write "if the version is still v" could succeed on a value that its client has never seen. A
+// transaction normally gives its values the position of its intent, the log entry that has locked
+// their keys. That is not enough if several members write the same key.
+//
+// So before it appends the intent, the primary appends some spare entries, which change nothing. They
+// only provide unused positions. The last write of a key can then get the position of the intent, and
+// earlier writes get positions before it. A write's distance is how many positions before the intent
+// its version is.
+//
+// For example, three members write the keys a and b of one partition. The spare entries are at 1.10
+// and 1.11, and the intent is at 1.12:
+//
+//	member  request       distance  version
+//	0       SET a 1       2         a has 1.10
+//	1       MSET a 2 b 2  1         a and b have 1.11
+//	2       SET b 3       0         b has 1.12
+//
+// Two rules decide the distances. All that one member writes under one intent has the same version.
+// And that version is lower than those of later members' writes of the same keys.
+//
+// A key with several writers therefore always needs an intent, and so is a [Remote]. That holds even
+// in the partition that evaluates the group, whose keys otherwise need none.
 
-// SpareVersions returns the greatest distance that a write of some keys may have in the group.
+// SpareVersions returns how many spare log entries a primary must append before the intent that locks
+// these keys. Each value that a member writes to a key needs a log position of its own as its version.
+// The intent provides one, and the spare entries, which change nothing, provide the others. For
+// example, three members that each run "INCR a" need two.
+//
+// The result is an upper bound, because the members have not run yet. It is 0 if no key has several
+// writers.
 func (g *Group) SpareVersions(keys []State) int {
 	spare := 0
 	for i := range keys {
@@ -24,26 +49,31 @@ func (g *Group) SpareVersions(keys []State) int {
 	return min(spare, max(0, len(g.Members)-1))
 }
 
-// write is what one member has written to a key.
+// write identifies the value that one member of a group has written to one key. member is an index in
+// [Group.Members].
 type write struct {
 	key    *entry
 	member int
 }
 
-// writtenEffect is a write with the index of one of its effects.
+// writtenEffect links a member's write to one of its effects, which must get the version of that
+// write. effect is an index in the effects of the group's [Tx].
 type writtenEffect struct {
 	write
 	effect int
 }
 
-// reportedWrite is a write whose version a result or a refusal reports.
+// reportedWrite is a member's write whose version a client must be told, but which is only known after
+// the last member has run. Either result or refusal is set, and gets the version then. A refusal
+// reports one if its condition has failed on that value.
 type reportedWrite struct {
 	write
 	result  *api.Result
 	refusal *api.Error
 }
 
-// noteWrite records that the next effect of the group is a write of the current member.
+// noteWrite records that the current member writes the key e. The caller adds the effect to the
+// group's [Tx] next.
 func (g *groupRun) noteWrite(e *entry) {
 	if last, written := g.lastWriter[e]; written && last != g.current {
 		g.overwrites = true
@@ -52,7 +82,9 @@ func (g *groupRun) noteWrite(e *entry) {
 	g.written = append(g.written, writtenEffect{write: write{key: e, member: g.current}, effect: len(g.outer.effects)})
 }
 
-// reportVersion records that a result of the current member needs the version of a write of the group.
+// reportVersion records that a result of the current member must report the version of a key that the
+// group has written. The writer is this member, or else the last one before it that has written the
+// key. [groupRun.assignVersions] fills the version in later.
 func (g *groupRun) reportVersion(r *api.Result, key []byte) {
 	w := write{key: g.outer.entry(g.inner.space, key), member: g.current}
 	isOwn := g.inner.entry(g.inner.space, key).set > 0
@@ -62,26 +94,31 @@ func (g *groupRun) reportVersion(r *api.Result, key []byte) {
 	g.reported = append(g.reported, reportedWrite{write: w, result: r})
 }
 
-// reportVersionInRefusal does the same for a condition that has failed on the write of an earlier member.
+// reportVersionInRefusal is like [groupRun.reportVersion] for an error. A failed condition, such as
+// "set if absent", tells the client the version that the key has. If an earlier member of the group
+// has written that value, the detail "version" is still empty, and must be filled in later.
 func (g *groupRun) reportVersionInRefusal(member *Request, refusal *api.Error) {
 	if version, named := refusal.Details["version"]; !named || version != "" {
 		return
 	}
-	index, _ := strconv.Atoi(refusal.Details["command"]) // an only command is not named
+	// The detail is missing if the request has one command, and 0 is right then: see blame.
+	index, _ := strconv.Atoi(refusal.Details["command"])
 	e := g.outer.entry(g.inner.space, member.Commands[index][1])
 	if last, written := g.lastWriter[e]; written {
 		g.reported = append(g.reported, reportedWrite{write: write{key: e, member: last}, refusal: refusal})
 	}
 }
 
-// writeSet stands for the writes of one member to the keys of one intent.
+// writeSet identifies all writes of one member to the keys that one intent has locked. They get the
+// same version. intent is the position of that intent in the log of the partition.
 type writeSet struct {
 	member    int
 	partition uint32
 	intent    partition.Position
 }
 
-// writeSetOf returns the writeSet of a write. Its intent is zero for a key without a lock.
+// writeSetOf returns the [writeSet] to which a write belongs. Its intent is zero if the key has none,
+// because it is written directly by the log entry that commits the group.
 func (g *groupRun) writeSetOf(w write) writeSet {
 	remote := g.outer.remoteOf(w.key)
 	if remote == nil {
@@ -90,7 +127,12 @@ func (g *groupRun) writeSetOf(w write) writeSet {
 	return writeSet{member: w.member, partition: remote.Partition, intent: remote.Version}
 }
 
-// distances returns the distances other than 0, and the first write of each key if there are any.
+// distances returns, for each [writeSet], how many log positions before its intent its version is.
+// Sets with distance 0 are left out. It goes through the writes from last to first, and puts each one
+// before the next write of the same key by another member.
+//
+// first has the earliest write of each key. Both results are nil if no two members have written the
+// same key.
 func (g *groupRun) distances() (distances map[writeSet]uint64, first map[*entry]write) {
 	if !g.overwrites {
 		return nil, nil
@@ -107,11 +149,14 @@ func (g *groupRun) distances() (distances map[writeSet]uint64, first map[*entry]
 	return distances, first
 }
 
-// assignVersions gives versions to the effects and the results, after the last member.
+// assignVersions runs after the last member. It fills in the versions that results and refusals
+// report. If two members have written the same key, it also gives each effect its version. See the
+// example at the top of this file.
 func (g *groupRun) assignVersions() {
 	tx := g.outer
 	distances, first := g.distances()
-	// A zero version stands for the position of the group's own entry.
+	// versionOf returns zero for a key without an intent. Its version is the position of the log entry
+	// that commits the group, which [Outcome.Written] fills in after the append.
 	versionOf := func(w write) partition.Position {
 		set := g.writeSetOf(w)
 		if set.intent == (partition.Position{}) {
@@ -121,7 +166,10 @@ func (g *groupRun) assignVersions() {
 	}
 
 	if g.overwrites {
-		for i := range tx.effects { // this remains only for the deletion of an expired value
+		// The deletion of an expired value belongs to no member. It gets the version of the key's
+		// first write, which follows it. This loop sets that version in all effects of the key, and
+		// the next loop corrects those of the members.
+		for i := range tx.effects {
 			if w, written := first[tx.storedEntry(tx.effects[i].Key)]; written {
 				tx.effects[i].Version = versionOf(w)
 			}

@@ -1,6 +1,8 @@
 package command
 
-// Wants returns the keys of the members, each once, with the depth to which they may read them.
+// Wants returns what must be fetched before the group can be evaluated. That is one [State] for each
+// key of the members, with only Key, Depth and Writers filled in. If several members use a key, it
+// gets the greatest depth. For example, "EXISTS a" and "GET a" together need the [Whole] of a.
 func (g *Group) Wants() []State {
 	w := wants{
 		states:     make([]State, 0, len(g.Keys)),
@@ -13,13 +15,18 @@ func (g *Group) Wants() []State {
 	return w.states
 }
 
-// wants collects the result of [Group.Wants]. lastWriter has an item for each state.
+// wants collects the result of [Group.Wants].
 type wants struct {
-	states     []State
+	states []State
+	// lastWriter has, for each state, the last member that was counted in [State.Writers]. So a member
+	// that names a key twice counts once.
 	lastWriter []*Request
-	index      map[string]int
+	// index has the position in states of each stored key.
+	index map[string]int
 }
 
+// add adds the keys of one member. With isWriter, the member counts in [State.Writers] of each of
+// them.
 func (w *wants) add(r *Request, isWriter bool) {
 	for key, depth := range r.storedKeys {
 		i, known := w.index[string(key)]
@@ -37,7 +44,9 @@ func (w *wants) add(r *Request, isWriter bool) {
 	}
 }
 
-// storedKeys yields the keys of each command as [StoredKey] encodes them, and how much it may read.
+// storedKeys yields each key of the request as a [StoredKey], and how much its command may read of it.
+// It follows the changes of the database by [Select]. For MOVE, and for COPY with DB, it also yields
+// the destination in the other database.
 func (r *Request) storedKeys(yield func(stored []byte, depth Depth) bool) {
 	database := r.Database
 	for _, args := range r.Commands {

@@ -5,19 +5,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// The first byte of a key in the log and the storage is its space. Each database has one. The
-// others below 16 are for the store's own data: these, and those of packages txn and pagekey.
+// The log and the storage hold each key with one more byte in front, its key space. The result is the
+// stored key. Each database has a space. Spaces 1 to 15 are for the store's own data: the two here,
+// and those of packages txn and pagekey.
 const (
-	userSpace       = 0 // database 0
-	rememberedSpace = 1
-	callerSpace     = 2
-	databaseSpaces  = 16 // plus the number, for the other databases
+	userSpace       = 0  // database 0
+	rememberedSpace = 1  // the answers to requests with an ID: see [RememberedKey]
+	callerSpace     = 2  // the last answer to each caller of methods: see [Call]
+	databaseSpaces  = 16 // database n, other than 0, has the space 16 + n
 )
 
-// SpacesEnd is above the spaces of all databases.
+// SpacesEnd is greater than the first byte of the stored keys of all databases. A scan of clients'
+// keys can end there.
 const SpacesEnd = databaseSpaces + api.Databases
 
-// SpaceOf returns the space of a database.
+// SpaceOf returns the key space of a database: the byte with which all its stored keys begin.
 func SpaceOf(database int) byte {
 	if database == 0 {
 		return userSpace
@@ -25,12 +27,15 @@ func SpaceOf(database int) byte {
 	return byte(databaseSpaces + database)
 }
 
-// StoredKey returns the key under which the log and the storage hold a key of a database.
+// StoredKey returns the key under which the log and the storage hold a key of a database. That is the
+// client's key with one byte in front, its key space. For example, "a" is stored as the bytes 0 and
+// 'a' in database 0, and as 17 and 'a' in database 1.
 func StoredKey(database int, key []byte) []byte {
 	return append(append(make([]byte, 0, 1+len(key)), SpaceOf(database)), key...)
 }
 
-// SplitKey is the inverse of [StoredKey]. It returns false if the key is in no database.
+// SplitKey is the inverse of [StoredKey]. It returns false for the store's own keys, which are in no
+// database.
 func SplitKey(stored []byte) (database int, key []byte, ok bool) {
 	switch {
 	case len(stored) < 2:
@@ -42,8 +47,9 @@ func SplitKey(stored []byte) (database int, key []byte, ok bool) {
 	return 0, nil, false
 }
 
-// NameOf returns the name that decides the partition and the latch of a key, or of a page of its
-// collection. It returns nil for the store's own keys.
+// NameOf returns the key as the client has named it, without its database. The name alone decides
+// which partition has the key, and which latch guards it. For a page or a marker of a collection,
+// NameOf returns the name of that collection. It returns nil for the store's other keys.
 func NameOf(stored []byte) []byte {
 	if pagekey.Is(stored) {
 		stored, _, _ = pagekey.Split(stored)

@@ -7,21 +7,28 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Keys are the positions of the keys among the arguments. A negative Last counts from the end.
+// Keys says which arguments of a command are keys. The name of the command has position 0.
 type Keys struct {
+	// First and Last are the positions of the first and the last key, and Step is the distance between
+	// two keys, as in the reply to COMMAND. A negative Last counts from the end. So MSET has 1, -1 and
+	// 2. First is 0 if no key has a fixed position.
 	First, Last, Step int
-	// Apart is set if the command does the same for each key, and replies with a list or a sum.
-	// It can then be divided among partitions.
+	// Apart is set if the command does the same for each key, and replies with a list or a sum, as
+	// MGET and DEL do. If it is too large for one request, the router can then run it on a few keys at
+	// a time, and join the replies.
 	Apart bool
-	// Counted is set for a script. Its keys follow their number instead, which is the second argument.
+	// Counted is set for a command that runs a script, as in "EVAL source 2 a b arg". Position 2 has
+	// the number of keys, and they follow it. The other fields are then not used.
 	Counted bool
-	// CountAt is the position of the number of further keys, which follow it, in another command. It may be 0.
+	// CountAt is the position of an argument that says how many keys follow it, or 0 if there is none.
+	// It is 2 for "ZUNIONSTORE dest 2 a b", where First and Last cover dest.
 	CountAt int
-	// Streams is set if the keys are the first half of the arguments after the word STREAMS.
+	// Streams is set if the keys are the first half of the arguments after STREAMS, as in "XREAD
+	// STREAMS a b 0 0".
 	Streams bool
 }
 
-// The arguments of most commands.
+// The values of [Spec.Keys] that most commands have.
 var (
 	oneKey   = Keys{First: 1, Last: 1, Step: 1}
 	twoKeys  = Keys{First: 1, Last: 2, Step: 1}
@@ -30,7 +37,7 @@ var (
 	counted  = Keys{Counted: true}
 )
 
-// The keys of the commands that take several.
+// Further values of [Spec.Keys], for the commands in [typeRows].
 var (
 	allKeys          = Keys{First: 1, Last: -1, Step: 1}
 	keysThenTimeout  = Keys{First: 1, Last: -2, Step: 1}
@@ -41,14 +48,15 @@ var (
 	afterSubcommand  = Keys{First: 2, Last: 2, Step: 1}
 )
 
-// KeysOf returns the keys among the arguments, whose number the command must take.
+// KeysOf yields the arguments that are keys. The caller has checked the number of arguments with
+// [Spec.Takes].
 func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if s.Keys.Counted {
 			eachCounted(args, yield)
 			return
 		}
-		last := min(s.Keys.Last, len(args)-1) // a subcommand may lack its key
+		last := min(s.Keys.Last, len(args)-1) // XINFO HELP has no key, unlike XINFO STREAM
 		if last < 0 {
 			last += len(args)
 		}
@@ -65,7 +73,7 @@ func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
 	}
 }
 
-// FirstKey returns the first key of a command, or nil if it has none, as a script may.
+// FirstKey returns the first key of a command, or nil if it has none, as in "EVAL source 0".
 func (s *Spec) FirstKey(a args) []byte {
 	for key := range s.KeysOf(a) {
 		return key
@@ -73,10 +81,12 @@ func (s *Spec) FirstKey(a args) []byte {
 	return nil
 }
 
-// Movable reports whether the positions of some keys depend on the arguments.
+// Movable reports whether the positions of some keys depend on the other arguments, as with EVAL or
+// XREAD. Redis calls this "movablekeys".
 func (k Keys) Movable() bool { return k.Counted || k.CountAt > 0 || k.Streams }
 
-// movable returns the keys of CountAt and Streams. It returns none for arguments that the command refuses.
+// movable returns the keys that [Keys.CountAt] or [Keys.Streams] describes. It returns none if the
+// arguments are invalid: the command reports that when it runs.
 func (k Keys) movable(a args) args {
 	if k.Streams {
 		read, _ := datatype.ParseRead(a, 0)
@@ -93,7 +103,8 @@ func (k Keys) movable(a args) args {
 	return rest[:count]
 }
 
-// countedKeys returns the keys of a script, which follow their number.
+// countedKeys returns the keys of a command of the form "EVAL source numkeys key... arg...", or an
+// error if numkeys is invalid.
 func countedKeys(a args) (args, error) {
 	n, err := Integer(a[2])
 	switch {
@@ -108,9 +119,10 @@ func countedKeys(a args) (args, error) {
 	}
 }
 
-// eachCounted yields the keys of a script. Clients pass empty ones for those that it does not use.
+// eachCounted yields the keys of a command such as EVAL, except for empty ones. An empty key is
+// invalid in this store, but some clients pass one as a placeholder that their script does not use.
 func eachCounted(a args, yield func([]byte) bool) {
-	keys, _ := countedKeys(a) // the command reports the error
+	keys, _ := countedKeys(a) // eval reports the error when the command runs
 	for _, key := range keys {
 		if len(key) > 0 && !yield(key) {
 			return

@@ -5,7 +5,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// These commands work on keys, whatever their values are.
+// This file has the commands that work on keys of any type, such as EXISTS, DEL and RENAME.
 
 func exists(tx *Tx, a args) (reply, error) {
 	found := 0
@@ -57,7 +57,9 @@ func renameNX(tx *Tx, a args) (reply, error) {
 	return message.Flag(moved), err
 }
 
-// Sizes replies for each key with nil, or with the number of its type, the number of its elements and its version.
+// Sizes is an internal command with which blocking pops find out whether their keys have elements,
+// without taking any. It takes keys. For each, it replies with nil if the key is absent, or else with
+// a list of three: its type as a number, how many elements it has, and its version.
 const Sizes = "key.sizes"
 
 func sizes(tx *Tx, a args) (reply, error) {

@@ -10,9 +10,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// The commands of package load. They take a key, and their argument in JSON.
+// The internal commands with which a restore or an import handles collections. Each takes a key, and
+// one argument in JSON. Package load implements them.
 const (
-	Load   = "collection.load"
+	// Load writes a collection, or a part of a large one: see [load.Write].
+	Load = "collection.load"
+	// Digest returns a checksum of a collection's elements, to compare it with its source: see
+	// [load.Digest].
 	Digest = "collection.digest"
 )
 
@@ -25,14 +29,15 @@ func digest(tx *Tx, a args) (reply, error) {
 	return message.Value(answer), err
 }
 
-// loadKey implements [load.Key].
+// loadKey gives package load access to one key of a [Tx], and to the pages of its collection. It
+// implements [load.Key].
 type loadKey struct {
 	pagesOf
 	entry *entry
 }
 
 func (tx *Tx) loadKey(key []byte) loadKey {
-	tx.latest = true // as in Open
+	tx.latest = true // the key and its pages must show the same state: see Tx.Open
 	e := tx.entry(tx.space, key)
 	return loadKey{pagesOf: pagesOf{tx: tx, head: e.key}, entry: e}
 }

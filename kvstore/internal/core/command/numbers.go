@@ -25,7 +25,8 @@ func sum(item Item, delta int64, parse func([]byte) (int64, error)) (int64, erro
 	return before + delta, nil
 }
 
-// Delta returns what INCR, DECR, INCRBY or DECRBY adds, given the sign of the command.
+// Delta returns the number that INCR, DECR, INCRBY or DECRBY adds to its key. sign is 1 for the
+// commands that increment, and -1 for the others. So "DECRBY k 5" gives -5.
 func Delta(a args, sign int64) (int64, error) {
 	if len(a) == 2 {
 		return sign, nil

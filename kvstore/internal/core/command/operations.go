@@ -9,12 +9,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Operations lists the operations of package api that act on a value. Unlike the commands of Redis, they have
-// conditions, and their results have versions.
+// Operations lists the operations of package api that act on a value. They are the commands of the
+// HTTP API and the Go client. Unlike the commands of Redis, they can have a condition, such as "only
+// if the key is absent", and their results report versions.
 var Operations = []api.Op{api.OpGet, api.OpSet, api.OpDelete, api.OpIncrement, api.OpAppend, api.OpExpire, api.OpCheck}
 
-// operation returns the row of an operation. run is called only if the condition is met, and with a
-// result that says whether the key was found.
+// operation returns the [Spec] of an operation of package api. Its Run checks the operation's
+// condition, and calls run only if that is met. run gets the result to complete. Its field Found is
+// already set, unless the operation does not read its key.
 func operation(op api.Op, run func(tx *Tx, c api.Command, r *api.Result) error) Spec {
 	return Spec{
 		Name:  message.OperationPrefix + string(op),
@@ -40,7 +42,8 @@ func operation(op api.Op, run func(tx *Tx, c api.Command, r *api.Result) error) 
 	}
 }
 
-// readBefore reads as much of the key as an operation needs, and checks its condition.
+// readBefore reads as much of the key as an operation needs, and returns an error if its condition is
+// not met. It records in r whether the key exists, and the old value if the client has asked for that.
 func (tx *Tx) readBefore(op api.Op, c *api.Command, r *api.Result) error {
 	depth := depthOf(op, c)
 	if depth == Blind {
@@ -73,6 +76,7 @@ func depthOf(op api.Op, c *api.Command) Depth {
 	}
 }
 
+// isOperation reports whether a command is an operation of package api, and not a command of Redis.
 func isOperation(args message.Args) bool {
 	return bytes.HasPrefix(args[0], []byte(message.OperationPrefix))
 }
@@ -124,7 +128,7 @@ func opSet(tx *Tx, c api.Command, r *api.Result) error {
 }
 
 func opDelete(tx *Tx, c api.Command, r *api.Result) error {
-	blind := c.If == api.IfAny && !c.Report // the key was not read
+	blind := c.If == api.IfAny && !c.Report // the key was not read, so it may exist although Found is false
 	if r.Found || blind {
 		tx.Delete(c.Key)
 	}
@@ -164,13 +168,17 @@ func opExpire(tx *Tx, c api.Command, r *api.Result) error {
 	return nil
 }
 
-// store is [Tx.Put] for an operation, whose result gets the new version.
+// store gives a key a value like [Tx.Put], and makes the operation's result report the version of that
+// write.
 func (tx *Tx) store(r *api.Result, key, value []byte, expires uint64) {
 	tx.Put(key, value, expires)
 	tx.reportVersion(r, key)
 }
 
-// reportVersion gives a result the version that the request writes to a key, now or when it is known.
+// reportVersion makes a result report the version of a value that this request, or its [Group], has
+// written to the key. If the transaction has locked the key, the version follows from that lock: see
+// [Remote.Version]. Otherwise it is the position of the request's log entry, which [Outcome.Written]
+// fills in later.
 func (tx *Tx) reportVersion(r *api.Result, key []byte) {
 	if tx.group != nil {
 		tx.group.reportVersion(r, key)
@@ -229,7 +237,8 @@ func checkOperation(op api.Op, args message.Args) (api.Command, error) {
 
 const headName = message.OperationPrefix + string(api.OpHead)
 
-// opHead runs [api.OpHead]. Its row counts as a get, so a primary of release 0.1.0 is sent one.
+// opHead implements [api.OpHead], which is like a get without the value. Its [Spec.Op] is [api.OpGet].
+// So during an upgrade, a primary of release 0.1.0, which has no such operation, is sent a get.
 func opHead(tx *Tx, args message.Args) (message.Reply, error) {
 	c, err := message.Operation(args)
 	if err != nil {

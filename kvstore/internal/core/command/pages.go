@@ -7,25 +7,31 @@ import (
 )
 
 const (
-	// maxPageBytes limits the pages that one request reads, each time that it reads them.
+	// maxPageBytes limits the total bytes of collections' pages that one request reads. A page that is
+	// read twice counts twice.
 	maxPageBytes = 32 << 20
-	// pageOverhead is what a page counts beyond its data.
+	// pageOverhead is added to the size of each page that is read, so that a limit on bytes also
+	// bounds the number of tiny pages.
 	pageOverhead = 64
 )
 
-// usedPages is what a transaction knows of the collections that it has used, and of their pages.
+// usedPages is what a [Tx] records about the collections that it has used, and about their pages. A
+// page is a node of a large collection's tree, and is stored under a key of its own.
 type usedPages struct {
 	// effects has the index in Tx.effects of each page or marker that was written, by its stored key.
+	// Later reads find the page there, and a later write replaces it.
 	effects map[string]int
 	// bytes is the size of the pages that were read.
 	bytes int
 	// opened are the collections that the current command has opened.
 	opened []*collection.Collection
-	// generations has an item for each collection with pages whose head was read or written.
+	// generations has the sets of pages that collections have used at some point in this Tx. At its
+	// end, [Tx.markAbandoned] checks which of them are no longer in use.
 	generations []usedGeneration
 }
 
-// pagesOf implements [collection.Pages]. head is the stored key of the collection.
+// pagesOf lets package collection read the pages of one collection through a [Tx]. It implements
+// [collection.Pages]. head is the stored key of the collection.
 type pagesOf struct {
 	tx   *Tx
 	head []byte
@@ -35,7 +41,9 @@ func (p pagesOf) Page(id collection.PageID, hint *collection.Hint) ([]byte, erro
 	return p.tx.readPage(p.head, pagekey.Page(p.head, id), id, hint)
 }
 
-// readPage returns a page with the writes of the transaction. It records an error too.
+// readPage returns a page of a collection as tx sees it, including the writes of tx, or nil if there
+// is none. head is the stored key of the collection, and key that of the page. An error is also
+// recorded in tx, so that it ends the request even if the command ignores it.
 func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.Hint) (data []byte, err error) {
 	if i, written := tx.pages.effects[string(key)]; written {
 		data = tx.effects[i].Value
@@ -57,7 +65,8 @@ func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.
 	return data, err
 }
 
-// loadPage returns a page as it was before the request.
+// loadPage returns a page of a collection as it was before the request. It reads from this partition,
+// or asks the primary of the partition that has the collection.
 func (tx *Tx) loadPage(head, key []byte, id collection.PageID, hint *collection.Hint) ([]byte, error) {
 	e := tx.storedEntry(head)
 	if remote := tx.remoteOf(e); remote != nil && remote.Pages != nil {
@@ -67,7 +76,8 @@ func (tx *Tx) loadPage(head, key []byte, id collection.PageID, hint *collection.
 	return page.Data, err
 }
 
-// writePage records the write of a page or a marker, in place of any earlier one. No client sees their versions.
+// writePage records the write of a collection's page or marker. It replaces any earlier write of the
+// same key in this Tx. That is safe, because no client sees these keys or their versions.
 func (tx *Tx) writePage(write effect.Effect) {
 	tx.written += pageCost(write)
 	if i, written := tx.pages.effects[string(write.Key)]; written {
@@ -81,6 +91,8 @@ func (tx *Tx) writePage(write effect.Effect) {
 	tx.pages.effects[string(write.Key)] = len(tx.effects)
 	tx.effects = append(tx.effects, write)
 
+	// An empty marker is written when a collection gets its first pages. A later command of the same
+	// request may delete the collection, so markAbandoned must check these pages too.
 	isNewMarker := write.Key[0] == pagekey.MarkerSpace && write.Kind == effect.Set && len(write.Value) == 0
 	if isNewMarker && tx.outer == nil {
 		head, id, _ := pagekey.Split(write.Key)

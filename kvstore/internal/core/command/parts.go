@@ -8,7 +8,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// These commands read and write a part of a value.
+// This file has the commands that read or write a part of a string, such as APPEND, GETRANGE and
+// SETBIT.
 
 var errBitOffset = refuse("bit offset is not an integer or out of range")
 
@@ -17,7 +18,8 @@ func strlen(tx *Tx, a args) (reply, error) {
 	return message.Number(len(item.Data) + item.Unread), item.need(valuetype.String)
 }
 
-// overwritten returns a copy of the value with a part at the offset. Zeros fill a gap.
+// overwritten returns a copy of value in which part replaces the bytes from offset on, as for
+// SETRANGE. The copy grows as needed. If offset is beyond the end of value, zeros fill the gap.
 func overwritten[N int | int64](value []byte, offset N, part []byte) ([]byte, error) {
 	if offset > N(api.MaxValueBytes-len(part)) {
 		return nil, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", uint64(offset)+uint64(len(part)), api.MaxValueBytes)
@@ -28,7 +30,8 @@ func overwritten[N int | int64](value []byte, offset N, part []byte) ([]byte, er
 	return result, nil
 }
 
-// overwrite stores the result of [overwritten], and replies with its length.
+// overwrite writes part into the string of a key at an offset, and replies with the new length. item
+// is the present state of the key.
 func (tx *Tx) overwrite(key []byte, item Item, offset int64, part []byte) (reply, error) {
 	value, err := overwritten(item.Data, offset, part)
 	if err != nil {
@@ -63,8 +66,10 @@ func setRange(tx *Tx, a args) (reply, error) {
 	return tx.overwrite(a[1], item, offset, a[3])
 }
 
-// parseRange parses a range with inclusive ends, in which negative numbers count from the end. It
-// returns indexes. to is -1 after an error, or if both ends are negative and in the wrong order.
+// parseRange parses the start and the end of a range as GETRANGE takes them: both are included, and
+// negative numbers count from the end. It returns the bounds for slicing a value of this length. For
+// example, 0 and -1 give 0 and length. to is -1 after an error, or if both ends are negative and in
+// the wrong order.
 func parseRange(start, end []byte, length int) (from, to int64, err error) {
 	first, err := Integer(start)
 	if err != nil {
@@ -94,7 +99,8 @@ func getRange(tx *Tx, a args) (reply, error) {
 	return message.Value(item.Data[from:max(0, to)]), item.need(valuetype.String)
 }
 
-// bitAt returns the position of a bit in a value, and the byte that has it.
+// bitAt parses the offset of a bit in GETBIT or SETBIT. It returns the index of the byte that has the
+// bit, the bit's mask, and that byte of value, which is 0 beyond its end.
 func bitAt(value, arg []byte) (index int64, mask, b byte, err error) {
 	offset, err := Integer(arg)
 	if err != nil || offset < 0 || offset >= 1<<32 {
@@ -161,7 +167,8 @@ func bitCount(tx *Tx, a args) (reply, error) {
 	return message.Number(count), nil
 }
 
-// parseBitRange is like [parseRange] for the options of BITCOUNT, and returns indexes of bits.
+// parseBitRange is like [parseRange] for the options of BITCOUNT, and returns the bounds in bits.
+// length is in bytes.
 func parseBitRange(options args, length int) (from, to int64, err error) {
 	switch {
 	case len(options) == 0:

@@ -3,11 +3,12 @@ package command
 import "slices"
 
 // Plan is one piece of work for the primary of a partition, such as the request of a client or the
-// deletion of expired values. Every plan takes the same write procedure: the primary latches its
-// keys, evaluates its work, and appends the effects as one log entry.
+// deletion of expired values. Every plan takes the same write procedure. The primary latches the
+// plan's keys, which locks them briefly in memory. It then evaluates the work, and appends the
+// resulting writes, its effects, as one log entry.
 //
-// The method Plan of a kind of [Work] makes one. For example, the plan of "SET a 1" has the key a,
-// is marked Writes and Adds, and has a [Request] as its work.
+// Each kind of [Work] has a method Plan that makes one. For example, the plan of "SET a 1" has the key
+// a, is marked Writes and Adds, and has a [Request] as its work.
 type Plan struct {
 	Needs
 	Work Work
@@ -17,15 +18,15 @@ type Plan struct {
 
 // Needs is what a plan needs from its partition before it can be evaluated: keys and disk space.
 type Needs struct {
-	// Keys are the names of the keys that the work uses in this partition, perhaps with repetitions.
-	// The primary latches them, and waits until no transaction has locked them.
+	// Keys are the keys that the work uses in this partition, without their database, and perhaps with
+	// duplicates. The primary latches them, and waits while a transaction has locked one of them.
 	Keys [][]byte
 	// Writes is set if the work may change a key. Without it, the work may still delete values that
 	// have expired.
 	Writes bool
 	// Adds is set if the work may store more data, as SET does. Rewrites is set if it may store the
-	// same data again, as EXPIRE does. A disk that fills up refuses the first kind first, and
-	// deletions last.
+	// same data again, as EXPIRE does. As a disk fills up, the node first refuses work that adds, then
+	// work that rewrites, and deletions last.
 	Adds, Rewrites bool
 }
 
@@ -40,19 +41,20 @@ type Needs struct {
 //	[Purge]      deletes such pages
 //	[Repair]     moves pages that release 0.3.0 has stored under a wrong key
 type Work interface {
-	// evaluate does the work in a new transaction. It appends the replies, if there are any, to dst.
+	// evaluate does the work in a new [Tx]. It appends the replies, if there are any, to dst.
 	evaluate(tx *Tx, dst []reply) (Outcome, error)
 }
 
-// Host is what the node that evaluates a plan offers to its commands.
+// Host is what the commands of a [Plan] need from the node that evaluates them: the means to run
+// foreign code, and the state of an upgrade.
 type Host struct {
 	// Scripts runs Lua scripts, and Methods the methods of an application's objects. If one of them is
 	// nil, the commands that need it are refused.
 	Scripts Scripts
 	Methods Methods
-	// BeforeCollections is set during an upgrade, while some nodes cannot store collections. A script
-	// then gets an error for a command such as HSET. And no deletion is marked as caused by expiry,
-	// because those nodes could not read the mark.
+	// BeforeCollections is set during an upgrade from a release before 0.3.0, while some nodes cannot
+	// store collections. A script then gets an error for a command such as HSET. And the deletion of
+	// an expired value is not marked as such in the log, because those nodes could not read the mark.
 	BeforeCollections bool
 }
 
@@ -71,8 +73,9 @@ func (p *Plan) Requests(yield func(*Request) bool) {
 	}
 }
 
-// Touched returns the keys to latch. These are [Needs.Keys], and the keys under which the answers are
-// remembered, so that a request and its repetition are never evaluated at the same time.
+// Touched returns all keys that the primary must latch for the plan. These are [Needs.Keys], and for
+// each request that a client may retry, the key that stores its answer. So a request and its retry are
+// never evaluated at the same time, and the later one finds the answer of the earlier one.
 func (p *Plan) Touched() [][]byte {
 	keys := slices.Clip(p.Keys)
 	for request := range p.Requests {

@@ -2,41 +2,52 @@ package command
 
 import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 
-// Proof reports whether the reply to a command, which is not an error, proves that the command has
-// changed all its keys. A client with a cache needs that to tell its own writes from those of others.
+// Proof reports whether the reply to a command proves that the command has changed all its keys. The
+// reply is not an error. For example, 1 from SETNX proves it, and 0 does not.
+//
+// Client-side caching needs this for CLIENT TRACKING with NOLOOP, where a client wants no
+// invalidations for its own writes. The node may drop an invalidation only if it is sure that this
+// client has caused it.
 type Proof func(message.Reply) bool
 
-// These functions are the values of [Spec.Proof].
+// The following functions are the choices for [Spec.Proof]. Each returns the [Proof] for a command
+// with these arguments.
 
-// noProof is for a read, and for a write whose reply leaves it open. It is right for any command. The
-// client's cache then drops the keys.
+// noProof is for a command that only reads, or whose reply does not show whether it has written, such
+// as LTRIM. It is correct for any command. At worst, a client that caches the key is told of its own
+// write, and reads the key again.
 func noProof(args) Proof { return func(reply) bool { return false } }
 
-// provedByAny is for a command that writes its keys unless it fails.
+// provedByAny is for a command that writes its keys unless it fails, such as INCR. Any reply proves
+// the write.
 func provedByAny(args) Proof { return func(reply) bool { return true } }
 
-// provedByOne is for a command that replies with 1 if it has written.
+// provedByOne is for a command that replies with 1 if it has written, such as SETNX.
 func provedByOne(args) Proof { return func(r reply) bool { return r.Int == 1 } }
 
-// provedByPositive is for a command that has written if it replies with a number above 0.
+// provedByPositive is for a command that has written if it replies with a number above 0, such as
+// SADD.
 func provedByPositive(args) Proof { return func(r reply) bool { return r.Int > 0 } }
 
-// provedByElements is for a command that replies with what it has removed: a value, or a list.
+// provedByElements is for a command that replies with what it has removed, such as LPOP. A value, or a
+// list that is not empty, proves the write.
 func provedByElements(args) Proof {
 	return func(r reply) bool { return r.Kind == message.Bulk || len(r.Items) > 0 }
 }
 
-// provedByValue is for a command that replies with a value if it has written.
+// provedByValue is for a command that replies with a value only if it has written, such as GETDEL.
 func provedByValue(args) Proof { return func(r reply) bool { return r.Kind == message.Bulk } }
 
-// provedByCount is for a command whose arguments are keys, and that replies how many it has changed.
+// provedByCount is for a command whose arguments are all keys, and that replies how many it has
+// changed, such as DEL. The reply is a proof only if it counts all of them.
 func provedByCount(a args) Proof {
 	keys := int64(len(a) - 1)
 	return func(r reply) bool { return r.Int == keys }
 }
 
-// setProof is for SET. With GET it does not reply whether it has written, and with a date in the past
-// it need not store anything.
+// setProof is for SET, whose OK proves the write, with two exceptions. With GET, the reply is the old
+// value, whether or not SET has written. With EXAT or PXAT, the time may have passed, and SET then
+// stores nothing.
 func setProof(a args) Proof {
 	options := a[3:]
 	if hasOption(options, "GET") || hasOption(options, "EXAT") || hasOption(options, "PXAT") {

@@ -10,13 +10,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A script may run several times, and only its last run counts. So its PUBLISH only records the message.
-// The messages return with the reply of the script, and the client's node publishes them after the commit.
+// This file lets scripts publish messages. A script may run several times, and only its last run
+// counts. So its PUBLISH only records the message. The messages return with the reply of the script,
+// and the client's node publishes them after the commit.
 
-// errNoChannels ends a script that publishes in a request without [message.Request.Channels].
+// errNoChannels ends a script that calls PUBLISH although its request has no
+// [message.Request.Channels]. The sender of such a request would not publish the messages.
 var errNoChannels = ScriptError(Unsupported+"only the scripts of Redis clients can publish").With("lacks", "channels")
 
-// LacksChannels reports whether a script has failed because its request may not publish.
+// LacksChannels reports whether a script has failed because it called PUBLISH, and its request allowed
+// no channels at all: see [message.Request.Channels].
 func LacksChannels(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
 	return ok && e.Details["lacks"] == "channels"
@@ -34,8 +37,9 @@ func CheckMessage(channel, payload []byte) error {
 	}
 }
 
-// publish implements PUBLISH and SPUBLISH for a script. It replies with 0, because the receivers are
-// not known yet.
+// publish implements PUBLISH and SPUBLISH for a script. It only records the message, which the
+// client's node sends after the commit. It replies with 0, because the number of receivers is not
+// known yet.
 func (s *Script) publish(a args) (reply, error) {
 	prefixes := s.outer.request.Channels
 	covers := func(prefix string) bool { return bytes.HasPrefix(a[1], []byte(prefix)) }
@@ -58,7 +62,8 @@ func (s *Script) publish(a args) (reply, error) {
 	return message.Number(0), nil
 }
 
-// withMessages adds the messages of the last run to its reply.
+// withMessages wraps the reply of a script together with the messages that it has published, if there
+// are any. The client's node separates them again with [SplitMessages].
 func (s *Script) withMessages(r reply) reply {
 	if len(s.published) == 0 {
 		return r
@@ -66,8 +71,8 @@ func (s *Script) withMessages(r reply) reply {
 	return reply{Kind: message.Published, Items: append([]reply{r}, s.published...)}
 }
 
-// SplitMessages returns the script's own reply from a [message.Published], and its PUBLISH and
-// SPUBLISH commands.
+// SplitMessages takes a reply of the kind [message.Published] apart. It returns what the script has
+// returned, and the PUBLISH and SPUBLISH commands that the caller must now execute for it.
 func SplitMessages(r message.Reply) (own message.Reply, commands []message.Args) {
 	for words := range slices.Chunk(r.Items[1:], 3) {
 		commands = append(commands, args{words[0].Bytes, words[1].Bytes, words[2].Bytes})

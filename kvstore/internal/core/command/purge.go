@@ -2,12 +2,13 @@ package command
 
 import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 
-// Purge is the work that deletes pages and markers which no collection uses any more, for example
-// after the DEL of a large list. It has their stored keys.
+// Purge is the work that deletes what a large collection has left behind, for example after the DEL of
+// a long list. It has the stored keys to delete: the collection's pages, and the markers by which the
+// primary has found them. See abandon.go.
 type Purge [][]byte
 
-// Plan returns the plan that executes the purge. It latches no key, because no head leads to these
-// pages, and so no request can read or write them.
+// Plan returns the plan that executes the purge. It latches no key, because no collection refers to
+// these pages any more, and so no request can read or write them.
 func (p Purge) Plan() Plan { return Plan{Needs: Needs{Writes: true}, Work: p} }
 
 func (p Purge) evaluate(tx *Tx, _ []reply) (Outcome, error) {

@@ -2,7 +2,9 @@ package command
 
 import "math/rand/v2"
 
-// Random implements [datatype.Tx]. A script draws the same numbers in each of its runs.
+// Random implements [datatype.Tx]. It returns a number from 0 to below n, for a command such as SPOP.
+// Within a script, the numbers follow from [Script.Seed], so they are the same if the script has to
+// run again.
 func (tx *Tx) Random(n int) int { return rand.New(tx.randomSource()).IntN(n) }
 
 func (tx *Tx) randomSource() *rand.PCG {
@@ -15,6 +17,8 @@ func (tx *Tx) randomSource() *rand.PCG {
 	return tx.random
 }
 
+// newGeneration returns the random number that names the pages of a new collection. It always draws
+// from the outermost Tx, because the numbers of a script repeat when the script runs again.
 func (tx *Tx) newGeneration() uint64 {
 	if tx.outer != nil {
 		return tx.outer.newGeneration()

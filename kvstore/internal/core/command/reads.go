@@ -7,31 +7,37 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Depth is how much of a key a request may read.
+// Depth is how much of a key a command may read. If the key is in another partition, only that much is
+// sent to the node that runs the command.
 type Depth uint8
 
-// The depths. Their numbers are sent to other nodes.
+// The depths, from least to most. Their numbers are sent to other nodes, and so must not change.
 const (
-	// Blind is for a key that is only written.
+	// Blind reads nothing. It is for a key that is only written, as by a plain SET.
 	Blind Depth = iota
-	// Metadata is everything but the value.
+	// Metadata is everything but the value: whether the key exists, and its type, size, expiry and
+	// version. That is enough for EXISTS.
 	Metadata
-	// Whole includes the value.
+	// Whole is the metadata and the value, as GET needs them.
 	Whole
 )
 
-// These functions are the values of [Spec.Reads].
+// The following functions are the choices for [Spec.Reads]. Each returns how much a command with these
+// arguments may read of its keys.
 
-// readsValue is for a command that calls [Tx.Get]. It is right for any command, but costs the most.
+// readsValue is for a command that reads values, with [Tx.Get] or [Tx.Open]. It is correct for any
+// command, but may send values between nodes that the command does not need.
 func readsValue(args) Depth { return Whole }
 
-// readsMetadata is for a command that calls only [Tx.Metadata].
+// readsMetadata is for a command that needs no values, such as EXISTS. It may read only with
+// [Tx.Metadata].
 func readsMetadata(args) Depth { return Metadata }
 
-// readsNothing is for a command that only writes.
+// readsNothing is for a command that writes its keys without reading them, such as MSET.
 func readsNothing(args) Depth { return Blind }
 
-// setReads is for SET, which reads only for its options.
+// setReads returns how much a SET reads. A plain one reads nothing, and the option GET needs the old
+// value. Other options get the metadata, which NX, XX and KEEPTTL need.
 func setReads(a args) Depth {
 	options := a[3:]
 	switch {
@@ -44,15 +50,15 @@ func setReads(a args) Depth {
 	}
 }
 
-// operationReads is for an operation of package api.
+// operationReads returns the [Spec.Reads] of one of the [Operations] of package api.
 func operationReads(op api.Op) func(args) Depth {
 	return func(a args) Depth {
-		c, _ := message.Operation(a) // it was checked
+		c, _ := message.Operation(a) // Request.Parse has reported any error
 		return depthOf(op, &c)
 	}
 }
 
-// hasOption reports whether a word is among the options, in any case.
+// hasOption reports whether a keyword such as "GET" is among the options, in upper or lower case.
 func hasOption(options args, word string) bool {
 	return slices.ContainsFunc(options, func(option []byte) bool { return Is(option, word) })
 }

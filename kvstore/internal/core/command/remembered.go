@@ -13,18 +13,35 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// RememberedKey returns the key of the remembered answer to a request.
+// This file makes it safe to retry a write. A client gives its request an ID, and the partition
+// remembers the answer: it stores it under a key of its own, in the same log entry as the writes. So
+// the answer survives every failover that the writes survive. For example:
+//
+//  1. A client sends "increment n" with the ID (client "c", seq 7). One log entry sets n to 6, and
+//     stores the answer 6 under [RememberedKey].
+//  2. The connection breaks before the answer arrives. The client sends the same request again,
+//     perhaps to a new primary.
+//  3. That primary finds the stored answer, and replies with 6. It does not increment n.
+//
+// A stored answer expires after [api.RememberedFor].
+
+// RememberedKey returns the stored key under which a partition keeps its answer to the request with
+// this ID. If the client retries the request, it gets that answer, and nothing is executed twice.
 func RememberedKey(id api.RequestID) []byte {
 	key := append([]byte{rememberedSpace}, id.Client...)
 	return binary.BigEndian.AppendUint64(key, id.Seq)
 }
 
-// storedAnswer is the stored form of an answer that is remembered for repetitions.
+// storedAnswer is the JSON in which a partition keeps its answer to a request of [Operations], for
+// retries of that request. Answers to Redis commands have the [repliesFormat] instead.
 type storedAnswer struct {
 	Results []storedResult `json:"results,omitempty"`
-	Written []int          `json:"written,omitempty"`
-	Refused *api.Error     `json:"refused,omitempty"`
-	// Of is the fingerprint of the request. Release 0.1.0 neither writes nor reads it.
+	// Written has the indexes of the results whose version is missing. Their version is the position
+	// of the log entry that also stores this answer, which is not known when it is encoded.
+	Written []int      `json:"written,omitempty"`
+	Refused *api.Error `json:"refused,omitempty"`
+	// Of is the [Request.fingerprint] of the request. It is 0 in answers that release 0.1.0 has
+	// stored, and that release ignores it.
 	Of uint32 `json:"of,omitempty"`
 }
 
@@ -33,7 +50,10 @@ type storedAnswer struct {
 // value.
 type storedResult api.Result
 
-// fingerprint covers the operations and keys. Values, times and conditions may differ in a repetition.
+// fingerprint returns a checksum of the database, and of the name and the first argument of each
+// command, which usually is its key. It is stored with the answer, to detect a client that uses one ID
+// for two different requests. It leaves out values, times and conditions, because these may differ in
+// a retry.
 func (r *Request) fingerprint() uint32 {
 	b := []byte{byte(r.Database)}
 	for _, args := range r.Commands {
@@ -46,25 +66,33 @@ func (r *Request) fingerprint() uint32 {
 
 var errReusedID = refuse("id: this request ID was used for a batch with other operations or keys, and this one was not executed: use a new seq")
 
-// repliesFormat begins the remembered answer to other commands than operations, which is not JSON.
+// repliesFormat is the first byte of a stored answer to Redis commands. It tells such an answer from a
+// [storedAnswer], which is JSON. The layout, with sizes in bytes, is:
 //
-//	repliesFormat (1) | number of the request (8) | fingerprint (4) | the answer, as package message encodes it
+//	repliesFormat (1) | Seq of the request ID (8) | fingerprint (4) | the answer, as package message encodes it
 const repliesFormat = 1
 
+// repliesHeader returns the bytes that precede the answer to this request in the [repliesFormat].
 func (r *Request) repliesHeader() []byte {
 	header := binary.BigEndian.AppendUint64([]byte{repliesFormat}, r.ID.Seq)
 	return binary.BigEndian.AppendUint32(header, r.fingerprint())
 }
 
-// Serial is a command for a client of request IDs that begins a request only when it knows the outcome
-// of the last one. A partition then remembers only the client's last answer, and refuses earlier requests.
+// Serial is an internal command without arguments, which saves the space of stored answers. Normally a
+// partition keeps the answer to each write with an ID, in case the client retries it. By adding Serial
+// to its requests, a client promises to start one only when it knows the outcome of the one before.
+// The partition then keeps only that client's last answer, and refuses requests with a lower Seq.
+//
+// Blocking pops use it. Their answers contain the popped elements, so each job of a queue would
+// otherwise be stored a second time for [api.RememberedFor].
 const Serial = "id.serial"
 
-// runsOnce reports whether the partition remembers the answer, so that a repetition of the request is
-// not executed again. That is so for a write with an ID.
+// runsOnce reports whether the partition stores the answer to the request, so that a retry is not
+// executed again. That is so for a write with an ID.
 func (r *Request) runsOnce() bool { return r.ID != nil && r.Writes }
 
-// rememberedKey returns the key of the remembered answer.
+// rememberedKey returns the stored key for the answer to this request. All requests of a client that
+// uses [Serial] share one key, so that each answer replaces the last.
 func (r *Request) rememberedKey() []byte {
 	if r.serial {
 		return RememberedKey(api.RequestID{Client: r.ID.Client})
@@ -72,13 +100,15 @@ func (r *Request) rememberedKey() []byte {
 	return RememberedKey(*r.ID)
 }
 
-// supersedes reports whether a remembered answer is that to an earlier request of a [Serial] client.
+// supersedes reports whether the stored answer belongs to an earlier request of the same client, which
+// uses [Serial]. r is then no retry: it must be executed, and its answer replaces that one.
 func (r *Request) supersedes(remembered []byte) bool {
 	number, ok := bytes.CutPrefix(remembered, []byte{repliesFormat})
 	return r.serial && ok && len(number) >= 8 && binary.BigEndian.Uint64(number) < r.ID.Seq
 }
 
-// encodeAnswer returns the answer to a request in the form in which the partition remembers it.
+// encodeAnswer returns the answer to a request in the form in which the partition stores it for
+// retries: a [storedAnswer] for operations, and otherwise the [repliesFormat].
 func (o *Outcome) encodeAnswer(r *Request) []byte {
 	if !r.Operations {
 		answer := o.answer()
@@ -98,8 +128,9 @@ func (o *Outcome) encodeAnswer(r *Request) []byte {
 	return b
 }
 
-// recall decodes the remembered outcome in item. Its versions are those of the
-// entry that executed the batch.
+// recall decodes the stored answer in item, as the outcome for the retry r. It refuses r if the answer
+// belongs to another request with the same ID. Results that were stored without a version get that of
+// item, because one log entry has written both their values and the answer.
 func recall(r *Request, item Item) (Outcome, error) {
 	if !r.Operations || bytes.HasPrefix(item.Data, []byte{repliesFormat}) {
 		return recallReplies(r, item.Data)
@@ -124,7 +155,7 @@ func recall(r *Request, item Item) (Outcome, error) {
 	return o, nil
 }
 
-// recallReplies decodes an answer in the [repliesFormat].
+// recallReplies is [recall] for a stored answer in the [repliesFormat].
 func recallReplies(r *Request, data []byte) (Outcome, error) {
 	answer, same := bytes.CutPrefix(data, r.repliesHeader())
 	if !same {
@@ -143,16 +174,18 @@ func recallReplies(r *Request, data []byte) (Outcome, error) {
 	return Outcome{Replies: replies}, nil
 }
 
-// runOnce evaluates a request with an ID. It returns the remembered answer if there is one.
-// Otherwise it runs the commands, and adds an effect that remembers their answer.
+// runOnce evaluates a write with an ID. If the partition has stored an answer for that ID, the request
+// is a retry, and gets that answer. Otherwise runOnce runs the commands, and adds an effect that
+// stores their answer.
 func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
 	r := tx.request
 	earlier, found, err := tx.recall(r)
 	if found || err != nil {
 		return earlier, err
 	}
-	// Outcomes without effects are remembered too. An earlier attempt of this request
-	// may still be in flight, and it must get the same answer.
+	// The answer is stored even if the request is refused or changes nothing. An earlier attempt of
+	// the same request may still be in flight. If it arrives later, it must get this answer too, and
+	// not take effect after the client was told otherwise.
 	outcome := tx.run(dst)
 	remember := tx.rememberEffect(r, &outcome)
 	if size := tx.written + cost(remember); outcome.Refused == nil && size > maxEntry {
@@ -163,7 +196,8 @@ func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
 	return outcome, tx.failure
 }
 
-// recall returns the remembered answer to a request with an ID, if there is one.
+// recall returns the answer that the partition has stored for an earlier attempt of the request. found
+// is false if there is none, so that the request must be executed.
 func (tx *Tx) recall(r *Request) (_ Outcome, found bool, err error) {
 	before, err := tx.source.Item(r.answerKey, Want{Value: true, Latest: true})
 	if err != nil || !before.Found || before.Expired(tx.now.Clock) || r.supersedes(before.Data) {
@@ -173,7 +207,8 @@ func (tx *Tx) recall(r *Request) (_ Outcome, found bool, err error) {
 	return outcome, true, err
 }
 
-// rememberEffect returns the effect that remembers the answer to a request with an ID.
+// rememberEffect returns the write that stores the answer to a request with an ID, so that retries
+// find it. The answer expires after [api.RememberedFor].
 func (tx *Tx) rememberEffect(r *Request, outcome *Outcome) effect.Effect {
 	return effect.Effect{
 		Kind:    effect.Set,

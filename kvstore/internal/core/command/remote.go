@@ -7,30 +7,50 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
-// The requests of a [Group] may have keys in other partitions than the one that evaluates them. The
-// primaries of these keys run a [Fetch] for what [Group.Wants], and the commands then read each key
-// from its [Remote].
+// This file lets commands use keys of other partitions as if they were local. One partition, the home,
+// evaluates all commands of a transaction. For example, "RENAME a b" has a in partition 3, and its
+// home is partition 7, which has b:
+//
+//  1. [Group.Wants] says that the command may read all of a and b.
+//  2. The primary of partition 3 locks a, and runs a [Fetch]. It answers with the [State] of a.
+//  3. Package txn passes that to [Group.Plan] as a [Remote].
+//  4. The command runs in the home. [Tx.load] takes a from its Remote, and b from the [Source].
+//  5. The effects are "b has the value" and "a is deleted". Package txn commits both, and sends the
+//     second to partition 3.
 
-// Remote is a key of another partition.
+// Remote is a key whose state was fetched from its primary before the evaluation of a [Group]. Usually
+// it is in another partition than the one that evaluates the group. A key of that partition itself is
+// a Remote too, if the transaction has locked it like those of the others.
 type Remote struct {
 	Partition uint32
-	// Version is the version that a write gives to the key.
+	// Version is the position of the intent: the entry in the log of Partition that has locked the
+	// key. The transaction's last write of the key gets it as its version. So the client can be told
+	// the version before that partition has stored the value. It is zero in a read without locks.
 	Version partition.Position
-	// DayOffset is the [Time.DayOffset] of the key's primary, or nil if that has not told it.
+	// DayOffset is the [Time.DayOffset] of the key's primary, which converts the key's expiry to Unix
+	// time. It is nil if that primary has not sent it, as may happen during an upgrade.
 	DayOffset *int64
-	// States has one state for each key space in which the request uses the name.
+	// States has the fetched state of the key in each database in which the group uses it. That is
+	// usually one. MOVE, for example, uses two.
 	States []*State
-	// Pages fills in a fetch of pages. It is nil if they are in the partition that evaluates the request.
+	// Pages fetches further pages if the key has a large collection. It is nil if the key is in the
+	// partition that evaluates the group, whose pages are read directly.
 	Pages RemotePages
 }
 
-// RemotePages reads the pages of collections in other partitions, while a request is evaluated.
+// RemotePages reads the pages of collections in other partitions. Only the head of a collection, the
+// root of its tree, is fetched before the evaluation. Which other nodes of the tree a command needs
+// shows only while it runs.
 type RemotePages interface {
-	// Page returns the data of a page that belongs to a fetched head, or nil if it is absent.
+	// Page returns the data of one page of the collection whose fetched state is head, or nil if there
+	// is no such page. hint says what the command looks for, so that the pages it needs next can come
+	// in the same answer.
 	Page(partition uint32, head *State, id collection.PageID, hint *collection.Hint) ([]byte, error)
 }
 
-// state returns the fetched state of a key, or nil if the key is in this partition.
+// state returns what was fetched of a key before the evaluation, or nil if the key is no [Remote] and
+// must be read from the source. If the key was fetched only in other databases, the state is empty,
+// and so permits no read.
 func (tx *Tx) state(e *entry) *State {
 	remote := tx.remoteOf(e)
 	if remote == nil {
@@ -44,6 +64,7 @@ func (tx *Tx) state(e *entry) *State {
 	return &State{}
 }
 
+// remoteOf returns the [Remote] of a key, or nil if the key was not fetched before the evaluation.
 func (tx *Tx) remoteOf(e *entry) *Remote {
 	if tx.remote == nil {
 		return nil
@@ -52,7 +73,9 @@ func (tx *Tx) remoteOf(e *entry) *Remote {
 	return tx.remote[string(name)]
 }
 
-// load returns the state that a key had before the request.
+// load returns the state that a key had before this Tx: from its [Remote] if it has one, and otherwise
+// from the source. It returns an error if a command reads more of a Remote than was fetched, which
+// means that its [Spec.Reads] is wrong.
 func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
 	s := tx.state(e)
 	switch {
@@ -68,8 +91,9 @@ func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
 	}
 }
 
-// loadLocal is load for a key of this partition. It reads a small head in any case, because
-// [Tx.markAbandoned] needs its generation.
+// loadLocal reads a key from the source. For a collection, it reads the value even without withValue,
+// if that is cheap ([isSmallHead]). The value says which pages belong to the collection. If the
+// command then deletes the key, as DEL does, [Tx.markAbandoned] can have these pages deleted soon.
 func (tx *Tx) loadLocal(e *entry, withValue bool) (Item, error) {
 	item, err := tx.source.Item(e.key, Want{Value: withValue, Latest: tx.latest})
 	if err == nil && item.Unread > 0 && isSmallHead(item) && tx.outer == nil {
@@ -78,7 +102,8 @@ func (tx *Tx) loadLocal(e *entry, withValue bool) (Item, error) {
 	return item, err
 }
 
-// absence returns the word for an absent key.
+// absence returns the stamp that WATCH keeps for a key that does not exist: see [Source.Absence]. For
+// a key of another partition, that has come with its fetched state.
 func (tx *Tx) absence(e *entry) string {
 	if s := tx.state(e); s != nil {
 		return s.Absence

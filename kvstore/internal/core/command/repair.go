@@ -7,26 +7,33 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// A script of release 0.3.0 writes the pages of a collection below the key of database 0, whichever
-// database the head is in. Such pages are misplaced. Package replica finds them, and this file
-// has the writes that make their collections whole again.
+// This file repairs the damage from a bug of release 0.3.0. The key of a collection's page contains
+// the stored key of the collection, with its database. A script of that release always put database 0
+// there. So if it wrote a large list q in database 1, the pages were stored as those of q in database
+// 0, and the list cannot find them. Such pages are misplaced. Package replica searches for them, and
+// this file has the writes that move them to their place.
 
-// Misplaced returns the stored key below which release 0.3.0 has misplaced the pages of a head.
+// Misplaced takes the stored key of a collection, and returns the key of the same name in database 0.
+// Scripts of release 0.3.0 have wrongly stored the collection's pages as belonging to that key.
 func Misplaced(head []byte) []byte { return UserKey(head[1:]) }
 
-// NoneMisplacedKey is a stored key. A partition has it once all its collections outside
-// database 0 were found whole, and no node can misplace a page any more.
+// NoneMisplacedKey is a stored key which records that a partition needs no [Repair], so that later
+// primaries need not search it again. The primary writes it once it has found all collections outside
+// database 0 intact, and no node of release 0.3.0 can damage one any more.
 var NoneMisplacedKey = []byte{pagekey.RecoverySpace, 0}
 
-// Repair is one log entry of the work on a damaged collection. It does nothing if the head no longer
-// names the generation, for example because a client has deleted the key.
+// Repair is the work that mends a collection whose pages a script of release 0.3.0 has stored under a
+// wrong key: see [Misplaced]. It is one log entry, so a large collection may take several. It does
+// nothing if the key no longer has this collection, for example because a client has deleted it.
 type Repair struct {
 	// Head is the stored key of the collection. It is nil in the repair that writes [NoneMisplacedKey].
 	Head       []byte
-	Generation uint64
-	// Pages are misplaced pages. Each moves to its place, unless a page is there already.
+	Generation uint64 // tells the damaged collection from a later one under the same key
+	// Pages were found under the wrong key, or in the log. Each is written under its right key, unless
+	// a page is there already, and is deleted under the wrong one.
 	Pages []collection.Page
-	// Rebuild writes a sorted set again from one of its trees, if that one is whole and the other is not.
+	// Rebuild is for a sorted set, which has its members twice: in a tree by score, and in one by
+	// member. If only one of the trees is intact, the set is written again from that one.
 	Rebuild bool
 }
 

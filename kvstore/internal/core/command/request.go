@@ -10,17 +10,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// MaxRequestBytes limits the arguments of a request.
+// MaxRequestBytes limits the total size of the arguments of a request with Redis commands.
 const MaxRequestBytes = 3 << 20
 
 // Request is the request of a client after it has passed all checks that need no stored data. It also
-// has what follows from the rows of its commands, for example that "SET a 1" writes the key a.
+// has what the command table says about its commands, for example that "SET a 1" writes the key a.
 // [Request.Parse] makes one.
 //
 // Invariants:
-//   - Each command has a row, and a number of arguments that the row takes. The rights cover it.
+//   - Each command has a [Spec], and a number of arguments that fits it. The client's rights cover it.
 //   - Keys has every key that the commands name, and none is empty or too long.
-//   - A request with an ID has no scripts. One that Calls has only that command.
+//   - A request with an ID has no scripts. If Calls is set, the request has only one command.
 type Request struct {
 	message.Request
 	Needs
@@ -33,21 +33,25 @@ type Request struct {
 	OtherDatabases bool
 	// Calls is set if the command runs a method of an application's object: see [Call].
 	Calls bool
-	// Reserves is set if the commands are [api.OpReserve], which only makes other writers wait.
+	// Reserves is set if the commands are [api.OpReserve]. Such a request changes no key. It only
+	// makes other writers of its keys wait for about a second.
 	Reserves bool
 	// HasScripts is set if a command is a script.
 	HasScripts bool
-	// Extends is set if the request's [Group] may lock the keys that the scripts use without declaring
-	// them, and run them again. Only the client's node sets it, because only that knows the rights to
-	// these keys.
+	// Extends allows the request's [Group] to add keys to it. If a script uses keys that it has not
+	// declared in KEYS, the group locks these too, and runs the script again: see [Group.Extend]. Only
+	// the node to which the client is connected sets it, because only that node can check the client's
+	// rights to further keys.
 	Extends bool
 
-	// serial is set if the request has the command [Serial].
+	// serial is set if the request has the command [Serial]. The partition then stores its answer in
+	// place of the answer to the client's previous request.
 	serial bool
-	// owner is the argument of the command [Owner], or nil.
+	// owner is the argument of the command [Owner], or nil. It says whose reserved keys the request
+	// may use.
 	owner []byte
-	// answerKey is the stored key under which the partition remembers the answer, so that it can answer
-	// a repetition without executing it. It is set for a write with an ID, and for a [Call].
+	// answerKey is the stored key under which the partition keeps the answer, so that it can answer a
+	// retry without executing it again. It is set for a write with an ID, and for a [Call].
 	answerKey []byte
 	// rights are those of the client, or nil for all rights.
 	rights Rights
@@ -113,7 +117,7 @@ func (r *Request) checkSize() error {
 	for _, args := range r.Commands {
 		items += 1 + len(args)
 		if isOperation(args) {
-			args = args[1:3] // only the key and the value count
+			args = args[1:3] // of an operation, only the key and the value count
 		}
 		for _, arg := range args {
 			size += len(arg)
@@ -150,7 +154,8 @@ func (r *Request) checkID() error {
 	return nil
 }
 
-// add checks one command, and adds its keys and its needs to the request.
+// add checks one command, and adds its keys and its [Needs] to the request. first is set for the
+// request's first command.
 func (r *Request) add(args message.Args, first bool, rights Rights) error {
 	if len(args) == 0 {
 		return refuse("commands: one is empty")
@@ -162,7 +167,7 @@ func (r *Request) add(args message.Args, first bool, rights Rights) error {
 			r.Label = string(spec.Op)
 		}
 	}
-	// Only the commands of Redis may be written in any case.
+	// The names of Redis commands are case-insensitive. Those of internal commands are not.
 	if spec == nil || spec.Internal() && string(args[0]) != spec.Name {
 		name := bytes.TrimPrefix(args[0], []byte(message.OperationPrefix))
 		return refuse("op: unknown operation %.64q: use get, head, set, delete, increment, append, expire, check or reserve", name)
@@ -182,7 +187,8 @@ func (r *Request) add(args message.Args, first bool, rights Rights) error {
 			return err
 		}
 		if r.ID != nil && (spec.Op == api.OpGet || c.Report) {
-			r.Rewrites = true // the remembered answer contains the value
+			// The answer is stored for retries, and contains the value. So it needs disk space.
+			r.Rewrites = true
 		}
 	} else {
 		r.Operations = false
@@ -221,7 +227,8 @@ func (r *Request) add(args message.Args, first bool, rights Rights) error {
 	return nil
 }
 
-// blame adds to an error which command has failed, if there are several.
+// blame adds the index of the failed command to an error, as the detail "command". It adds nothing if
+// the request has only one command.
 func blame(err error, command, commands int) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && commands > 1 {
 		return e.With("command", strconv.Itoa(command))

@@ -7,15 +7,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Rights are what a client may do. The errors are of package api.
+// Rights are what a client may do. Each method returns nil, or the error of package api to send to the
+// client.
 type Rights interface {
 	Check(role api.Role) error
 	CheckKey(role api.Role, key []byte) error
 	CheckDatabase(database int) error
 }
 
-// Allow returns an error unless the rights cover the command, and the database that it names, if
-// any. nil stands for all rights.
+// Allow returns an error unless the client's rights cover the command: its keys, and any database that
+// it names, as MOVE does. nil stands for all rights.
 func (s *Spec) Allow(rights Rights, args message.Args) error {
 	role := api.RoleReadOnly
 	if s.Writes() {
@@ -30,7 +31,8 @@ func (s *Spec) Allow(rights Rights, args message.Args) error {
 		}
 	}
 	switch {
-	case s.Op == OpCall: // a method can reach any object through a timer
+	// Rights to the object's key are not enough: a method can set a timer that calls any other object.
+	case s.Op == OpCall:
 		return rights.Check(api.RoleAdmin)
 	case s.Keys == Keys{}, s.Keys.Movable() && s.FirstKey(args) == nil:
 		return rights.Check(role)
@@ -49,11 +51,13 @@ func (s *Spec) Allow(rights Rights, args message.Args) error {
 
 var lockPrefix = []byte(api.LockKey(""))
 
-// LockName is the inverse of [api.LockKey]. It returns false for other keys.
+// LockName returns the name of the lock that is stored under a key, such as "job" for "lock/job". It
+// is the inverse of [api.LockKey], and returns false for other keys.
 func LockName(key []byte) (name []byte, ok bool) { return bytes.CutPrefix(key, lockPrefix) }
 
-// AllowLock returns an error unless the rights cover the name of a lock, or its key. Rights to the
-// name give no other access to the key.
+// AllowLock returns an error unless the client may use a lock. Rights to its name, such as "job", are
+// enough, and so are rights to its key "lock/job". Rights to the name do not let the client read or
+// write that key in other ways.
 func AllowLock(rights Rights, role api.Role, name string) error {
 	err := rights.CheckKey(role, []byte(name))
 	if err != nil && rights.CheckKey(role, []byte(api.LockKey(name))) == nil {

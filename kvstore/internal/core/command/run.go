@@ -8,15 +8,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// This file evaluates a [Request].
+// This file evaluates a [Request]: it runs the commands in order, and checks the limits on their
+// writes and replies.
 
+// evaluate implements [Work]. A request that only reads one key, such as a GET, may ignore writes that
+// are not committed yet: see [Want.Latest].
 func (r *Request) evaluate(tx *Tx, dst []reply) (Outcome, error) {
 	readsOneKey := !r.Writes && len(r.Keys) <= 1
 	tx.latest = !readsOneKey
 	return tx.execute(r, dst)
 }
 
-// execute runs the commands of a request, unless the partition remembers that it has run them before.
+// execute runs the commands of a request. If the request is a retry of one that has been executed, it
+// returns the stored answer instead: see [Tx.runOnce].
 func (tx *Tx) execute(r *Request, dst []reply) (Outcome, error) {
 	tx.begin(r)
 	if r.runsOnce() {
@@ -26,13 +30,18 @@ func (tx *Tx) execute(r *Request, dst []reply) (Outcome, error) {
 	return outcome, tx.failure
 }
 
-// begin makes tx the transaction of a request, in the database that the client has selected.
+// begin prepares tx for the commands of a request, and selects the database in which they start.
 func (tx *Tx) begin(r *Request) {
 	tx.request = r
 	tx.space = SpaceOf(r.Database)
 }
 
-// run runs the commands. It checks the limits after each, before copies of values add up.
+// run runs the commands of the request in order, and appends their replies. The first error refuses
+// the whole request. It checks the size limits after each command, so that a request which copies a
+// large value many times is stopped before it has used much memory.
+//
+// The outcome is empty if tx has failed, or if [maxIncompleteScripts] is reached. The caller checks
+// both.
 func (tx *Tx) run(replies []message.Reply) Outcome {
 	commands := tx.request.Commands
 	answerBytes, items := 0, 0
@@ -57,7 +66,9 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 	return tx.outcome(replies)
 }
 
-// runCommand runs a command, with the dates of its first key.
+// runCommand runs one command. Before that, it chooses whose time of day the command uses: that of the
+// primary of its first key, see [Tx.dayOffsetOf]. Afterwards, it records the errors of the collections
+// that the command has opened.
 func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
 	tx.dayOffset = tx.now.DayOffset
 	if tx.outer != nil || tx.remote != nil {
@@ -78,6 +89,7 @@ func replyBytes(r *message.Reply) int {
 	return message.Size(*r)
 }
 
+// countItems returns the number of items in a reply, including those of nested lists.
 func countItems(r reply) int {
 	n := len(r.Items)
 	for _, item := range r.Items {
@@ -104,7 +116,8 @@ func (tx *Tx) checkLimits(answerBytes, items int) error {
 	return nil
 }
 
-// refuse returns an outcome that only deletes expired items.
+// refuse returns the outcome of a request that fails with err. It drops the writes of the commands,
+// and keeps only the deletions of the expired values that they have come across.
 func (tx *Tx) refuse(err error) Outcome {
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok {

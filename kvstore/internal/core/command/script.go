@@ -13,59 +13,69 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// OpScript is the operation of a script that may write.
+// OpScript is the [Spec.Op] of the commands that run a script which may write, such as EVAL.
 const OpScript api.Op = "script"
 
-// Scripts runs the scripts of a request.
+// Scripts runs Lua scripts for the commands of a request. The node that evaluates the request provides
+// it, because this package has no interpreter and no clock.
 type Scripts interface {
-	// Run returns the reply of a script. An error undoes the request.
+	// Run runs a script, and returns its reply. An error undoes the request.
 	Run(s *Script) (message.Reply, error)
-	// Admit returns an error if the partition of a key has no room for the operation.
+	// Admit returns an error if the disks of a key's partition are too full for a write of the kind
+	// op. A script asks for each value that it stores, because its writes are not known beforehand.
 	Admit(op api.Op, key []byte) error
-	// Overdue reports whether the evaluation has run for so long that a group should begin no further
-	// script. Its members would otherwise all wait for the slow ones among them.
+	// Overdue reports whether the evaluation has run for so long that a [Group] should start no
+	// further script. The group then fails, and its members run in smaller groups, so that fast ones
+	// need not wait for slow ones.
 	Overdue() bool
 }
 
-// scriptRuns is what a transaction keeps from the scripts that have run in it.
+// scriptRuns is what a [Tx] records about the scripts that have run in it.
 type scriptRuns struct {
-	// replyItems is how much of [message.MaxItems] the replies of the request have used or may use. The
-	// next script gets the rest. It is 0 before the first script.
+	// replyItems counts against [message.MaxItems], the limit on the items in all replies to a
+	// request. It is the items that the scripts so far have returned, plus an estimate for the other
+	// commands. The next script may return the rest. It is 0 before the first script.
 	replyItems int
-	// undeclared has an error for each script that has used keys which the request lacks. It is only
-	// filled for a request that [Request.Extends]. These keys have appeared absent, so the effects of the
-	// transaction are only a guess at those of the next run.
+	// undeclared has an error for each script that has used keys which its command does not name.
+	// These keys have wrongly appeared absent, so the effects of the Tx must not be committed. It is
+	// only filled if the request has [Request.Extends]. Any other request fails at the first such
+	// script.
 	undeclared []error
 }
 
-// Script is a script in a transaction. Its commands run in a transaction of their own, whose
-// effects pass to the request when the script has returned.
+// Script is one Lua script that a request runs, as the interpreter sees it. The interpreter calls
+// [Script.Begin], and then [Script.Call] for each redis.call. These commands run in a nested [Tx],
+// whose writes pass to the request only when the script has returned without an error.
 type Script struct {
 	Source     []byte
 	Keys, Args message.Args
-	// Seed decides the random numbers. If it is 0, [Scripts.Run] sets it.
+	// Seed seeds the random numbers, so that a script which is run again draws the same ones. It is 0
+	// before the first run, and [Scripts.Run] then chooses it.
 	Seed uint64
-	// ReadOnly refuses commands that write. [Scripts.Run] may set it.
+	// ReadOnly makes commands that write fail, as in EVAL_RO. [Scripts.Run] also sets it if the script
+	// declares itself read-only.
 	ReadOnly bool
-	// MaxItems limits the items of the reply, at all levels together.
+	// MaxItems limits the number of items in the script's reply, including those of nested lists.
 	MaxItems int
 	// Alone is set if the script is the only command of its request.
 	Alone bool
 
-	// outer is the transaction of the request, and inner that of the script.
+	// outer is the Tx of the request, and inner the nested one of the script.
 	outer *Tx
 	inner Tx
 	keys  keyUse
-	// published has the three words of each PUBLISH of the run.
+	// published has the name, the channel and the message of each PUBLISH or SPUBLISH in this run.
+	// publishedBytes is their size.
 	published      []reply
 	publishedBytes int
 }
 
-// These values of the detail "reason" mark errors of scripts. The message of both begins with an
-// error code of Redis.
+// These values of an error's detail "reason" mark it as that of a script. Its message then already
+// begins with an error code of Redis, such as ERR, so [Wording] adds none.
 const (
 	ReasonScript = "script"
-	// ReasonReadOnly is for a script that has failed after it tried to write and could not.
+	// ReasonReadOnly is for a read-only script that has failed after it tried to write. The client's
+	// node may have made it read-only, and can then tell the client why.
 	ReasonReadOnly = "script_read_only"
 )
 
@@ -74,13 +84,15 @@ func ScriptError(format string, args ...any) *api.Error {
 	return refuse(format, args...).With("reason", ReasonScript)
 }
 
-// ErrNoScript is returned for a digest whose script the client's node does not know.
+// ErrNoScript is the answer to EVALSHA if the node to which the client is connected does not know the
+// script.
 var ErrNoScript = ScriptError("NOSCRIPT No matching script. Please use EVAL.")
 
-// ReadOnlyText is the error of a command that writes in a script that may not.
+// ReadOnlyText is the error that a read-only script gets for a command that writes.
 const ReadOnlyText = "ERR Write commands are not allowed from read-only scripts."
 
-// noScript runs EVALSHA. The client's node replaces that with EVAL if it knows the script.
+// noScript implements EVALSHA, and always fails. The client's node replaces EVALSHA with EVAL if it
+// knows the script, so only unknown ones get here.
 func noScript(*Tx, args) (reply, error) { return reply{}, ErrNoScript }
 
 // FirstScript returns the source of the first script of a request, or nil.
@@ -118,18 +130,23 @@ func eval(tx *Tx, a args) (reply, error) {
 	if tx.host.Scripts == nil {
 		return reply{}, refuse("this node runs no scripts")
 	}
-	if tx.scripts.replyItems == 0 { // room for the replies of the other commands
+	// Leave room for the replies of the other commands. Estimate one item for each argument.
+	if tx.scripts.replyItems == 0 {
 		for _, other := range tx.request.Commands {
 			tx.scripts.replyItems += len(other)
 		}
 	}
 	s.MaxItems = message.MaxItems - tx.scripts.replyItems
-	tx.latest = true // two reads of one key must not see a commit between them
+	// A script with one key may read it twice, first its metadata and then its value. If it saw only
+	// committed writes, a commit between the two reads could show it two different states.
+	tx.latest = true
 	r, err := tx.host.Scripts.Run(s)
 	if tx.failure == nil && len(s.keys.missing) > 0 {
 		isThis := func(other args) bool { return &other[0] == &a[0] }
 		undeclared := s.errUndeclared(slices.IndexFunc(tx.request.Commands, isThis))
-		if tx.request.Extends { // the later scripts run on these writes, and so find their keys too
+		// The request's group will run it again with the missing keys. Go on with this script's
+		// writes, so that the later scripts reveal their missing keys in the same run.
+		if tx.request.Extends {
 			tx.scripts.undeclared = append(tx.scripts.undeclared, undeclared)
 			s.keep()
 			return reply{}, nil
@@ -145,7 +162,8 @@ func eval(tx *Tx, a args) (reply, error) {
 	return r, nil
 }
 
-// Begin begins a run of the script, and drops the effects of an earlier one.
+// Begin starts a run of the script, and drops the writes and messages of any earlier one. The
+// interpreter may need several runs, for example a second one with higher limits.
 func (s *Script) Begin() {
 	s.published = nil
 	s.publishedBytes = 0
@@ -153,10 +171,12 @@ func (s *Script) Begin() {
 	s.inner.random = rand.NewPCG(s.Seed, 0)
 }
 
-// Written returns the memory of the effects and the messages so far.
+// Written returns about how many bytes the script's writes and published messages take so far. The
+// interpreter counts them against the script's memory limit.
 func (s *Script) Written() int { return s.inner.written + s.publishedBytes }
 
-// keep passes the last state of each written key to the request.
+// keep passes the writes of the script to the [Tx] of its request. For each key, it passes only the
+// last state. So a script that increments a counter a thousand times logs one write.
 func (s *Script) keep() {
 	for _, e := range s.inner.effects {
 		if pagekey.Is(e.Key) {
@@ -165,7 +185,7 @@ func (s *Script) keep() {
 		}
 		last := s.inner.storedEntry(e.Key)
 		if !last.known {
-			continue // an earlier effect has passed the key
+			continue // the key was passed on for an earlier effect, which has cleared known below
 		}
 		if last.Found {
 			s.outer.put(s.outer.storedEntry(e.Key), last.Type, last.Data, last.Expires)
@@ -176,14 +196,15 @@ func (s *Script) keep() {
 	}
 }
 
-// outerView is the [Source] of a script: the selected database, as the request sees it.
+// outerView is the [Source] from which a script reads. It has the keys of the selected database, with
+// the writes of the request's earlier commands.
 type outerView Script
 
 func (s *outerView) Item(stored []byte, want Want) (item Item, err error) {
 	key := stored[1:]
 	switch {
 	case s.keys.isMissing(key):
-		item = Item{} // it appears absent, and the request is repeated with it
+		item = Item{} // an undeclared key appears absent, and the script will run again with it
 	case want.Value:
 		item = s.outer.Get(key)
 	default:
@@ -195,12 +216,14 @@ func (s *outerView) Item(stored []byte, want Want) (item Item, err error) {
 	return item, s.outer.failure
 }
 
+// Absence implements [Source]. Only WATCH needs its result, and scripts cannot watch keys.
 func (*outerView) Absence([]byte) string { return "" }
 
 func failed(text string) reply { return reply{Kind: message.Error, Bytes: []byte(text)} }
 
-// Call executes a command for the script, which does not change the arguments afterwards. A command
-// that fails replies with a [message.Error]. An error must end the script.
+// Call executes one redis.call or redis.pcall of the script. The caller must not change the arguments
+// afterwards. If the command fails, as with WRONGTYPE, the reply is a [message.Error], which the
+// script may handle. If Call returns an error, the interpreter must end the script.
 func (s *Script) Call(a args) (reply, error) {
 	spec := lookup(a[0])
 	switch {
@@ -237,7 +260,8 @@ const (
 	wrongArityText = "ERR Wrong number of args calling Redis command from script"
 )
 
-// callWithoutRow replies to a command that is not in the table. A script has TIME, PING and ECHO too.
+// callWithoutRow replies to a script's command that is not in the command [table]. It implements TIME,
+// PING and ECHO, which use no keys, and replies with an error to all others.
 func (s *Script) callWithoutRow(a args) reply {
 	name := a[0]
 	switch {
@@ -258,14 +282,16 @@ func (s *Script) callWithoutRow(a args) reply {
 	}
 }
 
-// leavesDatabase reports whether a command names a database. Only the client's node knows the rights
-// to it.
+// leavesDatabase reports whether a command names a database, as MOVE and COPY with DB do. A script may
+// not run those. Only the client's node knows which databases the client may use, and the script may
+// run on another node.
 func leavesDatabase(spec *Spec, a args) bool {
 	_, _, names := spec.Target(a)
 	return names
 }
 
-// run runs a command that has passed the checks, and asks for disk space for what it stores.
+// run runs a command of the script that has passed the checks of [Script.Call]. If the command stores
+// a value and the disks are too full for it, the whole request fails.
 func (s *Script) run(spec *Spec, a args) (reply, error) {
 	tx := &s.inner
 	earlier := len(tx.effects)

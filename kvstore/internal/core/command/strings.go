@@ -7,9 +7,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// These commands read and write whole values.
+// This file has the commands that read or write whole strings, such as GET, SET and MSET.
 
-// valueOf returns the string of a key, or nil if it has none.
+// valueOf returns the reply with the value of a key. That is the nil reply if the key is absent or has
+// no string.
 func valueOf(item Item) reply {
 	if !item.Found || item.Type != valuetype.String {
 		return reply{}
@@ -126,22 +127,26 @@ func set(tx *Tx, a args) (reply, error) {
 // options are those of SET and GETEX.
 type options struct {
 	nx, xx, get bool
-	// untimed is the option that excludes a time: KEEPTTL or PERSIST.
+	// untimed is set by the option that cannot be combined with a time: KEEPTTL for SET, and PERSIST
+	// for GETEX.
 	untimed bool
 	time    []byte
 	unit    unit
 }
 
-// takesTime reports whether a time in a unit may follow. It may replace one in the same unit.
+// takesTime reports whether an option with a time in this unit, such as EX, may follow those parsed so
+// far. As in Redis, "EX 1 EX 2" is valid and the last one counts, but "EX 1 PX 2" is not.
 func (o *options) takesTime(u unit) bool { return !o.untimed && (o.time == nil || u == o.unit) }
 
+// parseOptions parses the options of SET or GETEX. untimed is the command's option that cannot be
+// combined with a time: "KEEPTTL" or "PERSIST".
 func parseOptions(a args, untimed string) (o options, err error) {
 	for ; len(a) > 0; a = a[1:] {
 		u := Find(units, a[0])
 		switch {
 		case u != nil && len(a) > 1 && o.takesTime(*u):
 			a = a[1:]
-			o.time = append([]byte{}, a[0]...) // not nil, even if it is empty
+			o.time = append([]byte{}, a[0]...) // nil would mean "no time", also for an empty argument
 			o.unit = *u
 		case Is(a[0], "NX") && !o.xx:
 			o.nx = true
@@ -171,7 +176,7 @@ func setEx(u unit) func(*Tx, args) (reply, error) {
 	}
 }
 
-// checkPairs returns an error if the last key has no value.
+// checkPairs returns an error if the last key of an MSET or MSETNX has no value.
 func checkPairs(a args) error {
 	if len(a)%2 == 0 {
 		return ErrArity(string(bytes.ToLower(a[0])))
@@ -202,11 +207,13 @@ func msetNX(tx *Tx, a args) (reply, error) {
 	return message.Flag(true), err
 }
 
-// String implements [datatype.Tx].
+// String implements [datatype.Tx]. It returns the string of a key, or an error if the key has a
+// collection.
 func (tx *Tx) String(key []byte) (value []byte, found bool, err error) {
 	item, err := tx.getString(key)
 	return item.Data, item.Found, err
 }
 
-// SaveString implements [datatype.Tx].
+// SaveString implements [datatype.Tx]. It stores a string for a key that the command has read, and
+// keeps the expiry.
 func (tx *Tx) SaveString(key, value []byte) { tx.Edit(key, value, tx.Metadata(key).Expires) }

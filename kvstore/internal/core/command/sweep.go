@@ -1,7 +1,9 @@
 package command
 
-// Sweep is the work that deletes those of some keys whose values have expired. It frees the space of
-// values that no client reads any more. The keys are stored keys, and may be those of remembered answers.
+// Sweep is the work that deletes expired values, which would otherwise keep their space until a client
+// reads them. It has the stored keys to check. These may be keys of clients, or those of the answers
+// that are stored for retries. A key that has not expired, for example because it was set again
+// meanwhile, stays as it is.
 type Sweep [][]byte
 
 // Plan returns the plan that executes the sweep.

@@ -13,21 +13,24 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Item is the state of a key.
+// Item is the state of a key: whether it exists, and its type, value, expiry and version.
 type Item struct {
 	Found bool
 	Type  valuetype.Type
-	// Data are a string, or the head of a collection.
+	// Data is the value of a string. For a collection, such as a hash or a list, it is the head: the
+	// encoded root of its tree.
 	Data []byte
-	// Unread is the size of a value that was not read. Data is then nil.
+	// Unread is the size of the value if only the metadata were read, as for EXISTS. Data is then nil.
 	Unread int
-	// Expires is a time on the cluster's clock, or 0.
+	// Expires is when the value expires, in milliseconds on the cluster's clock, or 0 for never.
 	Expires uint64
-	// Version is the position of the write. It is zero in the transaction that wrote the value.
+	// Version is the position in the log of the write that has stored the value. It is zero in the
+	// [Tx] that writes the value, because that write is not in the log yet.
 	Version partition.Position
 }
 
-// ItemOf returns the state of a key after an effect of the log entry at a position.
+// ItemOf returns the state that a key has after the write e. at is the position of the log entry that
+// has e.
 func ItemOf(e effect.Effect, at partition.Position) Item {
 	if e.Kind == effect.Delete {
 		return Item{}
@@ -38,7 +41,8 @@ func ItemOf(e effect.Effect, at partition.Position) Item {
 // Expired reports whether the item has a value that counts as absent at this time.
 func (i Item) Expired(clock uint64) bool { return i.Found && i.Expires != 0 && i.Expires <= clock }
 
-// Version returns the position of a write in the form that clients see, or "" for zero.
+// Version formats a position in the log as the version that clients see. For example, entry 7 from the
+// primary of epoch 1 is "1.7". It returns "" for the zero position.
 func Version(at partition.Position) string {
 	if at == (partition.Position{}) {
 		return ""
@@ -50,42 +54,55 @@ func Version(at partition.Position) string {
 	return string(b)
 }
 
-// Want says what a transaction needs of a key.
+// Want says what a [Tx] needs of a key that it asks its [Source] for.
 type Want struct {
-	// Value is false if the size of the value is enough.
+	// Value asks for the value. Without it, the source may return only the metadata, with the size of
+	// the value in [Item.Unread].
 	Value bool
-	// Latest is false if the request only reads this key. It may then take effect before writes
-	// that are not committed yet.
+	// Latest asks for the state after all writes in the log, including those that are not committed
+	// yet. It is false for a request that only reads this one key, such as a GET. The clients of those
+	// writes have no answer yet, so the read may take effect before them, and need not wait for their
+	// commit.
 	Latest bool
 }
 
-// Source has the keys of a partition. They are encoded for the log, and valid during the call.
+// Source is where a [Tx] reads the keys that it has not written itself. For a client's request, that
+// is the partition on its primary. The methods get stored keys (see [StoredKey]), and must not keep
+// them after they return.
 type Source interface {
 	// Item returns the state of a key. An error ends the evaluation.
 	Item(key []byte, want Want) (Item, error)
-	// Absence returns a word for an absent key. It stays the same at most until the key is set.
+	// Absence returns the stamp of a key that does not exist: a string that WATCH keeps in place of a
+	// version, see [Stamp]. The stamp must change if the key is set, so that EXEC notices a key that
+	// was created and deleted again. It may also change without a write, which only makes an EXEC
+	// fail.
 	Absence(key []byte) string
 }
 
-// Time is the moment of a transaction, in milliseconds.
+// Time is the moment at which a plan is evaluated. The caller passes it in, because this package reads
+// no clock and has no randomness of its own.
 type Time struct {
-	// Clock is the cluster's clock. Adding DayOffset gives the time since 1970.
+	// Clock is the cluster's clock in milliseconds, by which values expire. It is not the time of day.
+	// Adding DayOffset gives the Unix time in milliseconds, as this node measures it.
 	Clock     uint64
 	DayOffset int64
-	// Seed differs for each evaluation in the cluster, and decides its random numbers.
+	// Seed differs for each evaluation in the cluster. It seeds the random numbers of commands such as
+	// SPOP.
 	Seed uint64
 }
 
-// maxLoaded limits the values that one request reads.
+// maxLoaded limits the total bytes of the values that one request reads, and so the memory that it
+// holds.
 const maxLoaded = 4 * api.MaxAnswerBytes
 
-// Tx is the view that the commands of one request have of their keys. It shows their own writes,
-// and collects them as effects. An expired value counts as absent, and its deletion becomes an
-// effect, so that a later primary with a slower clock does not see the value again.
+// Tx is the view that the commands of one request have of their keys, during one evaluation. It shows
+// their own writes, and collects them as effects for the log. For example, "INCR n" calls Get and then
+// Put, which records the effect "n is 6". An expired value counts as absent, and its deletion becomes
+// an effect, so that a later primary with a slower clock does not see the value again.
 //
-// Its methods return no errors. After a failure keys appear absent, and [Tx.Evaluate] reports the
-// failure in place of the reply. The zero value is ready to use, and can be used again when its
-// last effects are no longer needed.
+// Its methods return no errors of the source. After such a failure keys appear absent, and
+// [Tx.Evaluate] reports the failure in place of the reply. The zero value is ready to use, and can be
+// used again when its last effects are no longer needed.
 //
 // Invariants:
 //   - A Tx changes nothing but itself. Applying its effects in order gives the state that it shows.
@@ -94,88 +111,98 @@ const maxLoaded = 4 * api.MaxAnswerBytes
 //   - written is the sum of [cost] or [pageCost] over the effects.
 type Tx struct {
 	inherited
-	// source has the keys as they were before this transaction.
+	// source has the keys as they were before this Tx.
 	source Source
-	// outer is the transaction in which this one is nested, or nil: see [Tx.nested].
+	// outer is the Tx in which this one is nested, or nil: see [Tx.nested].
 	outer *Tx
-	// remote has the keys that were fetched from other partitions, by name. Only the outermost
-	// transaction of a [Group] has it.
+	// remote has the keys that were fetched from their primaries before the evaluation, by name: see
+	// [Remote]. Only the outermost Tx of a [Group] has it.
 	remote map[string]*Remote
-	// group is set in the transaction of one member of a group.
+	// group is set if this Tx runs one member of a [Group] with others.
 	group *groupRun
 
-	// latest is [Want.Latest] for the next read.
+	// latest makes the next read see the writes that are not committed yet: see [Want.Latest].
 	latest bool
-	// keepsExpired is [Fetch.KeepsExpired].
+	// keepsExpired makes reads return expired values instead of deleting them: see
+	// [Fetch.KeepsExpired].
 	keepsExpired bool
-	// dayOffset converts the dates of the current command: see [Tx.dayOffsetOf].
+	// dayOffset converts between the cluster's clock and Unix time for the current command: see
+	// [Tx.dayOffsetOf].
 	dayOffset int64
-	// random is nil until it is needed.
+	// random generates the random numbers. It is nil until a command needs one, except in a script.
 	random *rand.PCG
 
 	keys    usedKeys
 	pages   usedPages
 	scripts scriptRuns
 
-	// effects are all effects, and expired those that delete expired values.
+	// effects are all writes so far, in order. expired are those of them that delete expired values.
 	effects []effect.Effect
 	expired []effect.Effect
-	// changes is set if a command has written.
+	// changes is set if a command has written a key. Deleting an expired value does not count.
 	changes bool
 	// loaded is the size of the values that were read, and written that of the effects, in bytes.
 	loaded, written int
-	// unversioned are the results that report the version of a write of this transaction. A version is
-	// the position of the log entry, so it is only known after the append: see [Outcome.Written].
+	// unversioned are the results that must report the version of a value that this Tx has written. A
+	// version is the position of the log entry, so it is only known after the append: see
+	// [Outcome.Written].
 	unversioned []*api.Result
 	// validUntil is the earliest expiry among the values that were read.
 	validUntil uint64
-	// failure is an error of the source, and refusal a limit that was passed.
+	// failure ends the evaluation without an outcome, for example after an error of the source.
+	// refusal is set when the request has passed a size limit, and becomes its answer.
 	failure error
 	refusal *api.Error
 }
 
-// inherited is the part of a [Tx] that a nested transaction takes over. It is copied as a whole, so a
-// field that is added here reaches scripts and the members of groups too.
+// inherited is the part of a [Tx] that a nested one takes over: see [Tx.nested]. It is copied as a
+// whole, so a field that is added here reaches scripts and the members of groups too.
 type inherited struct {
 	host *Host
 	now  Time
 	// request is the one whose commands run. It is nil for the store's own work.
 	request *Request
-	// space is the key space of the selected database.
+	// space is the first byte of the stored keys in the selected database: see [SpaceOf].
 	space byte
-	// firstRun is [Group.firstRun], or 0 outside a group.
+	// firstRun is the clock that TIME reports to scripts if their [Group] has been evaluated before,
+	// and otherwise 0. The field of the same name in Group says why.
 	firstRun uint64
 }
 
-// nested returns a transaction within tx, which reads the keys of tx through a source. Its effects
-// reach tx only if the caller passes them on. So a script that fails, or a member of a group that is
-// refused, can be dropped without undoing anything.
+// nested returns a Tx within tx, for a script or for one member of a [Group]. source must read the
+// keys from tx, so that the nested Tx sees what tx has written. Its own effects reach tx only if the
+// caller passes them on. So a script that fails, or a member that is refused, can be dropped without
+// undoing anything.
 func (tx *Tx) nested(source Source) Tx {
 	return Tx{inherited: tx.inherited, source: source, outer: tx, validUntil: math.MaxUint64}
 }
 
-// usedKeys has an entry for each key that a transaction has read or written.
+// usedKeys has an [entry] for each key that a [Tx] has read or written.
 type usedKeys struct {
 	// first is the entry of the first key, and buffer the memory for its name. Most requests have one
 	// short key, and so need no allocation.
 	first  entry
 	buffer [64]byte
-	// others are by stored key. The map is made with room for the expected number of keys.
+	// others has the entries of all further keys, by stored key. The map is made on first use, with
+	// room for expected keys.
 	others   map[string]*entry
 	expected int
 }
 
-// entry is a key in a transaction.
+// entry is what a [Tx] knows of one key: its state, including the writes of that Tx. It has nothing to
+// do with an entry of the log.
 type entry struct {
 	Item
-	key []byte // encoded for the log
+	key []byte // the stored key: see [StoredKey]
 	// known is set once the key was read or written. Item is valid only then.
 	known bool
-	// set is one more than the index in Tx.effects of the effect that gave the key its value, or 0.
+	// set is one more than the index in Tx.effects of the effect that has given the key its value. It
+	// is 0 if no command of this Tx has done so. [Tx.edit] uses it to change that effect in place.
 	set int
 }
 
-// entry returns the entry of a key in a space, and adds it if necessary. It reads nothing.
+// entry returns the [entry] of a key in the database with this key space, and adds one if the key is
+// new to tx. It does not read the key.
 func (tx *Tx) entry(space byte, key []byte) *entry {
 	used := &tx.keys
 	if used.first.key == nil {
@@ -197,7 +224,7 @@ func (tx *Tx) entry(space byte, key []byte) *entry {
 	return e
 }
 
-// storedEntry is like entry, for a key that is encoded for the log.
+// storedEntry is like [Tx.entry] for a stored key, whose first byte is its space.
 func (tx *Tx) storedEntry(stored []byte) *entry { return tx.entry(stored[0], stored[1:]) }
 
 func appendKey(dst []byte, space byte, key []byte) []byte {
@@ -205,7 +232,8 @@ func appendKey(dst []byte, space byte, key []byte) []byte {
 	return append(dst, key...)
 }
 
-// read returns the state of a key, and asks the source if necessary.
+// read returns the state of a key, and asks the source if tx does not know it yet. Without withValue,
+// the result may have only the metadata. An expired value is deleted, and appears absent.
 func (tx *Tx) read(e *entry, withValue bool) Item {
 	if e.known && (!withValue || e.Unread == 0) {
 		return e.Item
@@ -230,7 +258,8 @@ func (tx *Tx) read(e *entry, withValue bool) Item {
 	return e.Item
 }
 
-// checkExpiry deletes a value that has expired. Otherwise it notes how long the value stays valid.
+// checkExpiry deletes a value that has expired. For one that expires later, it lowers
+// [Outcome.ValidUntil] to that time.
 func (tx *Tx) checkExpiry(e *entry) {
 	switch {
 	case e.Expired(tx.now.Clock):
@@ -244,13 +273,14 @@ func (tx *Tx) checkExpiry(e *entry) {
 	}
 }
 
-// Get returns the state of a key of any type.
+// Get returns the state of a key of any type in the selected database, with its value.
 func (tx *Tx) Get(key []byte) Item { return tx.read(tx.entry(tx.space, key), true) }
 
-// Metadata is like Get, but need not read the value.
+// Metadata is like [Tx.Get], but may leave out the value, which saves reading it from the disk or from
+// another node. It suits a command such as EXISTS or TYPE.
 func (tx *Tx) Metadata(key []byte) Item { return tx.read(tx.entry(tx.space, key), false) }
 
-// getString is like Get, and returns an error for a collection.
+// getString is like [Tx.Get], but returns the WRONGTYPE error if the key has a collection.
 func (tx *Tx) getString(key []byte) (Item, error) {
 	item := tx.Get(key)
 	return item, item.need(valuetype.String)
@@ -270,7 +300,8 @@ func ErrWrongType(has, needs valuetype.Type) error {
 		With("reason", api.ReasonWrongType).With("type", has.String())
 }
 
-// Put gives a key a string, and reads nothing. The caller does not change the value afterwards.
+// Put gives a key a string value, without reading the old one. expires is a time on the cluster's
+// clock, or 0 for never. The caller must not change the value afterwards.
 func (tx *Tx) Put(key, value []byte, expires uint64) {
 	tx.put(tx.entry(tx.space, key), valuetype.String, value, expires)
 }
@@ -284,8 +315,9 @@ func (tx *Tx) put(e *entry, kind valuetype.Type, value []byte, expires uint64) {
 	e.set = len(tx.effects)
 }
 
-// Edit is like Put, for a value that derives from the present one and keeps its type. It replaces
-// the last Put of the key, so that many small edits of a large value are logged once.
+// Edit is like [Tx.Put] for a key that the command has read, and keeps its type. If the request has
+// already written the key, Edit changes that write instead of adding another. So a hundred SETBITs of
+// one large value in a MULTI log the value once.
 func (tx *Tx) Edit(key, value []byte, expires uint64) {
 	tx.edit(tx.entry(tx.space, key), value, expires)
 }
@@ -320,10 +352,13 @@ func (tx *Tx) write(e *entry, change effect.Effect) {
 	tx.written += cost(change)
 }
 
-// cost returns the size with which an effect counts against [maxEntry]. It is more than the storage counts.
+// cost returns how many bytes an effect counts against [maxEntry], the limit of a log entry. It
+// deliberately exceeds what the storage engine counts, so that an entry within the limit can always be
+// stored.
 func cost(e effect.Effect) int { return 2*len(e.Key) + len(e.Value) + 96 }
 
-// pageCost is like cost for a page or a marker. It is tighter, because one command may write thousands.
+// pageCost is like [cost] for the write of a collection's page or marker. It has a smaller safety
+// margin, because one command may write thousands of pages.
 func pageCost(e effect.Effect) int { return max(96, len(e.Key)+len(e.Value)+64) }
 
 func errLoaded() *api.Error {
@@ -334,7 +369,8 @@ func errValue(size int) *api.Error {
 	return api.Errorf(api.CodeTooLarge, "value: %d bytes, at most %d are allowed", size, api.MaxValueBytes)
 }
 
-// fail ends the evaluation, also from within a script or a member.
+// fail ends the evaluation with an error. It also fails each Tx in which this one is nested, so that
+// the error of a script or of a group's member ends the whole evaluation.
 func (tx *Tx) fail(err error) {
 	for level := tx; level != nil; level = level.outer {
 		level.failure = err

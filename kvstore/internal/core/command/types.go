@@ -14,7 +14,9 @@ const (
 	back  = datatype.Back
 )
 
-// typeRows are the commands of package datatype. They begin with [protocol.Collections].
+// typeRows are the rows of the command [table] for the data types beyond plain strings, most of which
+// package datatype implements. A cluster runs them only when it uses [protocol.Collections], which
+// came with release 0.3.0.
 var typeRows = []Spec{
 	{Load, 3, api.OpSet, oneKey, readsValue, noProof, loadPart},
 	{Digest, 3, api.OpGet, oneKey, readsValue, noProof, digest},
@@ -109,7 +111,7 @@ var typeRows = []Spec{
 	{"zinterstore", -4, api.OpSet, keyThenCount, readsValue, noProof, on(datatype.ZCombineStore(datatype.Intersection))},
 	{"zdiffstore", -4, api.OpSet, keyThenCount, readsValue, noProof, on(datatype.ZCombineStore(datatype.Difference))},
 
-	// Streams. The row of XREAD never waits.
+	// Streams. XREAD never waits here. Package blocking does the waiting for its option BLOCK.
 	{"xadd", -5, api.OpSet, oneKey, readsValue, provedByValue, on(datatype.XAdd)},
 	{"xsetid", -3, api.OpSet, oneKey, readsValue, noProof, on(datatype.XSetID)},
 	{"xdel", -3, api.OpDelete, oneKey, readsValue, provedByPositive, on(datatype.XDel)},
@@ -120,14 +122,15 @@ var typeRows = []Spec{
 	{"xread", -4, api.OpGet, afterStreams, readsValue, noProof, on(datatype.XRead)},
 	{"xinfo", -2, api.OpGet, afterSubcommand, readsValue, noProof, on(datatype.XInfo)},
 
-	// Types within strings
+	// Bit fields and HyperLogLogs, which are stored as strings
 	{"bitfield", -2, api.OpSet, oneKey, readsValue, noProof, on(datatype.BitField)},
 	{"bitfield_ro", -2, api.OpGet, oneKey, readsValue, noProof, on(datatype.BitField)},
 	{"pfadd", -2, api.OpSet, oneKey, readsValue, provedByOne, on(datatype.PFAdd)},
 	{"pfmerge", -2, api.OpSet, allKeys, readsValue, noProof, on(datatype.PFMerge)},
 	{"pfcount", -2, api.OpGet, allKeys, readsValue, noProof, on(datatype.PFCount)},
 
-	// Blocking pops. These rows never wait, as in a transaction of Redis.
+	// Blocking pops. Here they never wait, which is how Redis runs them inside MULTI. Package blocking
+	// does the waiting for the others.
 	{"blpop", -3, api.OpDelete, keysThenTimeout, readsValue, noProof, on(datatype.BPop(front))},
 	{"brpop", -3, api.OpDelete, keysThenTimeout, readsValue, noProof, on(datatype.BPop(back))},
 	{"blmpop", -5, api.OpDelete, timeoutThenCount, readsValue, noProof, on(datatype.BLMPop)},
@@ -138,16 +141,17 @@ var typeRows = []Spec{
 	{"bzmpop", -5, api.OpDelete, timeoutThenCount, readsValue, noProof, on(datatype.BZMPop)},
 }
 
-// on makes a function of package datatype fit the last column.
+// on turns a command of package datatype, which takes the interface [datatype.Tx], into a [Spec.Run].
 func on(run datatype.Command) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) { return run(tx, a) }
 }
 
-// ErrBeforeCollections is returned for a request that [Request.NeedsCollections] in an older cluster.
+// ErrBeforeCollections is returned for a command such as HSET during an upgrade from a release before
+// 0.3.0, until the cluster uses [protocol.Collections]. See [Request.NeedsCollections].
 var ErrBeforeCollections = api.Errorf(api.CodeConflict,
 	"commands: the cluster has this command only when it uses protocol version %d: upgrade all nodes first", protocol.Collections)
 
-// typeNames has the names of typeRows.
+// typeNames has the names of the commands in [typeRows].
 var typeNames = map[string]bool{}
 
 func init() {
@@ -158,7 +162,9 @@ func init() {
 
 func (s *Spec) needsCollections() bool { return typeNames[s.Name] }
 
-// NeedsCollections reports whether only a cluster with [protocol.Collections] can execute the request.
+// NeedsCollections reports whether only a cluster that uses [protocol.Collections] can execute the
+// request. That is so if it has one of the commands in [typeRows], such as HSET. It is also so for
+// Redis commands with a request ID, because earlier releases cannot store their answers for retries.
 func (r *Request) NeedsCollections() bool {
 	isNew := func(a args) bool { return Lookup(a[0]).needsCollections() }
 	return r.ID != nil && !r.Operations || slices.ContainsFunc(r.Commands, isNew)

@@ -12,12 +12,26 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A request has latches, locks and rights only for its keys. If a script uses others, they appear
-// absent, so that one run finds many. The run then fails and names them, and the client's node
-// repeats the request with these keys. A [Group] does that itself, and keeps its locks meanwhile.
+// This file lets a script use keys that it has not declared in KEYS. Redis allows that, and many
+// libraries rely on it. But this store must know the keys of a request beforehand, to check the
+// client's rights and to lock them. So it finds the keys by running the script, and then repeats it.
+// For example:
+//
+//	EVAL "return redis.call('GET', redis.call('GET', KEYS[1]))" 1 current
+//
+//  1. The script reads "user:7" from the key current, and then asks for user:7. That key is not
+//     declared, so it appears absent. The script goes on, so that one run can reveal many such keys.
+//  2. The request fails with an error that names user:7, and its writes are dropped.
+//  3. The client's node calls [Repeat], which adds user:7 to the keys of the command, and sends the
+//     request again. The script still sees only current in KEYS.
+//
+// If the undeclared keys change with each run, the script runs in a [Group] that keeps its locks
+// between the runs: see group_scripts.go.
 
-// The commands of a repeated script. They are like EVAL and EVAL_RO with more keys. Their last
-// argument has the number of keys that the script sees, and its seed.
+// These internal commands run a script again, with the undeclared keys that an earlier run has used.
+// They are like EVAL and EVAL_RO, with those keys after the declared ones, and with one more argument
+// at the end. That has the number of declared keys, and the seed of the random numbers. So the script
+// sees the same KEYS and draws the same numbers as before.
 const (
 	repeat         = "script.again"
 	repeatReadOnly = "script.again_ro"
@@ -26,13 +40,17 @@ const (
 // MaxUndeclared limits the keys that a script may use without declaring them.
 const MaxUndeclared = 1024
 
+// reasonUndeclared is the detail "reason" in the error of a script that has used undeclared keys.
 const reasonUndeclared = "undeclared_keys"
 
 var errManyUndeclared = ScriptError(Limit+"the script uses more than %d keys that it has not declared: pass them in KEYS", MaxUndeclared)
 
+// isRepetition reports whether a command is one that [Repeat] has made from EVAL or EVAL_RO.
 func isRepetition(spec *Spec) bool { return spec.Name == repeat || spec.Name == repeatReadOnly }
 
-// takeRepetition removes what [Repeat] has added, and reports whether it was valid.
+// takeRepetition restores the KEYS and ARGV that the client has sent, in a script whose command
+// [Repeat] has made. It removes the added keys and the last argument, and takes the seed of the
+// earlier run from that argument. It returns false if the argument is invalid.
 func (s *Script) takeRepetition() bool {
 	if len(s.Args) == 0 {
 		return false
@@ -49,16 +67,19 @@ func (s *Script) takeRepetition() bool {
 	return true
 }
 
-// keyUse has the keys of a script's command, and those that it lacks.
+// keyUse records which keys a running script uses beyond those that its command names.
 type keyUse struct {
-	// given are the keys of the command.
+	// given are the keys that the command names: the declared ones, and any that [Repeat] has added.
 	given args
-	// known is true for the given keys, and false for the missing ones. It is nil until it is needed.
-	known   map[string]bool
+	// known maps the given keys to true, and the missing ones to false. It stays nil while the script
+	// only uses a few given keys, for which a search is faster.
+	known map[string]bool
+	// missing are the other keys that the script has used, in the order of their first use.
 	missing args
 }
 
-// use records that the script uses a key.
+// use records that the script uses a key, and adds it to the missing ones unless it is given. It
+// returns an error if there are too many of those.
 func (u *keyUse) use(key []byte) error {
 	const few = 8
 	if len(u.given) <= few && slices.ContainsFunc(u.given, func(k []byte) bool { return bytes.Equal(k, key) }) {
@@ -80,10 +101,17 @@ func (u *keyUse) use(key []byte) error {
 	return nil
 }
 
-// isMissing reports whether a key in use is not among those of the command.
+// isMissing reports whether a key is one that the script's command does not name. The key must have
+// been passed to [keyUse.use].
 func (u *keyUse) isMissing(key []byte) bool { return len(u.missing) > 0 && !u.known[string(key)] }
 
-// errUndeclared returns the error for the missing keys of a command of the request.
+// errUndeclared returns the error of a run that has used keys which the script's command does not
+// name. command is the index of that command in its request. The error may have to travel to the
+// client's node, so its detail "keys" has all that [Repeat] needs there, in base64:
+//
+//	index of the command | number of declared keys | seed | number of missing keys | these keys
+//
+// The client sees the error only if the node gives up repeating the script.
 func (s *Script) errUndeclared(command int) error {
 	b := binary.AppendUvarint(nil, uint64(command))
 	b = binary.AppendUvarint(b, uint64(len(s.Keys)))
@@ -101,14 +129,16 @@ func isUndeclared(err error) bool {
 	return ok && e.Details["reason"] == reasonUndeclared
 }
 
-// Repeat returns the next attempt for commands that have failed with err, if a script among them has
-// used keys that they lack. Otherwise it returns the error for the client. rights may be nil.
+// Repeat returns the commands to send next, after a request has failed with err because one of its
+// scripts has used undeclared keys. In the result, the command of that script names these keys too.
+// For any other err, and if the script uses too many keys, Repeat returns the error for the client.
+// rights are those of the client, or nil for all rights.
 func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	if !isUndeclared(err) {
 		return nil, err
 	}
 	e, _ := errors.AsType[*api.Error](err)
-	b, _ := base64.StdEncoding.DecodeString(e.Details["keys"]) // the decoder notices a failure
+	b, _ := base64.StdEncoding.DecodeString(e.Details["keys"]) // after an error, d.End fails below
 	d := message.NewDecoder(b)
 	i := d.Unsigned()
 	declared := d.Unsigned()
@@ -116,7 +146,9 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	var added args
 	for range d.Count() {
 		key := d.Bytes()
-		// The script has found the later keys with wrong values, and may not need them.
+		// The script certainly needs the first key, so that is always added. If the client may not use
+		// it, the next request is refused. The later keys were found after the script had wrongly seen
+		// the first as absent. It may not need them, so a forbidden one is only left out.
 		if added == nil || rights == nil || rights.CheckKey(api.RoleReadOnly, key) == nil {
 			added = append(added, key)
 		}
@@ -124,7 +156,7 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	if d.End() != nil || i >= uint64(len(commands)) || !Lookup(commands[i][0]).Keys.Counted {
 		return nil, err
 	}
-	keys, _ := countedKeys(commands[i]) // the script has run
+	keys, _ := countedKeys(commands[i]) // cannot fail: the script has run with these arguments
 	if len(keys)+len(added)-int(declared) > MaxUndeclared {
 		return nil, errManyUndeclared
 	}
@@ -133,10 +165,14 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	return commands, nil
 }
 
-// repetition returns the command that runs a script again with other keys. They begin with the declared ones.
+// repetition returns the internal command that runs the script of the command a again, with keys in
+// place of its present ones. declared says how many of keys the client has declared, and these come
+// first. For example, with the undeclared key u, "EVAL source 1 k arg" becomes:
+//
+//	script.again source 2 k u arg <declared and seed>
 func repetition(a, keys args, declared, seed uint64) args {
 	spec := Lookup(a[0])
-	replaced, _ := countedKeys(a) // the script has run
+	replaced, _ := countedKeys(a) // cannot fail: the script has run with these arguments
 	rest := a[3+len(replaced):]
 	if isRepetition(spec) {
 		rest = rest[:len(rest)-1]

@@ -5,12 +5,14 @@ import (
 	"strings"
 )
 
-// redisCommands has the commands of Redis 8 and Valkey that a program may count on. It matters only for
-// names that have no row in the table. A name that is missing in both is unknown, in the words of Redis.
+// redisCommands has commands of Redis 8 and Valkey that a program may rely on, and that are not in the
+// command [table]. A client or a script that cannot run one here gets an [Unsupported] error. Any
+// other name that this server does not know gets the usual error of Redis for an unknown command.
 //
-// That is intended for the commands by which clients find out what kind of server they have, and for
-// reports that hosted servers often lack: SENTINEL, ROLE, MODULE, MEMORY, LATENCY, LASTSAVE
-// and DEBUG, and most subcommands of CLIENT, CLUSTER and COMMAND.
+// Some commands of Redis are left out on purpose, because clients expect that usual error for them.
+// These are the commands by which clients find out what kind of server they have, and reports that
+// hosted servers often lack: SENTINEL, ROLE, MODULE, MEMORY, LATENCY, LASTSAVE and DEBUG, and most
+// subcommands of CLIENT, CLUSTER and COMMAND.
 var redisCommands = setOf(
 	// Strings and keys
 	"bitop bitpos delex delifeq digest lcs msetex",
@@ -29,7 +31,7 @@ var redisCommands = setOf(
 	"client|kill client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite",
 	"cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots",
 	"cluster|forget cluster|meet cluster|replicate cluster|reset cluster|setslot",
-	// The Redis port has these, but scripts do not.
+	// Redis clients can send these to this server, but scripts cannot call them.
 	"cluster command dbsize flushall flushdb info keys randomkey scan select slowlog",
 	"psubscribe pubsub punsubscribe reset ssubscribe subscribe sunsubscribe unsubscribe",
 )
@@ -42,8 +44,9 @@ func setOf(lines ...string) map[string]bool {
 	return set
 }
 
-// RedisHas reports whether Redis would execute a command that is unknown here. The name of a subcommand
-// follows that of its command and "|". A name with a dot belongs to a module, as JSON.SET does.
+// RedisHas reports whether Redis would execute a command that is unknown here. A subcommand is written
+// as in "client|kill". Any name with a dot counts, because it belongs to a module of Redis, as
+// JSON.SET does.
 func RedisHas(name []byte) bool {
 	const longest = 64
 	if len(name) > longest {
@@ -54,7 +57,8 @@ func RedisHas(name []byte) bool {
 
 var errSetCondition = refuse("syntax error: SET has no IFEQ, IFNE, IFDEQ or IFDNE on this server: use WATCH or a script")
 
-// isSetCondition reports whether an option of SET is one of later versions of Redis and Valkey.
+// isSetCondition reports whether an option of SET is a comparison such as IFEQ. Recent versions of
+// Redis and Valkey have these, and this server does not.
 func isSetCondition(option []byte) bool {
 	return Is(option, "IFEQ") || Is(option, "IFNE") || Is(option, "IFDEQ") || Is(option, "IFDNE")
 }

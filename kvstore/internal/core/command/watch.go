@@ -5,19 +5,28 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// The commands behind WATCH. Stamp replies with a word for the state of each key. Unchanged takes
-// pairs of a key and its word, and fails with [api.ErrConditionFailed] if a key was written since.
-// Owner takes the client of a request ID with the number 0, and lets its request use the reservations
-// of that ID.
+// The internal commands behind WATCH. The primary keeps no list of watchers. Instead, WATCH asks for a
+// stamp of each key, and EXEC checks that the stamps are still the same.
 const (
-	Stamp     = "watch.stamp"
+	// Stamp takes keys, and replies with a stamp for each: a string that changes whenever the key is
+	// written. It is the version of the value, such as "1.7", or comes from [Source.Absence] if the
+	// key does not exist.
+	Stamp = "watch.stamp"
+	// Unchanged takes pairs of a key and its earlier [Stamp]. It fails with [api.ErrConditionFailed]
+	// if a stamp differs now. EXEC puts it before the client's commands, so these run only if no
+	// watched key was written.
 	Unchanged = "watch.unchanged"
-	Owner     = "watch.owner"
+	// Owner lets its request use keys that the client has reserved. After several failed EXECs in a
+	// row, WATCH reserves its keys, which makes other writers wait. It does so under a request ID with
+	// a random Client and the Seq 0. EXEC has no request ID, so it passes that Client as the argument
+	// of Owner.
+	Owner = "watch.owner"
 )
 
-// stamp returns a word that changes with each write of the key.
+// stamp returns a string that changes with each write of the key: see [Stamp].
 func (tx *Tx) stamp(key []byte) string {
-	// A write that is already in the log would not end the absence.
+	// Read with the writes that are not committed yet. The stamp of an absent key changes when a SET
+	// is appended to the log, so it would miss a SET that is there already.
 	tx.latest = true
 	e := tx.entry(tx.space, key)
 	if item := tx.read(e, false); item.Found {
@@ -43,5 +52,6 @@ func unchanged(tx *Tx, a args) (reply, error) {
 	return message.OK, nil
 }
 
-// replyOK implements [Owner] and [Serial], which have had their effect before the evaluation.
+// replyOK implements [Owner] and [Serial]. They only mark their request, which [Request.Parse] has
+// noted, so nothing is left to do when they run.
 func replyOK(*Tx, args) (reply, error) { return message.OK, nil }

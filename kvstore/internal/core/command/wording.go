@@ -9,8 +9,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 )
 
-// These error codes begin the refusal of a command that Redis would have executed. The code ERR is
-// only for what Redis refuses too: phpredis turns it into false, which programs take for an answer.
+// These error codes begin the message when this server refuses a command that Redis would have
+// executed. The usual code ERR is kept for what Redis refuses too. The reason is that the client
+// library phpredis turns an ERR into the result false, which programs mistake for an answer.
 const (
 	// Unsupported is for a command, an option or an argument that this server lacks.
 	Unsupported = "UNSUPPORTED "
@@ -19,17 +20,20 @@ const (
 )
 
 // scriptLimit matches the errors of a script that has passed a limit of the interpreter or of its
-// compiler. They arrive with the code ERR, also from primaries of earlier releases.
+// compiler. They arrive with the code ERR, also from primaries of earlier releases, so [Wording]
+// recognizes them by their text, and changes the code to [Limit].
 var scriptLimit = regexp.MustCompile(`^ERR (the script |the reply of the script |Error compiling script.*( at most | has more than )\d)`)
 
-// scriptUnsupported matches the errors of a script that has used a part of Redis's Lua libraries that this
-// server lacks. These parts stay nil, so that a script can test for them.
+// scriptUnsupported matches the errors of a script that has used a part of Redis's Lua libraries that
+// this server lacks, so that [Wording] can give them the code [Unsupported]. These parts are simply
+// nil, so that a script can test for them. Using one therefore causes an ordinary error of Lua.
 var scriptUnsupported = regexp.MustCompile(`^ERR .*(` +
 	`nonexistent global variable '(coroutine|load|getfenv|setfenv|gcinfo)'|` +
 	`attempt to call field '(foreachi?|unpack_(one|limit)|acl_check_cmd|(en|de)code_[a-z_]+)' \(a nil value\))`)
 
-// Wording returns the error with which a command has refused its arguments or its keys, in the words
-// of Redis.
+// Wording returns the text that a Redis client or a script gets for the error of a command. It begins
+// with an error code, such as ERR or WRONGTYPE. Where the HTTP API has a message of its own, Wording
+// replaces it with that of Redis.
 func Wording(err error) string {
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok {
@@ -59,8 +63,9 @@ func Wording(err error) string {
 	}
 }
 
-// codeOf returns the error code for the message of an error. It compares messages, because the error
-// may be a copy from another node.
+// codeOf returns the code to put before the message of an error for a Redis client: [Limit],
+// [Unsupported] or ERR. It recognizes some errors by their messages, because e may be a copy that has
+// come from another node.
 func codeOf(e *api.Error) string {
 	switch {
 	case e.Code == api.CodeTooLarge, e.Details["reason"] == reasonUndeclared:

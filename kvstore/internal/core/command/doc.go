@@ -1,0 +1,59 @@
+// Package command has the commands of the store, and evaluates them. From a request and the state of
+// its keys, it computes the replies for the client and the effects: the writes for the log. For
+// example, if n is 5, "INCR n" has the reply 6 and the effect "n is 6". The package uses no clock
+// and no I/O. Only the primary of a partition runs commands; the other replicas apply the effects.
+//
+// Each command is one function over a [Tx], and one row of the table in command.go, a [Spec].
+// Routing, rights, the need for disk space, metrics and the answer to COMMAND follow from that row.
+// docs/internals/glossary.md defines the words of the store, such as latch, intent and page.
+//
+// # Where to begin
+//
+// These files are the way of one SET, in order:
+//
+//	command.go   the table of all commands
+//	request.go   [Request.Parse] checks a client's request, and finds its keys
+//	plan.go      a [Plan] tells the primary which keys to latch, and what work to do
+//	evaluate.go  [Tx.Evaluate] does the work, and returns an [Outcome]
+//	run.go       the loop over the commands of the request
+//	strings.go   the function of SET
+//	tx.go        how a command reads and writes its keys
+//
+// # The other files
+//
+// The columns of the table, and what all commands share:
+//
+//	key_positions.go, reads.go, proof.go   the columns Keys, Reads and Proof
+//	key.go                                 how the keys of all databases are stored
+//	rights.go                              what a client may do
+//	arg.go, random.go                      arguments and random numbers
+//	wording.go, unsupported.go             the errors that Redis clients get
+//	remembered.go                          stored answers, which make retries safe
+//
+// The commands:
+//
+//	parts.go, numbers.go                   parts of strings, and counters
+//	keys.go, expiry.go, database.go        keys of any type
+//	types.go                               the rows for hashes, lists and so on, from package datatype
+//	operations.go                          the operations of the HTTP API and the Go client
+//	watch.go, reserve.go                   WATCH, and reservations of keys
+//	script.go, undeclared.go, publish.go   Lua scripts
+//	call.go                                the methods of an application's objects
+//	loading.go                             restores and imports of collections, from package load
+//
+// Transactions, whose keys are in several partitions:
+//
+//	group.go, group_run.go                 a [Group] of requests that commit together
+//	group_wants.go                         which keys it needs
+//	fetch.go, fetch_pages.go               how other partitions read these keys for it
+//	remote.go                              how its commands use the fetched keys
+//	group_versions.go                      the versions of keys that several members write
+//	group_scripts.go                       further locks for keys that scripts have not declared
+//
+// Large collections, and the store's own work:
+//
+//	collections.go, pages.go               how a command reads and writes the pages of a collection
+//	abandon.go, purge.go                   the deletion of pages that are no longer used
+//	repair.go                              the repair of pages that release 0.3.0 has misplaced
+//	sweep.go                               the deletion of expired values
+package command
