@@ -46,17 +46,17 @@ func (k loadKey) Clock() uint64 { return k.tx.now.Clock }
 
 func (k loadKey) NewGeneration() uint64 { return k.tx.newGeneration() }
 
-func (k loadKey) Head() (head api.Result, data []byte) {
+func (k loadKey) Describe() (result api.Result, data []byte) {
 	item := k.tx.read(k.entry, false)
-	head = api.Result{Found: item.Found, Version: Version(item.Version)}
+	result = api.Result{Found: item.Found, Version: Version(item.Version)}
 	if item.Expires != 0 {
-		head.TTL = int64(item.Expires - k.Clock())
+		result.TTL = int64(item.Expires - k.Clock())
 	}
 	if item.Type.IsCollection() {
-		head.Type = item.Type.String()
+		result.Type = item.Type.String()
 		data = k.tx.read(k.entry, true).Data
 	}
-	return head, data
+	return result, data
 }
 
 func (k loadKey) Marker(generation uint64) ([]byte, error) {

@@ -28,7 +28,7 @@ func Digest(key Key, argument []byte) ([]byte, error) {
 	if query.From < 0 || query.From > query.Length {
 		return nil, arg.Refuse("from: %d is out of range: use 0, or the field next of the last answer", query.From)
 	}
-	result, head := key.Head()
+	result, head := key.Describe()
 	answer := api.Digest{Head: result}
 	kind, _ := valuetype.Parse(result.Type)
 	if !kind.IsCollection() || result.Type != query.Type {

@@ -38,9 +38,9 @@ type Key interface {
 	collection.Pages
 	// Clock returns the cluster's clock.
 	Clock() uint64
-	// Head returns whether the key exists, with its type, version and expiry. If the key holds a
+	// Describe returns whether the key exists, with its type, version and expiry. If the key holds a
 	// collection, data is its value, the collection's head. Otherwise data is nil.
-	Head() (result api.Result, data collection.Head)
+	Describe() (result api.Result, data collection.Head)
 	// Marker returns the value of the key's [pagekey.Marker] for a generation, or nil if there is
 	// none. Only an import in several steps needs it, and each step must be a request of its own.
 	// So it fails if the request has other commands too.
@@ -118,7 +118,7 @@ func open(key Key, part api.LoadPart, kind valuetype.Type) (*collection.Collecti
 	}
 	switch part.Step {
 	case api.LoadBegin:
-		_, head := key.Head()
+		_, head := key.Describe()
 		if len(marker) > 0 || collection.Generation(head) == part.Generation {
 			return nil, api.Errorf(api.CodeConflict, "generation: the key has it already: use a new random number")
 		}
@@ -177,7 +177,7 @@ func finish(key Key, part api.LoadPart, c *collection.Collection) error {
 	if err := c.SetStateText(part.State); err != nil {
 		return arg.Refuse("state: %v", err)
 	}
-	before, _ := key.Head()
+	before, _ := key.Describe()
 	switch {
 	case part.If == api.IfAbsent && before.Found:
 		return api.Errorf(api.CodeConditionFailed, "the key has a value")
