@@ -158,8 +158,9 @@ func (g *groupRun) Item(key []byte, want Want) (Item, error) {
 	return item, g.outer.failure
 }
 
-// Absence implements [Source]. It returns "" for a key that an earlier member has deleted. No stamp
-// that WATCH has taken equals that, so an EXEC that watches the key fails, as it must.
+// Absence implements [Source]. It returns "" for a key that an earlier member has deleted. That
+// differs from any [Stamp] which WATCH has recorded for the key, so an EXEC that watches it fails, as
+// it must.
 func (g *groupRun) Absence(key []byte) string {
 	e := g.outer.storedEntry(key)
 	if _, written := g.lastWriter[e]; written {

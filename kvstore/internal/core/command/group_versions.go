@@ -34,10 +34,10 @@ import (
 // A key with several writers therefore always needs an intent, and so is a [Remote]. That holds even
 // in the partition that evaluates the group, whose keys otherwise need none.
 
-// SpareVersions returns how many spare log entries a primary must append before the intent that locks
-// these keys. Each value that a member writes to a key needs a log position of its own as its version.
-// The intent provides one, and the spare entries, which change nothing, provide the others. For
-// example, three members that each run "INCR a" need two.
+// SpareVersions returns how many spare log entries a primary must append before the entry that locks
+// these keys for the group. Each value that a member writes to a key needs a log position of its own
+// as its version. The locking entry provides one, and the spare entries, which change nothing, provide
+// the others. For example, three members that each run "INCR a" need two.
 //
 // The result is an upper bound, because the members have not run yet. It is 0 if no key has several
 // writers.
@@ -109,16 +109,18 @@ func (g *groupRun) reportVersionInRefusal(member *Request, refusal *api.Error) {
 	}
 }
 
-// writeSet identifies all writes of one member to the keys that one intent has locked. They get the
-// same version. intent is the position of that intent in the log of the partition.
+// writeSet identifies writes that get the same version: all that one member of a group writes to the
+// keys of one intent. An intent is the log entry with which the transaction has locked keys of a
+// partition, and the field has its position.
 type writeSet struct {
 	member    int
 	partition uint32
 	intent    partition.Position
 }
 
-// writeSetOf returns the [writeSet] to which a write belongs. Its intent is zero if the key has none,
-// because it is written directly by the log entry that commits the group.
+// writeSetOf returns the [writeSet] of a write: the writes of the same member that share its version.
+// If the transaction has not locked the key, the field intent is zero. The log entry that commits the
+// group then writes the key directly.
 func (g *groupRun) writeSetOf(w write) writeSet {
 	remote := g.outer.remoteOf(w.key)
 	if remote == nil {
@@ -127,9 +129,10 @@ func (g *groupRun) writeSetOf(w write) writeSet {
 	return writeSet{member: w.member, partition: remote.Partition, intent: remote.Version}
 }
 
-// distances returns, for each [writeSet], how many log positions before its intent its version is.
-// Sets with distance 0 are left out. It goes through the writes from last to first, and puts each one
-// before the next write of the same key by another member.
+// distances returns, for each [writeSet], how many log positions its version is before the entry that
+// has locked its keys. Sets with distance 0 are left out. It goes through the writes from last to
+// first, and puts each one before the next write of the same key by another member. The top of this
+// file has an example.
 //
 // first has the earliest write of each key. Both results are nil if no two members have written the
 // same key.
@@ -155,8 +158,8 @@ func (g *groupRun) distances() (distances map[writeSet]uint64, first map[*entry]
 func (g *groupRun) assignVersions() {
 	tx := g.outer
 	distances, first := g.distances()
-	// versionOf returns zero for a key without an intent. Its version is the position of the log entry
-	// that commits the group, which [Outcome.Written] fills in after the append.
+	// versionOf returns zero for a key that the transaction has not locked. Its version is the
+	// position of the log entry that commits the group, which is only known after the append.
 	versionOf := func(w write) partition.Position {
 		set := g.writeSetOf(w)
 		if set.intent == (partition.Position{}) {

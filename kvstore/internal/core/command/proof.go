@@ -14,8 +14,8 @@ type Proof func(message.Reply) bool
 // with these arguments.
 
 // noProof is for a command that only reads, or whose reply does not show whether it has written, such
-// as LTRIM. It is correct for any command. At worst, a client that caches the key is told of its own
-// write, and reads the key again.
+// as LTRIM. It is correct for any command. At worst, a client that caches the key gets an invalidation
+// for its own write, and reads the key again.
 func noProof(args) Proof { return func(reply) bool { return false } }
 
 // provedByAny is for a command that writes its keys unless it fails, such as INCR. Any reply proves

@@ -23,7 +23,7 @@ import (
 //     perhaps to a new primary.
 //  3. That primary finds the stored answer, and replies with 6. It does not increment n.
 //
-// A stored answer expires after [api.RememberedFor].
+// Such a remembered answer expires after [api.RememberedFor].
 
 // RememberedKey returns the stored key under which a partition keeps its answer to the request with
 // this ID. If the client retries the request, it gets that answer, and nothing is executed twice.
@@ -36,8 +36,9 @@ func RememberedKey(id api.RequestID) []byte {
 // retries of that request. Answers to Redis commands have the [repliesFormat] instead.
 type storedAnswer struct {
 	Results []storedResult `json:"results,omitempty"`
-	// Written has the indexes of the results whose version is missing. Their version is the position
-	// of the log entry that also stores this answer, which is not known when it is encoded.
+	// Written has the indexes in Results of those that must report the version of a value which the
+	// request has written. That version is the position of the log entry which also stores this
+	// answer, and so is not known yet when the answer is encoded. [recall] fills it in.
 	Written []int      `json:"written,omitempty"`
 	Refused *api.Error `json:"refused,omitempty"`
 	// Of is the [Request.fingerprint] of the request. It is 0 in answers that release 0.1.0 has
@@ -45,9 +46,9 @@ type storedAnswer struct {
 	Of uint32 `json:"of,omitempty"`
 }
 
-// storedResult is an api.Result without its JSON methods. Its value is always
-// encoded in base64, so the size of the entry does not depend on the kind of
-// value.
+// storedResult is one result in a [storedAnswer]. It is an [api.Result] without that type's JSON
+// methods, which write text as text. So its value is always encoded in base64, and the size of the
+// stored answer does not depend on whether the value is text.
 type storedResult api.Result
 
 // fingerprint returns a checksum of the database, and of the name and the first argument of each
@@ -66,13 +67,15 @@ func (r *Request) fingerprint() uint32 {
 
 var errReusedID = refuse("id: this request ID was used for a batch with other operations or keys, and this one was not executed: use a new seq")
 
-// repliesFormat is the first byte of a stored answer to Redis commands. It tells such an answer from a
-// [storedAnswer], which is JSON. The layout, with sizes in bytes, is:
+// repliesFormat is the first byte of an answer to Redis commands that a partition stores for retries.
+// It tells such an answer from a [storedAnswer], which is JSON. The layout, with sizes in bytes, is:
 //
-//	repliesFormat (1) | Seq of the request ID (8) | fingerprint (4) | the answer, as package message encodes it
+//	repliesFormat (1) | Seq of the ID (8) | fingerprint (4) | the result of [message.AppendAnswer]
 const repliesFormat = 1
 
-// repliesHeader returns the bytes that precede the answer to this request in the [repliesFormat].
+// repliesHeader returns the bytes with which the stored answer to this request begins, if it has Redis
+// commands: see [repliesFormat]. They identify the request, so a retry can check that the answer is
+// its own.
 func (r *Request) repliesHeader() []byte {
 	header := binary.BigEndian.AppendUint64([]byte{repliesFormat}, r.ID.Seq)
 	return binary.BigEndian.AppendUint32(header, r.fingerprint())
@@ -91,8 +94,9 @@ const Serial = "id.serial"
 // executed again. That is so for a write with an ID.
 func (r *Request) runsOnce() bool { return r.ID != nil && r.Writes }
 
-// rememberedKey returns the stored key for the answer to this request. All requests of a client that
-// uses [Serial] share one key, so that each answer replaces the last.
+// rememberedKey returns the key under which the partition stores the answer to this request, for
+// retries. All requests of a client that uses [Serial] share one key, so that each answer replaces the
+// last.
 func (r *Request) rememberedKey() []byte {
 	if r.serial {
 		return RememberedKey(api.RequestID{Client: r.ID.Client})
@@ -155,7 +159,8 @@ func recall(r *Request, item Item) (Outcome, error) {
 	return o, nil
 }
 
-// recallReplies is [recall] for a stored answer in the [repliesFormat].
+// recallReplies decodes a stored answer to Redis commands ([repliesFormat]), as the outcome for the
+// retry r. It refuses r if the answer belongs to another request.
 func recallReplies(r *Request, data []byte) (Outcome, error) {
 	answer, same := bytes.CutPrefix(data, r.repliesHeader())
 	if !same {

@@ -32,9 +32,9 @@ type Scripts interface {
 
 // scriptRuns is what a [Tx] records about the scripts that have run in it.
 type scriptRuns struct {
-	// replyItems counts against [message.MaxItems], the limit on the items in all replies to a
-	// request. It is the items that the scripts so far have returned, plus an estimate for the other
-	// commands. The next script may return the rest. It is 0 before the first script.
+	// replyItems is how many items the replies to the request have so far, with an estimate for those
+	// of the commands that are no scripts. All replies together may have [message.MaxItems], so the
+	// next script may return the difference. It is 0 before the first script.
 	replyItems int
 	// undeclared has an error for each script that has used keys which its command does not name.
 	// These keys have wrongly appeared absent, so the effects of the Tx must not be committed. It is

@@ -352,7 +352,7 @@ func (tx *Tx) write(e *entry, change effect.Effect) {
 	tx.written += cost(change)
 }
 
-// cost returns how many bytes an effect counts against [maxEntry], the limit of a log entry. It
+// cost returns how many bytes a write counts against [maxEntry], the limit of a log entry. It
 // deliberately exceeds what the storage engine counts, so that an entry within the limit can always be
 // stored.
 func cost(e effect.Effect) int { return 2*len(e.Key) + len(e.Value) + 96 }
