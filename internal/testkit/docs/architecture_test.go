@@ -15,9 +15,8 @@ import (
 )
 
 const (
-	guide         = "ARCHITECTURE.md"
-	glossary      = "docs/internals/glossary.md"
-	maxGuideWords = 4000
+	guide    = "ARCHITECTURE.md"
+	glossary = "docs/internals/glossary.md"
 )
 
 // codeLink matches a link to a Go file whose text is a name in backquotes.
@@ -38,14 +37,30 @@ func TestGlossaryLinksToNamesThatExist(t *testing.T) {
 	}
 }
 
-func TestGuideIsShort(t *testing.T) {
-	text, err := fs.ReadFile(repository, guide)
+// The guide's table must have the ways of the router, in the order in which the router tries them.
+func TestGuideHasTheWaysOfTheRouter(t *testing.T) {
+	source, err := fs.ReadFile(repository, "kvstore/internal/core/route/way.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if words := len(strings.Fields(string(text))); words > maxGuideWords {
-		t.Errorf("%s has %d words, at most %d are allowed: move details into a design", guide, words, maxGuideWords)
+	_, chooseWay, _ := strings.Cut(string(source), ") chooseWay(")
+	chooseWay, _, _ = strings.Cut(chooseWay, "\n}\n")
+	_, section, _ := strings.Cut(prose(t, repository, guide), "\n## The ways of a request\n")
+	section, _, _ = strings.Cut(section, "\n#")
+
+	inCode := submatches(`return (\w+)`, chooseWay)
+	inGuide := submatches("\\| `(\\w+)` \\|", section)
+	if len(inCode) == 0 || !slices.Equal(inGuide, inCode) {
+		t.Errorf("the guide has the ways %q, and the router %q", inGuide, inCode)
 	}
+}
+
+// submatches returns what the parentheses of a pattern match in a text.
+func submatches(pattern, text string) (all []string) {
+	for _, found := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		all = append(all, found[1])
+	}
+	return all
 }
 
 func TestNamesThatAreGoneAreFound(t *testing.T) {

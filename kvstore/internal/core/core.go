@@ -1,9 +1,10 @@
 // Package core is the store without its features: it executes commands on keys, and keeps the keys.
 // Its packages import each other in one direction:
 //
-//	route > replica > primary > txn > execute > command
+//	batch > route > replica > primary > txn > execute > command
 //
-// The core names no feature. A feature gets a [Core], and builds on these parts of it:
+// The core imports no feature. ARCHITECTURE.md lists what it has for particular ones, such as the
+// transaction of a script. A feature gets a [Core], and builds on these parts of it:
 //
 //	to run commands on any keys       [route.Router.Do], [route.Router.Place], [batch.Runner.Execute]
 //	to read many keys of a partition  [replica.View], which [replica.Replica.Settle] returns
