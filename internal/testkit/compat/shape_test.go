@@ -23,6 +23,11 @@ type shapeDiff struct {
 	breaks []string
 }
 
+// storeCore is the one type at which the comparison stops, because no program can get a value of it.
+// Only a program.Program that was passed to kvstore.Node.Install receives one. The methods of that
+// interface take types of internal packages, so only package objects can implement it.
+const storeCore = module + "/kvstore/internal/core.Core"
+
 func newShapeDiff() *shapeDiff { return &shapeDiff{seen: map[[2]types.Type]bool{}} }
 
 func (d *shapeDiff) report(at, format string, args ...any) {
@@ -60,7 +65,7 @@ func (d *shapeDiff) types(at string, old, now types.Type) {
 	}
 	switch old := old.(type) {
 	case *types.Named:
-		if pair := [2]types.Type{old, now}; isOurs(old) && !d.seen[pair] {
+		if pair := [2]types.Type{old, now}; isOurs(old) && !d.seen[pair] && old.String() != storeCore {
 			d.seen[pair] = true
 			d.members(at, old, now)
 		}
