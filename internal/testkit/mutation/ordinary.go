@@ -73,7 +73,7 @@ var OrdinaryEvents = []Rule{
 	},
 	{
 		Name: "pipeline-unvalidated", Broken: "a pipeline answers the reads after a key that has changed",
-		Edits: []Edit{{txnRead, "decide.answers[:unchangedMembers(plan, changed)], ErrChanged", "decide.answers, nil"}},
+		Edits: []Edit{{txnRead, "decide.answers[:unchangedMembers(requests, changed)], ErrChanged", "decide.answers, nil"}},
 	},
 	{
 		Name: "script-unlocked", Broken: "a group does not lock the keys that its scripts have found",

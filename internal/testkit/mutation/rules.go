@@ -33,6 +33,9 @@ var onlyLock = Edit{simWorkload, "return kinds[:2]", `for _, u := range kinds {
 	}
 	return nil`}
 
+// hasID is code for [onceEvaluated]. It declares a variable that says whether the plan has a request with an ID.
+const hasID = "hasID := false\nfor r := range b.Requests { hasID = hasID || r.ID != nil }\n"
+
 // onceEvaluated changes the execution x of each batch b before the primary answers.
 func onceEvaluated(change string) Edit {
 	const evaluate = "committed command.Source, dst []message.Reply) "
@@ -254,15 +257,15 @@ var partitionRules = []Rule{
 	},
 	{
 		Name: "answer-uncommitted", Broken: "a read, or a failed condition, is answered from uncommitted state",
-		Edits: []Edit{onceEvaluated("if b.ID == nil && len(x.outcome.Effects) == 0 { x.After = 0 }")},
+		Edits: []Edit{onceEvaluated(hasID + "if !hasID && len(x.outcome.Effects) == 0 { x.After = 0 }")},
 	},
 	{
 		Name: "repeat-uncommitted", Broken: "a repetition is answered while the first is not committed",
-		Edits: []Edit{onceEvaluated("if b.ID != nil && len(x.outcome.Effects) == 0 { x.After = 0 }")},
+		Edits: []Edit{onceEvaluated(hasID + "if hasID && len(x.outcome.Effects) == 0 { x.After = 0 }")},
 	},
 	{
 		Name: "expire-locally", Broken: "expiry is decided by a clock, without the replicated delete",
-		Edits: []Edit{onlyLock, onceEvaluated("if b.ID == nil && !x.outcome.Changes { x.outcome.Effects = nil }")},
+		Edits: []Edit{onlyLock, onceEvaluated(hasID + "if !hasID && !x.outcome.Changes { x.outcome.Effects = nil }")},
 	},
 	{
 		Name: "show-late", Broken: "a stale read shows what a later linearizable one does not",
