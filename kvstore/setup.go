@@ -94,7 +94,7 @@ func (o Options) withDefaults(ck *clusterkit.ClusterKit) Options {
 	return o
 }
 
-// defaultDataDir returns the directory for an empty [Options.DataDir]. Release 1001d72 used the
+// defaultDataDir returns the directory for an empty [Options.DataDir]. Release 0.1.0 used the
 // working directory, and a node that has its data there keeps it.
 func defaultDataDir(ck *clusterkit.ClusterKit) string {
 	dir := ck.Options().DataDir

@@ -18,8 +18,8 @@ func (r *Replica) Received(epoch, lsn uint64, notify func()) bool {
 	if r.sm.Received() >= lsn {
 		return true
 	}
-	r.sm.WantReceipts(lsn)
-	r.receipts = append(r.receipts, writeWaiter{lsn: lsn, notify: notify})
+	r.sm.WantEarlyAcks(lsn)
+	r.earlyAcks = append(r.earlyAcks, writeWaiter{lsn: lsn, notify: notify})
 	return false
 }
 
@@ -27,12 +27,12 @@ func (r *Replica) Received(epoch, lsn uint64, notify func()) bool {
 // the lock of a replica.
 func (n *Node) SendEntries() { n.peers.flush(true) }
 
-// answerReceipts notifies the callers of Received whose entries have arrived, or all of them if
+// answerEarlyAcks notifies the callers of Received whose entries have arrived, or all of them if
 // the role has ended. The caller holds the lock.
-func (r *Replica) answerReceipts() {
+func (r *Replica) answerEarlyAcks() {
 	role, _ := r.sm.Role()
 	through := r.sm.Received()
-	r.receipts = slices.DeleteFunc(r.receipts, func(w writeWaiter) bool {
+	r.earlyAcks = slices.DeleteFunc(r.earlyAcks, func(w writeWaiter) bool {
 		done := w.lsn <= through || role != partition.Serving
 		if done {
 			w.notify()

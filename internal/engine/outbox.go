@@ -20,7 +20,7 @@ type Outbox struct {
 	// wrote is set when there is something for the log, and said when there is
 	// something to send that does not wait for the log.
 	wrote, said bool
-	// received is set when there is a receipt to send. No entries go with it.
+	// received is set when there is an early acknowledgement to send. No entries go with it.
 	received bool
 	// clients is how many clients have appended entries. committed is set when
 	// entries of clients were committed.

@@ -42,7 +42,7 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 		return nil // the primary sends them again
 	}
 	if r := n.Replica(e.Partition); r != nil {
-		asksReceipt := e.Message.AsksReceipt()
+		asksEarlyAck := e.Message.AsksEarlyAck()
 		var output Outbox
 		var wasDeferred bool
 		r.during(&output, func(sm *partition.Replica) {
@@ -52,9 +52,9 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 			}
 			sm.Step(e.Message)
 			wasDeferred = r.logDeferred
-			r.logDeferred = asksReceipt
+			r.logDeferred = asksEarlyAck
 		})
-		if asksReceipt {
+		if asksEarlyAck {
 			output = Outbox{received: true}
 		} else if wasDeferred {
 			output.wrote = true

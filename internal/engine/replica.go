@@ -61,9 +61,9 @@ type Replica struct {
 	nextTick time.Duration
 	writes   []writeWaiter // sorted by LSN
 	reads    map[uint64]chan bool
-	// receipts wait for [Replica.Received].
-	receipts []writeWaiter
-	// logDeferred is set on a follower whose last message asked for a receipt. The entries of that
+	// earlyAcks wait for [Replica.Received].
+	earlyAcks []writeWaiter
+	// logDeferred is set on a follower whose last message asked for an early acknowledgement. The entries of that
 	// message are queued, but the log has not been woken. The next other message wakes it.
 	logDeferred bool
 	// backlogs holds, for each learner, the LSN up to which entries are sent at
@@ -253,8 +253,8 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 		r.state.Commit(out.Committed)
 		r.answerWrites(out.Committed[len(out.Committed)-1].LSN, nil)
 	}
-	if len(r.receipts) > 0 {
-		r.answerReceipts()
+	if len(r.earlyAcks) > 0 {
+		r.answerEarlyAcks()
 	}
 	for _, c := range out.Confirmed {
 		if ch := r.reads[c.Ticket]; ch != nil {

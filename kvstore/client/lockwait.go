@@ -99,7 +99,7 @@ func (w *lockWaiter) round(ctx context.Context) (*Lock, error) {
 	}
 	l, err := w.ask(ctx, ttl, 0)
 	if errors.Is(err, api.ErrBadRequest) {
-		return w.poll(ctx) // a node of release 1001d72 knows no tickets
+		return w.poll(ctx) // a node of release 0.1.0 knows no tickets
 	}
 	if !errors.Is(err, api.ErrConditionFailed) {
 		return l, err

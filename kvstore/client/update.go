@@ -245,7 +245,7 @@ func (k *usedKey) command(withWrite bool) api.Command {
 	return c
 }
 
-// replaceHeads adapts commands to a node of release 1001d72, which does not know [api.OpHead]. It
+// replaceHeads adapts commands to a node of release 0.1.0, which does not know [api.OpHead]. It
 // reports whether it has changed any.
 func replaceHeads(commands []api.Command) (replaced bool) {
 	for i := range commands {

@@ -32,22 +32,22 @@ func (a *attempt) fetch(ctx context.Context, req request, arrived func(bytes int
 
 	req.Partition, req.Source = a.partition, a.source
 	arrived(0)
-	stream, err := route.Open(ctx, a.node.Peers, a.address, req)
+	answer, err := route.Open(ctx, a.node.Peers, a.address, req)
 	if err != nil {
 		return batch{}, explain(ctx, err)
 	}
-	defer stream.Close()
-	if stream.Length < 0 || stream.Length > maxBatchBytes {
+	defer answer.Close()
+	if answer.Length < 0 || answer.Length > maxBatchBytes {
 		return batch{}, errMalformed
 	}
 
-	encoded := make([]byte, stream.Length)
+	encoded := make([]byte, answer.Length)
 	for rest := encoded; len(rest) > 0; {
 		silence.Stop()
 		part := a.pace(ctx, req.limiter(a.throttle.In), len(rest))
 		silence.Reset(a.patience)
 		arrived(0)
-		if _, err := io.ReadFull(stream, rest[:part]); err != nil {
+		if _, err := io.ReadFull(answer, rest[:part]); err != nil {
 			return batch{}, explain(ctx, err)
 		}
 		arrived(part)

@@ -8,7 +8,7 @@ import (
 )
 
 // Users have saved the certificate, and their tokens contain its fingerprint. This one is from
-// release 1001d72.
+// release 0.1.0.
 func TestAuthorityNeverChanges(t *testing.T) {
 	if got := keyring(t, "a", first).Authority().Fingerprint(); got != "551316f9c9872e3fb9c76f24641558d8" {
 		t.Errorf("the fingerprint is %s", got)

@@ -1,24 +1,24 @@
 package partition
 
-// A receipt is a follower's message that it has an entry in memory, though not yet on its disk. A
-// follower sends one only if the primary asks. An entry with the receipts of all other in-sync
-// members is not committed, but it survives a crash of the primary. Each possible successor has it,
-// and the survey prefers their logs to that of the restarted primary.
+// An early acknowledgement is a follower's message that it has an entry in memory, though not yet on
+// its disk. A follower sends one only if the primary asks. An entry with the early acknowledgements of
+// all other in-sync members is not committed, but it survives a crash of the primary. Each possible
+// successor has it, and the survey prefers their logs to that of the restarted primary.
 //
 // For example, a client sends SET data and SET ready in one pipeline. Its node is the primary for
-// data, and forwards ready to another node. If it did so at once and then crashed, ready could
-// survive without data. So it first waits for the receipts for data, which takes a round trip but
-// no fsync.
+// data, and forwards ready to another node. If it did so at once and then crashed, ready could survive
+// without data. So it first waits for the early acknowledgements for data, which takes a round trip
+// but no fsync.
 //
-// A receipt costs no write to a disk, because the followers do not hurry to write such entries.
-// They do so with the primary's next ordinary message.
+// An early acknowledgement costs no write to a disk, because the followers do not hurry to write such
+// entries. They do so with the primary's next ordinary message.
 
-// AsksReceipt reports whether the message is an Append whose entries need not be written yet.
+// AsksEarlyAck reports whether the message is an Append whose entries need not be written yet.
 // Release 0.1.0 treats it like any other.
-func (m *Message) AsksReceipt() bool { return m.Kind == Append && m.Round != 0 }
+func (m *Message) AsksEarlyAck() bool { return m.Kind == Append && m.Round != 0 }
 
-// WantReceipts asks for receipts for the entries through lsn that were not sent yet.
-func (r *Replica) WantReceipts(lsn uint64) { r.wantsReceipts = max(r.wantsReceipts, lsn) }
+// WantEarlyAcks asks for early acknowledgements for the entries through lsn that were not sent yet.
+func (r *Replica) WantEarlyAcks(lsn uint64) { r.wantsEarlyAcks = max(r.wantsEarlyAcks, lsn) }
 
 // Received returns the LSN through which the entries of a primary survive its crash.
 func (r *Replica) Received() uint64 {
@@ -36,10 +36,10 @@ func (r *Replica) Received() uint64 {
 	return max(through, r.commit)
 }
 
-// askReceipt marks a message with entries if receipts are wanted for all. Once they are on this disk,
-// only the followers delay their commit, and should not wait.
-func (r *Replica) askReceipt(p *progress, m *Message) {
-	if last := p.next - 1; r.synced < last && last <= r.wantsReceipts {
+// askEarlyAck marks a message with entries if early acknowledgements are wanted for all. Once they are
+// on this disk, only the followers delay their commit, and should not wait.
+func (r *Replica) askEarlyAck(p *progress, m *Message) {
+	if last := p.next - 1; r.synced < last && last <= r.wantsEarlyAcks {
 		m.Round, p.unhurried = 1, true
 	}
 }
@@ -51,8 +51,8 @@ func (r *Replica) hurry() {
 	}
 }
 
-// stepReceipt records a receipt. It does not show that the peer's disk works.
-func (r *Replica) stepReceipt(m Message) {
+// stepEarlyAck records an early acknowledgement. It does not show that the peer's disk works.
+func (r *Replica) stepEarlyAck(m Message) {
 	if p := r.peer(m.From); p != nil && m.Epoch == r.epoch && m.Durable <= r.log.last {
 		p.received = max(p.received, m.Durable)
 	}

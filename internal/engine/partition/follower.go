@@ -79,7 +79,7 @@ func (r *Replica) stepAppend(m Message) {
 	if m.Commit <= r.matched && r.log.epochAt(m.Commit) == m.Epoch {
 		r.proven = true // the primary serves, so it has every entry committed before
 	}
-	if m.AsksReceipt() {
+	if m.AsksEarlyAck() {
 		r.send(Message{Kind: AppendReply, Status: Received, From: m.To, To: m.From, Epoch: m.Epoch, Durable: through})
 	}
 	// The answer covers this request only, not the whole log: entries above matched

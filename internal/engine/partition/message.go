@@ -35,7 +35,7 @@ const (
 	// or is not ready to be, or is about to replace its copy. It only proves that
 	// the replica is reachable.
 	NotMember
-	// Received is the receipt for an Append that asks for one: the entries through
+	// Received is the early acknowledgement for an Append that asks for one: the entries through
 	// Durable are in memory. The answer follows later.
 	Received
 )
@@ -62,6 +62,6 @@ type Message struct {
 	// Hint in a Mismatch is the highest position at which the logs may agree. In a
 	// ConfirmReply it is the end of the replica's log.
 	Hint Position
-	// Round numbers confirmations within an epoch. See also [Message.AsksReceipt].
+	// Round numbers confirmations within an epoch. See also [Message.AsksEarlyAck].
 	Round uint64
 }

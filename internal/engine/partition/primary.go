@@ -108,7 +108,7 @@ func (r *Replica) stepReply(m Message) {
 		return
 	}
 	if m.Status == Received {
-		r.stepReceipt(m)
+		r.stepEarlyAck(m)
 		return
 	}
 	p := r.peer(m.From)

@@ -27,7 +27,8 @@ type progress struct {
 	state  stage
 	// match is the LSN through which the peer's log is on disk and equals this one.
 	match uint64
-	// received is the LSN of the peer's last receipt. unhurried: it may not be writing these entries.
+	// received is the LSN of the peer's last early acknowledgement. unhurried is set while the peer may not
+	// have begun to write these entries to its disk.
 	received  uint64
 	unhurried bool
 	// next is the LSN of the next entry to send.
@@ -145,7 +146,7 @@ func (r *Replica) NextAppend(to Member) (m Message, load, ok bool) {
 	}
 	m.Entries = entries
 	p.sent(entries)
-	r.askReceipt(p, &m)
+	r.askEarlyAck(p, &m)
 	return m, false, true
 }
 

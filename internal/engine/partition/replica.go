@@ -115,8 +115,8 @@ type Replica struct {
 	slowNodes []string
 	// reserved is set between Reserve and Propose.
 	reserved bool
-	// wantsReceipts is the argument of WantReceipts.
-	wantsReceipts uint64
+	// wantsEarlyAcks is the argument of WantEarlyAcks.
+	wantsEarlyAcks uint64
 	// proven: the log is known to contain every committed entry. See survey.go.
 	proven                 bool
 	surveyEnd, surveyAsked time.Duration
@@ -285,7 +285,7 @@ func (r *Replica) activate() {
 	r.setRole(Activating, r.view.Epoch)
 	r.matched, r.leaderCommit = 0, 0
 	r.noop = 0
-	r.wantsReceipts = 0
+	r.wantsEarlyAcks = 0
 	r.peers, r.proposal, r.handover = nil, nil, handover{}
 	r.writeState(State{Promise: r.epoch, Incarnation: r.self.Incarnation})
 	if r.proven {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// proposeForReceipts appends data on A, and returns a function that reports whether it was received.
-func (s *story) proposeForReceipts(data string) (received func() bool) {
+// proposeForEarlyAcks appends data on A, and returns a function that reports whether it was received.
+func (s *story) proposeForEarlyAcks(data string) (received func() bool) {
 	s.t.Helper()
 	var at Position
 	s.do("A", func(r *Replica) {
@@ -14,7 +14,7 @@ func (s *story) proposeForReceipts(data string) (received func() bool) {
 		if at, err = r.Propose([]byte(data)); err != nil {
 			s.t.Fatal(err)
 		}
-		r.WantReceipts(at.LSN)
+		r.WantEarlyAcks(at.LSN)
 	})
 	return func() bool { return s.node("A").r.Received() >= at.LSN }
 }
@@ -23,7 +23,7 @@ func (s *story) proposeForReceipts(data string) (received func() bool) {
 func TestReceivedEntrySurvivesItsPrimary(t *testing.T) {
 	for _, elected := range []string{"A", "B", "C"} {
 		s := serving(t, "A", "B", "C")
-		received := s.proposeForReceipts("x")
+		received := s.proposeForEarlyAcks("x")
 		s.deliver("B")
 		if s.deliver("A"); received() {
 			t.Fatal("it counts as received before C has it")
@@ -53,7 +53,7 @@ func TestOnlyCopyNeedsItsDisk(t *testing.T) {
 	s.view.MinInSync = 1
 	s.tell("A")
 	s.settle()
-	received := s.proposeForReceipts("x")
+	received := s.proposeForEarlyAcks("x")
 	if received() {
 		t.Error("it counts as received in the memory of the primary")
 	}
@@ -64,24 +64,24 @@ func TestOnlyCopyNeedsItsDisk(t *testing.T) {
 
 func TestFollowersAreHurriedWhenThePrimaryHasWritten(t *testing.T) {
 	s := serving(t, "A", "B")
-	s.proposeForReceipts("x")
-	if mail := s.take(); len(mail) != 1 || !mail[0].AsksReceipt() {
+	s.proposeForEarlyAcks("x")
+	if mail := s.take(); len(mail) != 1 || !mail[0].AsksEarlyAck() {
 		t.Fatalf("the entry is sent as %+v", mail)
 	}
 	s.sync("A")
-	if mail := s.take(); len(mail) != 1 || mail[0].AsksReceipt() {
+	if mail := s.take(); len(mail) != 1 || mail[0].AsksEarlyAck() {
 		t.Fatalf("after its write, A sends %+v", mail)
 	}
 }
 
-func TestReceiptsDoNotHideAStalledDisk(t *testing.T) {
+func TestEarlyAcksDoNotHideAStalledDisk(t *testing.T) {
 	s := serving(t, "A", "B", "C")
 	for end := s.now + time.Minute; len(s.node("A").proposals) == 0; s.now += 50 * time.Millisecond {
 		if s.now > end {
 			t.Fatal("C stays in sync")
 		}
 		if s.node("A").r.Writable() {
-			s.proposeForReceipts("x")
+			s.proposeForEarlyAcks("x")
 		}
 		s.do("A", func(r *Replica) { r.Tick(s.now) })
 		s.deliver("B", "C")

@@ -131,7 +131,7 @@ func (e *env) Append(entry []byte) (partition.Position, error) {
 		return at, err
 	}
 	if at.LSN%8 == 0 {
-		e.node.replica.WantReceipts(at.LSN)
+		e.node.replica.WantEarlyAcks(at.LSN)
 	}
 	e.appended = at
 	return at, nil

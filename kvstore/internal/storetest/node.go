@@ -61,7 +61,7 @@ type Node struct {
 
 	// NewFeature, if set, creates the node's Feature.
 	NewFeature func(*core.Core) (feature.Feature, error)
-	// Released makes the node lack the routes that release 1001d72 lacks.
+	// Released makes the node lack the routes that release 0.1.0 lacks.
 	Released bool
 	// StoreAfter is how long a write may stay in memory.
 	StoreAfter time.Duration

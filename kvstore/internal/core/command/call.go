@@ -27,9 +27,9 @@ const (
 	// Deliver runs a method that a timer has scheduled. Its arguments are the object's key, the key of
 	// the delivery's receipt, and the key of the timer, which names the method.
 	//
-	// The receipt is a key which says that the method has run for this timer. It has nothing to do
-	// with the receipts of replication. It is stored in the same log entry as the method's writes, and
-	// is empty, or says why the method has failed. Deliver replies with its value.
+	// The receipt is a key which says that the method has run for this timer. It is stored in the same
+	// log entry as the method's writes, and is empty, or says why the method has failed. Deliver replies
+	// with its value.
 	//
 	// For example, a timer calls Remind on the object order:7, and the node that has sent Deliver
 	// crashes before it can delete the timer. Another node delivers the timer again. That Deliver

@@ -12,7 +12,7 @@ import (
 type missingJob struct {
 	*job
 	key string
-	// goneBy is when a later job of its stream had left. Only an earlier call can have taken it.
+	// goneBy is when a later job of its sequence had left. Only an earlier call can have taken it.
 	goneBy tick
 }
 
@@ -21,7 +21,7 @@ func (l *ledger) judge(r *Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var missing []missingJob
-	for _, s := range l.streams {
+	for _, s := range l.sequences {
 		for _, j := range s.jobs {
 			if j.push.outcome == executed {
 				r.Acknowledged++
@@ -55,7 +55,7 @@ func (l *ledger) judge(r *Result) {
 
 // overlookedBy returns a job that was certainly queued during all of a pop, or nil.
 func (l *ledger) overlookedBy(pop emptyPop) *job {
-	for _, s := range l.streams {
+	for _, s := range l.sequences {
 		for _, j := range s.jobs {
 			left := j.taken
 			if pop.moves {
@@ -72,7 +72,7 @@ func (l *ledger) overlookedBy(pop emptyPop) *job {
 
 // checkOrder reports the jobs that left before an earlier one. A push with an unknown outcome
 // may be executed late, so its jobs have no place in the order.
-func (l *ledger) checkOrder(s *stream, departureOf func(*job) departure) {
+func (l *ledger) checkOrder(s *sequence, departureOf func(*job) departure) {
 	// latest is the earlier job whose call began last.
 	var latest *job
 	for _, j := range s.jobs {
@@ -89,9 +89,9 @@ func (l *ledger) checkOrder(s *stream, departureOf func(*job) departure) {
 	}
 }
 
-// missing returns the missing jobs of a stream. A push is atomic, so one with an unknown outcome
+// missing returns the missing jobs of a sequence. A push is atomic, so one with an unknown outcome
 // owes all its jobs once one has appeared.
-func (s *stream) missing() []missingJob {
+func (s *sequence) missing() []missingJob {
 	const never = tick(math.MaxInt64)
 	var missing []missingJob
 	goneBy := never

@@ -77,8 +77,8 @@ type emptyPop struct {
 	ended tick
 }
 
-// stream is the jobs that one producer has pushed to one key, in that order.
-type stream struct {
+// sequence is the jobs that one producer has pushed to one key, in that order.
+type sequence struct {
 	key      string
 	producer int
 	jobs     []*job
@@ -89,10 +89,10 @@ type ledger struct {
 	// name names the queue in findings.
 	name string
 
-	mu      sync.Mutex
-	clock   tick
-	jobs    map[string]*job
-	streams []*stream
+	mu        sync.Mutex
+	clock     tick
+	jobs      map[string]*job
+	sequences []*sequence
 	// doubts are the calls with an unknown outcome that may have removed jobs.
 	doubts                 []take
 	emptyPops              []emptyPop
@@ -114,7 +114,7 @@ func (l *ledger) now() tick {
 func (l *ledger) beginPush(key string, producer, count int) *push {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := l.streamOf(key, producer)
+	s := l.sequenceOf(key, producer)
 	p := new(push)
 	for range count {
 		j := &job{number: len(l.jobs) + 1, push: p}
@@ -135,14 +135,14 @@ func padding(number int) string {
 	return strings.Repeat(" ", size)
 }
 
-func (l *ledger) streamOf(key string, producer int) *stream {
-	for _, s := range l.streams {
+func (l *ledger) sequenceOf(key string, producer int) *sequence {
+	for _, s := range l.sequences {
 		if s.key == key && s.producer == producer {
 			return s
 		}
 	}
-	s := &stream{key: key, producer: producer}
-	l.streams = append(l.streams, s)
+	s := &sequence{key: key, producer: producer}
+	l.sequences = append(l.sequences, s)
 	return s
 }
 

@@ -1,4 +1,4 @@
-// Package protocol0 converts the log and the data that release d6d9e75 has stored.
+// Package protocol0 converts the log and the data that release 0.0.1 has stored.
 //
 // It writes new ones into the subdirectory "converting", and only reads the old ones. Moving the
 // old log into that directory commits the conversion. Before that, the old program still runs on

@@ -109,7 +109,7 @@ type partition struct {
 
 var errNoCheckpoint = errors.New("its checkpoint is missing or damaged")
 
-// misread are parts of the reasons for which release 1001d72 marks healthy old data as damaged.
+// misread are parts of the reasons for which release 0.1.0 marks healthy old data as damaged.
 // The import checks the same again. Other marks stay: they may come from comparing replicas.
 var misread = []string{"without its checkpoint", "not a value", "that were written"}
 
