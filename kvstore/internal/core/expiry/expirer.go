@@ -12,9 +12,9 @@ const (
 	// within one tick are deleted together, and the deletions of all partitions share a write to
 	// the disk.
 	tick = 100
-	// batchKeys is the most keys that one [Expirer.step] deletes. A step finds fewer expired keys
-	// than this in the storage, so it deletes at least as fast as it finds, and no backlog of
-	// timers grows.
+	// batchKeys is the most keys that one [Expirer.step] deletes. A step also searches the storage
+	// for expired keys, and sets a timer for each. It finds fewer than batchKeys of them, so the
+	// deletions keep up with the search, and these timers do not pile up in memory.
 	batchKeys = 2 * spanKeys
 	// deletionCost is the factor by which the real cost of deleting keys is assumed to exceed the
 	// time that appending the deletions takes. The rest comes later, when they are replicated and
@@ -85,7 +85,9 @@ func (e *Expirer) NewSchedule() *Schedule {
 	return s
 }
 
-// hasRoom reports whether the timers take less memory than budgets times the budget.
+// hasRoom reports whether the timers of keys in the storage take less memory than a multiple of
+// their budget. hasRoom(1) is the normal limit. hasRoom(2) allows twice as much, for the exceptions
+// that [timersPerClass] describes.
 func (e *Expirer) hasRoom(budgets int64) bool { return e.memory.Load() < budgets*e.budget }
 
 // Run runs until the context ends. Each replica has a goroutine, so a partition that cannot

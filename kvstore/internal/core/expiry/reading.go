@@ -114,7 +114,8 @@ func (s *Schedule) readSpans(p Partition, now uint64, primary bool) {
 		}
 		err := r.read(p, now)
 		s.end(r, err, now, primary)
-		// Even an empty [span] costs a search in the storage, so it counts as some keys.
+		// keys measures the work of this step. Even an empty [span] costs a search in the storage,
+		// so each counts as at least a quarter of a full one.
 		keys += max(r.keys, spanKeys/4)
 		expired += r.expired
 	}
@@ -129,7 +130,7 @@ func (s *Schedule) end(r *reading, err error, now uint64, primary bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.of != s.spans {
-		return // a copy has replaced the data
+		return // [Schedule.Reset] ran during the reading, so the result is outdated
 	}
 	if err != nil {
 		s.spans.end([]*span{{from: r.before.from, earliest: now + readRetry, size: spanKeys + 1}})

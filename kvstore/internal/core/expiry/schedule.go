@@ -33,10 +33,10 @@ const (
 	// horizon is how many milliseconds before its expiry a key in the storage may have a [timer].
 	// Until then, only its [span] knows of the expiry.
 	horizon = 60_000
-	// timersPerClass is how many keys of each class (see [Node.Class]) may keep their timers in one
-	// call of [Schedule.Stored], although the memory budget for timers is used up. All timers
-	// together may then take twice the budget. So a million keys that expire together do not take
-	// the timers from a few keys of another class.
+	// timersPerClass is how many keys of each class (related keys, see [Node.Class]) may keep their
+	// timers in one call of [Schedule.Stored] after the memory budget for timers is used up. So if
+	// a million cache entries have filled the budget, a few watched keys still have timers, and are
+	// deleted on time. These exceptions end when all timers together take twice the budget.
 	timersPerClass = 64
 	// timerOverhead is about how much memory a timer takes beyond its key.
 	timerOverhead = 96
@@ -104,8 +104,9 @@ func (s *Schedule) Committed(lsn uint64, effects []effect.Effect) {
 }
 
 // Stored records that writes have moved from memory to the storage. Their keys lose their timers
-// unless they expire soon, and their [spans] take over. The writes must be sorted by key, and
-// [Partition.Unstored] must no longer report them.
+// unless they expire soon. The [span] that covers such a key then remembers when to look for it in
+// the storage. The writes must be sorted by key, and [Partition.Unstored] must no longer report
+// them.
 func (s *Schedule) Stored(writes []storage.Write) {
 	k := keeper{owner: s.owner, now: s.owner.node.Now()}
 	for some := range slices.Chunk(writes, timersPerLock) {
@@ -115,20 +116,24 @@ func (s *Schedule) Stored(writes []storage.Write) {
 	}
 }
 
-// keeper decides which keys keep their timers during one call of [Schedule.Stored]. It sees the
-// keys in sorted order, and expects those of one class to be neighbors.
+// keeper decides which keys keep their [timer] when their values move to the storage, during one
+// call of [Schedule.Stored]. It sees the keys in sorted order. So those of one class, which share a
+// prefix (see [Node.Class]), usually come one after the other.
 type keeper struct {
 	owner *Expirer
 	now   uint64
-	// class is the class of the last key that was seen while the memory budget was used up, and
-	// count the number of such keys that this class has had in a row.
+	// Once the memory budget for timers is used up, only the first [timersPerClass] keys of each
+	// class keep theirs. A class is a group of related keys, such as those with one prefix: see
+	// [Node.Class]. The keys of a class arrive together, so one counter is enough: class is the
+	// current class, and count how many of its keys have asked to keep their timers. The count
+	// starts again with the next class.
 	class string
 	count int
 }
 
-// keep reports whether a key keeps its timer when its value moves to the storage. It does if it
-// expires within the [horizon], and either the memory budget has room or the key is among the first
-// of its class.
+// keep reports whether a key keeps its timer when its value moves to the storage. Only a key that
+// expires within the [horizon] can. If the memory budget for timers is used up, it must also be
+// among the first [timersPerClass] keys of its [Node.Class].
 func (k *keeper) keep(t *timer) bool {
 	if t.at > k.now+horizon {
 		return false
@@ -147,8 +152,10 @@ func (k *keeper) keep(t *timer) bool {
 // storedTimer updates the timer of a key whose write has moved to the storage. If it removes the
 // timer, the key's [span] sp takes over the expiry.
 func (s *Schedule) storedTimer(t *timer, expires uint64, sp *span, k *keeper) {
-	// The timer does not come from this write, but from a read of the [span] that ran at the same
-	// time. It may have the expiry of an older value.
+	// A timer from this write would have the write's LSN. This one has none, so a read of the
+	// [span] has set it, while the write was moving to the storage. That read may have seen an
+	// older value, with another expiry. So the timer goes, and the span gets the expiry of the
+	// write.
 	if t.lsn == 0 {
 		s.remove(t)
 		if expires != 0 {
@@ -275,9 +282,9 @@ func (s *Schedule) fireSome(now uint64) (more bool) {
 }
 
 // due returns up to limit timers that have fired, so that the caller can delete their keys. It
-// takes one from each class in rotation, and within a class the newest first. So a key need not
-// wait for a million others that expired before it, or that are in another class. Afterwards the
-// caller passes the timers to [Schedule.takeBack].
+// takes one from each group of related keys ([Node.Class]) in rotation, and within a group the
+// newest first. So a key need not wait for a million others that expired before it, or that are in
+// another group. Afterwards the caller passes the timers to [Schedule.takeBack].
 func (s *Schedule) due(limit int) (due []*timer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

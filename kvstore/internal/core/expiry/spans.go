@@ -47,8 +47,9 @@ func (s *span) written(kind effect.Kind, now uint64) {
 	case s.deletionsLeft > 0:
 		s.deletionsLeft--
 	default:
-		// Many keys are gone, so the [span] should be read again. That can wait, because more
-		// deletions are likely to follow.
+		// Many keys are gone, so the [span] may be small enough to be merged with a neighbor. Only
+		// a read can show that, and an earlier expiry makes one due. It can wait for a while,
+		// because more deletions are likely to follow.
 		s.lower(now + horizon)
 	}
 }
@@ -131,8 +132,10 @@ func (s *spans) begin(now uint64) *reading {
 	return r
 }
 
-// end replaces the [span] that was being read by the spans that the reading has produced. Each of
-// them inherits the writes that arrived meanwhile, because it is not known which keys those had.
+// end replaces the [span] that was being read by parts, the spans that the reading has produced.
+// The reading may have missed writes that reached the storage while it ran. The old span has
+// recorded their number and their earliest expiry, but not their keys. Any part could have them, so
+// each gets both figures.
 func (s *spans) end(parts []*span) {
 	old := s.reading
 	s.reading = nil
