@@ -24,7 +24,8 @@ const (
 	// firstAuditAfter is how long a new primary waits before its first [audit], so that it first
 	// serves the clients that have waited for it.
 	firstAuditAfter = 5 * time.Second
-	// An [audit] is followed by a rest of auditRest, or of restFactor times its own duration.
+	// The pause between two [audit] runs is auditRest, or restFactor times the duration of the last
+	// one if that is longer.
 	auditRest  = time.Minute
 	restFactor = 4
 	// auditedPerInterval limits the [markers] that a node reads in one purgeInterval.
@@ -36,8 +37,9 @@ const (
 // primary that the progress belongs to: it starts afresh when this node becomes the primary again.
 type audit struct {
 	epoch uint64
-	// due is the earliest time for the next [audit]. That is skipped while the partition has no
-	// [markers] or no new writes, unless needed is set.
+	// due is the earliest time for the next [audit]. An audit is skipped if the partition has no
+	// [markers], or no writes since the last one, because no pages can have become unused then.
+	// needed makes it run anyway, for example on a new primary, or after the last one has failed.
 	due    time.Time
 	needed bool
 
@@ -127,8 +129,10 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 		return nil
 	}
 	if len(value) > 0 {
-		// A restore is still writing these pages, and the marker protects them until a deadline.
-		// That can pass without any write, so the next [audit] must run in any case.
+		// A restore or an import is still writing these pages. The marker's value is a deadline,
+		// until which they must be kept although no collection uses them yet. An [audit] is
+		// normally skipped if nothing was written since the last one. But the deadline can pass
+		// without a write, so the next one must run in any case.
 		m.audit.needed = true
 	}
 

@@ -37,9 +37,9 @@ func (o *overlay) keep(key []byte, item command.Item, before uint64) {
 }
 
 // cacheTable updates the cache with the writes of a [table] that has just moved from the [overlay]
-// to the storage. On the primary it also offers keys that the cache does not have. Other replicas
-// serve no reads, so they only update what is cached already. It needs no lock, because nothing
-// changes the table any more.
+// to the storage. On the primary it also adds keys that the cache does not have, if there is free
+// room. Other replicas serve no reads, so they only update what is cached already. It needs no
+// lock, because nothing changes the table any more.
 func (o *overlay) cacheTable(owner cache.Owner, t *table, primary bool) {
 	var key []byte
 	for name, c := range t.keys {

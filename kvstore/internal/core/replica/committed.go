@@ -136,8 +136,10 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool
 }
 
 // CheckKeys lets a reader of the whole partition, such as a backup, notice that the storage has
-// lost keys. It counts the stored keys up to below. The last call passes nil, and gets an error if
-// the keys are not those that the storage should have. See [storage.ReadSnapshot.CheckKeys].
+// lost keys. The reader calls it as it advances. Each call counts the stored keys from where the
+// last one ended up to the key below. The last call passes nil, and counts the rest. It returns an
+// error if the number or the checksum of all keys differs from what the storage has recorded. See
+// [storage.ReadSnapshot.CheckKeys].
 func (s *Snapshot) CheckKeys(ctx context.Context, below []byte) error {
 	return s.stored.CheckKeys(ctx, below)
 }

@@ -46,8 +46,9 @@ func (r *Replica) countCommitted(ctx context.Context, space byte) (int64, error)
 // number of keys before that.
 func (r *Replica) countUnexpired(ctx context.Context, view View, space byte, stored int64) (int64, error) {
 	var expired [][]byte
-	// The search must end even if clients keep adding keys. Twice the count leaves room for those
-	// that were stored since.
+	// The search must end even if clients keep adding keys, so it reads a limited number. The limit
+	// is twice the earlier count, so that it still reaches all old keys if some new ones were
+	// stored among them.
 	limit := 2 * stored
 	err := r.node.storage.Expiries(r.ID(), []byte{space}, []byte{space + 1}, func(key []byte, expires uint64) bool {
 		if view.Expired(storage.Value{Expires: expires}) {

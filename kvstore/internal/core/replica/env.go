@@ -44,8 +44,9 @@ func (e *env) limit(timeout time.Duration) {
 }
 
 func (e *env) Encode(effects []effect.Effect) ([]byte, error) {
-	// Effects can be larger than the request, as when it appends to many
-	// values. The storage must be able to take every entry in the log.
+	// A small request can make a large entry, because its effects (its writes) have whole values:
+	// APPEND of one byte logs the whole new string. The size is checked before the entry is in the
+	// log, because the storage cannot refuse an entry that is committed.
 	if err := e.node.storage.CheckEntry(effects); err != nil {
 		return nil, api.Errorf(api.CodeTooLarge, "commands: the batch writes too much: %v", err)
 	}

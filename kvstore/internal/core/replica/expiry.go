@@ -21,9 +21,11 @@ const (
 	// timerMemory is the node's memory for remembering exactly which keys in the storage expire
 	// within the next minute. Package expiry finds the keys that do not fit by reading the storage.
 	timerMemory = 16 << 20
-	// busyTables says when deletions in the background slow down because the storage is behind.
-	// Writes of clients are held back when the overlays reach [maxTables] times their normal size.
-	// The background work yields earlier, at three quarters of that.
+	// busyTables says when deletions in the background slow down, because the storage is behind
+	// with committed writes. These wait in memory, each in a [table], and busyTables is a multiple
+	// of the normal limit for the size of all tables. Writes of clients are held back at
+	// [maxTables] times that limit. The deletions slow down earlier, to leave the remaining room to
+	// clients.
 	busyTables = 0.75 * maxTables
 )
 

@@ -37,8 +37,9 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 		return item, err
 	}
 
-	// "Not found" is cached only for a plain read. Any other request is probably about to create
-	// the key, and a load of new keys would push the keys that clients read out of the cache.
+	// "Not found" is cached only for a request that just reads this one key, such as a GET (see
+	// [command.Want]). Any other request is probably about to create the key. A bulk insert would
+	// then fill the cache with useless entries, and push out the keys that clients read.
 	complete := item.Unread == 0
 	if complete && (item.Found || !want.Latest) {
 		r.overlay.keep(key, item, before)

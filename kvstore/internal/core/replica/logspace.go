@@ -24,8 +24,9 @@ const (
 type dataLoss struct {
 	// peak is the greatest size since the log was shortened.
 	peak int64
-	// low is the size after the data last shrank by more than 1/64 of peak, and fell is when that
-	// was.
+	// low and fell show whether the deletions have ended. Each time that the data shrink by more
+	// than 1/64 of peak below low, low becomes the new size, and fell the current time. The log is
+	// shortened once that has not happened for [lossPause].
 	low  int64
 	fell time.Time
 }
@@ -52,7 +53,9 @@ func (d *dataLoss) observe(now time.Time, size int64) bool {
 func (n *Node) shortenLog(ctx context.Context) {
 	tick := time.NewTicker(sizeEvery)
 	defer tick.Stop()
-	_, taken := n.storage.Sizes() // includes what was deleted just before the start
+	// The first peak is the space taken on the disk, which still includes recently deleted data. So
+	// the log is also shortened if the deletions came just before a restart.
+	_, taken := n.storage.Sizes()
 	loss := dataLoss{peak: taken}
 	for {
 		select {

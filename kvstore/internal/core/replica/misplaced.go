@@ -161,8 +161,9 @@ func (r *Replica) recoverCollections(ctx context.Context, prefixes [][]byte) (al
 }
 
 // loggedPages reads the whole log, and returns the last data that it has for each [collection.Page]
-// of some collections. The result is indexed by the key under which the page was written, which may
-// be a wrong one. It ignores deletions, because the repair has to undo those of [Replica.purge].
+// of some collections. The result is indexed by the key under which the page was written. That may
+// be a wrong key, from the bug of release 0.3.0 that this file repairs. Deletions in the log are
+// ignored: [Replica.purge] has deleted such pages as unused, and they are the ones to bring back.
 func (r *Replica) loggedPages(ctx context.Context, damaged []DamagedCollection) (map[string][]byte, error) {
 	wanted := map[uint64]bool{}
 	for _, d := range damaged {

@@ -23,13 +23,16 @@ const maxLateKeys = 256
 //
 // Invariant: once used is set, each key of the table is in added, early or late.
 type keyOrder struct {
-	// used is set once a range has read the table. added has the table's new keys since the last
-	// range, unsorted. The lock of the [overlay] guards both.
+	// used is set once a [View.Range] has read the table. From then on, added collects the keys
+	// that are new in the table, unsorted, until the next such read sorts them. The lock of the
+	// [overlay] guards both.
 	used  bool
 	added []string
 
-	// mu guards early and late. Both are sorted. They are replaced and never changed, so a reader
-	// may keep using them without the lock.
+	// early and late together have the table's keys up to the last range read, and each is sorted.
+	// late is a short list of the newer keys, so that adding some does not copy the long list
+	// early. mu guards both. They are replaced and never changed, so a reader may keep using them
+	// without the lock.
 	mu          sync.Mutex
 	early, late []string
 }

@@ -24,17 +24,19 @@ type outbox struct {
 	node *Node
 
 	mu sync.Mutex
-	// due is the work of ordinary requests, which is flushed at the end of the round. pipelined is
-	// that of requests whose client has more commands to come. It goes with the next flush, which
-	// timer brings about after [pipelineDelay] at the latest.
+	// due records the entries that ordinary requests have appended. They are flushed as soon as the
+	// requests that are ready to run have run: see [outbox]. pipelined records those of requests
+	// whose client has more commands to come. They wait for the next flush, and timer starts one
+	// after [pipelineDelay] if nothing else does.
 	due, pipelined engine.Outbox
 	timer          *time.Timer
 	// lastTransaction is the transaction whose step was last added to due. See [outbox.addDue].
 	lastTransaction txn.ID
 }
 
-// add takes over the entries that a job has appended, which o records, and plans their flush: at
-// the end of the job's round or, for a pipelined job, after [pipelineDelay] at the latest.
+// add plans the flush of the entries that a job has appended, which o records. It comes when the
+// other tasks that are ready have run too: see [outbox]. A pipelined job asks for no flush, and its
+// entries go with the next one, after [pipelineDelay] at the latest.
 func (b *outbox) add(job *Job, o *engine.Outbox) {
 	b.mu.Lock()
 	if !job.Pipelined {
@@ -52,10 +54,13 @@ func (b *outbox) add(job *Job, o *engine.Outbox) {
 	b.pipelined.JoinSame(o)
 }
 
-// addDue adds o to the work for the end of the round. The engine counts the clients that are
-// writing. If they are many, it delays the write to the disk, to gather a larger batch. A
-// transaction appends in several partitions, and would look like many clients and be delayed for
-// nothing. So its steps count as one client.
+// addDue adds the entries that o records to those for the next [outbox.Flush]. step is nil unless
+// they belong to a transaction across partitions.
+//
+// The engine counts the clients that are writing. If they are many, it delays the write to the
+// disk, to gather a larger batch. A transaction appends in several partitions, so it would look
+// like many clients, and be delayed for nothing. JoinSame therefore adds its further entries
+// without counting another client.
 func (b *outbox) addDue(step *txn.Step, o *engine.Outbox) {
 	if step != nil && step.Transaction() == b.lastTransaction {
 		b.due.JoinSame(o)
@@ -67,9 +72,9 @@ func (b *outbox) addDue(step *txn.Step, o *engine.Outbox) {
 	}
 }
 
-// FlushPipelines ends the holding back of pipelined writes, see [Job.Pipelined]. The caller calls
-// it after the last command of a pipeline. The entries are written and sent when the task's round
-// ends.
+// FlushPipelines releases the log entries that were held back for pipelines, see [Job.Pipelined].
+// The caller calls it after the last command of a pipeline. The entries are written and sent at the
+// end of the round, when t and the other ready tasks on its goroutine have run: see package task.
 func (n *Node) FlushPipelines(t *task.Task) { t.Defer(&n.outbox) }
 
 // Flush has the engine write all appended entries to this node's log, and send them to the other

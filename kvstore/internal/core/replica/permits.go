@@ -36,7 +36,8 @@ type session struct {
 	incarnation uint64
 }
 
-// hasEnded reports whether a map shows the end of the session.
+// hasEnded reports whether the cluster map shows that the [session] is over: its node was removed
+// or declared dead, or has begun a later session.
 func (s session) hasEnded(m *clusterkit.Map) bool {
 	n := m.Node(s.node)
 	if n == nil || n.Incarnation > s.incarnation {
@@ -90,9 +91,10 @@ func (n *Node) isRevoked(p *message.Permit) bool {
 	sender := session{p.Node, p.Session}
 	primary := session{n.cluster.Self().ID, p.PrimarySession}
 
-	// The map must be read under the lock. Revoke forgets a session's revocations once a map shows
-	// that the session has ended. With an older map, such a session would look alive and without
-	// revocations.
+	// The cluster map must be read under the lock. A permit is invalid once its sender's [session]
+	// has ended, so [Node.Revoke] drops the revocations of such sessions. If the map were read
+	// before the lock, it could be older than the one that Revoke has used. It would then show the
+	// session as alive, while its revocations are gone, and a revoked permit would pass.
 	n.revocations.mu.Lock()
 	defer n.revocations.mu.Unlock()
 	m := n.cluster.Map()

@@ -90,9 +90,10 @@ func (r *Replica) Commit(entries []partition.Entry) {
 		applier.added(r, logged, grown, begun)
 		r.markers.committed(decoded.Effects)
 		if logged == 0 {
-			// An entry without data is a mark, at which the engine compares the digests of the
-			// copies. The digest is computed in the storage, so the writes up to exactly here must
-			// go there now.
+			// An entry without data is a mark: a position in the log at which the engine compares
+			// the replicas. Each reports a digest, a checksum of its data after that entry. The
+			// storage computes the digest, so it must get the writes up to here in a batch without
+			// later ones. freeze ends the current batch, and queues it for the storage.
 			applier.freeze(r)
 		}
 		for _, listener := range r.node.listeners.current() {
