@@ -144,7 +144,9 @@ func (o bitOperation) apply(value []byte) (_ reply, changed bool) {
 		exact.Add(exact, big.NewInt(before))
 		wrapped += before
 	} else if !o.field.signed {
-		exact.SetUint64(uint64(o.number)) // Redis takes a negative number for a large one
+		// For an unsigned field, Redis reads the number of SET as a uint64. So -1 is too large, not
+		// too small, and OVERFLOW SAT stores the highest value.
+		exact.SetUint64(uint64(o.number))
 	}
 	after, fits := o.field.nearest(exact)
 	switch {

@@ -65,7 +65,8 @@ func (e lexEnd) isAfter(member []byte) bool {
 	return order > 0 || order == 0 && e.afterMember
 }
 
-// rank returns the number of members before the end. For an end with a member, all scores must be equal.
+// rank returns how many members of the set lie before e. Unless e is "-" or "+", all scores in the
+// set must be equal, because only then are its members sorted by their bytes.
 func (e lexEnd) rank(z collection.SortedSet) int {
 	switch {
 	case e.lowest:
@@ -125,8 +126,10 @@ func (w lexWalk) run() selection {
 	return selected
 }
 
-// maxScannedMembers is the size up to which Redis looks at each member to find the beginning of a
-// range. In a larger set, its skip list jumps over members. A [lexWalk] uses a binary search there.
+// maxScannedMembers is the size of a set up to which a [lexWalk] looks at each member to find the
+// beginning of a range, as Redis does. In a larger set, Redis uses a skip list, which jumps over
+// members, and the walk uses a binary search instead. The method matters because the scores differ:
+// the members are then not sorted, so a search that jumps can find another beginning.
 const maxScannedMembers = 128
 
 // firstReached returns the position at which the walk reaches the range, or the length of the set.

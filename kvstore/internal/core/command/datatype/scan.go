@@ -81,7 +81,8 @@ func (s scanner[T]) scan(tx Tx, a args) (reply, error) {
 func (s scanner[T]) read(c *collection.Collection, cursor uint64, count int) (batch []T, next uint64) {
 	if c.Len() <= smallLength {
 		batch, next = s.batch(c, 0, smallLength)
-		// Even a few elements can be too large for one call. They are then scanned in parts.
+		// A batch is also limited in bytes, so a few large elements may not fit into one. The
+		// cursor is then not 0, and the collection is scanned in parts, like a large one.
 		if next == 0 {
 			s.sort(batch)
 			return batch, 0

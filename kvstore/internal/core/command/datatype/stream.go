@@ -86,7 +86,8 @@ func (t *trimming) parseThreshold(strategy, threshold []byte) error {
 	return err
 }
 
-// check returns an error if the options do not fit together.
+// check returns an error if the options do not fit together. required is set for XTRIM, which must
+// have MAXLEN or MINID.
 func (t *trimming) check(required bool) error {
 	switch {
 	case t.excess == nil && t.limit != 0:

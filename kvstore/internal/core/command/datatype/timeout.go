@@ -23,8 +23,8 @@ func Timeout(seconds []byte, now int64) (time.Duration, error) {
 	millis, accuracy := f.Mul(f, big.NewFloat(1000)).Int64()
 	switch {
 	case accuracy == big.Below && millis == math.MaxInt64:
-		// In Redis, so large a number overflows and becomes negative. This is the error that it
-		// gives.
+		// The milliseconds do not fit into an int64. In Redis they overflow and become negative, so
+		// it reports a negative timeout, and this store does the same.
 		return 0, errNegativeTimeout
 	case accuracy == big.Below:
 		millis++
