@@ -54,8 +54,9 @@ func strtod(text []byte) (f float64, inRange, ok bool) {
 		number += "p0"
 	}
 	f, err := strconv.ParseFloat(number, 64)
-	// ToLower turns a few other letters into ASCII ones, such as İ into i, which could then spell
-	// "inf". That makes the text shorter.
+	// ToLower turns a few non-ASCII letters into ASCII ones, so "İnf" would be accepted as "inf".
+	// Such a letter takes several bytes and its replacement only one, so a shorter result reveals
+	// it.
 	isASCII := len(number) >= len(text)
 	if errors.Is(err, strconv.ErrSyntax) || math.IsNaN(f) || strings.Contains(number, "_") || !isASCII {
 		return 0, false, false

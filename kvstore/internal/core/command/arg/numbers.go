@@ -64,8 +64,9 @@ func LongDouble(text []byte) (*big.Float, error) {
 		return nil, ErrNotFloat
 	}
 	f, _, err := big.ParseFloat(string(text), base, floatBits, big.ToNearestEven)
-	// The exponent is too large for package big. That is valid only if the number is zero, as in
-	// 0e99999999999. With a smaller exponent, the check below refuses any other number.
+	// Package big refuses a huge exponent, but C accepts one if the number is zero, as in
+	// 0e99999999999. So the text is parsed again with the exponent 99999. Zero stays zero, and any
+	// other number is still out of range, and is refused below.
 	if errors.Is(err, strconv.ErrRange) {
 		f, _, err = big.ParseFloat(string(bytes.TrimRight(text, "0123456789"))+"99999", base, floatBits, big.ToNearestEven)
 	}
