@@ -43,8 +43,9 @@ func Digest(key Key, argument []byte) ([]byte, error) {
 		answer.Sum, answer.Next, err = sumFrom(c, query.From)
 	}
 	if errors.Is(err, collection.ErrDamaged) {
-		// This answer matches no source, so an import treats the damaged collection as different,
-		// and can replace it.
+		// The answer has Fits false, as for a collection of another length. So an import concludes
+		// that the damaged collection differs from the one that it wants to write, and can replace
+		// it.
 		return json.Marshal(api.Digest{Head: result})
 	}
 	if err != nil {
