@@ -88,7 +88,9 @@ func (a Abandon) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 // collection uses its pages.
 func (tx *Tx) abandon(key []byte) {
 	head, id, _ := pagekey.Split(key)
-	tx.loaded = 0 // the values of earlier markers are not kept, so they do not count against maxLoaded
+	// [maxLoaded] limits the memory for values that were read. Those read for earlier markers are no
+	// longer held, so count from zero.
+	tx.loaded = 0
 	item := tx.read(&entry{key: head}, true)
 	marker, err := tx.source.Item(key, Want{Value: true, Latest: true})
 	tx.failure = cmp.Or(tx.failure, err)

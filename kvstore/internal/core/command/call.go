@@ -79,7 +79,9 @@ type Methods func(Invocation) (MethodResult, error)
 
 // Check returns an error if the result does not fit into a log entry.
 func (r MethodResult) Check() error {
-	const rememberedBytes = 4 * api.MaxKeyBytes // room for the key and the record that make a retry safe
+	// The entry also has a key which shows a retry that the method has run: the stored answer of a [Call],
+	// or the receipt of a [Deliver]. Leave room for it.
+	const rememberedBytes = 4 * api.MaxKeyBytes
 	size := len(r.Answer) + rememberedBytes
 	largest := len(r.Answer) + binary.MaxVarintLen64
 	for _, w := range r.Writes {
@@ -119,9 +121,12 @@ func (r *Request) addCall(args message.Args) error {
 func call(tx *Tx, args message.Args) (message.Reply, error) {
 	key := callerKey(args[2])
 	number := args[3]
-	// Ask the source directly. Tx.read would note when the caller's last answer expires. If it expired
-	// during this evaluation, the primary would evaluate the request again, and so run the method a
-	// second time.
+	// key has the number and the answer of this caller's previous call, so that a retry of that call
+	// gets the same answer: see [Call]. It expires after [api.RememberedFor], to free the space.
+	//
+	// Read it from the source, because [Tx.read] would lower [Outcome.ValidUntil] to that expiry. If
+	// the key then expired while the method ran, the primary would evaluate the request again, and so
+	// run the method a second time.
 	last, err := tx.source.Item(key, Want{Value: true, Latest: true})
 	if err != nil {
 		tx.failure = err

@@ -45,9 +45,10 @@ func (tx *Tx) dayOffsetOf(key []byte) int64 {
 	return tx.now.DayOffset
 }
 
-// expiryFor converts the expiry of the key from for its copy, the key to. Their primaries may convert
-// the cluster's clock to Unix time slightly differently. So it shifts the expiry, and PEXPIRETIME
-// reports the same for both keys. The result is never in the past.
+// expiryFor returns the expiry for a copy of a key, as in "COPY from to". expires is that of the
+// original. The primaries of the two keys may convert the cluster's clock to Unix time slightly
+// differently: see [Tx.dayOffsetOf]. The result makes up for that, so that PEXPIRETIME reports the same
+// for both keys. It is never in the past.
 func (tx *Tx) expiryFor(to, from []byte, expires uint64) uint64 {
 	if expires == 0 {
 		return 0

@@ -10,9 +10,10 @@ type Fetch struct {
 	// Budget limits the total bytes of the fetched values. The keys beyond it get only their metadata,
 	// and are marked [State.Skipped].
 	Budget int
-	// KeepsExpired makes the fetch report expired values as they are, and delete none. It is set when
-	// the message that has locked the keys arrives a second time. The transaction may be writing them
-	// at that moment, and a deletion could undo its write.
+	// KeepsExpired makes the fetch report expired values as they are, and delete none. It is set when a
+	// transaction's message to lock the keys arrives a second time. The transaction may have committed
+	// by then, and it stores its new values without latches. So the fetch could see an old, expired
+	// value, and then delete the new one.
 	KeepsExpired bool
 }
 
@@ -50,9 +51,10 @@ func (f *Fetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	return tx.outcome(nil), tx.failure
 }
 
-// maxFetchedHeads limits the bytes of the collections' heads that a [Fetch] returns although only
-// their metadata were asked for. With the head, a transaction that deletes a collection can have its
-// pages deleted soon: see [Tx.markAbandoned].
+// maxFetchedHeads limits the bytes of values that a [Fetch] returns although only their metadata were
+// asked for. It does that for the value of a collection's key, its head, which says which pages belong
+// to the collection. A transaction that deletes the key, as DEL does, can then have these pages deleted
+// soon: see [Tx.markAbandoned].
 const maxFetchedHeads = 64 << 10
 
 // fetchAll reads each key as far as its [State.Depth] asks, and fills in its state. budget is
@@ -65,7 +67,8 @@ func (tx *Tx) fetchAll(states []State, budget int) {
 			continue
 		}
 		withValue := s.Depth == Whole && budget >= 0
-		// Reset the count, so that the budget limits the fetch, and maxLoaded does not.
+		// Count the bytes read from zero for each key. Otherwise their total could exceed [maxLoaded],
+		// and tx would read no more. A fetch has the budget as its limit instead.
 		tx.loaded = 0
 		// Each key is read once, so tx need not keep an entry for it.
 		s.Item = tx.read(&entry{key: s.Key}, withValue)

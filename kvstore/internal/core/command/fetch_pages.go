@@ -6,8 +6,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// maxFetchedPages limits the bytes of one [PageFetch]. Beyond it, the fetch adds no further pages that
-// the reader may need next.
+// maxFetchedPages limits the bytes of one [PageFetch]. A fetch returns the page that was asked for, and
+// adds those that the command will probably need next until it has this many bytes.
 const maxFetchedPages = 256 << 10
 
 // PageFetch is the work that reads pages of a collection for a transaction which another partition

@@ -92,8 +92,9 @@ func (g *Group) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	if !g.Lone() {
 		return tx.runMembers(g.Members)
 	}
-	// Nested Txs keep a refused member from affecting the others, so a single member needs none. And
-	// if it passes a size limit, that is its own refusal, and no error of the group.
+	// A single member runs directly in tx. It needs no nested [Tx], which only keeps the writes of a
+	// refused member from the others. If it exceeds a size limit, it is simply refused. A larger group
+	// fails with [errGroupSize] instead, so that its members can try again alone.
 	outcome, err := tx.execute(g.Members[0], nil)
 	outcome.Answers = []Answer{outcome.answer()}
 	return outcome, err

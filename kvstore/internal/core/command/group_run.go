@@ -45,7 +45,8 @@ type groupRun struct {
 	incomplete []incompleteScript
 }
 
-// executed is a member that writes and has a request ID, with the outcome that a retry of it must get.
+// executed is a request of a [Group] that writes and has a request ID, so that its outcome must be
+// stored for retries. member is its index in [Group.Members].
 type executed struct {
 	member  int
 	outcome Outcome
@@ -71,7 +72,8 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 			return Outcome{}, tx.failure
 		case tx.refusal != nil, tx.written > maxEntry, answerBytes > MaxAnswerBytes:
 			return Outcome{}, errGroupSize
-		// Outside the group, the member may still succeed: a large MGET, for example, is then divided.
+		// Fail the whole group, so that this member can run alone. It may succeed then: the router can,
+		// for example, run a large MGET on a few keys at a time, see [Keys.Apart].
 		case member.refusal == nil && errors.Is(answers[i].Err, api.ErrTooLarge):
 			return Outcome{}, errGroupSize
 		}
@@ -120,8 +122,9 @@ func (g *groupRun) run(member *Request, dst []message.Reply) Answer {
 		for _, err := range undeclared {
 			g.incomplete = append(g.incomplete, incompleteScript{member: g.current, err: err})
 		}
-		// This evaluation will be dropped, but it goes on with the member's writes. They are probably
-		// close to the real ones, so the later scripts reveal their undeclared keys in the same run.
+		// A script has used keys that the group has not locked, so the group must run again with them:
+		// see [Incomplete]. Still keep the member's writes and go on. The later members then see about
+		// the same data as in that next run, and so reveal now which undeclared keys they need.
 		g.keep(g.inner.effects)
 		return Answer{Err: undeclared[0]}
 	}

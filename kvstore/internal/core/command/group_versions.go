@@ -63,9 +63,10 @@ type writtenEffect struct {
 	effect int
 }
 
-// reportedWrite is a member's write whose version a client must be told, but which is only known after
-// the last member has run. Either result or refusal is set, and gets the version then. A refusal
-// reports one if its condition has failed on that value.
+// reportedWrite is a write whose version must appear in the answer to a member of a [Group]. The
+// version is only known after the last member has run, and is then put into result or refusal, of which
+// one is set. For example, a "set if absent" fails on a value that an earlier member has written. Its
+// refusal must report the version of that value.
 type reportedWrite struct {
 	write
 	result  *api.Result
@@ -101,7 +102,8 @@ func (g *groupRun) reportVersionInRefusal(member *Request, refusal *api.Error) {
 	if version, named := refusal.Details["version"]; !named || version != "" {
 		return
 	}
-	// The detail is missing if the request has one command, and 0 is right then: see blame.
+	// [blame] has put the index of the failed command into the detail "command". It leaves that out if
+	// the request has only one command. Atoi then returns 0, which is the right index.
 	index, _ := strconv.Atoi(refusal.Details["command"])
 	e := g.outer.entry(g.inner.space, member.Commands[index][1])
 	if last, written := g.lastWriter[e]; written {
@@ -169,9 +171,10 @@ func (g *groupRun) assignVersions() {
 	}
 
 	if g.overwrites {
-		// The deletion of an expired value belongs to no member. It gets the version of the key's
-		// first write, which follows it. This loop sets that version in all effects of the key, and
-		// the next loop corrects those of the members.
+		// If a member has found a key expired, the group has an effect that deletes the old value. That
+		// effect is no member's write, so it gets the version of the first write that follows it. This
+		// loop gives that version to all effects of the key. The next loop gives the members' writes
+		// their own.
 		for i := range tx.effects {
 			if w, written := first[tx.storedEntry(tx.effects[i].Key)]; written {
 				tx.effects[i].Version = versionOf(w)

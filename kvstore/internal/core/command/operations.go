@@ -237,8 +237,9 @@ func checkOperation(op api.Op, args message.Args) (api.Command, error) {
 
 const headName = message.OperationPrefix + string(api.OpHead)
 
-// opHead implements [api.OpHead], which is like a get without the value. Its [Spec.Op] is [api.OpGet].
-// So during an upgrade, a primary of release 0.1.0, which has no such operation, is sent a get.
+// opHead implements [api.OpHead], which is like a get without the value. Release 0.1.0 has no such
+// operation. During an upgrade, its primaries are sent the [Spec.Op] of each operation. That is
+// [api.OpGet] for this one, so they answer it as a get.
 func opHead(tx *Tx, args message.Args) (message.Reply, error) {
 	c, err := message.Operation(args)
 	if err != nil {

@@ -91,8 +91,9 @@ func (tx *Tx) writePage(write effect.Effect) {
 	tx.pages.effects[string(write.Key)] = len(tx.effects)
 	tx.effects = append(tx.effects, write)
 
-	// An empty marker is written when a collection gets its first pages. A later command of the same
-	// request may delete the collection, so markAbandoned must check these pages too.
+	// A marker is the small key which says that the pages of a collection exist. It is written with an
+	// empty value when the collection gets its first pages. A later command of the same request may
+	// delete the collection again, so [Tx.markAbandoned] must know of these pages too.
 	isNewMarker := write.Key[0] == pagekey.MarkerSpace && write.Kind == effect.Set && len(write.Value) == 0
 	if isNewMarker && tx.outer == nil {
 		head, id, _ := pagekey.Split(write.Key)

@@ -15,7 +15,9 @@ import (
 // and the client's node publishes them after the commit.
 
 // errNoChannels ends a script that calls PUBLISH although its request has no
-// [message.Request.Channels]. The sender of such a request would not publish the messages.
+// [message.Request.Channels]. A script's messages only return with its reply, and the node that has
+// sent the request must publish them. A sender that sets no channels does not do that, so they would be
+// lost.
 var errNoChannels = ScriptError(Unsupported+"only the scripts of Redis clients can publish").With("lacks", "channels")
 
 // LacksChannels reports whether a script has failed because it called PUBLISH, and its request allowed

@@ -17,8 +17,9 @@ func (tx *Tx) randomSource() *rand.PCG {
 	return tx.random
 }
 
-// newGeneration returns the random number that names the pages of a new collection. It always draws
-// from the outermost Tx, because the numbers of a script repeat when the script runs again.
+// newGeneration returns the random number that names the pages of a new collection. It must differ from
+// that of earlier collections of the same key, whose pages may still exist. So it always draws from the
+// outermost Tx: the numbers of a script repeat when the script runs again.
 func (tx *Tx) newGeneration() uint64 {
 	if tx.outer != nil {
 		return tx.outer.newGeneration()

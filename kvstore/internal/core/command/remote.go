@@ -49,8 +49,8 @@ type RemotePages interface {
 }
 
 // state returns what was fetched of a key before the evaluation, or nil if the key is no [Remote] and
-// must be read from the source. If the key was fetched only in other databases, the state is empty,
-// and so permits no read.
+// must be read from the source. If a key of this name was fetched, but only in other databases, the
+// result is an empty [State]. Its depth is [Blind], so [Tx.load] refuses to read the key.
 func (tx *Tx) state(e *entry) *State {
 	remote := tx.remoteOf(e)
 	if remote == nil {

@@ -29,8 +29,9 @@ type Repair struct {
 	// Head is the stored key of the collection. It is nil in the repair that writes [NoneMisplacedKey].
 	Head       []byte
 	Generation uint64 // tells the damaged collection from a later one under the same key
-	// Pages were found under the wrong key, or in the log. Each is written under its right key, unless
-	// a page is there already, and is deleted under the wrong one.
+	// Pages are the misplaced pages. They were found under the wrong key, or, if they have been deleted
+	// there as unused, in old entries of the log. Each is written under its right key, unless a page is
+	// there already, and is deleted under the wrong one.
 	Pages []collection.Page
 	// Rebuild is for a sorted set, which has its members twice: in a tree by score, and in one by
 	// member. If only one of the trees is intact, the set is written again from that one.

@@ -187,7 +187,8 @@ func (r *Request) add(args message.Args, first bool, rights Rights) error {
 			return err
 		}
 		if r.ID != nil && (spec.Op == api.OpGet || c.Report) {
-			// The answer is stored for retries, and contains the value. So it needs disk space.
+			// The answer will contain the key's value, and the answer to a write with an ID is stored
+			// for retries. That stores the value a second time, and so needs disk space.
 			r.Rewrites = true
 		}
 	} else {

@@ -81,7 +81,8 @@ func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
 	return r, err
 }
 
-// replyBytes returns the size with which a reply counts against the limit of the answer.
+// replyBytes returns how many bytes a reply adds to the total size of the replies to its request, which
+// [Tx.checkLimits] limits. Of the result of one of the [Operations], only the value counts.
 func replyBytes(r *message.Reply) int {
 	if r.Result != nil {
 		return len(r.Result.Value)

@@ -57,7 +57,8 @@ type Script struct {
 	ReadOnly bool
 	// MaxItems limits the number of items in the script's reply, including those of nested lists.
 	MaxItems int
-	// Alone is set if the script is the only command of its request.
+	// Alone is set if the script is the only command of its request. Otherwise [Scripts.Run] first lets
+	// other clients run, so that a MULTI with many scripts does not delay them.
 	Alone bool
 
 	// outer is the Tx of the request, and inner the nested one of the script.
@@ -74,8 +75,9 @@ type Script struct {
 // begins with an error code of Redis, such as ERR, so [Wording] adds none.
 const (
 	ReasonScript = "script"
-	// ReasonReadOnly is for a read-only script that has failed after it tried to write. The client's
-	// node may have made it read-only, and can then tell the client why.
+	// ReasonReadOnly is for a read-only script that has failed after it tried to write. If a client has
+	// no right to write, its node sends each EVAL on as EVAL_RO. That node recognizes this reason, and
+	// tells the client about the missing right instead.
 	ReasonReadOnly = "script_read_only"
 )
 
@@ -130,22 +132,25 @@ func eval(tx *Tx, a args) (reply, error) {
 	if tx.host.Scripts == nil {
 		return reply{}, refuse("this node runs no scripts")
 	}
-	// Leave room for the replies of the other commands. Estimate one item for each argument.
+	// All replies to the request together may have [message.MaxItems] items, so the script must leave
+	// room for those of the other commands. Estimate one item for each argument, as MGET needs.
 	if tx.scripts.replyItems == 0 {
 		for _, other := range tx.request.Commands {
 			tx.scripts.replyItems += len(other)
 		}
 	}
 	s.MaxItems = message.MaxItems - tx.scripts.replyItems
-	// A script with one key may read it twice, first its metadata and then its value. If it saw only
+	// Make the script see writes that are not committed yet, even if it only reads one key: see
+	// [Want.Latest]. It may read that key twice, first the metadata and then the value. If it saw only
 	// committed writes, a commit between the two reads could show it two different states.
 	tx.latest = true
 	r, err := tx.host.Scripts.Run(s)
 	if tx.failure == nil && len(s.keys.missing) > 0 {
 		isThis := func(other args) bool { return &other[0] == &a[0] }
 		undeclared := s.errUndeclared(slices.IndexFunc(tx.request.Commands, isThis))
-		// The request's group will run it again with the missing keys. Go on with this script's
-		// writes, so that the later scripts reveal their missing keys in the same run.
+		// If the request's [Group] can add the missing keys, it will run the request again with them.
+		// Still keep this script's writes and go on, so that the later scripts reveal now which
+		// undeclared keys they need.
 		if tx.request.Extends {
 			tx.scripts.undeclared = append(tx.scripts.undeclared, undeclared)
 			s.keep()
@@ -184,8 +189,10 @@ func (s *Script) keep() {
 			continue
 		}
 		last := s.inner.storedEntry(e.Key)
+		// A key may have several effects. The first one passes on its final state, and clears known
+		// below, so that the others are skipped.
 		if !last.known {
-			continue // the key was passed on for an earlier effect, which has cleared known below
+			continue
 		}
 		if last.Found {
 			s.outer.put(s.outer.storedEntry(e.Key), last.Type, last.Data, last.Expires)

@@ -74,7 +74,8 @@ type keyUse struct {
 	// known maps the given keys to true, and the missing ones to false. It stays nil while the script
 	// only uses a few given keys, for which a search is faster.
 	known map[string]bool
-	// missing are the other keys that the script has used, in the order of their first use.
+	// missing are the keys that the script has used although its command does not name them, in the
+	// order of their first use.
 	missing args
 }
 
@@ -146,9 +147,10 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	var added args
 	for range d.Count() {
 		key := d.Bytes()
-		// The script certainly needs the first key, so that is always added. If the client may not use
-		// it, the next request is refused. The later keys were found after the script had wrongly seen
-		// the first as absent. It may not need them, so a forbidden one is only left out.
+		// The script has seen correct data up to its first undeclared key, so it certainly needs that
+		// one. It is always added, and if the client may not use it, the next request is refused. That
+		// key has wrongly appeared absent, so the script may not really need the later ones. One of
+		// those that the client may not use is therefore just left out.
 		if added == nil || rights == nil || rights.CheckKey(api.RoleReadOnly, key) == nil {
 			added = append(added, key)
 		}

@@ -16,17 +16,20 @@ const (
 	// if a stamp differs now. EXEC puts it before the client's commands, so these run only if no
 	// watched key was written.
 	Unchanged = "watch.unchanged"
-	// Owner lets its request use keys that the client has reserved. After several failed EXECs in a
-	// row, WATCH reserves its keys, which makes other writers wait. It does so under a request ID with
-	// a random Client and the Seq 0. EXEC has no request ID, so it passes that Client as the argument
-	// of Owner.
+	// Owner lets its request write keys that the same client has reserved. After several failed EXECs
+	// in a row, WATCH reserves its keys under a random name, which makes other writers wait. The next
+	// EXEC must not wait itself, so it includes Owner with that name as the argument.
+	//
+	// The reservation gets the name from its request ID, as the Client with the Seq 0. EXEC has no
+	// request ID in which it could pass the name: see [Request.Owner].
 	Owner = "watch.owner"
 )
 
 // stamp returns a string that changes with each write of the key: see [Stamp].
 func (tx *Tx) stamp(key []byte) string {
-	// Read with the writes that are not committed yet. The stamp of an absent key changes when a SET
-	// is appended to the log, so it would miss a SET that is there already.
+	// Read with the writes that are not committed yet. Otherwise a key whose SET is in the log but not
+	// committed would appear absent. The stamp of an absent key only changes when a SET is appended, so
+	// it would not reveal that earlier SET.
 	tx.latest = true
 	e := tx.entry(tx.space, key)
 	if item := tx.read(e, false); item.Found {
