@@ -56,8 +56,9 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	lock, err := waiting.run(ctx)
 	w := waiting.bid.Question.Waiter
 	if err == nil {
-		// A queue on the primary drops the winner when it sees the lock's commit. If the primary is too
-		// old to keep queues, this node keeps one, which may see no commit.
+		// The client has the lock, and must leave the queue. The primary removes it when it commits the
+		// write of the lock. But if the primary is too old to keep queues, the queue is on this node,
+		// which may not see that commit.
 		l.queues.leave(claim.Name, w)
 		return lock, nil
 	}

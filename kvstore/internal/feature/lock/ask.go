@@ -33,8 +33,9 @@ func (l *Locks) ask(ctx context.Context, q question) (answer, error) {
 		if err != nil && q.Wait > 0 && !isFinal(err) {
 			_ = sleep(ctx, l.core.Waiters.Jitter()) // if the context has ended, withPrimary stops
 		}
-		// withPrimary has only a few seconds for its further attempts, so these do not wait for the
-		// lock. A caller that has time left asks again.
+		// After an error, withPrimary repeats this function, but only for a few seconds. So a
+		// repetition asks for an answer at once, and does not wait for the lock. A caller that has time
+		// left calls ask again.
 		q.Wait = 0
 		return err
 	})

@@ -23,8 +23,9 @@ const bidTimeout = 10 * time.Second
 // [Ticket], and the client's node bids again when its turn has come.
 //
 // Invariant: a bid does not wait for the holder to release the lock. So it ends soon, and the client's
-// node can always await its outcome and release a lock that its client no longer wants. And a node
-// that hangs cannot be given a lock later, when it would not use it.
+// node can always await its outcome and release a lock that its client no longer wants. It also means
+// that the primary never takes a lock for a waiter by itself. The waiter's node may hang by the time
+// that the lock is free, and the lock would then stay unused until it expires.
 type bid struct {
 	// Question asks the queue whether the client may try now. Its action is [actionJoin] or
 	// [actionTry], and its Wait is 0. The request ID in its waiter is also the ID of the first write
@@ -32,17 +33,19 @@ type bid struct {
 	Question question `json:"question"`
 	// TTL is the time to live, in milliseconds.
 	TTL int64 `json:"ttl_ms"`
-	// Nonce is a random client name for the request ID of the second write, which stores the token. It
-	// stays the same when this node repeats the bid, so that write is executed once. It differs when
-	// the client repeats its request, so that request writes a version of its own (see
-	// [grant.Version]).
+	// Nonce is a random [api.RequestID.Client] for the second write of [Locks.take], which stores the
+	// token. It stays the same when this node repeats the bid, so that write is executed once. It
+	// differs when the client repeats its request. That request must not get the stored answer of the
+	// earlier one, but change the key's version. The earlier request's node, whose client has
+	// disconnected, then cannot release the lock any more (see [Locks.storeToken]).
 	Nonce string `json:"nonce"`
 	// Remember makes the primary execute the first write even if it is not the client's turn, with a
 	// condition that fails. The partition remembers that refusal under the request ID. So a delayed
 	// copy of the request cannot take the lock after the client was told that it has failed.
 	Remember bool `json:"remember"`
 	// InDoubt is set if this bid was sent before and its answer was lost, so that it may already have
-	// taken the lock. It has the effect of Remember too.
+	// taken the lock. As with Remember, the primary then always executes the first write. That returns
+	// the result of the earlier attempt, or keeps it from succeeding later (see [firstWrite]).
 	InDoubt bool `json:"in_doubt"`
 }
 
@@ -62,8 +65,9 @@ func (b *bid) name() string { return string(b.Question.Name) }
 type outcome struct {
 	// Queue is what the lock's queue has answered to [bid.Question].
 	Queue answer `json:"queue"`
-	// Tried is set if the primary has attempted the first of the two writes that take the lock. Wrote
-	// is set if that write has succeeded, now or in an earlier attempt with the same request ID.
+	// Tried is set if the primary has attempted the first write of [Locks.take], which creates the
+	// lock's key. It usually does not while the lock is held or other clients are ahead. Wrote is set
+	// if that write has succeeded, now or in an earlier attempt with the same request ID.
 	Tried bool  `json:"tried"`
 	Wrote bool  `json:"wrote"`
 	Grant grant `json:"grant"`

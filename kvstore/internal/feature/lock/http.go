@@ -62,8 +62,9 @@ func withName(handle func(w http.ResponseWriter, r *http.Request, name string) (
 // handlers translates the HTTP requests for locks into calls of [Locks].
 type handlers struct{ locks *Locks }
 
-// authorize returns an error unless the user of the request may change the lock. It returns the
-// request ID in a form that only this user can repeat.
+// authorize returns an error unless the user of the request may change the lock. It returns the request
+// ID combined with the user's name. So another user who sends the same ID does not get the stored
+// answer, which would reveal the token.
 func authorize(r *http.Request, name string, id *api.RequestID) (*api.RequestID, error) {
 	session := access.From(r.Context())
 	if err := session.CheckLock(api.RoleReadWrite, name); err != nil {

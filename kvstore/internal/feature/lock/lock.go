@@ -32,8 +32,9 @@ import (
 // Invariants:
 //   - Only the writes of [Locks.take] grant a lock. To be first in the queue of waiters grants
 //     nothing.
-//   - A holder can always renew and release its lock, however many clients wait. Their connections do
-//     not count towards the port's limit, and Renew and Release do not use the queue.
+//   - A holder can always renew and release its lock, however many clients wait. The waiters'
+//     connections do not count towards the limit of connections of the HTTP port, so the holder can
+//     still connect. And Renew and Release do not use the queue.
 type Locks struct {
 	core     *core.Core
 	queues   *queues
@@ -62,7 +63,7 @@ func New(c *core.Core) *Locks {
 	return l
 }
 
-// committed is called with the effects of each log entry that this node commits. If the entry has
+// committed is called with the writes of each log entry that this node commits. If the entry has
 // written or deleted a lock, it tells that lock's queue of waiters.
 func (l *Locks) committed(_ int, effects []effect.Effect) {
 	for i := range effects {
@@ -93,7 +94,7 @@ func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
 		return api.Lock{}, err
 	}
 	token, err := strconv.ParseUint(string(stored.Value), 10, 64)
-	if err != nil { // no token has been granted yet
+	if err != nil { // between the two writes of [Locks.take], the value is empty and the lock has no holder
 		return api.Lock{}, errFree(name)
 	}
 	queue, err := l.ask(ctx, question{Action: actionCount, Name: []byte(name)})

@@ -102,8 +102,9 @@ func (l *Locks) awaitTurn(ctx context.Context, t term, q question) (answer, erro
 
 	timedOut := err == nil && !turn
 	if timedOut && t.replica != nil && !t.replica.Leased(t.epoch) {
-		// Without a lease, this node may be cut off and no longer the primary. A read then fails, and
-		// its error sends the waiter to the new primary.
+		// Without a lease, this node may be cut off and no longer the primary, so it would never see
+		// the lock's release. Read the lock to find out. If the read fails, its error makes the
+		// waiter's node look for the new primary.
 		_, err = l.remaining(ctx, name)
 	}
 	return answer{Ticket: p.ticket, Turn: turn}, err

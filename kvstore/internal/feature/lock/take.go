@@ -11,7 +11,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
-// This file has the writes that take a lock. They exclude other holders, whatever the queue says.
+// This file has the conditional writes that take a lock. They alone ensure that a lock has at most one
+// holder. The queue of waiters (see [queues]) only decides who tries next.
 
 // firstTTL is the longest time to live of the first of the two writes that take a lock, in
 // milliseconds. The second write sets the time that the client has asked for. If that write is lost,
@@ -46,7 +47,7 @@ func (l *Locks) take(ctx context.Context, b bid, turn bool, arrived time.Time) (
 	})
 
 	switch {
-	case g.Token != 0: // the second write needed the first one's version, so both are committed
+	case g.Token != 0: // the second write has committed, which proves that the first has too
 		return g, true, nil
 	case errFirst == nil, errors.Is(errSecond, api.ErrOutcomeUnknown):
 		return grant{}, errFirst == nil, errSecond
@@ -66,9 +67,9 @@ func (l *Locks) storeToken(ctx context.Context, b bid, version string, arrived t
 		return grant{}, err
 	}
 	held := check(b.name(), token)
-	// The token is part of this write's request ID. If a failover has dropped the first write, its
-	// repetition gets another token. The second write then needs a new ID too, or it could get the
-	// remembered failure of the earlier one.
+	// The token is part of this write's request ID. A failover can drop the first write before its
+	// commit, and this one then fails. The partition stores that failure under the ID, and would repeat
+	// it to the same ID. The repeated first write gets another token, and so this one a new ID.
 	id := &api.RequestID{Client: b.Nonce, Seq: token}
 
 	began := time.Now()
@@ -83,10 +84,11 @@ func (l *Locks) storeToken(ctx context.Context, b bid, version string, arrived t
 	stored := api.Result{TTL: b.TTL}
 	switch {
 	case errors.Is(err, api.ErrConditionFailed):
-		// The version has changed, perhaps because an earlier request of the same client has stored
-		// the token. If the key has this token, the client holds the lock. The node of the earlier
-		// request may be about to release it, because the client has disconnected there. That release
-		// names a version, so writing the same value again makes it fail.
+		// The version has changed. Perhaps the client has sent its request before, to another node, and
+		// that one has stored the token. If the key has this token, the client holds the lock. But the
+		// other node sees a client that has disconnected, and may be about to release the lock with
+		// [Locks.revoke]. That deletes only the version which that node has written. So write the same
+		// value again, which gives the key a new version.
 		began = time.Now()
 		rewrite := api.Command{Op: api.OpSet, Key: held.Key, Value: held.Value, KeepTTL: true}
 		stored, err = l.execute(ctx, nil, held, rewrite)
@@ -129,10 +131,13 @@ func deletion(name, version string) api.Command {
 }
 
 // firstWrite returns the first of the two writes that take a lock, which is executed with the client's
-// request ID. If it is the client's turn, it sets the key if that is absent. Otherwise it has a
-// condition that always fails, and only settles the ID. If an earlier attempt with that ID was
-// executed, the partition returns its result. If not, the partition remembers the failure, and a
-// delayed attempt fails too.
+// request ID. turn says whether the queue allows the client to try. If so, the write sets the key if
+// that is absent.
+//
+// Otherwise it has a condition that always fails. It is still useful, because a partition executes a
+// request ID only once, and stores the result. If an earlier attempt with this ID was executed, the
+// caller gets its result. If that attempt is still on its way, it gets this failure instead of the
+// lock.
 func firstWrite(name string, ttl int64, turn bool) api.Command {
 	c := api.Command{Op: api.OpSet, Key: key(name), TTL: min(ttl, firstTTL), If: api.IfAbsent}
 	if !turn {

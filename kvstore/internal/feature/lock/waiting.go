@@ -30,14 +30,17 @@ type waitingClaim struct {
 	// mayWait is set if the node was below its limit of waiters when the [Claim] arrived. Otherwise the
 	// claim can take a free lock, but fails if it would have to wait.
 	mayWait bool
-	// waits is set if the [Claim] must wait for its turn in the queue before it bids again.
+	// waits is set if the [Claim] must wait until it is first in the queue and the lock is free, before
+	// it makes its next [bid].
 	waits bool
-	// lostTurns counts the bids whose writes have failed. It is the number in the suffix of the
-	// current request ID.
+	// lostTurns counts the attempts to take the lock (see [bid]) whose write has failed, for example
+	// because another client was faster. The partition stores each failure under the write's request
+	// ID, and would answer that ID with the same failure even when the lock is free. So the next
+	// attempt needs a new ID, which is made from this count: "abc/turn2" after two failures.
 	lostTurns int
-	// replaying is set as long as the partition has had a remembered answer for each request ID of
-	// this [Claim]. The claim is then the repetition of an earlier request, and only collects that
-	// request's answers.
+	// replaying is set while this [Claim] may be a client's repetition of an earlier request, with the
+	// same request ID. Each [bid] then only gets the answer that the partition has stored for that
+	// request's bid. It is cleared at the first ID without a stored answer, or when an answer is lost.
 	replaying bool
 	// hadLock is set if this [Claim] repeats a request that did get the lock, which has since expired or
 	// been released. The claim then fails, because one request must not acquire a lock twice.
@@ -49,8 +52,8 @@ func newWaitingClaim(l *Locks, claim Claim) *waitingClaim {
 	return &waitingClaim{locks: l, claim: claim, bid: newBid(actionJoin, claim), replaying: true}
 }
 
-// run bids for the lock, and waits in its queue between the bids. It returns when it has the lock,
-// when the claim's time is up, or after an error that more waiting cannot cure.
+// run tries to take the lock (see [bid]), and waits in its queue between the attempts. It returns when
+// it has the lock, when the claim's time is up, or after an error that more waiting cannot cure.
 func (c *waitingClaim) run(ctx context.Context) (api.Lock, error) {
 	node := c.locks.core
 	if endWait, hasRoom := node.Waiters.Begin(connlimit.Counted(ctx), node.MaxWaiters()); hasRoom {
@@ -118,7 +121,8 @@ func (c *waitingClaim) bidOnce(ctx context.Context, end time.Time) (api.Lock, er
 }
 
 // awaitTurn waits in the lock's queue with one call, for at most [maxQuestionWait]. It returns nil if
-// the [Claim] should bid now: it is its turn, or the partition remembers an answer for its request ID.
+// the [Claim] should make a [bid] now. That is so if it is first in the queue and the lock is free, or
+// if a write with its request ID was already executed (see [answer.Repeated]).
 func (c *waitingClaim) awaitTurn(ctx context.Context, end time.Time) error {
 	q := c.bid.Question
 	q.Wait = max(0, min(time.Until(end), maxQuestionWait))
