@@ -10,8 +10,9 @@ import (
 )
 
 // This file keeps the promise that a pop answers nil only if each of its keys was empty at some moment
-// of the call. A timeout alone does not prove that. The key may have elements, while the primary waits
-// for an earlier waiter to pop whose node is cut off.
+// of the call. A timeout alone does not prove that. For example, a key gets elements, and its primary
+// allows the first waiter to pop. If that waiter's node is cut off, no pop follows, and the waiters
+// behind it can time out although the key has elements.
 
 // emptyKeys are the keys of a pop that a primary has found without an element since the pop began.
 // Its methods may be called concurrently.
@@ -52,8 +53,9 @@ func (w *waiter) giveUp(waiting context.Context) (message.Reply, error) {
 	return w.takeFromFirst(unchecked, w.takeIgnoringLine)
 }
 
-// takeIgnoringLine pops from a key like a command that does not wait, even if other clients have
-// waited longer. A key of another type is an error only if the pop has not tried its keys before.
+// takeIgnoringLine pops from a key like a command that does not wait, even if other clients have waited
+// longer. As in Redis, a key of another type is an error only at a command's first attempt to pop,
+// which this is if w.untried is set. Later, such a key counts as empty.
 func (w *waiter) takeIgnoringLine(key []byte) (message.Reply, error) {
 	reply, err := w.popOnce(key, w.execute)
 	if w.untried {

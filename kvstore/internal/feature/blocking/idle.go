@@ -17,13 +17,13 @@ import (
 //   - It skips the usual first attempt to pop, and joins the [line] of each key at once. If the
 //     primary finds that one of the keys exists, it says so at once, and the pop then begins in the
 //     usual way.
-//   - Its call to join is deferred, which means that it waits for the next message to that primary.
-//     That happens only if another waiter of this node is in the same lines. That waiter is ahead, so
-//     it gets the next element first. The primary's answer to it causes the deferred call to be sent.
-//   - The message that it has stopped waiting is deferred on the same condition. If the primary offers
-//     it an element meanwhile, its node declines. Without the condition, the primary could count a
-//     waiter for a key that no client waits for. A later pop would then leave the element to that
-//     waiter, and pass over the key.
+//   - If another waiter of this node is already in the same lines, the call to join is not sent at
+//     once, but with the next message to that primary. The other waiter is ahead, so it gets the next
+//     element anyway. The primary's answer to it then causes the delayed call to be sent.
+//   - At its timeout, the message that it has stopped waiting is delayed too. If the primary offers it
+//     an element meanwhile, its node declines. This too needs another waiter of this node in the same
+//     lines. Otherwise the primary could believe that a key has a waiter when it has none. A new pop
+//     would then leave the element to that waiter, and skip the key.
 //
 // With many workers, these messages travel with the heartbeats of the connection between the nodes.
 // The workers' timeouts end together too, so the node wakes up once for several of them.
@@ -82,8 +82,9 @@ func lineOf(primary string, q waitQuestion, key []byte) lineID {
 }
 
 // remoteLines records for which keys this node already has a waiter at a primary on another node. A
-// further waiter for the same keys need not tell that primary at once, because the earlier one gets
-// the next element.
+// further waiter for the same keys can then delay its call to that primary, to save a message. It
+// misses nothing, because the next element goes to the earlier waiter anyway, and the delayed call is
+// sent at that moment.
 type remoteLines struct {
 	mu sync.Mutex
 	// latest has, for each key, the context of the waiter that has joined its [line] last. The context

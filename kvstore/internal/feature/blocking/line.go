@@ -72,9 +72,9 @@ func (ln *line) remove(p *place) {
 }
 
 // next returns the waiter that should be allowed to pop now: the first one that waits for the key's
-// type. It returns nil if the key is empty, if another waiter has the turn, or if the first one is
-// held back after a failover. It also returns nil for a stream, whose readers remove nothing and need
-// no turn.
+// type. It returns nil if the key is empty, if another waiter may pop at the moment, or if the first
+// one still has to wait for [rejoinTime] after a failover. It also returns nil for a stream, whose
+// readers remove nothing and so need not take turns.
 func (ln *line) next() *place {
 	places := ln.places[ln.size.kind]
 	if ln.turn != nil || ln.size.elements == 0 || ln.size.kind == valuetype.Stream || len(places) == 0 {

@@ -52,10 +52,10 @@ type placeID struct {
 type place struct {
 	id   placeID
 	kind valuetype.Type
-	// order is the value by which the lines are sorted. It is the waiter's [ticket], with one
-	// exception: a new waiter gets the latest ticket that this node has seen. The nodes' readings of
-	// the clock differ slightly, so its own ticket could put it ahead of a waiter that has arrived
-	// earlier.
+	// order is the value by which the lines are sorted. A waiter that joins again uses its [ticket],
+	// the time at which it began to wait. A new waiter uses the highest ticket that this node has seen,
+	// which puts it at the end. Its own ticket could put it ahead of a waiter that has arrived earlier,
+	// because tickets come from the clients' nodes, whose clocks differ slightly.
 	order ticket
 	// keys are the keys in whose lines the waiter is, each with the first byte that names its
 	// database. When it is allowed to pop from one of them, it leaves the other lines, and only that
@@ -87,8 +87,8 @@ type lines struct {
 	mu     sync.Mutex
 	byKey  map[string]*line
 	places map[placeID]*place
-	// latest is the latest ticket of all waiters that have joined. New waiters are sorted in at this
-	// value, which puts them at the end.
+	// latest is the highest [ticket] of all waiters that have joined. A new waiter gets it as its
+	// [place.order], and so enters behind all others.
 	latest ticket
 }
 
@@ -165,7 +165,7 @@ func (l *lines) recordSizes(keys []string, commits []uint64, sizes []size) {
 	}
 }
 
-// committed is called with the effects of each log entry that this node commits. For each written key
+// committed is called with the writes of each log entry that this node commits. For each written key
 // that has waiters, it records the new size, wakes the XREADs, and lets the first waiter pop if there
 // is an element.
 func (l *lines) committed(_ int, effects []effect.Effect) {

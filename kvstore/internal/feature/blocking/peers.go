@@ -25,8 +25,8 @@ import (
 
 const (
 	// maxWaitCall is how long one call waits at a primary, before the waiter's node has to repeat it.
-	// It is long, so that thousands of waiters cause little work. The primary does not need it to
-	// notice a node that hangs: it removes that node's waiters when their connection falls silent.
+	// It is long, so that thousands of waiters cause little work. The waiters of a node that hangs do
+	// not stay that long: the primary removes them when its connection to that node falls silent.
 	maxWaitCall = 5 * time.Minute
 	// takeTime is the timeout of a call that pops. The primary reads the key's size, may wait up to
 	// [turnTime] for earlier waiters, and then pops. One second is added for the network.
@@ -43,9 +43,9 @@ type takeQuestion struct {
 	Type  valuetype.Type `json:"type"`
 	// Request is the pop with its ID, as package message encodes it.
 	Request []byte `json:"request"`
-	// Begins is set for a pop's first attempts, which it makes without having been told that it may
-	// pop. Only these get an error for a key of another type. Release 0.3.0 leaves Begins out, and
-	// marks these attempts with a [placeID.Cycle] of 0.
+	// Begins is set if the command has not waited yet, and tries its keys for the first time. As in
+	// Redis, a key of another type is an error only then. Release 0.3.0 leaves Begins out, and marks
+	// these attempts with a [placeID.Cycle] of 0.
 	Begins bool `json:"begins,omitempty"`
 }
 
@@ -99,8 +99,10 @@ var (
 		Timeout:          takeTime,
 		Lane:             peer.Shared,
 	}
-	// The primary acknowledges a call of waitEndpoint, long before it answers, if it finds all keys
-	// without an element. The waiter needs that proof to answer nil at its timeout.
+	// A call of waitEndpoint can get two responses. If the primary finds no element in any of the keys,
+	// it says so at once with [multiplex.Acknowledge]. The answer follows when the wait ends. The
+	// waiter needs the first response at its timeout, because it may reply nil only if its keys were
+	// really empty.
 	waitEndpoint = peer.Endpoint[waitQuestion, waitAnswer]{
 		Method:           http.MethodPost,
 		Path:             engine.Path + "blocking/wait",

@@ -186,13 +186,15 @@ func (w *waiter) resolve(request message.Request) (message.Reply, error) {
 	return message.Reply{}, errNoAnswer
 }
 
-// requestIDs is a pool of request IDs for pops. An ID consists of a client name and a sequence number.
-// With [command.Serial], a partition keeps only the last answer for each name. The pool reuses a name,
-// with the next number, when its last pop has a known outcome. So the stored answers grow with the
-// number of concurrent pops, and not with the number of all pops.
+// requestIDs is a pool of request IDs for pops. An ID consists of a random name and a sequence number.
+// A partition stores the answer to each request with an ID, in case the request is repeated. With
+// [command.Serial], the answer to ("abc", 2) overwrites that to ("abc", 1). So the pool reuses a name,
+// with the next number, once the outcome of its last pop is known. The stored answers then grow with
+// the number of concurrent pops, and not with the number of all pops.
 type requestIDs struct {
 	mu sync.Mutex
-	// settled has the last ID of each client name that is free for another pop.
+	// settled has the IDs of pops that have ended with a known outcome. A new pop takes one, and raises
+	// its sequence number.
 	settled []api.RequestID
 }
 

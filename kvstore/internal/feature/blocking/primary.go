@@ -57,9 +57,10 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 	if found.elements <= waiters {
 		return leftToOthers, nil
 	}
-	// There is an element for each waiter and for this pop. The pop lets the present waiters go first,
-	// so that they get the earlier elements, but does not join their line. A [line] allows one pop per
-	// commit, while pops outside of it share their commits, and so drain a long list much faster.
+	// The key has enough elements for all waiters and for this new pop. The pop lets the waiters go
+	// first, so that they get the earlier elements, but does not join their [line]. In a line, each pop
+	// starts only when the one before has committed. Pops outside of it run concurrently and share
+	// commits, and so drain a long list much faster.
 	if waiters > 0 {
 		select {
 		case <-served:
@@ -70,8 +71,9 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 	return s.execute(ctx, request)
 }
 
-// check returns WRONGTYPE if the key exists with another type than kind, and the command has not
-// waited yet, which begins says. As in Redis, a command that already waits ignores such a key.
+// check returns WRONGTYPE if the key exists with another type than kind, but only if begins is set.
+// That means that the command has not waited yet. As in Redis, a command that already waits ignores
+// such a key.
 func (s size) check(kind valuetype.Type, begins bool) error {
 	if begins && s.exists && s.kind != kind {
 		return command.ErrWrongType(s.kind, kind)
@@ -138,10 +140,11 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 	return waitAnswer{Written: q.Type == valuetype.Stream}, nil
 }
 
-// needsTake reports whether a pop that has skipped its first attempt (see [waitQuestion.Untried]) must
-// make it after all. That is so if one of its keys exists, because the pop may then get an element or
-// WRONGTYPE. A key whose elements other waiters want too does not count. The pop would only lose its
-// position in that line by leaving it for the attempt.
+// needsTake reports whether a pop that has joined the lines without trying to pop first (see
+// [waitQuestion.Untried]) must leave them and try after all. That is so if one of its keys exists,
+// because the pop may then get an element or WRONGTYPE. The exception is a key that has elements and
+// other waiters. Those are served first anyway, so leaving that [line] would only cost the pop its
+// position.
 func (s *Service) needsTake(q waitQuestion, stored []string, sizes []size) bool {
 	for i, found := range sizes {
 		waiters, _ := s.lines.otherWaiters(q.Place, stored[i], q.Type)

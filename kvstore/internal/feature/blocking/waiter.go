@@ -104,8 +104,9 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 }
 
 // runWithoutWaiting executes a command on a node that already has as many waiters as it allows. It
-// returns an element that is there, and otherwise an error that names the limit. Refusing at once
-// would let the idle workers of other queues keep a client from a queue that has jobs.
+// returns an element that is there, and otherwise an error that names the limit. It does not simply
+// refuse the command, because clients that wait for empty lists could then keep all others from
+// popping, even from lists that have elements.
 func (w *waiter) runWithoutWaiting(limit int) (reply message.Reply, err error) {
 	w.untried = true
 	if w.command.kind == valuetype.Stream {
