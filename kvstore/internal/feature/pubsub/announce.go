@@ -75,12 +75,14 @@ type announcement struct {
 	// starts again when the node restarts.
 	Number   uint64   `json:"number"`
 	Channels prefixes `json:"channels"`
-	// LostAt marks the last request that may have published and has an unknown outcome. It is the
-	// value that Number got at that moment, or 0 if there was none. A receiver that has only seen a
-	// lower Number knows that its subscribers may miss that request's messages.
+	// LostAt is the value that Number got when a request that may publish last ended with an unknown
+	// outcome, or 0 if none has. No node sends the messages of such a request. For example, a receiver
+	// knows announcement 5, and gets number 8 with LostAt 7. That loss is new to it, so it disconnects
+	// the subscribers of Channels.
 	LostAt uint64 `json:"lost_at"`
-	// Revoked is the revocation from that unknown outcome. A primary that has received it no longer
-	// lets the request into its log (see [message.Permit]).
+	// Revoked cancels the requests that this node had sent up to that unknown outcome (see
+	// [message.Permit]). A primary that has received it refuses them. So if the request is still on its
+	// way, it cannot commit later, when no node would send its messages.
 	Revoked message.Revocation `json:"revoked,omitzero"`
 }
 
@@ -90,8 +92,9 @@ type announcement struct {
 // ends with an unknown outcome, the prefix stays announced until the request can no longer commit.
 type announced struct {
 	number uint64
-	// lostAt is the value that number got at the last unknown outcome. fencedAt is the value that it
-	// got when the [fence] for that outcome last finished with some partitions.
+	// lostAt is [announcement.LostAt], the value that number got at the last unknown outcome. number
+	// also rises whenever the [fence] for that outcome has finished with further partitions, and
+	// fencedAt is the value that it got the last time. Only [announced.forOldNode] needs that.
 	lostAt, fencedAt uint64
 	revoked          message.Revocation
 

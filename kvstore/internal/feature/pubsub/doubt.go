@@ -48,8 +48,9 @@ type doubt struct {
 	why  reason
 	// channels are those on which the requests that may still commit would have published.
 	channels prefixes
-	// revoked makes the primaries refuse the requests (see [message.Permit]). It is zero if their
-	// node's session has ended, because the primaries then refuse them anyway.
+	// revoked is sent to the primaries, so that they refuse the requests from then on (see
+	// [message.Permit]). It is zero if the requests' node has died or restarted. The primaries see that
+	// in the cluster map, and then refuse them anyway.
 	revoked message.Revocation
 	// stopFence cancels the goroutine that runs the [fence] for this doubt, and is nil while none
 	// does. fenceBegan is when that goroutine started.
@@ -120,10 +121,10 @@ func (d *doubt) endFence() {
 	}
 }
 
-// reduceDoubt is called when the [fence] of a [doubt] has finished with more partitions. One of them
-// may have just committed a request whose messages no node sends. So reduceDoubt disconnects the
-// clients that have subscribed to the doubt's channels since it began. complete says that no partition
-// is left, which ends the doubt.
+// reduceDoubt is called whenever the [fence] of a [doubt] has proved for further partitions that no
+// abandoned request can commit there any more. One may have committed just before, and no node sends
+// its messages. So reduceDoubt disconnects the clients that have subscribed to the doubt's channels
+// since it began. complete says that the proof covers all partitions, which ends the doubt.
 func (b *Broker) reduceDoubt(ctx context.Context, d *doubt, complete bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -33,8 +33,10 @@ const (
 	writeClasses = "lshztd"
 )
 
-// ParseEvents parses the letters of notify-keyspace-events. It refuses those whose events would not
-// arrive in any form.
+// ParseEvents parses the letters of notify-keyspace-events. It refuses letters for which a subscriber
+// would wait in vain. These are m and n, whose events do not exist here, and the letter of a type
+// without $. For example, l selects the writes of lists, but these are reported only as "set", which $
+// selects.
 func ParseEvents(text string) (Events, error) {
 	text = strings.ReplaceAll(text, "A", allClasses)
 	has := func(letters string) bool { return strings.ContainsAny(text, letters) }

@@ -38,13 +38,14 @@ const (
 // For example, a log ends at entry 120 after step 1, and is committed up to 117. An abandoned request
 // can only be at or before 120. Once 120 is committed, every read sees what it has written.
 //
-// A transaction across partitions commits with one entry in its home, so it needs nothing more.
+// A transaction across partitions commits with a single log entry, in the partition that coordinates
+// it. So the same proof covers it.
 type fence struct {
 	core     *core.Core
 	question fenceQuestion
-	// pending has the partitions in which a request may still commit after its node has died or given
-	// up. The value is the end of the log from the primary's first answer, and the fence waits until
-	// that entry is committed. It is zero until that answer.
+	// pending has the partitions in which an abandoned request (see [fence]) may still commit. The
+	// value says where the log ended when its primary first answered, and is zero before that. A
+	// partition is removed when its log is committed up to there.
 	pending map[int]replica.LogEnd
 }
 
@@ -75,8 +76,9 @@ var fenceEndpoint = peer.Endpoint[fenceQuestion, logEnds]{
 	ReadOnly:         true,
 }
 
-// newFence returns a [fence] against two kinds of requests: those of the nodes that m shows as dead or
-// restarted, and those that revoked covers. revoked may be zero.
+// newFence returns a [fence] against two kinds of requests. The first are those of the nodes that m
+// shows as dead or restarted. The second are those that a living node has cancelled with revoked, after
+// an unknown outcome. revoked is zero if there are none.
 func newFence(c *core.Core, m *clusterkit.Map, revoked message.Revocation) *fence {
 	f := &fence{core: c, pending: map[int]replica.LogEnd{}}
 	f.question = fenceQuestion{MapVersion: max(m.Version, revoked.MapVersion), Revoked: revoked}
@@ -86,9 +88,9 @@ func newFence(c *core.Core, m *clusterkit.Map, revoked message.Revocation) *fenc
 	return f
 }
 
-// run takes both steps of the [fence]. It returns when it has proved for all partitions that no
-// request can still commit whose node has died or given up, or when the context ends. It calls passed
-// whenever it has proved that for more partitions, with true if none is left.
+// run takes both steps of the [fence], and so proves for each partition that no abandoned request can
+// commit there any more. It returns when it has finished with all partitions, or when the context ends.
+// It calls passed whenever it has finished with further ones, with true if none is left.
 func (f *fence) run(ctx context.Context, passed func(complete bool)) {
 	repeat(ctx, func() bool { return f.revoke(ctx) })
 	repeat(ctx, func() bool {
@@ -154,9 +156,11 @@ func (f *fence) readLogEnds(ctx context.Context) {
 	}
 }
 
-// noteLogEnd handles a primary's answer about its log. It removes the partition from f.pending if the
-// last entry of the first answer is committed by now, or if a later epoch has begun. It compares with
-// the first answer because a log under load always has newer entries that are not committed yet.
+// noteLogEnd handles a primary's answer about its log, for which a [fence] asks again and again. It
+// removes the partition from f.pending once the log is committed up to where it ended at the first
+// answer. It does not wait for the current end, because a log under load always has entries that are
+// not committed yet. An answer from a later epoch removes the partition too, because a new primary
+// answers only when it has committed all entries that it has inherited.
 func (f *fence) noteLogEnd(partition int, end replica.LogEnd) {
 	first, pending := f.pending[partition]
 	if !pending {
@@ -219,8 +223,9 @@ func answerFence(c *core.Core, q fenceQuestion) (logEnds, error) {
 	}
 	c.Replicas.Revoke(q.Revoked)
 	if len(q.Partitions) == 0 && m.Protocol < protocol.Permits {
-		// A node of release 0.3.0 sends its requests without permits, so this node has given them its
-		// own. Revoking those stops the requests of such a node too.
+		// A node of release 0.3.0 sends its requests without a [message.Permit], so this node has
+		// attached one of its own to each. Revoke all permits that this node has issued so far, which
+		// stops those requests too. If a client still waits for one, the router repeats it.
 		c.Replicas.Revoke(c.Router.NewRound())
 	}
 

@@ -36,7 +36,7 @@ var deliverEndpoint = peer.Endpoint[batch, batchAnswer]{
 	MaxQuestionBytes: 4 * maxBatchBytes,
 	MaxAnswerBytes:   16 * maxBatchMessages,
 	Timeout:          deliverTimeout,
-	Lane:             peer.Long, // each link makes one call at a time
+	Lane:             peer.Long, // this lane does not limit its calls, but a link makes only one at a time
 }
 
 // links has this node's [link] to each other node, and the channels that it announces to all of them.
@@ -67,9 +67,9 @@ type link struct {
 	queuedBytes int
 	losses      lossCount
 	promise     promise
-	// state says what happens to new messages. stateIn is the session of this node, as
-	// [sender.Incarnation], in which state was set. A new session resets state to open. While this
-	// node counted as dead, the other one may have got subscribers without telling it.
+	// state says what happens to new messages. stateIn is this node's [sender.Incarnation] at the time
+	// when state was set. If that has risen since, state is reset to open. This node has counted as
+	// dead in between, so the other one may have got subscribers without telling it.
 	state   linkState
 	stateIn uint64
 	// listens counts the other node's calls of [listenEndpoint]. If it rises while a batch is in
@@ -106,7 +106,7 @@ func (ls *links) to(node string) *link {
 	return l
 }
 
-// self returns this node's ID, with the number of its current session in a map.
+// self returns this node's ID, with the [sender.Incarnation] that a map shows for it.
 func (b *Broker) self(m *clusterkit.Map) sender {
 	self := sender{Node: b.core.ID}
 	if n := m.Node(b.core.ID); n != nil {
@@ -208,9 +208,9 @@ func (ls *links) sendBatch(ctx context.Context, l *link) bool {
 		ls.fail(l, err.Error())
 		return true
 	}
-	// Stop sending to a node that has no subscribers, unless that answer may be outdated. It may be if
-	// the node has asked for messages since the batch was sent, or if this node has begun a new
-	// session.
+	// Stop sending to a node that has no subscribers, unless it may have got some since it answered. It
+	// may have if it has asked for messages since the batch was sent. It may also if this node was
+	// taken for dead meanwhile, which raises its incarnation, because dead nodes are not asked.
 	if answer.Quiet && l.listens == listens && l.stateIn == b.from.Incarnation {
 		l.state = quiet
 	}
@@ -288,8 +288,8 @@ func (ls *links) follow(m *clusterkit.Map) {
 	}
 }
 
-// isAlive reports whether a map, which may be nil, shows a node as alive and still in the same
-// session.
+// isAlive reports whether a map, which may be nil, shows a node as alive, and with the same
+// [sender.Incarnation]. So it is false for a node that has restarted, or was taken for dead in between.
 func isAlive(m *clusterkit.Map, s sender) bool {
 	if m == nil {
 		return false

@@ -56,8 +56,8 @@ type listener struct {
 	mapVersion uint64
 }
 
-// source is what this node knows about another node whose clients may publish: its session, how many
-// of its messages were lost, and its last [report].
+// source is what this node knows about another node whose clients may publish: whether it is alive, its
+// [sender.Incarnation], how many of its messages were lost, and its last [report].
 type source struct {
 	incarnation uint64
 	alive       bool
@@ -70,7 +70,8 @@ type source struct {
 	confirmed bool
 	heard     time.Time
 	// promised is the time until which the node's last [report] is valid, and announced has the
-	// channels from that report. Both are zero if the node has not answered in its current session.
+	// channels from that report. Both are reset to zero when the node dies or restarts, or when this
+	// one stops asking it.
 	promised  time.Time
 	announced announcement
 }
@@ -119,8 +120,8 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 		s.incarnation = n.Incarnation
 		s.alive = n.Alive
 		if n.ID == b.core.ID {
-			// The other nodes have agreed to send their messages to this node's previous session.
-			// Each must be asked again.
+			// This node itself has restarted, or was taken for dead. The others send no messages to a
+			// dead node, so each must be asked again.
 			b.endAllCalls()
 		}
 	}
@@ -244,7 +245,7 @@ func (b *Broker) listenTo(ctx context.Context, node string, s *source) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m = b.followMap()
-	if ctx.Err() != nil { // the calls were stopped meanwhile, for example because one of the nodes has a new session
+	if ctx.Err() != nil { // the calls were stopped meanwhile, for example because either node was taken for dead
 		return false
 	}
 	s.confirmed = err == nil && b.noteReport(m, answer)
@@ -280,9 +281,9 @@ func (b *Broker) receive(_ context.Context, in batch) (batchAnswer, error) {
 	m := b.followMap()
 	answer := batchAnswer{
 		Receivers: make([]int, len(in.messages)),
-		// Quiet stops the sender's messages until this node asks for them again. Before it accepts a
-		// subscriber, this node asks only the nodes that its map shows as alive. So it must not stop
-		// any other sender.
+		// Quiet stops the sender's messages until this node asks for them again, which it does before
+		// it accepts a subscriber. But it asks only the nodes that its map shows as alive. Any other
+		// sender would stay quiet, and the subscriber would miss its messages.
 		Quiet: !b.listener.active && isAlive(m, in.from),
 	}
 	// Drop a delayed batch that was sent before a loss that this node already knows. That loss has

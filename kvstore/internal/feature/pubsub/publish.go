@@ -22,10 +22,11 @@ type Publication struct {
 	lost atomic.Bool
 }
 
-// Publish queues a message for the subscribers of this node, and for the other nodes. It does not
-// wait: [Publication.Wait] does. Sending begins at the end of the current round of tasks (see package
-// task), so that the messages of many clients share a batch. Messages keep the order of the calls. The
-// caller has checked [Broker.Available] and the client's rights.
+// Publish queues a message for the subscribers of this node, and for the other nodes. It does not wait:
+// [Publication.Wait] does. Sending begins only when the other connections that share the caller's
+// goroutine have run too (see [task.Task]), so that the messages of many clients share a batch.
+// Messages keep the order of the calls. The caller has checked [Broker.Available] and the client's
+// rights.
 func (b *Broker) Publish(caller *route.Caller, m *Message) *Publication {
 	b.metrics.published.Inc()
 	p := &Publication{broker: b, message: m, task: caller.Task}

@@ -21,9 +21,10 @@ import (
 // and the prefix results:" means that the sender's death can only cost messages on channels that begin
 // with "results:".
 //
-// A report is a promise for the time [maxSilence]. Until the receiver has a newer one, the sender
-// confirms no PUBLISH that the receiver lacks. Nor does it start a request that may publish on a
-// channel that it has not announced.
+// The receiver relies on a report for the time [maxSilence]. So if the report changes in that time, the
+// sender waits until the receiver has the new one (see [links.inform]). It waits before it replies to a
+// PUBLISH whose message was lost, and before it starts a request that may publish on a channel which
+// the old report lacks.
 type report struct {
 	Node    string    `json:"node"`
 	Process string    `json:"process"`
@@ -57,8 +58,8 @@ var reportEndpoint = peer.Endpoint[report, peer.None]{
 // answer until 12:00:04. If a message for it is lost at 12:00:01, the publisher waits until that node
 // has a new report or is dead, or until 12:00:04.
 type promise struct {
-	// to is the node, with its session, that has last asked for a [report]. until is the time at which
-	// it stops relying on that report.
+	// to is the other node, with the [sender.Incarnation] that it had when it last asked for a
+	// [report]. until is the time at which it stops relying on that report.
 	to    sender
 	until time.Time
 	// changes counts how often the content of the [report] has changed. outdated is the time until which
@@ -75,9 +76,9 @@ func (p *promise) change() {
 	p.outdated = p.until
 }
 
-// isOutdated reports whether the other node may still rely on a [report] that is no longer true. It does
-// not if its session has ended since it asked, because a node disconnects its subscribers when its own
-// session ends.
+// isOutdated reports whether the other node may still rely on a [report] that is no longer true. It
+// does not if it has restarted or was taken for dead since it asked, because it then disconnects its
+// subscribers anyway.
 func (p *promise) isOutdated(m *clusterkit.Map) bool {
 	return !p.outdated.IsZero() && time.Now().Before(p.outdated) && isAlive(m, p.to)
 }
@@ -98,9 +99,9 @@ func (ls *links) reportFor(l *link) report {
 // them has the new one, is dead, or has stopped relying on the old one. That takes at most
 // [maxSilence].
 //
-// The caller must check afterwards that this node holds a lease. Without one, its session may have
-// ended before the new report arrived. The other nodes would then have used the old report to choose
-// the subscribers to disconnect.
+// The caller must check afterwards that this node holds a lease, which proves that it still counts as
+// alive. Otherwise the other nodes may have taken it for dead before the new report arrived. They would
+// then have used the old report to choose the subscribers to disconnect.
 func (ls *links) inform(caller *route.Caller) error {
 	outdated := ls.outdatedNodes()
 	if len(outdated) == 0 {
