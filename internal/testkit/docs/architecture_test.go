@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -52,6 +53,20 @@ func TestGuideHasTheWaysOfTheRouter(t *testing.T) {
 	inGuide := submatches("\\| `(\\w+)` \\|", section)
 	if len(inCode) == 0 || !slices.Equal(inGuide, inCode) {
 		t.Errorf("the guide has the ways %q, and the router %q", inGuide, inCode)
+	}
+}
+
+// Readers copy this example. An outdated one would, for example, delete a key of another type.
+func TestGuideShowsTheRealSourceOfItsCommand(t *testing.T) {
+	text, errGuide := fs.ReadFile(repository, guide)
+	source, errSource := fs.ReadFile(repository, "kvstore/internal/core/command/strings.go")
+	if err := errors.Join(errGuide, errSource); err != nil {
+		t.Fatal(err)
+	}
+	const function = `(?s)(func getDel\(.*?\n})`
+	shown, actual := submatches(function, string(text)), submatches(function, string(source))
+	if len(actual) != 1 || !slices.Equal(shown, actual) {
+		t.Errorf("the guide shows %q, and the source is %q", shown, actual)
 	}
 }
 

@@ -93,8 +93,8 @@ var ErrNoScript = ScriptError("NOSCRIPT No matching script. Please use EVAL.")
 // ReadOnlyText is the error that a read-only script gets for a command that writes.
 const ReadOnlyText = "ERR Write commands are not allowed from read-only scripts."
 
-// noScript implements EVALSHA, and always fails. The client's node replaces EVALSHA with EVAL if it
-// knows the script, so only unknown ones get here.
+// noScript implements EVALSHA, and always fails. A primary keeps no scripts: the client's node
+// replaces EVALSHA with EVAL, or refuses it. So only a request that was not prepared there gets here.
 func noScript(*Tx, args) (reply, error) { return reply{}, ErrNoScript }
 
 // FirstScript returns the source of the first script of a request, or nil.

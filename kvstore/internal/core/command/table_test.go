@@ -33,7 +33,7 @@ func TestEachRowIsComplete(t *testing.T) {
 	}
 }
 
-// TestAgainstRedisCoversAllCommands of package kvstore does the same for the comparison with Redis.
+// TestAgainstRedisCoversAllCommands of package conformance does the same for the comparison with Redis.
 func TestTheManualListsEachCommand(t *testing.T) {
 	const manual = "docs/reference/redis.md"
 	page, err := os.ReadFile("../../../../" + manual)
