@@ -51,15 +51,17 @@ type call struct {
 	request command.Request
 	group   *command.Group
 	step    *txn.Step
-	// plan is what the primary evaluates for it.
+	// plan is what the primary evaluates: the work of the request, group or step, and the keys it needs.
 	plan command.Plan
 
 	// partition is the one whose primary executes the call, or -1 if the request is invalid.
 	partition int
-	// coordinated is set if that primary needs other partitions for it, and so sends them steps. That
-	// is so for keys in several partitions, for a group, and for a reservation.
+	// coordinated is set if the primary does not execute the call within its partition, but as a
+	// coordinator that may send steps ([txn.Step]) to other partitions. That is so for keys in several
+	// partitions, for a group, and for a request that reserves keys.
 	coordinated bool
-	// pipelined is set if the caller goes on when the request has its place in the log.
+	// pipelined is set if the caller goes on as soon as the request is in the primary's log, before its
+	// commit. The primary may then hold the entry back, to write it to disk together with later ones.
 	pipelined bool
 	// repeats is set if [call.Wait] may make further attempts. In a pipeline with an order it may not,
 	// because a repetition would overtake later requests.
@@ -72,7 +74,7 @@ type call struct {
 	state  state
 	local  replica.Attempt
 	remote forwarded
-	// The result is an error, or replies, or for a group the answers of its members.
+	// The result is an error, or replies, or for a group one answer for each of its requests.
 	err     error
 	replies []message.Reply
 	answers []command.Answer

@@ -33,8 +33,9 @@ func (c Client) NewCaller(ctx context.Context) *Caller {
 
 // NewBatchCaller returns a caller for the client's operations of package api. Its task must be closed.
 //
-// A node of release 0.1.0 forwards such operations over HTTP, with NoForward. So with that set, the
-// caller counts as another node.
+// When a node of release 0.1.0 forwards such an operation, it uses the HTTP API like a client, and asks
+// that it not be forwarded again. So a client with NoForward is taken for another node: see
+// [Caller.Forwarded].
 func (c Client) NewBatchCaller(ctx context.Context) *Caller {
 	caller := c.NewCaller(ctx)
 	caller.Forwarded = c.NoForward

@@ -27,8 +27,8 @@ const (
 type forwarded struct {
 	call     *binaryconn.Call
 	deadline time.Time
-	// commands is the number of replies to expect. size is their memory, which the primary reports when a
-	// request of a pipeline has its place in the log.
+	// commands is the number of replies to expect. size is how many bytes of memory they will take. The
+	// primary reports that for a pipelined request, ahead of the replies: see [call.awaitPlace].
 	commands, size int
 }
 
@@ -87,8 +87,9 @@ func (c *call) sleep() bool {
 	return c.caller.sleep(c.remote.deadline)
 }
 
-// awaitPlace waits until the primary reports that a request of a pipeline has its place in the log. It
-// returns false if the answer comes first, or if the time is up.
+// awaitPlace waits until the primary reports that it has appended a pipelined request to its log. That
+// report comes before the commit, and lets the next request of the [Pipeline] start. awaitPlace returns
+// false if the answer comes first, or if the time is up.
 func (c *call) awaitPlace() bool {
 	for !c.remote.call.Done() {
 		if size, placed := c.remote.call.Placed(); placed {

@@ -17,13 +17,15 @@ import (
 // number among these partitions, and the home if nothing speaks for another one.
 func (c *call) chooseHome(m *clusterkit.Map, highest int) int {
 	rt := c.router
-	// The home remembers the answer to a request with an ID, so a repetition must choose the same one. And
-	// during an upgrade, release 0.2.0 always expects the highest.
+	// A write with a request ID leaves its answer in the home, where a repetition finds it and is not
+	// executed again. So every node must choose the same home for it, whatever the load. And during an
+	// upgrade, nodes of release 0.2.0 expect the highest partition as the home of every write.
 	if c.plan.Writes && (c.request.ID != nil || m.Protocol < protocol.Groups) {
 		return highest
 	}
-	// A read stores nothing in its home, so a partition of this node saves it a round trip. A request that
-	// another node has forwarded must stay too, because it may not be forwarded again.
+	// staysHere says whether to prefer a partition that this node leads. For a read, that saves a round
+	// trip, and any home is as good, because nothing is stored there. A request that another node has
+	// forwarded needs such a home, because it may not be forwarded again.
 	staysHere := !c.plan.Writes || c.elsewhere == Refuse
 	counts := c.plan.Writes && len(c.plan.Keys) <= maxCountedKeys
 

@@ -31,10 +31,12 @@ type interpreters struct {
 // HandleScripts sets the runner of scripts. Without one, they are refused.
 func (rt *Router) HandleScripts(run ScriptRunner) { rt.interpreters.scripts.Store(&run) }
 
-// HandleMethods sets the runner of methods. Without one, they are refused.
+// HandleMethods sets the [MethodRunner], which runs the methods of an application's objects. Without
+// one, calls of such methods are refused.
 func (rt *Router) HandleMethods(run MethodRunner) { rt.interpreters.methods.Store(&run) }
 
-// methods returns the methods for the request, or nil if the node has none.
+// methods returns the function with which the request calls the methods of an application's objects, or
+// nil if the node has no [MethodRunner].
 func (c *call) methods() command.Methods {
 	run := c.router.interpreters.methods.Load()
 	if run == nil {
@@ -65,7 +67,8 @@ func (c *scripts) Admit(op api.Op, key []byte) error {
 	switch op {
 	case api.OpExpire:
 		need = engine.ForRewrites
-	case api.OpDelete: // for example LPOP, which stores what is left of its list
+	case api.OpDelete:
+		// A command that only removes data may still store a value, as LPOP stores the rest of its list.
 		need = engine.ForDeletions
 	}
 	partition, err := c.router.Partition(key)
@@ -78,7 +81,9 @@ func (c *scripts) Admit(op api.Op, key []byte) error {
 	return nil
 }
 
-// groupScriptTime is how long a group may have run before it begins no further script.
+// groupScriptTime is how long a [command.Group] of requests may have run before it begins no further
+// script. It then fails, and its requests run in smaller groups, so that fast ones need not wait for
+// slow ones.
 const groupScriptTime = 100 * time.Millisecond
 
 // Overdue implements [command.Scripts].

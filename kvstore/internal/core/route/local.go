@@ -5,8 +5,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 )
 
-// startLocally gives the request its place in the log of a replica whose primary is this node: see
-// [primary.Attempt.Begin]. [call.await] then waits for the commit.
+// startLocally evaluates the request on a replica whose primary is this node, and appends its writes to
+// the log: see [primary.Attempt.Begin]. [call.await] then waits for the commit.
 func (c *call) startLocally(r *replica.Replica) error {
 	if c.request.Calls {
 		c.plan.Host.Methods = c.methods()
@@ -23,12 +23,15 @@ func (c *call) startLocally(r *replica.Replica) error {
 	}
 	if c.step != nil {
 		job.Plan = &c.step.Plan
-		// The coordinator converts dates such as that of EXPIREAT with the time of day of the key's primary.
-		// Release 0.2.0 cannot read it in the answer.
+		// Values expire by the cluster's clock, which is not the time of day. To convert a date such as that
+		// of EXPIREAT, the coordinator needs the difference between the two on the key's primary. So the
+		// answer to the step carries it, unless nodes of release 0.2.0 may remain, which cannot read it.
 		if len(job.Plan.Keys) > 0 && c.router.cluster.Map().Protocol >= protocol.Groups {
 			c.step.DayOffset = new(c.router.replicas.Clock().DayOffset())
 		}
-		job.Replies = nil // clients read the replies after the memory of this call was used again
+		// The replies must not be stored in c.oneReply: the call of a step is reused for other steps,
+		// perhaps before the clients have read them.
+		job.Replies = nil
 	}
 	if err := c.local.Start(r, job); err != nil {
 		return err

@@ -84,9 +84,11 @@ func (rt *Router) Declare(op string) {
 	rt.metrics.duration.WithLabelValues(op)
 }
 
-// Observe counts a request that began at start, and logs it if it was slow. The partition is -1
-// if it is unknown. forwarded is set if another node has received the request from the client.
-// The router counts its own requests.
+// Observe counts a request that began at start, and logs it if it was slow. The partition is -1 if it is
+// unknown. forwarded is set if another node has received the request from the client.
+//
+// It is for operations that do not pass through [Router.Do] or [Router.Place], such as scans. Those two
+// count their requests themselves.
 func (rt *Router) Observe(op string, partition int, forwarded bool, start time.Time, err error) {
 	rt.observe(op, partition, forwarded, time.Since(start), err)
 }

@@ -20,7 +20,8 @@ type outage struct {
 	until   time.Time
 }
 
-// followsOutage reports whether the request goes to a primary that its caller has just given up on.
+// followsOutage reports whether the request goes to a primary for which an earlier request of its caller
+// has just waited in vain: see [outage].
 func (c *call) followsOutage() bool {
 	last := c.caller.outage
 	return c.err == nil && c.start.Before(last.until) && c.router.cluster.Map().Partitions[c.partition].Primary == last.primary

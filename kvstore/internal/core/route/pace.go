@@ -10,14 +10,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// pace says how the next requests of a [Pipeline] start. It learns from the groups that have failed, so
-// that a long pipeline does not make the same mistake again and again. The zero value tries one group
-// for all requests.
+// pace says whether the next requests of a [Pipeline] start one by one or as a group, which is one
+// transaction, and how large that may be. It learns from the groups that have failed, so that a long
+// pipeline does not make the same mistake again and again. The zero value tries one group for all
+// requests.
 type pace struct {
 	// alone is the number of requests that start one by one, before the next group is tried.
 	alone int
-	// aloneAfterChange is what alone becomes when a key changes while a group reads it. It grows with
-	// each such conflict: 1, 4, 16 and so on. It is 0 before the first.
+	// aloneAfterChange is how many requests will start one by one after the next [txn.ErrChanged], with
+	// which a group fails if a key is written while it reads. The first such failure finds 0 here, and
+	// lets one request start alone. The next ones let 4, 16 and so on.
 	aloneAfterChange int
 	// maxMembers limits the requests of the next groups, after one was too large. 0 is no limit.
 	maxMembers int
@@ -36,7 +38,8 @@ func (p *pace) candidates(waiting []message.Request) []message.Request {
 	return waiting[:min(len(waiting), p.maxMembers)]
 }
 
-// failed adapts the pace to the error of a group that was tried for some requests, and took some time.
+// failed adapts the pace after a group has failed with err. tried is the number of requests that were
+// candidates for the group, and took is how long it has run.
 func (p *pace) failed(tried int, took time.Duration, err error) {
 	p.lostTime += took
 	switch {

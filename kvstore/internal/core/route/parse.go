@@ -64,8 +64,9 @@ func (c *call) parseCommands(request message.Request) error {
 	}
 
 	c.plan.Host.BeforeCollections = m.Protocol < protocol.Collections
-	// A node that forwards a request has made this check itself. Its map may already show the end of the
-	// upgrade, while this node's does not.
+	// Commands such as HSET are refused until all nodes are upgraded to a release that has collections. A
+	// forwarded request is exempt, because its sender has made this check. The sender's cluster map may
+	// already show the end of the upgrade, while this node's does not.
 	if c.plan.Host.BeforeCollections && !c.caller.Forwarded && c.request.NeedsCollections() {
 		return command.ErrBeforeCollections
 	}

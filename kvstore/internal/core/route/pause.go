@@ -15,7 +15,8 @@ import (
 // backup notes the ends of all logs in f, and so gets each transaction wholly or not at all. New
 // transactions wait meanwhile, so f must be quick.
 //
-// See [txn.Between] for the mark. The error is that of f, or of package api.
+// Two calls return the same mark only if no transaction has written to several partitions between them:
+// see [txn.Between]. The error is that of f, or of package api.
 func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error) {
 	m := rt.cluster.Map()
 	if m == nil {

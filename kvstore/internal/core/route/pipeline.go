@@ -12,19 +12,21 @@ import (
 //
 // The requests start in one of two ways:
 //
-//   - One by one. Each starts when the one before has its place in a log, without waiting for its commit.
-//     So they share the writes to the disks. But each request for another node takes a round trip.
+//   - One by one. Each starts when the one before is in the log of its primary, without waiting for its
+//     commit. So they share the writes to the disks. But each request for another node takes a round trip.
 //   - As a group, which is one transaction and so is in order too. That takes two or three round trips
 //     for any number of requests. See together.go.
 type Pipeline struct {
-	// Requests have not started yet. Their arguments must not change until they have their answers, but
-	// the lists of arguments may once they have started. Only a pipeline of one request may have an ID.
+	// Requests are those that have not started yet. Once a request has started, the caller may reuse the
+	// slices that list its arguments. The bytes of the arguments must not change until it has its answer.
+	// A request may have a request ID only if it is the only one in the pipeline.
 	Requests []message.Request
 	// Unordered lets the requests take effect in any order. Each then starts at once, and is repeated
 	// after a failover as with [Router.Do].
 	Unordered bool
-	// Grouped makes the requests start as a group or not at all, even if a group is not faster. A script
-	// whose keys keep changing needs that, because a group keeps its locks while it adds further keys.
+	// Grouped makes the requests start as a group, which is one transaction, or not at all, even if a
+	// group is not faster. It is for a script that uses other undeclared keys at each run. A group keeps
+	// the keys so far locked while it adds the new ones, so their values cannot change between the runs.
 	Grouped bool
 
 	pace pace
@@ -81,13 +83,13 @@ func (rt *Router) Place(caller *Caller, p *Pipeline, dst []Placed) []Placed {
 	return append(dst, c)
 }
 
-// beginInOrder makes attempts until the request has its place in a log, or has ended. From then on, all
-// reads of its keys wait for it, so later requests cannot overtake it.
+// beginInOrder makes attempts until the request is in the log of its primary, or has ended. From then
+// on, all reads of its keys wait for its commit, so later requests of the pipeline cannot overtake it.
 func (c *call) beginInOrder() {
 	c.pipelined = !c.coordinated
 	waits := !c.followsOutage()
 	if !waits {
-		c.setRoute(c.start) // one attempt
+		c.setRoute(c.start) // a deadline that has passed allows just one attempt
 	}
 	for {
 		c.begin()
@@ -104,8 +106,9 @@ func (c *call) beginInOrder() {
 	}
 }
 
-// place waits until the current attempt has its place in a log. It returns false if the attempt has ended,
-// or may still fail so that it should be repeated.
+// place waits until the primary has fixed the order of the current attempt, so that the next request of
+// the pipeline may start: see [primary.Attempt.Place]. It returns false if the attempt has ended, or if
+// it may still fail and need a repetition, which later requests must not overtake.
 func (c *call) place() bool {
 	switch c.state {
 	case runningRemotely:

@@ -53,7 +53,7 @@ func Uncommitted(placed Placed) ([]message.Reply, bool) {
 	return replies, err == nil
 }
 
-// Ended is a [Placed] request that has its answer already, such as a member of a group.
+// Ended is a [Placed] request that has its answer already, such as one that has run in a group.
 type Ended command.Answer
 
 // Done is always true.

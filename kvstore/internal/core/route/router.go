@@ -55,11 +55,13 @@ type Router struct {
 	waitlist     *txn.Waitlist
 	coordinators *task.Runner
 	busyKeys     busyKeys
-	// round counts how often this node has revoked its permits. Each new permit carries the count: see
+	// round counts how often this node has revoked its permits to write ([message.Permit]). Each new
+	// permit carries the count, so a primary can tell whether it is older than a revocation: see
 	// [Router.NewRound].
 	round atomic.Uint64
 
-	// started is closed when requests no longer wait for the node's first map.
+	// started is closed when requests no longer wait for this node to get a current cluster map after its
+	// start: see [Router.AwaitStart].
 	started chan struct{}
 	// running is the context of the work in the background. [Router.Close] ends it, and waits for that work.
 	running    context.Context
@@ -133,8 +135,8 @@ func (rt *Router) PartitionOfPrefix(prefix []byte) (int, error) {
 	return part, nil
 }
 
-// Executor has the entries of the router. [Router] implements it, and so does code that prepares
-// requests on their way to the router.
+// Executor has the methods through which requests enter the router. [Router] implements it, and so does
+// code that prepares requests and then passes them on to the router.
 type Executor interface {
 	Do(caller *Caller, r message.Request) ([]message.Reply, error)
 	Place(caller *Caller, p *Pipeline, dst []Placed) []Placed

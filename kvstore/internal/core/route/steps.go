@@ -14,11 +14,12 @@ import (
 // each step to its primary.
 
 const (
-	// groupPatience is how long a group of requests waits for its keys at first. After that, it is divided.
-	// A partition without a primary then fails only the requests that have keys in it.
+	// groupPatience is how long a group of requests waits for its keys at first. After that, the requests
+	// that need the slow partition go on without the others: see [txn.Group.Patient]. So a partition
+	// without a primary fails only the requests that have keys in it.
 	groupPatience = time.Second
-	// routePatience is how long each step of such a group looks for a primary. That is enough for a
-	// planned change of the primary, and to open a connection, but not for a failover.
+	// routePatience is how long a step looks for a primary while [groupPatience] limits its group. That is
+	// enough for a planned change of the primary, and to open a connection, but not for a failover.
 	routePatience = 250 * time.Millisecond
 )
 
@@ -122,7 +123,9 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 		c.caller = &s.uncancelled
 		c.deadline = now.Add(readTimeout)
 		patience = 0 // one attempt
-	case !s.keysDeadline.IsZero() && step.Kind == txn.Pages: // there may be many, so each gets its own time
+	case !s.keysDeadline.IsZero() && step.Kind == txn.Pages:
+		// A large collection may need many of these steps, one after the other. So each gets a deadline of
+		// its own, instead of sharing keysDeadline.
 		c.deadline = s.patienceFrom(now)
 		patience = routePatience
 	case !s.keysDeadline.IsZero():

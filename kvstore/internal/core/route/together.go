@@ -34,12 +34,14 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 		return dst
 	}
 	members := parseMembers(c.caller, candidates)
-	if len(members) == 1 && !p.Grouped { // it is so large that the next request does not fit beside it
+	if len(members) == 1 && !p.Grouped { // the first request leaves no room in the group for a second
 		p.pace.alone = 1
 		return dst
 	}
 
-	p.Requests = waiting[len(members):] // they count as executed if the next lines panic
+	// The group's requests leave the pipeline before they run. After a panic they may have been executed,
+	// so the caller must not find them there and start them again.
+	p.Requests = waiting[len(members):]
 	c.setGroup(command.NewGroup(members...))
 	c.begin()
 	if errors.Is(c.err, api.ErrOutcomeUnknown) {
@@ -74,8 +76,9 @@ func (c *call) setGroup(group *command.Group) {
 	if home == nil {
 		return
 	}
-	// While the home has no primary, the keys that the group has locked on other nodes stay locked. With
-	// only one copy of the home, that would last for as long as this node is down.
+	// If this node fails, the keys that the group has locked on other nodes stay locked until the home has
+	// a primary again, because only that knows the outcome. With just one copy of the home, that lasts for
+	// as long as this node is down. So such requests run one by one instead.
 	hasOneCopy := len(m.Partitions[home.ID()].InSync) < 2
 	if hasOneCopy && group.Writes && len(group.Members) > 1 {
 		return
@@ -124,8 +127,9 @@ func (rt *Router) leavesNode(m *clusterkit.Map, request message.Request) bool {
 	return false
 }
 
-// parseMembers checks the first requests: as many as fit into a group, and at least one. An invalid
-// request becomes a member that only answers with its error.
+// parseMembers parses the requests that will form a group, its members. It takes as many from the start
+// of requests as fit into a group, and at least one. An invalid request becomes a member that only
+// answers with its error.
 func parseMembers(caller *Caller, requests []message.Request) []*command.Request {
 	// All members share these two allocations. Most requests have one key.
 	parsed := make([]command.Request, len(requests))

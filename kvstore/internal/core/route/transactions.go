@@ -10,8 +10,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
-// This file has the ways on which this node coordinates. It is then the primary of the home, the
-// partition in which a transaction commits, and sends steps to the primaries of the other keys.
+// This file executes the requests that this node coordinates: transactions, reads of several partitions,
+// and reservations. This node is then the primary of the request's home, the partition in which a
+// transaction commits. It sends steps ([txn.Step]) to the primaries of the other keys.
 
 const (
 	// reportTime is how much earlier than its caller a coordinator gives up. The caller then gets the
@@ -49,9 +50,11 @@ func (c *call) read() error {
 	requests := c.requests()
 	answers, err := c.readOnce(requests)
 
-	// A script has used keys that it has not declared. Only locks keep the others unchanged meanwhile.
+	// A script has used keys that it has not declared, so it must run again with these. That needs locks:
+	// otherwise a value could change between the runs, and lead the script to yet other keys.
 	lacksKeys := errors.As(err, new(*command.Incomplete))
-	// Another try could fail again. Of several requests, the pipeline runs the rest one by one instead.
+	// A key was written during the read. That could happen at every try, so a single request takes locks
+	// now. Several requests come from a [Pipeline], which gets the error and goes on one by one.
 	hasChanged := errors.Is(err, txn.ErrChanged) && len(requests.Members) == 1
 	if lacksKeys || hasChanged {
 		return c.transact()

@@ -16,11 +16,12 @@ type way int
 const (
 	// redirected: the request is not executed, and the error names the node that the client should ask.
 	redirected way = iota
-	// toPrimary: the request goes to the router of the primary, which chooses a way there.
+	// toPrimary: this node forwards the request to the primary, whose router then chooses its own [way].
 	toPrimary
 	// toOldPrimary: the primary runs release 0.1.0, and gets the request as batches of the HTTP API.
 	toOldPrimary
-	// onThisNode: the keys are in one partition, and its replica on this node runs the write procedure.
+	// onThisNode: the keys are in one partition, and this node is its primary. It executes the request
+	// itself: see [primary.Attempt].
 	onThisNode
 	// asReservation: this node tells the primary of each key to let other writers wait.
 	asReservation
@@ -30,8 +31,9 @@ const (
 	asTransaction
 )
 
-// chooseWay returns the way of the next attempt. primary is the node that leads the call's partition.
-// The first case that fits decides.
+// chooseWay returns the [way] of the next attempt: whether the request is forwarded, runs on this node,
+// becomes a transaction, and so on. primary is the node that leads the call's partition. The first case
+// that fits decides.
 func (c *call) chooseWay(primary *clusterkit.Node) way {
 	isOtherNode := primary.ID != c.router.id
 	switch {
@@ -52,8 +54,9 @@ func (c *call) chooseWay(primary *clusterkit.Node) way {
 	}
 }
 
-// attempt begins one attempt, on the primary that the route has found. The ways toPrimary and onThisNode
-// leave it under way for [call.await]. The others return when it has ended.
+// attempt begins one attempt, on the primary that c.route has found. If its [way] is [toPrimary] or
+// [onThisNode], attempt does not wait for the answer: [call.await] does that. Otherwise it returns when
+// the attempt has ended.
 func (c *call) attempt() error {
 	primary := c.primary()
 	c.setPermit(primary.ID)
