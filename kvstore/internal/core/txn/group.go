@@ -240,9 +240,10 @@ func (g *Group) restart(submissions []*Submission, patient bool) {
 // through [Waitlist.Join], and only once.
 func (g *Group) mayRequeue() bool { return g.hasClaims && g.isLone() && !g.Submissions[0].requeued }
 
-// requeue ends a group of one request that has found keys in its home locked, and puts the request
-// first among the waiting submissions. Unlike the first time, its next group will claim the keys in
-// the home too, so that later requests for them gather in the waitlist.
+// requeue ends a group of one request that has found keys in its home locked, and puts the request first
+// among the waiting submissions. Its next group will claim all its keys, also those in the home, which a
+// single request normally does not: see [Waitlist]. So later requests for these keys wait in the
+// waitlist, and then run together as one group.
 //
 // The alternative is to lock these keys with an intent. But the next request would then find them
 // locked and do the same, and so would all that follow, each with commits of its own.

@@ -31,15 +31,16 @@ func (e *lockError) Error() string { return e.err.Error() }
 // chooseLocks decides whether the first attempt locks the keys of the home too, and in which
 // partitions it waits for its locks instead of only trying them.
 func (c *coordinator) chooseLocks() {
-	// The keys of the home need an intent in two cases. A script with undeclared keys runs several
-	// times, and may compute their names from any value, so no value may change between the runs. And
-	// if several requests write one key, they need the versions that only a lock provides: see
+	// The keys of the home need an [Intent] in two cases. First, a script that uses undeclared keys runs
+	// again when these are locked too. It may compute their names from the values that it reads, so no
+	// value may change between the runs. Second, if several requests write one key, each write needs a
+	// version of its own. A version is a log position, and only a lock can set extra ones aside: see
 	// [Step.SpareEntries].
 	_, local := split(c.parts, c.table.partition)
 	c.locksHome = c.requests.Extends || c.requests.SpareVersions(local) > 0
-	// Trying all locks at once gains nothing if there is only one. And a client that has reserved its
-	// keys must not risk a second attempt, because each lock of the first ends its reservations in
-	// that partition.
+	// Trying all locks at once gains nothing if there is only one. A client with a [reservation] waits for
+	// its locks too, because a failed try would need a second attempt. Taking a lock ends the client's
+	// reservations in that partition, so other writers could change the keys between the two attempts.
 	if parts, _ := c.lockedParts(); len(parts) <= 1 || c.table.HasReserved(c.requests) {
 		for _, p := range parts {
 			c.waitsIn[p.partition] = true
@@ -176,10 +177,10 @@ func (c *coordinator) lockMore(id ID, locks []*Step) ([]*Step, error) {
 	return c.tryLocks(id, locks, added)
 }
 
-// suffices reports whether a lock that was taken before the scripts gained keys still serves the
-// requests. It must have fetched as much of each key as they now want, for example the value and
-// not only the version. It must also have enough versions for their writes: see
-// [Step.SpareEntries].
+// suffices reports whether an existing lock still serves the requests, now that the undeclared keys of
+// their scripts have been added to them. It must have fetched as much of each key as they now want, for
+// example the value and not only the version. It must also have set aside enough versions for their
+// writes: see [Step.SpareEntries].
 func (c *coordinator) suffices(lock *Step, wants []command.State) bool {
 	fetched := make(map[string]command.Depth, len(lock.fetch.States))
 	for i := range lock.fetch.States {

@@ -17,8 +17,12 @@ type part struct {
 }
 
 // maxKeys and maxKeyBytes limit the number of distinct keys of a transaction, and the total size of
-// their names. Within these limits, the deletion of all keys fits into one log entry. A participant
-// that could not append the entry of a [Finish] would keep its keys locked.
+// their names. They make sure that the writes of a [Finish] fit into one log entry. A participant that
+// could not append that entry would keep its keys locked.
+//
+// The writes of the commands need no such help: the evaluation refuses a request that writes too much.
+// But even a refused request, or one that only reads, deletes the expired values that it finds. At worst
+// all its keys have expired, so the deletion of all must fit.
 const (
 	maxKeys     = 10_000
 	maxKeyBytes = api.MaxBatchBytes
@@ -85,7 +89,9 @@ func fetchStep(kind Kind, id ID, p part, budget int, requests *command.Group) *S
 		needs = nil
 	}
 	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, needs)
-	s.owner = requests.Owner() // the step uses up the client's reservations, even if it only reads
+	// With the owner, the step may use keys for which its client has a [reservation], and then ends these
+	// reservations. A Read does that too.
+	s.owner = requests.Owner()
 	s.spareVersions = requests.SpareVersions(p.wants)
 	return s
 }

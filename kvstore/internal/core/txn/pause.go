@@ -43,8 +43,9 @@ func Between(cluster Cluster, partitions int, name string, f func() error) (mark
 type pauser struct {
 	cluster Cluster
 	name    string
-	// positions has the position from the last answer of each partition, which the next step sends
-	// back. In this way, [Resume] names the serial number of the [pause] that [Drain] has reported.
+	// positions has the [Step.position] with which each partition has answered the previous step. The next
+	// step sends it back. So a [Resume] carries the [pause.serial] that the [Drain] has returned, and the
+	// partition can check that the same pause is still in force.
 	positions []partition.Position
 }
 
@@ -88,8 +89,8 @@ type pause struct {
 	drained bool
 }
 
-// pause begins the pause with a name. It does nothing if that is in force, because the step is a
-// repetition.
+// pause begins a [pause] under the given name. If one with this name is in force already, the [Pause]
+// step is a repetition, and nothing changes.
 func (t *Table) pause(name string) {
 	if t.pauses[name] != nil {
 		return
@@ -101,9 +102,10 @@ func (t *Table) pause(name string) {
 	}
 }
 
-// drain reports whether a [Drain] may stop waiting. It may when no coordinator of this home is
-// running and all decisions are applied, which drain records in the pause. It also may when the
-// pause has ended. The later [Resume] then reports that it has not lasted.
+// drain reports whether a [Drain] for the named [pause] may stop waiting. It may when no coordinator of
+// this home is running, and all partitions have applied its decisions. drain then sets [pause.drained].
+// It also may if the pause no longer exists, for example because it has expired. The later [Resume] then
+// reports that, and [Between] fails.
 func (t *Table) drain(name string) bool {
 	p := t.pauses[name]
 	if p == nil {
@@ -113,9 +115,9 @@ func (t *Table) drain(name string) bool {
 	return p.drained
 }
 
-// drainedPause returns the answer to a [Drain]: the [pause.serial] of the pause with a name, if
-// that is still in force and all earlier transactions have finished. Otherwise it returns zero,
-// which no pause has.
+// drainedPause returns the answer to a [Drain]. If the named [pause] is still in force, and all
+// transactions from before it have finished, that is the number which identifies the pause, its
+// [pause.serial]. Otherwise it is zero, which no pause has.
 func (t *Table) drainedPause(name string) partition.Position {
 	if p := t.pauses[name]; p != nil && p.drained {
 		return p.serial
@@ -123,8 +125,12 @@ func (t *Table) drainedPause(name string) partition.Position {
 	return partition.Position{}
 }
 
-// resume ends the pause with a name. It reports whether that has lasted since the [Drain], whose
-// answer was the serial number in drained.
+// resume ends the named [pause]. It reports whether the partition has stayed paused from the [Drain]
+// until now, so that no transaction can have begun here in between.
+//
+// drained is the answer to that Drain: the number that identifies the pause it saw, its [pause.serial].
+// If that pause has expired since, or was lost in a failover, there is now none with this name, or one
+// with another number.
 func (t *Table) resume(name string, drained partition.Position) (lasted bool) {
 	p := t.pauses[name]
 	delete(t.pauses, name)

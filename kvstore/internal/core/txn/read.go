@@ -39,9 +39,10 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	if err != nil {
 		return nil, err
 	}
-	// A read writes only to delete a value that has expired since it was fetched. No client may see
-	// it as absent before its partition has logged the deletion, and the home cannot order that
-	// without a lock.
+	// A read has writes only if a value has expired since it was fetched: the commands saw it as absent,
+	// and want it deleted. No client may learn that before the key's partition has logged the deletion, or
+	// a later primary whose clock is behind could show the value again. Without a lock, the home cannot
+	// write to that partition, so the read fails.
 	if len(decide.writeSets) > 0 {
 		return nil, ErrChanged
 	}

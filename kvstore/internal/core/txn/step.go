@@ -38,7 +38,8 @@ const (
 	Pause
 	// Drain waits until the transactions that the partition has begun before the Pause have finished.
 	Drain
-	// Resume ends the pause, and reports whether it has lasted without a gap since the Drain.
+	// Resume ends the [pause]. It reports whether the partition has stayed paused ever since the Drain,
+	// which is not so if the pause has expired or the primary has changed.
 	Resume
 	// Pages fetches pages of a large collection, such as a hash, of which a Read or a Lock has
 	// fetched only the head: see [remotePages].
@@ -116,16 +117,16 @@ type Step struct {
 	// position has a meaning that depends on the kind:
 	//   - In the answer to [Lock] and [TryLock], it is the log position of the intent. [Finish] and
 	//     [Inquire] name the intent by it.
-	//   - In the answer to [Drain], it is the serial number of the [pause], which [Resume] sends
-	//     back.
+	//   - In the answer to [Drain], it is no log position, but the number that identifies the pause:
+	//     see [pause.serial]. [Resume] sends it back.
 	//   - In the answer to [Resume], it is the log position of the partition's newest [decision].
 	position partition.Position
 	// effects are the writes that a [Finish] applies.
 	effects []effect.Effect
 	// pages says which pages a step of the kind [Pages] asks for, and receives them.
 	pages *command.PageFetch
-	// confirmed is the answer to [Inquire]: the intent may be deleted. It is also the answer to
-	// [Resume]: the pause has lasted.
+	// confirmed is the answer to [Inquire]: the intent may be deleted. It is also the answer to [Resume]:
+	// the partition has stayed paused ever since the [Drain].
 	confirmed bool
 
 	// slots are the numbers in the keys of the intents or decisions that the step writes or deletes:

@@ -64,7 +64,8 @@ type Table struct {
 	running map[uint64]bool
 	// decisions are indexed by their slot, the number in the key of the record: see [DecisionSpace].
 	decisions []*decision
-	// lastDecision is the log position of the newest decision, even if that has been deleted since.
+	// lastDecision is the log position of the newest decision, even if that has been deleted since. A
+	// backup learns from it whether transactions have committed between two pauses: see [Between].
 	lastDecision partition.Position
 	// lastDecisionTick is the value of ticks when the table has last gained a decision.
 	lastDecisionTick uint64
@@ -178,8 +179,9 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 		t.removeIntent(s, x)
 	case Inquire:
 		s.confirmed = !t.isRunning(s.id) && !t.hasWritesFor(s.id, s.position)
-		// A coordinator may have stopped after it has appended its entry. The keys that it has only
-		// read have no write set, but must stay locked until that entry is committed.
+		// A coordinator may have stopped after it has appended its entry, but before that is committed. An
+		// intent on keys that it has only read has no [writeSet], and so is confirmed here. But these keys
+		// must stay locked until the commit, or they could change before the transaction takes effect.
 		x.After = t.lastStepLSN // the answer must wait for that commit
 	case Drain:
 		s.position = t.drainedPause(s.owner)
@@ -209,9 +211,10 @@ func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 	}
 	slot := lowestFreeSlot(t.intents, 0, func(i *intent) bool { return i == nil })
 	s.slots = []uint32{slot}
-	// The effects so far delete expired values that the step has found. They get the position of the
-	// first spare entry as their version (see [Step.SpareEntries]). With that of the intent, they
-	// would seem newer than the writes of the transaction that get spare versions.
+	// The effects so far delete expired values that the step has found. Normally their version would be
+	// the position of this entry, say LSN 12. But with two spare entries (see [Step.SpareEntries]), the
+	// transaction's later writes get the versions 10, 11 and 12, and some would seem older than the
+	// deletions. So the deletions get the position of the first spare entry, 10.
 	if s.spareVersions > 0 {
 		for i := range x.Effects() {
 			x.Effects()[i].Version = partition.Position{Epoch: t.epoch, LSN: logEnd + 1}
@@ -255,9 +258,10 @@ func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Ef
 		e.Version = e.VersionIn(remote.Version)
 		s.writeSets[i].effects = append(s.writeSets[i].effects, e)
 	}
-	// The attempt is not running if the step is from [Table.Read]. That has no locks, so it must not
-	// write to other partitions, not even to delete an expired value. It finds s.writeSets, and fails
-	// with [ErrChanged].
+	// Without writes to locked keys, no decision is needed. A Decide from [Table.Read] gets none either,
+	// and is recognized by an ID that is not running. It has no locks, so it must not write to other
+	// partitions, not even to delete an expired value. Read then sees s.writeSets, and fails with
+	// [ErrChanged].
 	if len(s.writeSets) == 0 || !t.isRunning(s.id) {
 		return local
 	}
