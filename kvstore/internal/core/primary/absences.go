@@ -35,7 +35,8 @@ type Absences struct {
 	young, old map[uint64]uint64
 }
 
-// of returns the number of a key that is absent now. It gives the key a new one if it has none.
+// of returns the number that stands in for the version of a key that is absent now: see [Absences]. It
+// gives the key a new one if it has none.
 func (a *Absences) of(key []byte) uint64 {
 	hash := maphash.Bytes(absenceSeed, key)
 	a.mu.Lock()
@@ -52,8 +53,8 @@ func (a *Absences) of(key []byte) uint64 {
 	return number
 }
 
-// end drops the numbers of the keys that the effects set. If such a key is deleted later, it gets a
-// new number.
+// end records that the keys which the effects set are no longer absent. It drops the numbers that stood
+// in for their versions (see [Absences]), so a key that is deleted again gets a new one.
 func (a *Absences) end(effects []effect.Effect) {
 	if a.last.Load() == 0 {
 		return

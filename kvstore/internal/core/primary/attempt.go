@@ -75,8 +75,9 @@ func (a *Attempt) Begin() error {
 		// 3. Run the commands against everything in the log, committed or not.
 		a.result, err = evaluator.evaluate()
 		if err != nil && a.Log.Serving() != a.epoch {
-			// The uncommitted writes were dropped when this node lost its role. The evaluation may
-			// have read a collection half before and half after that, and taken it for damaged.
+			// The pending writes were dropped when this node stopped being the primary. A collection, such as
+			// a large hash, is stored under several keys. The evaluation may have read some with these writes
+			// and some without, and then wrongly reported the collection as damaged.
 			return ErrNotServing
 		}
 		if err != nil {
@@ -121,9 +122,9 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 }
 
 // awaitIntents returns when no transaction across partitions holds a lock, called an intent, that
-// conflicts with this request. The caller holds the [latches] of the keys, and holds them again if
-// there is no error. They are released while the request waits, because the transaction needs them
-// to finish.
+// conflicts with this request. The caller holds the [latches] of the keys, and holds them again if there
+// is no error. They are released while the request waits, because the transaction that it waits for may
+// need them, for example to repeat a [txn.Lock] whose answer was lost.
 func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 	if a.Step == nil && table.Free() {
 		return nil

@@ -9,9 +9,10 @@ import (
 // only committed keys. So Settle waits until the writes that are under way are committed: the
 // entries that are in the log now, and the transactions that have locked keys with the prefix.
 //
-// The reader must judge expiry by the returned clock. A write that Settle has not waited for was
-// checked against that time or a later one. So it cannot extend the life of a value that the reader
-// finds expired.
+// The reader must judge expiry by the returned clock, and not by a later time. Otherwise it could find a
+// value expired whose life an EXPIRE has extended just in time, in an entry that is not committed yet.
+// The returned clock is safe: a write that Settle has not waited for was checked against that time or a
+// later one, so it finds expired whatever the reader does.
 //
 // After it has read, the reader must prove that this node is still the primary in the returned
 // epoch, with [Log.Leased] or [Log.Confirm].
