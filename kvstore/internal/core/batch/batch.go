@@ -1,5 +1,5 @@
-// Package batch has helpers above the two entries of [route.Router]. They add no way through the store:
-// each request that they make is routed and executed like any other.
+// Package batch has helpers that call [route.Router.Do] and [route.Router.Place]. They never touch the
+// data themselves: each request that they make is routed and executed like any other.
 //
 //   - [Runner.Execute], [Runner.Get] and [Runner.ExecuteThen] take the types of package api, for callers
 //     that have a goroutine of their own, such as handlers of HTTP.

@@ -12,7 +12,9 @@ import (
 )
 
 const (
-	// partKeys and partBytes limit the keys of a part, so that a log entry can delete them all.
+	// partKeys and partBytes limit the number of keys in a [part], and the total size of their names. A
+	// part of a command such as DEL deletes all its keys in one log entry, and the size of that is
+	// limited.
 	partKeys  = 8192
 	partBytes = 512 << 10
 	// partsAtOnce is how many parts of one request are under way.

@@ -12,8 +12,9 @@ import (
 // batch fails first. If this node is the primary, next runs before the commit, and a write that it
 // makes to the same partition shares that commit.
 //
-// The batch may still be lost then. So next must make its write conditional on a version in the
-// results, which must not reach a client before that write or ExecuteThen has succeeded.
+// If next runs before the commit, a failover may still undo the batch. So next must make its write
+// conditional on a version in the results: that write then fails if the batch was undone. Nothing of the
+// results may reach a client before that write has succeeded, or ExecuteThen has returned nil.
 func (r *Runner) ExecuteThen(ctx context.Context, client route.Client, b api.Batch, next func([]api.Result)) error {
 	caller := client.NewBatchCaller(ctx)
 	defer caller.Task.Close()
