@@ -65,6 +65,5 @@ func (r *Redis) Want(answer string, commands ...string) {
 
 // Place adds a command to the client's pipeline.
 func (r *Redis) Place(c string) route.Placed {
-	pipeline := route.Pipeline{Requests: []message.Request{Parse(c)}}
-	return r.Node.Router.Place(&r.Caller, &pipeline, nil)[0]
+	return route.PlaceOne(r.Node.Router, &r.Caller, Parse(c))
 }

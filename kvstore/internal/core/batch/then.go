@@ -19,8 +19,7 @@ func (r *Runner) ExecuteThen(ctx context.Context, client route.Client, b api.Bat
 	caller := client.NewBatchCaller(ctx)
 	defer caller.Task.Close()
 
-	pipeline := route.Pipeline{Requests: []message.Request{message.FromBatch(b)}}
-	placed := r.router.Place(caller, &pipeline, nil)[0]
+	placed := route.PlaceOne(r.router, caller, message.FromBatch(b))
 	replies, early := route.Uncommitted(placed)
 	if early {
 		next(message.Results(replies))

@@ -11,7 +11,7 @@ import (
 const (
 	userSpace       = 0  // database 0
 	rememberedSpace = 1  // the answers to requests with an ID: see [RememberedKey]
-	callerSpace     = 2  // the last answer to each caller of methods: see [Call]
+	callerSpace     = 2  // the answers to calls of objects' methods, kept for retries: see [Call]
 	databaseSpaces  = 16 // database n, other than 0, has the space 16 + n
 )
 

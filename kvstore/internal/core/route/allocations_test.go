@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
@@ -35,5 +36,23 @@ func TestAllocationsOfLocalRequests(t *testing.T) {
 		if got > limit {
 			t.Errorf("%s makes %d allocations, want at most %d", command, got, limit)
 		}
+	}
+}
+
+// A primary starts each request that another node forwards from a pipeline in this way.
+func TestPlaceOneAllocatesOnlyTheCall(t *testing.T) {
+	a := storetest.NewNode(t, storetest.NewControl(t, 1, "a"), "a")
+	a.UseRealMachine()
+	a.Start()
+	a.Set("key", "value")
+	caller := &a.Redis().Caller
+	request := storetest.Parse("GET key")
+	got := fewestAllocations(func() {
+		if _, err := route.PlaceOne(a.Router, caller, request).Wait(); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if got > 1 {
+		t.Errorf("it makes %d allocations, want 1", got)
 	}
 }

@@ -49,6 +49,8 @@ type Caller struct {
 
 	// call is the memory for [Router.Do].
 	call call
+	// pipelineOfOne is the memory for [PlaceOne].
+	pipelineOfOne pipelineOfOne
 	// conns are the connections to other nodes that have carried requests of a [Pipeline] since the last
 	// [Router.EndPipeline].
 	conns []*binaryconn.Conn

@@ -34,11 +34,3 @@ func (c *call) awaitLocalWrites() {
 
 // survivesCrash reports whether a write on this node has ended, or is in the memory of other replicas.
 func (c *call) survivesCrash() bool { return c.state == idle || c.local.Received() }
-
-// dropEndedWrites removes the oldest pipelined writes from the caller's list, as far as they have ended.
-func (c *Caller) dropEndedWrites() {
-	for len(c.localWrites) > 0 && c.localWrites[0].state == idle {
-		c.localWrites[0] = nil // so that its memory can be freed
-		c.localWrites = c.localWrites[1:]
-	}
-}

@@ -28,6 +28,10 @@ type Pipeline struct {
 	// group is not faster. It is for a script that uses other undeclared keys at each run. A group keeps
 	// the keys so far locked while it adds the new ones, so their values cannot change between the runs.
 	Grouped bool
+	// Prepare, if set, gets the requests that are about to run as a group, and returns them in the form in
+	// which they run, for example with the sources of their scripts. It must not change its argument. It
+	// may return only the first ones. The next request then starts alone.
+	Prepare func(*Caller, []message.Request) []message.Request
 
 	pace pace
 	// failure is the error of the last group.
@@ -83,6 +87,24 @@ func (rt *Router) Place(caller *Caller, p *Pipeline, dst []Placed) []Placed {
 	return append(dst, c)
 }
 
+// PlaceOne calls Place for a pipeline of one request. Its memory for that is in the caller, because a
+// primary does it for each request that another node forwards from a pipeline.
+func PlaceOne(e Executor, caller *Caller, request message.Request) Placed {
+	one := &caller.pipelineOfOne
+	one.requests[0] = request
+	one.pipeline = Pipeline{Requests: one.requests[:]}
+	placed := e.Place(caller, &one.pipeline, one.placed[:0])[0]
+	*one = pipelineOfOne{} // an idle caller keeps no request alive
+	return placed
+}
+
+// pipelineOfOne is the memory for [PlaceOne].
+type pipelineOfOne struct {
+	pipeline Pipeline
+	requests [1]message.Request
+	placed   [1]Placed
+}
+
 // beginInOrder makes attempts until the request is in the log of its primary, or has ended. From then
 // on, all reads of its keys wait for its commit, so later requests of the pipeline cannot overtake it.
 func (c *call) beginInOrder() {
@@ -124,7 +146,8 @@ func (c *call) place() bool {
 }
 
 // EndPipeline tells the primaries that no more requests follow for now. They have held the entries of
-// the pipeline back, so that all share one write to the disks, and now write and replicate them.
+// the pipeline back, so that all share one write to the disks, and now write and replicate them. The
+// caller must wait for the answers of the started requests before it starts another one.
 func (rt *Router) EndPipeline(caller *Caller) {
 	rt.replicas.FlushPipelines(caller.Task)
 	for _, conn := range caller.conns {
@@ -132,4 +155,5 @@ func (rt *Router) EndPipeline(caller *Caller) {
 		caller.Task.Defer(conn)
 	}
 	caller.conns = nil
+	caller.localWrites = nil
 }

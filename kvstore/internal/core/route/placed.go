@@ -37,7 +37,6 @@ func (c *call) Wait() ([]message.Reply, error) {
 		return c.finish()
 	}
 	c.await()
-	c.caller.dropEndedWrites()
 	return c.answer()
 }
 

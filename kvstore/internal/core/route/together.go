@@ -33,8 +33,11 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 		p.pace.alone = len(candidates)
 		return dst
 	}
+	if p.Prepare != nil {
+		candidates = p.Prepare(c.caller, candidates)
+	}
 	members := parseMembers(c.caller, candidates)
-	if len(members) == 1 && !p.Grouped { // the first request leaves no room in the group for a second
+	if len(members) <= 1 && !p.Grouped { // for example, the first request leaves no room for a second
 		p.pace.alone = 1
 		return dst
 	}

@@ -88,8 +88,7 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 	if !r.Pipelined {
 		return s.core.Router.Do(caller, r.Request)
 	}
-	pipeline := route.Pipeline{Requests: []message.Request{r.Request}}
-	placed := s.core.Router.Place(caller, &pipeline, nil)[0]
+	placed := route.PlaceOne(s.core.Router, caller, r.Request)
 	if !placed.Done() {
 		r.Placed(caller.Task, placed.Size())
 	}

@@ -99,8 +99,8 @@ type answer struct {
 	err      error
 	commands []args
 	placed   route.Placed
-	// divisible is the command if it runs in parts when it is too large as a whole, as MGET does.
-	divisible args
+	// divisible is set for a command that runs in parts if it is too large as a whole, as MGET does.
+	divisible bool
 	// publishes is set for a request that may publish, until it has ended. outgoing is set for a PUBLISH.
 	publishes bool
 	outgoing  *outgoing

@@ -60,8 +60,7 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 		return c.block(cmd, a)
 	case cmd.Keys.Apart && (batch.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		if c.inPipeline() && !batch.IsLarge(a) && !c.needsOneSlot() {
-			commands := c.gathered.keep(a)
-			return reply{}, c.submit(commands, answer{divisible: commands[0]})
+			return reply{}, c.submit(c.gathered.keep(a), answer{divisible: true})
 		}
 		c.settle()
 		return c.eachKey(a)

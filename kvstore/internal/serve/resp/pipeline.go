@@ -1,13 +1,10 @@
 package resp
 
 import (
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -92,32 +89,11 @@ func (c *client) settle() {
 func (c *client) fillPipeline() {
 	g := &c.gathered
 	for i := range c.answers {
-		a := &c.answers[i]
-		if a.commands == nil {
-			continue
+		if commands := c.answers[i].commands; commands != nil {
+			g.requests = append(g.requests, message.Request{Commands: commands})
 		}
-		request, err := c.prepare(message.Request{Commands: a.commands})
-		if err != nil {
-			a.commands = nil
-			a.placed = route.Ended{Err: err}
-			continue
-		}
-		g.requests = append(g.requests, request)
 	}
 	g.pipeline = route.Pipeline{Requests: g.requests}
-}
-
-// prepare makes the scripts of a request ready for the store. A panic fails only this request.
-func (c *client) prepare(request message.Request) (_ message.Request, err error) {
-	if !scripting.HasScripts(request.Commands) {
-		return request, nil
-	}
-	defer func() {
-		if value := recover(); value != nil {
-			err = c.server.opts.Recovered(value)
-		}
-	}()
-	return c.server.scripts.Prepare(&c.caller, request)
 }
 
 // runSome starts the requests of the first answers, and sends these answers. It returns the others.
@@ -175,7 +151,7 @@ func (c *client) sendAll(answers []answer) {
 func (c *client) start(answers []answer) (count int) {
 	startedAt := c.activity.now
 	c.activity.outdated = true
-	placed := c.place()
+	placed := c.place(answers[0].divisible)
 	for _, request := range placed {
 		for answers[count].commands == nil {
 			count++
@@ -185,9 +161,6 @@ func (c *client) start(answers []answer) (count int) {
 		a.placed = request
 		a.start.at = startedAt
 		c.held += request.Size()
-		if a.divisible != nil {
-			c.divideIfTooLarge(a)
-		}
 		count++
 	}
 	clear(placed)
@@ -196,8 +169,9 @@ func (c *client) start(answers []answer) (count int) {
 
 const errBroken = refusal("ERR not executed: the connection is broken")
 
-// place starts the next requests of the pipeline. A panic fails only those that may have been executed.
-func (c *client) place() (placed []route.Placed) {
+// place starts the next requests of the pipeline. divisible is [answer.divisible] for the first one. A
+// panic fails only the requests that may have been executed.
+func (c *client) place(divisible bool) (placed []route.Placed) {
 	g := &c.gathered
 	if c.broken {
 		g.pipeline.Take()
@@ -216,23 +190,10 @@ func (c *client) place() (placed []route.Placed) {
 		failed := route.Ended{Err: c.server.opts.Recovered(value)}
 		placed = slices.Repeat([]route.Placed{failed}, waiting-len(g.pipeline.Requests))
 	}()
+	if divisible && g.pipeline.OneByOne() { // only its answer shows whether it must run in parts
+		r, err := c.eachKey(g.pipeline.Take().Commands[0])
+		return []route.Placed{route.Ended{Replies: []reply{r}, Err: err}}
+	}
 	g.placed = c.server.opts.Store.Place(&c.caller, &g.pipeline, g.placed[:0])
 	return g.placed
-}
-
-// divideIfTooLarge waits for the answer to a command such as MGET, and executes it in parts if it was too
-// large as a whole. That must happen before the next request starts. A panic fails only this answer.
-func (c *client) divideIfTooLarge(a *answer) {
-	defer func() {
-		if value := recover(); value != nil {
-			a.err = c.server.opts.Recovered(value)
-		}
-	}()
-	if a.waitsForStore() {
-		c.server.opts.Store.EndPipeline(&c.caller)
-	}
-	*a = c.wait(*a)
-	if errors.Is(a.err, api.ErrTooLarge) {
-		a.reply, a.err = c.spread(a.divisible)
-	}
 }

@@ -30,7 +30,7 @@ type attempts struct {
 // sender makes one attempt of a request.
 type sender func(message.Request) ([]message.Reply, error)
 
-// execute executes a prepared request with scripts, and repeats it while they use keys that it lacks.
+// execute executes a request with scripts, and repeats it while they use keys that it lacks.
 // All attempts share the timeout. If the keys keep changing, the request runs as a group, which locks the
 // declared keys and adds the others to its locks.
 func (s *Store) execute(caller *route.Caller, r message.Request, timeout time.Duration, send sender) ([]message.Reply, error) {
@@ -43,6 +43,10 @@ func (s *Store) execute(caller *route.Caller, r message.Request, timeout time.Du
 	}()
 	caller.Timeout = timeout
 
+	r, err := s.prepare(caller, r)
+	if err != nil {
+		return nil, err
+	}
 	commands := r.Commands
 	if !slices.ContainsFunc(commands, hasKey) {
 		caller.Elsewhere = route.Forward // MOVED needs a key

@@ -39,38 +39,65 @@ func isScript(a message.Args) bool {
 	return len(a) > 2 && len(a[0]) >= len("eval") && command.Is(a[0][:len("eval")], "eval")
 }
 
-// HasScripts reports whether one of the commands is EVAL, EVALSHA or a variant of them.
-func HasScripts(commands []message.Args) bool { return slices.ContainsFunc(commands, isScript) }
+// hasScripts reports whether one of the commands is EVAL, EVALSHA or a variant of them.
+func hasScripts(commands []message.Args) bool { return slices.ContainsFunc(commands, isScript) }
 
 // Do implements [route.Executor].
 func (s *Store) Do(caller *route.Caller, r message.Request) ([]message.Reply, error) {
-	if !HasScripts(r.Commands) {
+	if !hasScripts(r.Commands) {
 		return s.Executor.Do(caller, r)
-	}
-	r, err := s.Prepare(caller, r)
-	if err != nil {
-		return nil, err
 	}
 	send := func(r message.Request) ([]message.Reply, error) { return s.Executor.Do(caller, r) }
 	return s.execute(caller, r, caller.Timeout, send)
 }
 
-// Place implements [route.Executor]. The requests with scripts must have passed [Store.Prepare].
+// Place implements [route.Executor].
 func (s *Store) Place(caller *route.Caller, p *route.Pipeline, dst []route.Placed) []route.Placed {
-	if p.OneByOne() && HasScripts(p.Requests[0].Commands) {
+	switch {
+	case !p.OneByOne():
+		return s.placeGroup(caller, p, dst)
+	case hasScripts(p.Requests[0].Commands):
 		return append(dst, s.placeScripts(caller, p))
+	default:
+		return s.Executor.Place(caller, p, dst)
 	}
+}
 
-	// A group adds the undeclared keys of its scripts itself.
+// placeGroup lets the router try a group. That adds the undeclared keys of its scripts itself, so they
+// need no repetitions here.
+func (s *Store) placeGroup(caller *route.Caller, p *route.Pipeline, dst []route.Placed) []route.Placed {
 	requests := p.Requests
 	first := len(dst)
+	p.Prepare = s.prepareAll
 	dst = s.Executor.Place(caller, p, dst)
 	for i, placed := range dst[first:] {
-		if HasScripts(requests[i].Commands) {
+		if hasScripts(requests[i].Commands) {
 			dst[first+i] = placedScript{Placed: placed, store: s, caller: caller}
 		}
 	}
 	return dst
+}
+
+// prepareAll implements [route.Pipeline.Prepare]. It ends before a request whose script is unknown. That
+// request gets its error when it starts alone.
+func (s *Store) prepareAll(caller *route.Caller, requests []message.Request) []message.Request {
+	var prepared []message.Request // the requests up to the last one with scripts
+	for i, request := range requests {
+		if !hasScripts(request.Commands) {
+			continue
+		}
+		request, err := s.prepare(caller, request)
+		if err != nil {
+			requests = requests[:i]
+			break
+		}
+		prepared = append(prepared, requests[len(prepared):i]...)
+		prepared = append(prepared, request)
+	}
+	if prepared == nil {
+		return requests
+	}
+	return append(prepared, requests[len(prepared):]...)
 }
 
 // placeScripts starts the first request of a pipeline, which has scripts. A run that lacks keys ends
@@ -78,8 +105,7 @@ func (s *Store) Place(caller *route.Caller, p *route.Pipeline, dst []route.Place
 func (s *Store) placeScripts(caller *route.Caller, p *route.Pipeline) route.Placed {
 	var pending route.Placed
 	send := func(r message.Request) ([]message.Reply, error) {
-		attempt := route.Pipeline{Requests: []message.Request{r}}
-		placed := s.Executor.Place(caller, &attempt, nil)[0]
+		placed := route.PlaceOne(s.Executor, caller, r)
 		if placed.Done() {
 			return placed.Wait()
 		}
@@ -93,9 +119,9 @@ func (s *Store) placeScripts(caller *route.Caller, p *route.Pipeline) route.Plac
 	return route.Ended{Replies: replies, Err: err}
 }
 
-// Prepare returns a request in which each script has its source, so that a primary never answers
+// prepare returns a request in which each script has its source, so that a primary never answers
 // NOSCRIPT. The scripts of a client that may not write become read-only.
-func (s *Store) Prepare(caller *route.Caller, r message.Request) (message.Request, error) {
+func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Request, error) {
 	commands := slices.Clone(r.Commands)
 	publishes := false
 	for i, a := range commands {
