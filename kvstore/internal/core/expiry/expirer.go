@@ -173,8 +173,9 @@ func untilTick(now, at uint64) time.Duration {
 	return time.Duration(at-now) * time.Millisecond
 }
 
-// step does a limited amount of work for one replica. It reads some spans that are due from the
-// storage, which sets timers. On the primary, it then deletes up to [batchKeys] expired keys.
+// step does a limited amount of work for one replica. It reads from the storage the keys of each
+// [span] in which one will soon expire, and sets a timer for each such key.
+// On the primary, it then deletes up to [batchKeys] expired keys.
 //
 // It returns the pause before the next step, and whether the deletion of a large batch has failed.
 // The caller passes that as stuck to the next step, which then reads no spans: while nothing can be

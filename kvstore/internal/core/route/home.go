@@ -13,11 +13,11 @@ import (
 // So if many transactions use one key, such as the account of a shop, its partition is the best home:
 // they then share commits, and do not wait for each other's locks. The choice changes only the speed.
 
-// chooseHome returns the home for a request whose keys are in several partitions. highest is the largest
+// chooseHome returns the [txn.Home] for a request whose keys are in several partitions. highest is the largest
 // number among these partitions, and the home if nothing speaks for another one.
 func (c *call) chooseHome(m *clusterkit.Map, highest int) int {
 	rt := c.router
-	// A write with a request ID leaves its answer in the home, where a repetition finds it and is not
+	// A write with a request ID leaves its answer in the [txn.Home], where a repetition finds it and is not
 	// executed again. So every node must choose the same home for it, whatever the load. And during an
 	// upgrade, nodes of release 0.2.0 expect the highest partition as the home of every write.
 	if c.plan.Writes && (c.request.ID != nil || m.Protocol < protocol.Groups) {
@@ -47,7 +47,7 @@ func (c *call) chooseHome(m *clusterkit.Map, highest int) int {
 	return best.partition
 }
 
-// homeChoice is a partition that could be the home. One that this node leads is best, then one with a busy
+// homeChoice is a partition that could be the [txn.Home]. One that this node leads is best, then one with a busy
 // key, and then the highest.
 type homeChoice struct {
 	local, busy bool

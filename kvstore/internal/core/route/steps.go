@@ -45,7 +45,7 @@ var stepSenders = sync.Pool{New: func() any { return new(stepSender) }}
 // keptCalls limits the memory of a sender in the pool: it keeps room for at most this many calls.
 const keptCalls = 256
 
-// newSender returns a sender for a coordinator on the replica home. The caller closes it.
+// newSender returns a sender for a coordinator on the replica of its [txn.Home]. The caller closes it.
 func (rt *Router) newSender(caller *Caller, home *replica.Replica, deadline time.Time) *stepSender {
 	s, _ := stepSenders.Get().(*stepSender)
 	s.router = rt

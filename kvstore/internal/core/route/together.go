@@ -66,7 +66,7 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 	return dst
 }
 
-// setGroup prepares the call for a group, and chooses its home. It leaves any error in c.err.
+// setGroup prepares the call for a group, and chooses its [txn.Home]. It leaves any error in c.err.
 //
 // The call makes only one attempt. After an error, the pipeline does better to go on one by one.
 func (c *call) setGroup(group *command.Group) {
@@ -79,7 +79,7 @@ func (c *call) setGroup(group *command.Group) {
 	if home == nil {
 		return
 	}
-	// If this node fails, the keys that the group has locked on other nodes stay locked until the home has
+	// If this node fails, the keys that the group has locked on other nodes stay locked until the [txn.Home] has
 	// a primary again, because only that knows the outcome. With just one copy of the home, that lasts for
 	// as long as this node is down. So such requests run one by one instead.
 	hasOneCopy := len(m.Partitions[home.ID()].InSync) < 2
@@ -160,7 +160,7 @@ func parseMembers(caller *Caller, requests []message.Request) []*command.Request
 }
 
 // homeFor returns a replica of which this node is the serving primary, or nil if there is none. It
-// prefers one that has some of the keys, because the keys of the home usually need no locks.
+// prefers one that has some of the keys, because the keys of the [txn.Home] usually need no locks.
 func (rt *Router) homeFor(m *clusterkit.Map, keys [][]byte) *replica.Replica {
 	for _, key := range keys {
 		partition := rt.partitionOf(key)

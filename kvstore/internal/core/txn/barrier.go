@@ -3,7 +3,7 @@ package txn
 import "slices"
 
 // Barrier lets a scan wait for the transactions that have keys locked when it begins. One of them
-// may have committed in its home already, while its writes have yet to reach this partition. The
+// may have committed in its [Home] already, while its writes have yet to reach this partition. The
 // scan must not miss these writes. It does not wait for transactions that lock keys later.
 type Barrier struct {
 	table   *Table

@@ -16,7 +16,7 @@ var (
 	// errRetry ends an attempt that has written nothing, usually because it could not get a lock. The
 	// coordinator releases its locks, and makes another attempt with what it has learned.
 	errRetry = errors.New("the keys are contended")
-	// errRequeue ends an attempt that has written nothing, because keys in its home are locked. Its
+	// errRequeue ends an attempt that has written nothing, because keys in its [Home] are locked. Its
 	// request goes back to the waitlist: see [Group.requeue].
 	errRequeue = errors.New("the keys in the home are locked")
 	// errWithdrawn ends a group without any write, because the caller of one of its requests has
@@ -24,8 +24,7 @@ var (
 	errWithdrawn = api.Errorf(api.CodeUnavailable, "the request was cancelled, and was not executed")
 )
 
-// coordinator executes one [Group] with two-phase commit, on the primary of the group's home (see
-// [ID]). It may need several attempts, and keeps what it learns from one for the next.
+// coordinator executes one [Group] with two-phase commit, on the primary of the group's [Home]. It may need several attempts, and keeps what it learns from one for the next.
 type coordinator struct {
 	table   *Table
 	cluster Cluster
@@ -42,14 +41,14 @@ type coordinator struct {
 	// probes are [Read] steps without keys, for the partitions in which the last attempt has met an
 	// error. The next attempt sends them first, to wait until these partitions have a primary.
 	probes []*Step
-	// locksHome is set if the keys in the home are locked by an [Intent] too. Normally they need
+	// locksHome is set if the keys in the [Home] are locked by an [Intent] too. Normally they need
 	// none, because [Decide] reads and writes them in one step.
 	locksHome bool
 	// evaluations counts the [Decide] steps of all attempts, for [maxEvaluations].
 	evaluations int
 }
 
-// Coordinate executes a group as one transaction. The table is that of the group's home (see [ID]).
+// Coordinate executes a group as one transaction. The table is that of the group's [Home].
 // The callers of the requests get their answers as soon as the home has committed. Coordinate
 // returns later, when it has sent the writes to the other partitions.
 //
@@ -105,7 +104,7 @@ func (c *coordinator) setRequests(requests *command.Group) (err error) {
 }
 
 // transact makes one attempt at the two-phase commit, under a new ID: it locks the keys, runs the
-// requests in the home, and sends the writes to the other partitions.
+// requests in the [Home], and sends the writes to the other partitions.
 //
 // If it returns nil, the callers have their answers. After an error, nothing was executed, with one
 // exception: if [Decide] has failed after it has appended its entry, the transaction may still
@@ -129,7 +128,7 @@ func (c *coordinator) transact() error {
 			return nil
 		case decide.appended:
 			// The entry may or may not commit, so the locks must stay. [Table.Recover] will finish or
-			// release them when the log of the home shows the outcome.
+			// release them when the log of the [Home] shows the outcome.
 			return decide.Err
 		default:
 			locks, err = c.afterRefusal(id, locks, decide.Err)
@@ -139,7 +138,7 @@ func (c *coordinator) transact() error {
 	return err
 }
 
-// decide sends the [Decide] step, which runs the requests in the home on the keys that the locks
+// decide sends the [Decide] step, which runs the requests in the [Home] on the keys that the locks
 // have fetched. It returns the step with its outcome.
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	_, local := c.lockedParts()
@@ -161,7 +160,7 @@ func (c *coordinator) decide(id ID, locks []*Step) *Step {
 // that the attempt now holds.
 //
 // If scripts have used undeclared keys, it tries to lock these too. A nil error means that it has,
-// and the caller sends another Decide. If the keys of the home were busy, it ends the attempt with
+// and the caller sends another Decide. If the keys of the [Home] were busy, it ends the attempt with
 // [errRequeue], or with [errRetry] so that the next attempt waits for a lock on them.
 func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step, error) {
 	if errors.Is(refusal, ErrBusy) && c.group.mayRequeue() {
@@ -222,7 +221,7 @@ func (t *Table) begin(cluster Cluster) (ID, error) {
 }
 
 // tryBegin registers a new attempt of a transaction as running. During a [pause] it returns false,
-// and an ID that has only the home and the epoch.
+// and an ID that has only the [Home] and the epoch.
 func (t *Table) tryBegin() (id ID, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

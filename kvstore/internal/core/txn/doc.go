@@ -3,7 +3,7 @@
 //
 // # One transaction
 //
-// One partition is the home of a transaction: see [ID]. Its primary is the coordinator, and the
+// One partition is the [Home] of a transaction. Its primary is the coordinator, and the
 // other partitions are the participants. Take "RENAME a b", with a in partition 2 and b in
 // partition 5, which is the home:
 //

@@ -21,8 +21,8 @@ import (
 // The exported fields do not change once the group has started.
 type Group struct {
 	Submissions []*Submission
-	// Home is the partition whose primary coordinates the transaction: see [ID].
-	Home uint32
+	// Home is the partition whose primary coordinates the transaction: see [Home].
+	Home Home
 
 	waitlist *Waitlist
 	// requests is the result of [Group.Requests], or nil before its first call.
@@ -57,7 +57,7 @@ func (g *Group) accepts(s *Submission) bool {
 		if request.ID == nil {
 			continue
 		}
-		// The answer to a request with an ID is stored in its home, so that a repetition is not
+		// The answer to a request with an ID is stored in its [Home], so that a repetition is not
 		// executed again. A group has one home, so all such requests must have the same. And a
 		// repetition must wait for a later group, because the answer is stored only at the commit.
 		if len(g.ids) > 0 && g.Home != s.Home || slices.Contains(g.ids, *request.ID) {
@@ -116,7 +116,7 @@ func (g *Group) Deadline() time.Time {
 	return slices.MaxFunc(g.Submissions, byDeadline).Deadline
 }
 
-// seal is the point of no return: the home calls it just before it appends the group's writes, and
+// seal is the point of no return: the [Home] calls it just before it appends the group's writes, and
 // drops them if seal returns false. That happens if a caller has given up with [Waitlist.Leave],
 // because its client was told that nothing was executed. A caller that gives up after a successful
 // seal learns that its requests may be executed.
@@ -240,7 +240,7 @@ func (g *Group) restart(submissions []*Submission, patient bool) {
 // through [Waitlist.Join], and only once.
 func (g *Group) mayRequeue() bool { return g.hasClaims && g.isLone() && !g.Submissions[0].requeued }
 
-// requeue ends a group of one request that has found keys in its home locked, and puts the request first
+// requeue ends a group of one request that has found keys in its [Home] locked, and puts the request first
 // among the waiting submissions. Its next group will claim all its keys, also those in the home, which a
 // single request normally does not: see [Waitlist]. So later requests for these keys wait in the
 // waitlist, and then run together as one group.

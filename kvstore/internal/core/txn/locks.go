@@ -28,10 +28,10 @@ type lockError struct {
 
 func (e *lockError) Error() string { return e.err.Error() }
 
-// chooseLocks decides whether the first attempt locks the keys of the home too, and in which
+// chooseLocks decides whether the first attempt locks the keys of the [Home] too, and in which
 // partitions it waits for its locks instead of only trying them.
 func (c *coordinator) chooseLocks() {
-	// The keys of the home need an [Intent] in two cases. First, a script that uses undeclared keys runs
+	// The keys of the [Home] need an [Intent] in two cases. First, a script that uses undeclared keys runs
 	// again when these are locked too. It may compute their names from the values that it reads, so no
 	// value may change between the runs. Second, if several requests write one key, each write needs a
 	// version of its own. A version is a log position, and only a lock can set extra ones aside: see
@@ -48,7 +48,7 @@ func (c *coordinator) chooseLocks() {
 	}
 }
 
-// lockedParts returns the keys that need an [Intent], by partition. local are the keys of the home
+// lockedParts returns the keys that need an [Intent], by partition. local are the keys of the [Home]
 // if they need none.
 func (c *coordinator) lockedParts() (parts []part, local []command.State) {
 	if c.locksHome {
@@ -57,7 +57,7 @@ func (c *coordinator) lockedParts() (parts []part, local []command.State) {
 	return split(c.parts, c.table.partition)
 }
 
-// waitsAtHome reports whether [Decide] may wait if keys of the home are busy. The coordinator holds
+// waitsAtHome reports whether [Decide] may wait if keys of the [Home] are busy. The coordinator holds
 // all its locks by then. So it may only wait if none is in a higher partition, or it could
 // deadlock.
 //

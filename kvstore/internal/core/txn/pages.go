@@ -11,7 +11,7 @@ import (
 
 // A large collection, such as a hash with a million fields, is stored as a small head under its
 // key, and many pages. A [Read] or a [Lock] fetches only the head, because no partition knows in
-// advance which pages the commands will need. So the home asks for pages while it runs the
+// advance which pages the commands will need. So the [Home] asks for pages while it runs the
 // commands, with steps of the kind [Pages]. Such a step waits for no key, so it cannot cause a
 // deadlock.
 

@@ -70,9 +70,9 @@ func checkSize(wants []command.State) error {
 	return nil
 }
 
-// split takes the [part] of the home out of parts. It returns those of the other partitions, and
+// split takes the [part] of the [Home] out of parts. It returns those of the other partitions, and
 // the keys in the home, which may be none.
-func split(parts []part, home uint32) (others []part, local []command.State) {
+func split(parts []part, home Home) (others []part, local []command.State) {
 	byPartition := func(p part, id uint32) int { return cmp.Compare(p.partition, id) }
 	i, found := slices.BinarySearchFunc(parts, home, byPartition)
 	if !found {
@@ -108,7 +108,7 @@ func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, re
 	return steps
 }
 
-// decideStep returns the [Decide] that runs the requests in their home. Each of their keys must be
+// decideStep returns the [Decide] that runs the requests in their [Home]. Each of their keys must be
 // either in local, which the home reads itself, or in the answer to one of the fetches.
 func decideStep(pages *remotePages, id ID, requests *command.Group, local []command.State, fetches []*Step) *Step {
 	keys := make([][]byte, len(local))
@@ -120,8 +120,8 @@ func decideStep(pages *remotePages, id ID, requests *command.Group, local []comm
 }
 
 // remoteKeys collects the keys that steps have fetched, by name, in the form in which the commands
-// of a [Decide] read them. Collections outside the home get their pages through pages.
-func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*command.Remote {
+// of a [Decide] read them. Collections outside the [Home] get their pages through pages.
+func remoteKeys(fetches []*Step, home Home, pages *remotePages) map[string]*command.Remote {
 	count := 0
 	for _, s := range fetches {
 		count += len(s.fetch.States)

@@ -17,7 +17,7 @@ import (
 //
 // name identifies the pause, and must be unique. mark is a hash of the position of each partition's
 // newest [decision]. So two calls return the same mark only if no transaction has written outside
-// its home between them. After an error, what f has read may contain a transaction only in part.
+// its [Home] between them. After an error, what f has read may contain a transaction only in part.
 func Between(cluster Cluster, partitions int, name string, f func() error) (mark string, err error) {
 	all := pauser{cluster: cluster, name: name, positions: make([]partition.Position, partitions)}
 	err = all.pauseAndDrain()
@@ -74,7 +74,7 @@ func (p *pauser) send(kind Kind) (steps []*Step, err error) {
 	return steps, err
 }
 
-// pause is a time in which a partition begins no transaction as its home. [Between] asks for it.
+// pause is a time in which a partition begins no transaction as its [Home]. [Between] asks for it.
 type pause struct {
 	// serial is the serial number of the pause: the epoch, and in place of an LSN the count of pauses
 	// in that epoch. The name is not enough to recognize a pause. After it has expired, a delayed

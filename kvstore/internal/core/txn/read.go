@@ -12,7 +12,7 @@ import (
 var ErrChanged = errors.New("a key has changed during the read")
 
 // Read executes requests that only read, such as an MGET, as one transaction without locks. The
-// table is that of their home (see [ID]). Read fetches the keys of the other partitions, runs the
+// table is that of their [Home]. Read fetches the keys of the other partitions, runs the
 // commands in the home, and then fetches the versions of these keys again. If none has changed, all
 // keys had the values that the commands saw at the moment when they ran.
 //
@@ -41,7 +41,7 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	}
 	// A read has writes only if a value has expired since it was fetched: the commands saw it as absent,
 	// and want it deleted. No client may learn that before the key's partition has logged the deletion, or
-	// a later primary whose clock is behind could show the value again. Without a lock, the home cannot
+	// a later primary whose clock is behind could show the value again. Without a lock, the [Home] cannot
 	// write to that partition, so the read fails.
 	if len(decide.writeSets) > 0 {
 		return nil, ErrChanged

@@ -43,19 +43,23 @@ func slotOf(key []byte) (uint32, error) {
 	return binary.BigEndian.Uint32(key[1:]), nil
 }
 
-// ID names one attempt of a transaction. A coordinator that releases its locks and starts again
-// takes a new ID.
-//
-// Home is the home of the transaction: the partition whose primary coordinates it, and whose log
-// says whether it has committed. Only the primary of Home in Epoch can commit it. Seq counts the
-// attempts that this primary has begun.
+// Home is the number of the partition in which a transaction commits. Its primary coordinates the
+// transaction and runs its commands, and its log says whether the transaction has committed.
 //
 // For example, "RENAME a b" has a in partition 2 and b in partition 5, and the router chooses 5 as
-// its home. The ID 5.3.17 is then the 17th attempt that the primary of partition 5 has begun in
-// epoch 3. Partition 2 stores this ID with its lock on a, and so knows which partition to ask if
-// the coordinator fails.
+// the home. The primary of 5 then asks partition 2 to lock a. It needs no lock on b, because it
+// commits while it holds the latch of b.
+type Home = uint32
+
+// ID names one attempt of a transaction. A coordinator that releases its locks and starts again
+// takes a new ID. Only the primary of Home in Epoch can commit the attempt. Seq counts the attempts
+// that this primary has begun.
+//
+// For example, 5.3.17 is the 17th attempt that the primary of partition 5 has begun in epoch 3. Other
+// partitions store this ID with their locks, and so know which partition to ask if the coordinator
+// fails.
 type ID struct {
-	Home       uint32
+	Home       Home
 	Epoch, Seq uint64
 }
 
@@ -66,7 +70,7 @@ func (id ID) String() string { return fmt.Sprintf("%d.%d.%d", id.Home, id.Epoch,
 // [Finish] deletes the intent, all other requests for the keys wait, also those that only read. The
 // intent is in the partition's log, so the lock survives a failover.
 //
-// For example, for "RENAME a b" with its home in partition 5, the partition of a stores the intent
+// For example, for "RENAME a b" with its [Home] in partition 5, the partition of a stores the intent
 // {ID: 5.3.17, Keys: [a]}. A "GET a" then waits until the transaction has deleted a, or has given
 // up.
 type Intent struct {
@@ -96,7 +100,7 @@ func DecodeIntent(b []byte) (Intent, error) {
 	return i, d.End()
 }
 
-// writeSet is what a committed transaction writes to the keys of one [Intent]. The home keeps it in
+// writeSet is what a committed transaction writes to the keys of one [Intent]. The [Home] keeps it in
 // its [decision], and sends it to the partition of the intent in a [Finish].
 type writeSet struct {
 	partition uint32

@@ -15,9 +15,9 @@ const TickEvery = 100 * time.Millisecond
 
 const (
 	// inquireTicks is how long a primary keeps an intent, in ticks of [TickEvery], before it suspects
-	// that the coordinator has failed. It then sends an [Inquire] to the home.
+	// that the coordinator has failed. It then sends an [Inquire] to the [Home].
 	inquireTicks = 2
-	// forgetTicks is how long a home must have made no decision before it deletes the finished ones.
+	// forgetTicks is how long a [Home] must have made no decision before it deletes the finished ones.
 	// A busy home saves that log entry, because each new decision overwrites a finished one.
 	forgetTicks = 5
 	// reserveTicks is how long a [reservation] lasts at most: a little more than a second.

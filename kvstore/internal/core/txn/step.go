@@ -28,12 +28,12 @@ const (
 	// Finish deletes an intent, which unlocks its keys. If the transaction has committed, the same
 	// log entry applies its writes to these keys. If the intent is gone already, Finish does nothing.
 	Finish
-	// Inquire asks the home of a transaction whether one of its intents may be deleted without any
+	// Inquire asks the [Home] of a transaction whether one of its intents may be deleted without any
 	// writes. A partition sends it when it has waited too long for the Finish.
 	Inquire
 	// Reserve makes other writers of the keys wait for about a second: see [reservation].
 	Reserve
-	// Pause keeps a partition from beginning transactions as their home, for at most two seconds. A
+	// Pause keeps a partition from beginning transactions as their [Home], for at most two seconds. A
 	// backup sends Pause, Drain and Resume to all partitions: see [Between].
 	Pause
 	// Drain waits until the transactions that the partition has begun before the Pause have finished.
@@ -45,11 +45,11 @@ const (
 	// fetched only the head: see [remotePages].
 	Pages
 
-	// The home sends the next kinds only to itself, and never repeats them: see [Kind.Local].
+	// The [Home] sends the next kinds only to itself, and never repeats them: see [Kind.Local].
 
 	// Await waits until the partition is no longer paused, so that a new transaction can begin.
 	Await
-	// Decide runs the commands of the clients, on the home's own keys and those that earlier steps
+	// Decide runs the commands of the clients, on the [Home]'s own keys and those that earlier steps
 	// have fetched. It appends the writes to the home's keys and the [decision] as one log entry,
 	// whose commit is the commit of the transaction.
 	Decide
@@ -96,7 +96,7 @@ type Step struct {
 	// entries.
 	Lazy bool
 	// DayOffset is part of the answer: the [command.Time.DayOffset] of the primary that has the keys.
-	// The home needs it to convert their expiry to and from dates, as for PEXPIRETIME. It is nil if
+	// The [Home] needs it to convert their expiry to and from dates, as for PEXPIRETIME. It is nil if
 	// the step has no keys, or if the cluster may have nodes of release 0.2.0, which cannot read it.
 	DayOffset *int64
 	// Err is the error with which the step has failed, or nil. [Cluster.Do] sets it.
@@ -137,19 +137,19 @@ type Step struct {
 	group *Group
 	// remote has the state of the keys that earlier steps have fetched for a [Decide], by name.
 	remote map[string]*command.Remote
-	// failsIfBusy makes a [Decide] fail with [ErrBusy] if it would have to wait for keys of the home.
+	// failsIfBusy makes a [Decide] fail with [ErrBusy] if it would have to wait for keys of the [Home].
 	failsIfBusy bool
 
 	// The remaining fields are the outcome of a [Decide].
 
 	// writeSets are the writes to the fetched keys, one set for each intent whose keys are written.
 	writeSets []writeSet
-	// appended is set if the home has appended a log entry. The transaction may then commit, even if
-	// the step fails.
+	// appended is set if the [Home] has appended the entry with the decision. That entry may be
+	// committed even if the step fails, and the transaction with it.
 	appended bool
 	// answered is set if the step has succeeded: its entry, if it has one, is committed.
 	answered bool
-	// withdrawn is set if the home has dropped all writes, because the caller of one of the requests
+	// withdrawn is set if the [Home] has dropped all writes, because the caller of one of the requests
 	// had given up: see [Group.seal].
 	withdrawn bool
 	// answers has the result of each request, if answered is set.

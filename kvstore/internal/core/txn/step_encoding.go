@@ -95,7 +95,7 @@ func ParseStep(r message.Request) (*Step, error) {
 	return s, nil
 }
 
-// Within reports whether the partition of the step and the home of its transaction both exist in a
+// Within reports whether the partition of the step and the [Home] of its transaction both exist in a
 // cluster with the given number of partitions.
 func (s *Step) Within(partitions int) bool { return int(max(s.Partition, s.id.Home)) < partitions }
 

@@ -13,10 +13,10 @@ type Submission struct {
 	// Requests are executed in order. They must not point into the caller's buffers, because the
 	// group may still use them after the caller has given up.
 	Requests []*command.Request
-	// Home is the partition that the caller proposes as the home of the transaction (see [ID]). Its
+	// Home is the partition that the caller proposes as the [Home] of the transaction. Its
 	// primary must be this node. A group of several submissions may have another home, unless a
 	// request has a request ID: its answer is remembered in Home, where a repetition looks for it.
-	Home uint32
+	Home Home
 	// Deadline is the time at which the caller gives up. This package has no clock, and only passes
 	// it on in [Group.Deadline]. The caller must call [Waitlist.Leave] itself.
 	Deadline time.Time

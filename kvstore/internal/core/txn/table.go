@@ -14,8 +14,7 @@ import (
 )
 
 // Table is what the primary of one partition knows about transactions: the keys that are locked and
-// the requests that wait for them, and the transactions that it coordinates as their home (see
-// [ID]).
+// the requests that wait for them, and the transactions that it coordinates as their [Home].
 //
 // A table is in memory, and valid for one epoch. A new primary builds its own from the stored
 // intents and decisions. It reflects every entry that the primary has appended, committed or not.
@@ -56,7 +55,7 @@ type Table struct {
 	// transactions, or of the intents of a [Barrier]. [Table.changed] wakes them all.
 	eventWaiters []*Waiter
 
-	// The remaining fields are about the transactions that have this partition as their home.
+	// The remaining fields are about the transactions that have this partition as their [Home].
 
 	// seq is the [ID.Seq] of the last attempt that has begun.
 	seq uint64
@@ -84,7 +83,7 @@ type intent struct {
 	knownSince uint64
 }
 
-// decision is the record with which a home commits a transaction. It has the writes to all locked
+// decision is the record with which a [Home] commits a transaction. It has the writes to all locked
 // keys, so that a later primary of the home can still send them if the coordinator fails. A
 // transaction that gives up needs no record, and neither does one that writes no locked key.
 //
@@ -238,7 +237,7 @@ func (t *Table) removeIntent(s *Step, x *execute.Execution) {
 	x.SetEffects(append(slices.Clip(s.effects), deletion))
 }
 
-// decisionEffects returns what a [Decide] appends to the log of the home. all are the writes of the
+// decisionEffects returns what a [Decide] appends to the log of the [Home]. all are the writes of the
 // commands. Those to keys without an intent, which are in the home, stay as they are. Those to
 // locked keys are sorted into s.writeSets, and replaced by one effect that stores them as the
 // [decision].
@@ -313,7 +312,7 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 		case Finish:
 			if len(s.effects) > 0 {
 				// A read may normally ignore uncommitted writes. But these belong to a transaction that has
-				// committed in its home, so reads must see them, and wait for this entry.
+				// committed in its [Home], so reads must see them, and wait for this entry.
 				p.Placed(at.LSN)
 			}
 			t.unlock(slot)

@@ -30,7 +30,8 @@ const (
 //
 // Invariants:
 //   - claimed has the keys of each group with hasClaims. A single request normally claims no keys
-//     in its home: it does not lock them, so other requests can use them meanwhile.
+//     in its home: it commits under their latches and needs no locks on them, so other requests
+//     can use them meanwhile.
 //   - wanted has at least the keys of the waiting submissions. A later submission with such a key
 //     does not start a group of its own, so it cannot starve those that wait.
 //   - A submission whose caller gives up before [Group.seal] is never executed.
@@ -109,7 +110,7 @@ func (w *Waitlist) Result(s *Submission) (answers []command.Answer, done bool, e
 
 // Leave withdraws a submission whose caller gives up, for example at its deadline. It returns false
 // if the requests are certain never to take effect. It returns true if it is too late for that,
-// because the home has begun to append the writes of their group.
+// because the [Home] has begun to append the writes of their group.
 func (w *Waitlist) Leave(s *Submission) (mayExecute bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -156,7 +157,7 @@ func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 		return forming
 	}
 	g.add(s)
-	// A single request claims only the keys outside its home, because it locks no others. When a
+	// A single request claims only the keys outside its [Home], because it locks no others. When a
 	// second submission joins, the group claims the remaining keys of the first.
 	switch {
 	case len(g.Submissions) == 2:

@@ -194,7 +194,8 @@ func (w *waiter) resolve(request message.Request) (message.Reply, error) {
 type requestIDs struct {
 	mu sync.Mutex
 	// settled has the IDs of pops that have ended with a known outcome. A new pop takes one, and raises
-	// its sequence number.
+	// its sequence number, so that its stored answer replaces the old one. An ID with an unknown outcome
+	// is never reused, because a delayed attempt may still need its stored answer.
 	settled []api.RequestID
 }
 

@@ -66,8 +66,11 @@ func (ps prefixes) with(others prefixes) prefixes {
 }
 
 // announcement tells other nodes on which channels this node's transactions and scripts may publish
-// after their commits. It is part of each [report]. If this node dies, the others disconnect only the
-// subscribers of these channels. For example, before it runs MULTI, SET, "PUBLISH results:4711 done",
+// after their commits. It is part of each [report]. If this node dies between a commit and its
+// message, the message is lost. The other nodes cannot tell, so they disconnect the subscribers that
+// may have missed one, and the announcement says which these are.
+//
+// For example, before it runs MULTI, SET, "PUBLISH results:4711 done",
 // EXEC, a node announces the prefix "results:". If it then dies, the subscribers of "chat" stay
 // connected.
 type announcement struct {

@@ -57,7 +57,8 @@ func ParseEvents(text string) (Events, error) {
 	return e, nil
 }
 
-// ErrEventLetter is wrapped by the error for a letter that Redis does not know either.
+// ErrEventLetter is wrapped by the error for a value of notify-keyspace-events with a letter that has no
+// meaning in Redis. A letter that only this store does not support gives another error.
 var ErrEventLetter = errors.New("a letter is unknown")
 
 // String returns the letters as CONFIG GET of Redis shows them.
