@@ -24,7 +24,8 @@ var (
 	errWithdrawn = api.Errorf(api.CodeUnavailable, "the request was cancelled, and was not executed")
 )
 
-// coordinator executes one [Group] with two-phase commit, on the primary of the group's [Home]. It may need several attempts, and keeps what it learns from one for the next.
+// coordinator executes one [Group] with two-phase commit, on the primary of the group's [Home]. It may
+// need several attempts, and keeps what it learns from one for the next.
 type coordinator struct {
 	table   *Table
 	cluster Cluster
