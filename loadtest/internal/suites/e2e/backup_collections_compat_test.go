@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // The kvctl of a release works as long as all keys are strings. It fails rather than lose a collection.
@@ -21,9 +22,9 @@ func TestCompatReleaseLosesNoCollection(t *testing.T) {
 			t.Skip("the release has collections")
 		}
 		program := release.Build(t, r.Commit, "cmd/kvctl")
-		ctx := within(t, 3*time.Minute)
-		c := startCluster(t, ctx, 1, "PARTITION_COUNT=2")
-		b := backups{t, ctx, nil}
+		ctx := harness.Within(t, 3*time.Minute)
+		c := harness.StartCluster(t, ctx, 1, "PARTITION_COUNT=2")
+		b := harness.Backups{T: t, Ctx: ctx}
 		old := func(succeeds bool, want string, args ...string) {
 			t.Helper()
 			out, err := exec.CommandContext(ctx, program, append(args, "--endpoints", c.Endpoints()[0])...).CombinedOutput()
@@ -34,35 +35,35 @@ func TestCompatReleaseLosesNoCollection(t *testing.T) {
 		hasExport := r.Protocol >= protocol.Databases
 		place := func(name string) string { return filepath.Join(t.TempDir(), name) }
 
-		b.run(c, "set", "k", "v")
+		b.Run(c, "set", "k", "v")
 		byOld, byNew := place("old"), place("new")
 		old(true, "1 keys", "backup", byOld)
-		b.run(c, "backup", byNew)
-		b.run(c, "del", "k")
+		b.Run(c, "backup", byNew)
+		b.Run(c, "del", "k")
 		old(true, "1 keys restored", "restore", byNew)
-		b.run(c, "del", "k")
-		if out := b.run(c, "restore", byOld); !strings.Contains(out, "1 keys restored") {
+		b.Run(c, "del", "k")
+		if out := b.Run(c, "restore", byOld); !strings.Contains(out, "1 keys restored") {
 			t.Errorf("restore printed %s", out)
 		}
 		if hasExport {
 			old(true, `{"key":"k","value":"v"}`, "export")
 		}
 
-		if _, err := clientOf(t, c, 0).Command(ctx, slices.Concat([]string{"RPUSH", "jobs"}, slices.Repeat([]string{"job"}, 100))...); err != nil {
+		if _, err := harness.ClientOf(t, c, 0).Command(ctx, slices.Concat([]string{"RPUSH", "jobs"}, slices.Repeat([]string{"job"}, 100))...); err != nil {
 			t.Fatal(err)
 		}
 		const refusal = `the key "jobs" is a list, which this client would lose`
 		failed, whole := place("failed"), place("whole")
 		old(false, refusal, "backup", failed)
 		old(false, "", "backup", "verify", failed)
-		b.run(c, "backup", whole)
+		b.Run(c, "backup", whole)
 		old(false, "has format 3", "restore", whole, "--continue")
 		if !hasExport {
 			return
 		}
 		old(false, refusal, "export")
 		for _, file := range []string{place("all.jsonl"), place("all.csv")} {
-			b.run(c, "export", file)
+			b.Run(c, "export", file)
 			old(false, "nothing was written", "import", file)
 		}
 	})

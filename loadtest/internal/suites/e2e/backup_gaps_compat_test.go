@@ -10,31 +10,32 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // Verify and restore warn if, and only if, the kvctl of a release has left out a database.
 func TestCompatBackupWithoutDatabasesIsNotCalledComplete(t *testing.T) {
 	eachRelease(t, 1, func(t *testing.T, r release.Release) {
 		old := release.Build(t, r.Commit, "cmd/kvctl")
-		ctx := within(t, 3*time.Minute)
-		c := startCluster(t, ctx, 1, "PARTITION_COUNT=2")
-		b := backups{t, ctx, nil}
-		b.run(c, "set", "k", "zero")
-		b.run(c, "set", "k", "one", "--db", "1")
+		ctx := harness.Within(t, 3*time.Minute)
+		c := harness.StartCluster(t, ctx, 1, "PARTITION_COUNT=2")
+		b := harness.Backups{T: t, Ctx: ctx}
+		b.Run(c, "set", "k", "zero")
+		b.Run(c, "set", "k", "one", "--db", "1")
 		dir := t.TempDir()
 		if out, err := exec.CommandContext(ctx, old, "backup", dir, "--endpoints", c.Endpoints()[0]).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		b.run(c, "del", "k")
-		b.run(c, "del", "k", "--db", "1")
+		b.Run(c, "del", "k")
+		b.Run(c, "del", "k", "--db", "1")
 
 		const warning = "lacks databases 1 to 15"
 		lacks := r.Protocol < protocol.Databases
-		verified := b.run(c, "backup", "verify", dir)
+		verified := b.Run(c, "backup", "verify", dir)
 		if strings.Contains(verified, warning) != lacks || strings.Contains(verified, "is complete") == lacks {
 			t.Errorf("verify printed %s", verified)
 		}
-		restored := b.run(c, "restore", dir)
+		restored := b.Run(c, "restore", dir)
 		if strings.Contains(restored, warning) != lacks || strings.Contains(restored, "1 keys restored") != lacks {
 			t.Errorf("restore printed %s", restored)
 		}

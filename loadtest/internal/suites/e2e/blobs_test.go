@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 const (
@@ -81,7 +82,7 @@ func fillFirstNode(t *testing.T, ctx context.Context, c *localcluster.Cluster, n
 	t.Helper()
 	must(t, "start", c.Restart(ctx, 0))
 	must(t, "wait", c.WaitReady(ctx))
-	setBlobs(t, ctx, clientOf(t, c, 0), n)
+	setBlobs(t, ctx, harness.ClientOf(t, c, 0), n)
 	// Each start begins a new segment of the log. So the node can delete those with the blobs.
 	must(t, "stop", c.Stop(ctx, 0))
 	must(t, "start", c.Restart(ctx, 0))
@@ -95,11 +96,11 @@ func throttle(t *testing.T, ctx context.Context, c *localcluster.Cluster, bytesP
 	nodes := c.Endpoints()
 	for i := 0; ; i++ {
 		// A node that has just started has no cluster map yet.
-		got := request(t, ctx, http.MethodPut, "http://"+nodes[i%len(nodes)]+api.PathThrottle, strings.NewReader(fmt.Sprintf(`{"bytes_per_second":%d}`, bytesPerSecond)))
-		if got.status == http.StatusNoContent {
+		got := harness.Request(t, ctx, http.MethodPut, "http://"+nodes[i%len(nodes)]+api.PathThrottle, strings.NewReader(fmt.Sprintf(`{"bytes_per_second":%d}`, bytesPerSecond)))
+		if got.Status == http.StatusNoContent {
 			return
 		}
-		if got.status != http.StatusServiceUnavailable || ctx.Err() != nil {
+		if got.Status != http.StatusServiceUnavailable || ctx.Err() != nil {
 			t.Fatalf("throttle: %+v", got)
 		}
 	}

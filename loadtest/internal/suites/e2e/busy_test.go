@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 var busyFor = flag.Duration("busy", 4*time.Second, "how long TestNoFalseFailover keeps the machine busy")
@@ -67,7 +68,7 @@ func raftTerm(t *testing.T, ctx context.Context, c *localcluster.Cluster) uint64
 	var stats struct {
 		Term uint64 `json:"term"`
 	}
-	decode(t, request(t, ctx, "GET", "http://"+c.Endpoints()[0]+"/consensus/stats", nil), &stats)
+	decode(t, harness.Request(t, ctx, "GET", "http://"+c.Endpoints()[0]+"/consensus/stats", nil), &stats)
 	if stats.Term == 0 {
 		t.Fatal("the control plane has no term")
 	}
@@ -80,8 +81,8 @@ func raftTerm(t *testing.T, ctx context.Context, c *localcluster.Cluster) uint64
 //suite:soak
 func TestNoFalseFailover(t *testing.T) {
 	short.Skip(t)
-	ctx := within(t, *busyFor+3*time.Minute)
-	c := startCluster(t, ctx, 3)
+	ctx := harness.Within(t, *busyFor+3*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
 	must(t, "wait", c.WaitBalanced(ctx))
 	before, err := c.Status(ctx)
 	must(t, "status", err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestCostOfWatchingCapacity compares the CPU time of writes, in turns without and with a
@@ -18,8 +19,8 @@ func TestCostOfWatchingCapacity(t *testing.T) {
 	if !*figures {
 		t.Skip("it only measures: run it with -figures")
 	}
-	ctx := within(t, 5*time.Minute)
-	c := startCluster(t, ctx, 3)
+	ctx := harness.Within(t, 5*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
 	balanced(t, ctx, c)
 	first := c.Nodes()[0]
 	host, port, _ := net.SplitHostPort(first.RESPAddr)

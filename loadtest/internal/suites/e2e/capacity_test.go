@@ -21,20 +21,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/disk"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestCapacityOfTheMachine compares the figures of a node with what du and df say.
 func TestCapacityOfTheMachine(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
-	c := startCluster(t, ctx, 1, "PARTITION_COUNT=2", "ZONE=rack-a")
+	ctx := harness.Within(t, 3*time.Minute)
+	c := harness.StartCluster(t, ctx, 1, "PARTITION_COUNT=2", "ZONE=rack-a")
 	n := c.Nodes()[0]
-	ctl(t, ctx, c, "set", "a", "four")
-	ctl(t, ctx, c, "set", "b", "four", "--ttl", "1h")
+	harness.Ctl(t, ctx, c, "set", "a", "four")
+	harness.Ctl(t, ctx, c, "set", "b", "four", "--ttl", "1h")
 	await.True(t, "kvctl adds up the partitions", func() bool {
 		var status struct{ Usage api.Usage }
-		must(t, "decode", json.Unmarshal([]byte(ctl(t, ctx, c, "status", "-o", "json")), &status))
+		must(t, "decode", json.Unmarshal([]byte(harness.Ctl(t, ctx, c, "status", "-o", "json")), &status))
 		return status.Usage == api.Usage{Keys: 2, Expiring: 1, Bytes: 10}
 	})
 	number := func(pattern, text string) int64 {
@@ -53,7 +54,7 @@ func TestCapacityOfTheMachine(t *testing.T) {
 	}
 	var nodes []client.Node
 	await.True(t, "the used space is that of du", func() bool {
-		must(t, "decode", json.Unmarshal([]byte(ctl(t, ctx, c, "node", "ls", "-o", "json")), &nodes))
+		must(t, "decode", json.Unmarshal([]byte(harness.Ctl(t, ctx, c, "node", "ls", "-o", "json")), &nodes))
 		r, used := nodes[0].Resources, number(`^(\d+)`, run("du", "-sk", n.DataDir+"/kv"))<<10
 		return r != nil && r.Disk.UsedBytes > used*9/10 && r.Disk.UsedBytes < used*11/10
 	})
@@ -74,7 +75,7 @@ func TestCapacityOfTheMachine(t *testing.T) {
 func TestCapacityWarnsBeforeTheDiskIsFull(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	if why := disk.Lacks(ctx); why != "" {
 		t.Skip(why)
 	}
@@ -82,18 +83,18 @@ func TestCapacityWarnsBeforeTheDiskIsFull(t *testing.T) {
 	d, err := disk.New(ctx, filepath.Join(t.TempDir(), "disk"), disk.ImageDir(t.TempDir(), size), size)
 	must(t, "create a disk", err)
 	t.Cleanup(func() { must(t, "remove the disk", d.Close()) })
-	c := newCluster(t, 1, "REPLICATION_FACTOR=1", "PARTITION_COUNT=1")
+	c := harness.NewCluster(t, 1, "REPLICATION_FACTOR=1", "PARTITION_COUNT=1")
 	n := c.Nodes()[0]
 	n.DataDir = filepath.Join(d.Dir, "node")
 	must(t, "start", n.Start(ctx))
 	must(t, "wait", c.WaitInSync(ctx))
-	if got := ctl(t, ctx, c, "status"); strings.Contains(got, "filling up") {
+	if got := harness.Ctl(t, ctx, c, "status"); strings.Contains(got, "filling up") {
 		t.Errorf("with an empty disk, the status is:\n%s", got)
 	}
 
 	must(t, "fill", d.Fill(500<<20))
-	ctl(t, ctx, c, "set", "key", "still accepted")
-	if got := ctl(t, ctx, c, "status"); !strings.Contains(got, "MiB LOW") || !strings.Contains(got, "the disk is filling up") {
+	harness.Ctl(t, ctx, c, "set", "key", "still accepted")
+	if got := harness.Ctl(t, ctx, c, "status"); !strings.Contains(got, "MiB LOW") || !strings.Contains(got, "the disk is filling up") {
 		t.Errorf("with 500 MiB free, the status is:\n%s", got)
 	}
 	if free := counted(t, ctx, n, "kvstore_disk_free_bytes"); free > 510<<20 || free < 400<<20 {
@@ -106,7 +107,7 @@ func TestCapacityWarnsBeforeTheDiskIsFull(t *testing.T) {
 func TestCapacityWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
+	ctx := harness.Within(t, 3*time.Minute)
 	c, joinToken := startSecure(t, ctx, kvnode)
 	run := func(env string, args ...string) string {
 		cmd := exec.CommandContext(ctx, kvctl, append([]string{"--endpoints", c.Nodes()[0].HTTPAddr}, args...)...)

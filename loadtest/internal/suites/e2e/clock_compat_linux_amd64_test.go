@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 func TestCompatWrongClockDuringAnUpgrade(t *testing.T) {
@@ -20,7 +21,7 @@ func TestCompatWrongClockDuringAnUpgrade(t *testing.T) {
 	s.restart(ahead{0: 2 * time.Hour, 1: 0, 2: 0})
 	// Old nodes tell their time only in the entries that they write.
 	spreadTheTime := func() {
-		_, err := check.WriteExpiring(s.ctx, clientOf(t, s.Cluster, 0), "unchecked-")
+		_, err := check.WriteExpiring(s.ctx, harness.ClientOf(t, s.Cluster, 0), "unchecked-")
 		must(t, "write", err)
 	}
 	spreadTheTime()

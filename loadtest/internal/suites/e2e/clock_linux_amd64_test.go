@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wallclock"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // clockStory is a cluster with TLS whose nodes start with wrong clocks.
@@ -36,8 +37,8 @@ func to1970() time.Duration { return time.Until(time.Unix(60, 0)) }
 func newClockStory(t *testing.T, nodes int) *clockStory {
 	t.Helper()
 	short.Skip(t)
-	c := newCluster(t, nodes, "PARTITION_COUNT=6", fmt.Sprint("REPLICATION_FACTOR=", nodes), "JOIN_TOKEN="+identity.NewToken())
-	return &clockStory{Cluster: c, t: t, ctx: within(t, 3*time.Minute)}
+	c := harness.NewCluster(t, nodes, "PARTITION_COUNT=6", fmt.Sprint("REPLICATION_FACTOR=", nodes), "JOIN_TOKEN="+identity.NewToken())
+	return &clockStory{Cluster: c, t: t, ctx: harness.Within(t, 3*time.Minute)}
 }
 
 // restart kills the nodes that run, and then starts all of them in order.
@@ -70,7 +71,7 @@ func (s *clockStory) restart(nodes ahead) {
 func (s *clockStory) survives(nodes ahead) {
 	s.t.Helper()
 	s.restart(nodes)
-	cl := clientOf(s.t, s.Cluster, 0)
+	cl := harness.ClientOf(s.t, s.Cluster, 0)
 	keys, err := check.WriteExpiring(s.ctx, cl, fmt.Sprint(len(s.written), "-"))
 	must(s.t, "write", err)
 	s.written = append(s.written, keys)
@@ -99,7 +100,7 @@ func TestWrongClockOfKvctlLosesNothingInABackup(t *testing.T) {
 		must(t, "start kvctl", err)
 		must(t, args[0], cmd.Wait())
 	}
-	cl := clientOf(t, s.Cluster, 0)
+	cl := harness.ClientOf(t, s.Cluster, 0)
 	_, err := cl.SetWith(s.ctx, "key", nil, client.SetOptions{TTL: time.Hour})
 	must(t, "set", err)
 	run(-2*time.Hour, "backup", dir)

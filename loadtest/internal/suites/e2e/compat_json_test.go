@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 func TestCompatLegacyJSON(t *testing.T) {
@@ -31,13 +32,13 @@ func legacyJSON(t *testing.T, converted bool) {
 	base64Ctl, textCtl := release.Build(t, release.Protocol0, "cmd/kvctl"), release.Build(t, release.Protocol1, "cmd/kvctl")
 	file := filepath.Join(t.TempDir(), "kvnode.conf")
 	must(t, "write", os.WriteFile(file, nil, 0o600))
-	c := newCluster(t, 2, "CONFIG_FILE="+file, "REPLICATION_FACTOR=2", "PARTITION_COUNT=4")
+	c := harness.NewCluster(t, 2, "CONFIG_FILE="+file, "REPLICATION_FACTOR=2", "PARTITION_COUNT=4")
 	first := release.Protocol1
 	if converted {
 		first = release.Protocol0
 	}
 	c.Install(0, release.Build(t, first, "cmd/kvnode"))
-	ctx := within(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	old, current := c.Nodes()[0], c.Nodes()[1]
 	must(t, "start", old.Start(ctx))
 	if converted {
@@ -73,8 +74,8 @@ func legacyJSON(t *testing.T, converted bool) {
 			run(ctl, n, "set --ttl 1h "+key+" 1000", 0, "")
 			run(ctl, n, "incr "+key, 0, "1001")
 			run(ctl, n, "mget "+key, 0, printed)
-			if got := request(t, ctx, "GET", "http://"+n.HTTPAddr+api.PathKV+url.PathEscape(key), nil); got.body != "1001" {
-				t.Fatalf("%s on %s: %d %q", key, n.ID, got.status, got.body)
+			if got := harness.Request(t, ctx, "GET", "http://"+n.HTTPAddr+api.PathKV+url.PathEscape(key), nil); got.Body != "1001" {
+				t.Fatalf("%s on %s: %d %q", key, n.ID, got.Status, got.Body)
 			}
 		}
 		run(kvctl, n, "get "+keys[0], 0, "1001")
@@ -95,7 +96,7 @@ func legacyJSON(t *testing.T, converted bool) {
 		must(t, "write", os.WriteFile(file, []byte("LEGACY_JSON="+step.setting), 0o600))
 		must(t, "send SIGHUP", syscall.Kill(current.PID(), syscall.SIGHUP))
 		await.True(t, "the new setting", func() bool {
-			return strings.Contains(request(t, ctx, "POST", "http://"+current.HTTPAddr+"/v1/mget", strings.NewReader(`{"keys":["a:"]}`)).body, step.answer)
+			return strings.Contains(harness.Request(t, ctx, "POST", "http://"+current.HTTPAddr+"/v1/mget", strings.NewReader(`{"keys":["a:"]}`)).Body, step.answer)
 		})
 		works(kvctl, current)
 		works(kvctl, old)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // config is the environment of a node.
@@ -158,8 +159,8 @@ func TestUnusableDataDirectory(t *testing.T) {
 func TestContradictions(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
-	c := startCluster(t, ctx, 3, "CLUSTER_NAME=alpha", "PARTITION_COUNT=8")
+	ctx := harness.Within(t, 3*time.Minute)
+	c := harness.StartCluster(t, ctx, 3, "CLUSTER_NAME=alpha", "PARTITION_COUNT=8")
 	stopped := c.Nodes()[2]
 	must(t, "stop", c.Stop(ctx, 2))
 	returning := config{

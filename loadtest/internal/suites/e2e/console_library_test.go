@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // libraryApp runs nodes that import clusterkit alone, like the second program of the README.
@@ -81,7 +82,7 @@ func keepCopying(end <-chan struct{}) { <-end }
 func TestConsoleWithTheLibraryAlone(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
+	ctx := harness.Within(t, 3*time.Minute)
 	app := &libraryApp{t: t}
 	app.add(func() {})
 	app.add(func() {})
@@ -157,7 +158,7 @@ func megabytes(lastKey string) *clusterkit.Storage {
 func TestConsoleShowsAndLimitsTheCopier(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
+	ctx := harness.Within(t, 3*time.Minute)
 	app := &libraryApp{t: t, storage: megabytes("p")}
 	app.add(nil)
 	page := browser(t, ctx, "http://"+app.nodes[0].Self().IP+"/console")
@@ -188,7 +189,7 @@ func TestConsoleShowsAndLimitsTheCopier(t *testing.T) {
 func TestConsoleWithTheLibraryAndAToken(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
+	ctx := harness.Within(t, 3*time.Minute)
 	app := &libraryApp{t: t, token: "the-token-of-an-application"}
 	app.add(func() {})
 	app.add(func() {})

@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 var screenshots = flag.String("screenshots", "", "directory for pictures of the console")
@@ -71,21 +72,21 @@ func picture(t *testing.T, page context.Context, name string) {
 func TestConsole(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
-	c := startCluster(t, ctx, 3, "REPLICATION_FACTOR=2", "PARTITION_COUNT=8")
+	ctx := harness.Within(t, 3*time.Minute)
+	c := harness.StartCluster(t, ctx, 3, "REPLICATION_FACTOR=2", "PARTITION_COUNT=8")
 	balanced(t, ctx, c)
 	page := browser(t, ctx, "http://"+c.Nodes()[0].HTTPAddr)
 	const healthy = "All 8 partitions take writes and have all their copies"
 	sees(t, page, "#summary", healthy)
 	sees(t, page, "#node-node-2", "up")
 
-	_, err := clientOf(t, c, 0).Set(ctx, "greeting", []byte("hello from the test"))
+	_, err := harness.ClientOf(t, c, 0).Set(ctx, "greeting", []byte("hello from the test"))
 	must(t, "set", err)
 	must(t, "look up a key", chromedp.Do(page,
 		chromedp.SendKeys(chromedp.CSS("#find input"), "greeting"), chromedp.Click(chromedp.CSS("#find button[value=key]"))))
 	sees(t, page, "#found", "hello from the test")
 	picture(t, page, "console.png")
-	seesABusyKey(t, ctx, page, clientOf(t, c, 0))
+	seesABusyKey(t, ctx, page, harness.ClientOf(t, c, 0))
 	seesCollections(t, page)
 
 	// The node that served the page dies. The page asks another one.

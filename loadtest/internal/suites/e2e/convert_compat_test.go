@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // oldCluster is a cluster that a release has created.
@@ -50,7 +51,7 @@ func startOld(t *testing.T, c *localcluster.Cluster) *oldCluster {
 // startFilled starts a kvnode of any release, and stores keys.
 func startFilled(t *testing.T, c *localcluster.Cluster, binary string) *oldCluster {
 	t.Helper()
-	o := &oldCluster{Cluster: c, t: t, old: binary, ctx: within(t, 4*time.Minute), data: dataset{}}
+	o := &oldCluster{Cluster: c, t: t, old: binary, ctx: harness.Within(t, 4*time.Minute), data: dataset{}}
 	o.startAll(o.old)
 	o.grow()
 	return o
@@ -69,14 +70,14 @@ func (o *oldCluster) startAll(binary string) {
 			must(o.t, "start", o.start(i, binary))
 		}
 	}
-	must(o.t, "wait", o.WaitInSync(within(o.t, time.Minute)))
+	must(o.t, "wait", o.WaitInSync(harness.Within(o.t, time.Minute)))
 }
 
 // refuses starts a node, which must end with the reason.
 func (o *oldCluster) refuses(i int, binary string, reasons ...string) {
 	o.t.Helper()
 	_ = o.start(i, binary) // the node ends before or after it answers
-	must(o.t, "wait for the end", o.AwaitEnd(within(o.t, time.Minute), i))
+	must(o.t, "wait for the end", o.AwaitEnd(harness.Within(o.t, time.Minute), i))
 	log := o.Nodes()[i].LogTail()
 	if !slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(lastLine(log), reason) }) {
 		o.t.Fatalf("the node has not ended with one of %q:\n%s", reasons, log)
@@ -86,7 +87,7 @@ func (o *oldCluster) refuses(i int, binary string, reasons ...string) {
 // grow stores keys through a Redis client, because the old release has another JSON.
 func (o *oldCluster) grow() {
 	o.t.Helper()
-	rdb, cl, prefix := redisOf(o.t, o.Cluster), clientOf(o.t, o.Cluster, 0), fmt.Sprint(datasetPrefix, len(o.data), "/\x00\xff")
+	rdb, cl, prefix := redisOf(o.t, o.Cluster), harness.ClientOf(o.t, o.Cluster, 0), fmt.Sprint(datasetPrefix, len(o.data), "/\x00\xff")
 	// The old store splits the last two sizes, and today's has a value log from 64 bytes on.
 	for i, size := range []int{0, 1, 63, 64, 65, 300, 5000, 70_000, api.MaxValueBytes - 30, api.MaxValueBytes - 29, api.MaxValueBytes} {
 		key, ttl, began := fmt.Sprint(prefix, i), time.Duration(i%3)*time.Hour, time.Now()
@@ -113,9 +114,9 @@ func (o *oldCluster) grow() {
 // check checks the data on all copies, and that no damage was found or repaired.
 func (o *oldCluster) check() {
 	o.t.Helper()
-	o.data.check(o.t, o.ctx, clientOf(o.t, o.Cluster, 0))
-	ctl(o.t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
-	ctl(o.t, o.ctx, o.Cluster, "partition", "verify", "--all")
+	o.data.check(o.t, o.ctx, harness.ClientOf(o.t, o.Cluster, 0))
+	harness.Ctl(o.t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
+	harness.Ctl(o.t, o.ctx, o.Cluster, "partition", "verify", "--all")
 	if o.logged("old data of a partition are damaged")+o.logged("earlier state") > 0 {
 		o.t.Error("a node has reported damage or a reset disk")
 	}
@@ -131,7 +132,7 @@ func (o *oldCluster) logged(text string) (count int) {
 }
 
 func (o *oldCluster) membership() string {
-	return (&deployment{t: o.t, ctx: o.ctx, owner: clientOf(o.t, o.Cluster, 0)}).membership()
+	return (&deployment{t: o.t, ctx: o.ctx, owner: harness.ClientOf(o.t, o.Cluster, 0)}).membership()
 }
 
 func TestCompatProtocol0IsConverted(t *testing.T) {
@@ -140,7 +141,7 @@ func TestCompatProtocol0IsConverted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			eager := release.EditedNode(t, release.Protocol0)
-			o := startOld(t, newCluster(t, 3, "PARTITION_COUNT=4", "LOG_RETAIN_BYTES=1"))
+			o := startOld(t, harness.NewCluster(t, 3, "PARTITION_COUNT=4", "LOG_RETAIN_BYTES=1"))
 			// The first keys get into tables, and one node has a Raft snapshot.
 			must(t, "stop", o.StopAll(o.ctx))
 			must(t, "start", o.start(0, eager))
@@ -159,7 +160,7 @@ func TestCompatProtocol0IsConverted(t *testing.T) {
 				t.Errorf("the cluster was\n%sand is now\n%s", members, got)
 			}
 			join(t, o.ctx, o.Cluster)
-			o.data.grow(t, o.ctx, clientOf(t, o.Cluster, 3))
+			o.data.grow(t, o.ctx, harness.ClientOf(t, o.Cluster, 3))
 			must(t, "kill", o.KillAll(o.ctx))
 			o.startAll(kvnode)
 			o.check()
@@ -172,7 +173,7 @@ func TestCompatProtocol0IsConverted(t *testing.T) {
 
 func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 	t.Parallel()
-	o := startOld(t, newCluster(t, 3, "PARTITION_COUNT=2"))
+	o := startOld(t, harness.NewCluster(t, 3, "PARTITION_COUNT=2"))
 	must(t, "stop", o.Stop(o.ctx, 0))
 	before := filesIn(t, o.Nodes()[0].DataDir)
 	o.refuses(0, kvnode, "stop all nodes")
@@ -204,7 +205,7 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 	o.refuses(empty, o.old, "start the newer program")
 	must(t, "start", o.start(2, o.old))
 	await.True(t, "the refusal of the old node", func() bool { return o.logged("start the program that its other nodes run") > 0 })
-	o.data.grow(t, o.ctx, clientOf(t, o.Cluster, 0))
+	o.data.grow(t, o.ctx, harness.ClientOf(t, o.Cluster, 0))
 	must(t, "kill", o.Kill9(o.ctx, 2))
 	o.startAll(kvnode)
 	o.check()
@@ -214,7 +215,7 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 func TestCompatProtocol0AfterTheWrongProgram(t *testing.T) {
 	t.Parallel()
 	wrong := release.Build(t, release.Protocol1, "cmd/kvnode")
-	o := startOld(t, newCluster(t, 1, "PARTITION_COUNT=2"))
+	o := startOld(t, harness.NewCluster(t, 1, "PARTITION_COUNT=2"))
 	o.flush()
 	o.refuses(0, wrong, "wal: corrupt")
 	o.startAll(kvnode)
@@ -258,15 +259,15 @@ func (o *oldCluster) tableWith(text string) (name string, content []byte) {
 
 func TestCompatProtocol0DamageNeitherSpreadsNorHides(t *testing.T) {
 	t.Parallel()
-	o := startOld(t, newCluster(t, 1, "PARTITION_COUNT=1"))
+	o := startOld(t, harness.NewCluster(t, 1, "PARTITION_COUNT=1"))
 	o.flush()
 	name, table := o.tableWith("<value 5>")
 	must(t, "damage", os.WriteFile(name, bytes.Replace(table, []byte("<value 5>"), []byte("<valve 5>"), 1), 0o600))
 	o.startAll(kvnode)
-	cl := clientOf(t, o.Cluster, 0)
+	cl := harness.ClientOf(t, o.Cluster, 0)
 	for key, want := range o.data {
 		if strings.HasSuffix(key, "5") {
-			if got, err := cl.Get(within(t, time.Second), key); err == nil {
+			if got, err := cl.Get(harness.Within(t, time.Second), key); err == nil {
 				t.Errorf("the damaged value reads as %.20q", got.Data)
 			}
 		} else if got, err := cl.Get(o.ctx, key); err != nil || !bytes.Equal(got.Data, want.value) {
@@ -284,9 +285,9 @@ func TestCompatProtocol0Application(t *testing.T) {
 	for name, stop := range fullStops {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := &oldCluster{Cluster: newCluster(t, 3), t: t, ctx: within(t, 2*time.Minute)}
+			o := &oldCluster{Cluster: harness.NewCluster(t, 3), t: t, ctx: harness.Within(t, 2*time.Minute)}
 			call := func(i int, method, path string) string {
-				return request(t, o.ctx, method, "http://"+o.Nodes()[i].HTTPAddr+path, nil).body
+				return harness.Request(t, o.ctx, method, "http://"+o.Nodes()[i].HTTPAddr+path, nil).Body
 			}
 			o.startAll(old)
 			for i := range 64 {

@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 const (
@@ -39,8 +40,8 @@ func TestCoordinatorGap(t *testing.T) {
 	}
 	for _, signal := range []string{"SIGKILL", "SIGSTOP"} {
 		t.Run(signal, func(t *testing.T) {
-			ctx := within(t, time.Minute+time.Duration(*kills)*time.Minute)
-			c := startCluster(t, ctx, 3)
+			ctx := harness.Within(t, time.Minute+time.Duration(*kills)*time.Minute)
+			c := harness.StartCluster(t, ctx, 3)
 			var own, others []time.Duration
 			for range *kills {
 				a, b := loseCoordinator(t, ctx, c, signal == "SIGKILL")
@@ -63,7 +64,7 @@ func loseCoordinator(t *testing.T, ctx context.Context, c *localcluster.Cluster,
 	victim := status.Partitions[len(status.Partitions)-1].Primary
 	i, err := c.Index(victim)
 	must(t, "find the node", err)
-	cl := clientOf(t, c, (i+1)%len(c.Nodes()))
+	cl := harness.ClientOf(t, c, (i+1)%len(c.Nodes()))
 
 	var wg sync.WaitGroup
 	defer wg.Wait()

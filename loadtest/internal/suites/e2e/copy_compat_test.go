@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // That release sends and expects one chunk in each response, and this tree a stream of them.
@@ -17,8 +18,8 @@ func TestCompatSnapshotsAreCopiedInBothDirections(t *testing.T) {
 	for name, oldNode := range map[string]int{"from the release": 0, "to the release": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx := within(t, time.Minute)
-			c := newCluster(t, 2, twoCopiesBySnapshot...)
+			ctx := harness.Within(t, time.Minute)
+			c := harness.NewCluster(t, 2, twoCopiesBySnapshot...)
 			c.Install(oldNode, old)
 			if oldNode == 1 { // a cluster keeps the protocol of the release only while that has a node in it
 				c.Install(0, old)

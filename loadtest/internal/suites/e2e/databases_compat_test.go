@@ -14,18 +14,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // The kvctl of a release restores a new backup only if all its keys are in database 0.
 func TestCompatReleaseMergesNoDatabases(t *testing.T) {
 	eachPeerWithout(t, protocol.Databases, func(t *testing.T, r release.Release) {
-		ctx := within(t, 3*time.Minute)
-		c, b := startCluster(t, ctx, 1, "PARTITION_COUNT=2"), backups{t, ctx, nil}
+		ctx := harness.Within(t, 3*time.Minute)
+		c, b := harness.StartCluster(t, ctx, 1, "PARTITION_COUNT=2"), harness.Backups{T: t, Ctx: ctx}
 		for database, want := range []string{"1 keys restored", "has format 2"} {
 			dir := t.TempDir()
-			b.run(c, "set", "k", "v", "--db", strconv.Itoa(database))
-			b.run(c, "backup", dir)
-			b.run(c, "del", "k")
+			b.Run(c, "set", "k", "v", "--db", strconv.Itoa(database))
+			b.Run(c, "backup", dir)
+			b.Run(c, "del", "k")
 			out, _ := exec.CommandContext(ctx, programsOf(t, r).kvctl, "restore", dir, "--endpoints", c.Endpoints()[0]).CombinedOutput()
 			if !strings.Contains(string(out), want) {
 				t.Errorf("with a key in database %d: %s", database, out)
@@ -38,10 +39,10 @@ func TestCompatReleaseMergesNoDatabases(t *testing.T) {
 // databases that they would ignore.
 func TestCompatDatabasesNeedAnUpgrade(t *testing.T) {
 	eachPeerWithout(t, protocol.Databases, func(t *testing.T, r release.Release) {
-		ctx := within(t, 3*time.Minute)
+		ctx := harness.Within(t, 3*time.Minute)
 		c := startOneUpgraded(t, ctx, r)
 		for i, want := range map[int]error{0: api.ErrBadRequest, 2: api.ErrConflict} {
-			cl := clientOf(t, c, i)
+			cl := harness.ClientOf(t, c, i)
 			for key := range strings.FieldsSeq("a b c d e f g h") {
 				if _, err := cl.Database(1).Set(ctx, key, nil); !errors.Is(err, want) {
 					t.Errorf("node %d: set: %v", i, err)
@@ -56,8 +57,8 @@ func TestCompatDatabasesNeedAnUpgrade(t *testing.T) {
 				t.Errorf("node %d has %v", i, got)
 			}
 		}
-		b := backups{t, ctx, nil}
-		if _, err := b.kvctl(c, strings.Fields("user create cache --databases 1")); err == nil || strings.Contains(b.run(c, "user", "ls"), "cache") {
+		b := harness.Backups{T: t, Ctx: ctx}
+		if _, err := b.Kvctl(c, strings.Fields("user create cache --databases 1")); err == nil || strings.Contains(b.Run(c, "user", "ls"), "cache") {
 			t.Errorf("the user was created: %v", err)
 		}
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // programs are the binaries of one release, and the latest protocol version that they know.
@@ -45,7 +46,7 @@ type deployment struct {
 
 func startDeployment(t *testing.T, p programs) *deployment {
 	t.Helper()
-	d := &deployment{t: t, ctx: within(t, 8*time.Minute), kvctl: p.kvctl, data: map[int]dataset{0: {}}}
+	d := &deployment{t: t, ctx: harness.Within(t, 8*time.Minute), kvctl: p.kvctl, data: map[int]dataset{0: {}}}
 	if p.protocol >= protocol.Databases {
 		d.data[1] = dataset{}
 		d.data[15] = dataset{}
@@ -95,7 +96,7 @@ func (d *deployment) ctl(args ...string) string {
 // settle waits until all copies are in sync, and every node has its share of the primaries.
 func (d *deployment) settle() {
 	d.t.Helper()
-	must(d.t, "wait", d.WaitInSync(within(d.t, time.Minute)))
+	must(d.t, "wait", d.WaitInSync(harness.Within(d.t, time.Minute)))
 	d.ctl("cluster", "wait", "--for", "balanced")
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestCompatWatchesAcrossReleases continues the cursor of each program on the other one, while
@@ -17,14 +18,14 @@ import (
 func TestCompatWatchesAcrossReleases(t *testing.T) {
 	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
 		const keys = 32
-		ctx, c := within(t, 2*time.Minute), newCluster(t, 3)
+		ctx, c := harness.Within(t, 2*time.Minute), harness.NewCluster(t, 3)
 		c.Install(0, release.Build(t, r.Commit, "cmd/kvnode"))
 		for i := range c.Nodes() {
 			must(t, "start", c.Restart(ctx, i))
 		}
 		must(t, "wait", c.WaitInSync(ctx))
 		balanced(t, ctx, c)
-		writer, cursor := clientOf(t, c, 1), ""
+		writer, cursor := harness.ClientOf(t, c, 1), ""
 		newRegistry(t, ctx, writer) // so the feeds of this node have two prefixes
 		write := func(round int) {
 			for key := range keys {
@@ -36,7 +37,7 @@ func TestCompatWatchesAcrossReleases(t *testing.T) {
 			if cursor != "" {
 				write(2 * round) // the watch has to catch up with these
 			}
-			next, stop := iter.Pull2(clientOf(t, c, round%2).Watch(ctx, "app/", cursor))
+			next, stop := iter.Pull2(harness.ClientOf(t, c, round%2).Watch(ctx, "app/", cursor))
 			want, seen := 2*keys, map[string]bool{}
 			if cursor == "" {
 				want = keys

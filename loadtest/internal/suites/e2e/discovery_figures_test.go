@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 const million = 1_000_000
@@ -59,7 +60,7 @@ func TestExpiryFigures(t *testing.T) {
 		t.Skip("run make watch-bench")
 	}
 	t.Run("disturbances", func(t *testing.T) {
-		ctx := within(t, 10*time.Minute)
+		ctx := harness.Within(t, 10*time.Minute)
 		disturb(t, ctx, func(c *client.Client) {
 			setMillion(t, ctx, c, "key/", func() time.Duration { return time.Duration(rand.N(2)) * (time.Hour + rand.N(time.Hour)) })
 		}, func(r *registry, name string, change func()) {
@@ -70,9 +71,9 @@ func TestExpiryFigures(t *testing.T) {
 		})
 	})
 	t.Run("wave", func(t *testing.T) {
-		ctx := within(t, 10*time.Minute)
-		c := startCluster(t, ctx, 3)
-		cl, wave := clientOf(t, c, 0), time.Now().Add(30*time.Second)
+		ctx := harness.Within(t, 10*time.Minute)
+		c := harness.StartCluster(t, ctx, 3)
+		cl, wave := harness.ClientOf(t, c, 0), time.Now().Add(30*time.Second)
 		setMillion(t, ctx, cl, "wave/", func() time.Duration { return max(time.Until(wave), time.Millisecond) })
 		if time.Until(wave) < 4*time.Second {
 			t.Fatal("the machine is too slow to write the keys before they expire")
@@ -105,9 +106,9 @@ func TestWatchFigures(t *testing.T) {
 		t.Skip("run make watch-bench")
 	}
 	const watches, rounds, duration = 1000, 7, 2 * time.Second
-	ctx := within(t, 10*time.Minute)
-	c := startCluster(t, ctx, 3)
-	cl := clientOf(t, c, 0)
+	ctx := harness.Within(t, 10*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
+	cl := harness.ClientOf(t, c, 0)
 	write := func() (writes, cpuPerWrite float64) {
 		before := cpuOfNodes(t, c)
 		writes = float64(setFromOutside(t, cl, 10_000, duration))

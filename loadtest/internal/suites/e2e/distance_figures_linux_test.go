@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // distantBytes is the size of the partition in TestDistantCopyFigures.
@@ -33,7 +34,7 @@ func TestDistantCopyFigures(t *testing.T) {
 	}
 	for _, roundTrip := range []time.Duration{25 * time.Millisecond, 80 * time.Millisecond, 160 * time.Millisecond} {
 		t.Run(roundTrip.String(), func(t *testing.T) {
-			ctx := within(t, 3*time.Minute)
+			ctx := harness.Within(t, 3*time.Minute)
 			network, c := distantNodes(t, ctx, roundTrip)
 			fillFirstNode(t, ctx, c, distantBytes/blobBytes)
 			throttle(t, ctx, c, 0)
@@ -64,7 +65,7 @@ func distantNodes(t *testing.T, ctx context.Context, roundTrip time.Duration) (*
 	must(t, "cluster", err)
 	t.Cleanup(func() {
 		c.Close()
-		logIfFailed(t, c)
+		harness.LogIfFailed(t, c)
 	})
 	must(t, "delay", network.Shape("node-1", "node-2", wire.Shape{Delay: roundTrip / 2}))
 	must(t, "delay", network.Shape("node-2", "node-1", wire.Shape{Delay: roundTrip / 2}))

@@ -3,5 +3,6 @@
 //
 // They check what only processes show: signals, flags, files, sockets and upgrades.
 // A test that only waits for elections, copies or clocks belongs into
-// kvstore/internal/scenarios, where time is virtual.
+// kvstore/internal/scenarios, where time is virtual. Failing file operations are in
+// package filefaults, and the manifests for Kubernetes in package kubernetes.
 package e2e

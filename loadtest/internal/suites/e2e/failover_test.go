@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestFailoverGap kills random nodes while a key of that node is written every
@@ -25,8 +26,8 @@ func TestFailoverGap(t *testing.T) {
 	}
 	for _, setting := range []string{"COMPANION=true", "COMPANION=false"} {
 		t.Run(setting, func(t *testing.T) {
-			ctx := within(t, time.Minute+time.Duration(*kills)*time.Minute)
-			c := startCluster(t, ctx, 3, setting)
+			ctx := harness.Within(t, time.Minute+time.Duration(*kills)*time.Minute)
+			c := harness.StartCluster(t, ctx, 3, setting)
 			var all []time.Duration
 			gaps := make(map[bool][]time.Duration)
 			for range *kills {
@@ -58,7 +59,7 @@ func killUnderWrites(t *testing.T, ctx context.Context, c *localcluster.Cluster,
 	writing, stop := context.WithCancel(ctx)
 	writes := steady{every: time.Millisecond, atMost: 32}
 	var wg sync.WaitGroup
-	cl := clientOf(t, c, rand.IntN(len(c.Nodes())))
+	cl := harness.ClientOf(t, c, rand.IntN(len(c.Nodes())))
 	wg.Go(func() { writes.run(writing, cl, key) })
 	defer wg.Wait()
 	defer stop()

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 var figures = flag.Bool("figures", false, "run TestForegroundDuringCopies, which only measures")
@@ -46,9 +47,9 @@ func TestForegroundDuringCopies(t *testing.T) {
 		{"no bound", 0, true},
 	} {
 		t.Run(way.name, func(t *testing.T) {
-			ctx := within(t, 4*time.Minute)
-			c := startCluster(t, ctx, 3, littleLog)
-			setBlobs(t, ctx, clientOf(t, c, 0), figureBlobs)
+			ctx := harness.Within(t, 4*time.Minute)
+			c := harness.StartCluster(t, ctx, 3, littleLog)
+			setBlobs(t, ctx, harness.ClientOf(t, c, 0), figureBlobs)
 			throttle(t, ctx, c, way.bytesPerSecond)
 			balanced(t, ctx, c)
 			wait := func(context.Context) error {

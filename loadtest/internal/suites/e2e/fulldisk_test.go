@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/nemesis"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // The disks of package scenarios only report a figure. On these, the figure follows the files,
@@ -33,7 +34,7 @@ func startOnOwnDisks(t *testing.T, ctx context.Context, nodes int, env ...string
 	must(t, "start", err)
 	t.Cleanup(func() {
 		must(t, "close", p.Close())
-		logIfFailed(t, p.Cluster())
+		harness.LogIfFailed(t, p.Cluster())
 	})
 	if why := p.Lacks(nemesis.Filling); why != "" {
 		t.Skip(why)
@@ -47,7 +48,7 @@ func awaitCopy(t *testing.T, ctx context.Context, n *localcluster.Node, what str
 	var found api.Migration
 	await.NoError(t, "a copy that "+what, func() error {
 		var now api.Migrations
-		decode(t, request(t, ctx, http.MethodGet, "http://"+n.HTTPAddr+api.PathMigrations, nil), &now)
+		decode(t, harness.Request(t, ctx, http.MethodGet, "http://"+n.HTTPAddr+api.PathMigrations, nil), &now)
 		i := slices.IndexFunc(now.Migrations, matches)
 		if i < 0 {
 			return fmt.Errorf("%s has %+v", n.ID, now.Migrations)
@@ -69,10 +70,10 @@ func TestCopyOutlastsADiskWithoutAFreeByte(t *testing.T) {
 		partitions     = 4
 		partitionBytes = 8 << 20
 	)
-	ctx := within(t, 4*time.Minute)
+	ctx := harness.Within(t, 4*time.Minute)
 	p := startOnOwnDisks(t, ctx, 3, fmt.Sprint("PARTITION_COUNT=", partitions))
 	c := p.Cluster()
-	cl := clientOf(t, c, 0)
+	cl := harness.ClientOf(t, c, 0)
 	setBlobs(t, ctx, cl, partitions*partitionBytes/blobBytes)
 	throttle(t, ctx, c, 1<<20)
 	underLoad(t, ctx, c, func() {
@@ -98,7 +99,7 @@ func TestCopyOutlastsADiskWithoutAFreeByte(t *testing.T) {
 		for _, found := range check.Copies(ctx, cl, partitions) {
 			t.Error(found)
 		}
-		ctl(t, ctx, c, "node", "decommission", id)
+		harness.Ctl(t, ctx, c, "node", "decommission", id)
 		must(t, "leave", c.Left(ctx, newcomer))
 	})
 }
@@ -109,7 +110,7 @@ func TestDrainFreesADiskThatWritesHaveFilled(t *testing.T) {
 	t.Parallel()
 	short.Heavy(t)
 	const room = 200 << 20
-	ctx := within(t, 4*time.Minute)
+	ctx := harness.Within(t, 4*time.Minute)
 	p := startOnOwnDisks(t, ctx, 4)
 	node := p.Cluster().Nodes()[0]
 	free := func() uint64 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 const (
@@ -28,10 +29,10 @@ func TestGrowthFigures(t *testing.T) {
 	}
 	for _, nodes := range []int{3, 12, 24} {
 		t.Run(fmt.Sprint(nodes, "_nodes"), func(t *testing.T) {
-			ctx := within(t, 3*time.Minute)
+			ctx := harness.Within(t, 3*time.Minute)
 			c := growCluster(t, ctx, nodes)
 			t.Logf("idle: %s %% of a core for each node", spread(idleCost(t, c)))
-			cl := clientOf(t, c, 0)
+			cl := harness.ClientOf(t, c, 0)
 			for _, callers := range []int{21 * nodes, 128 * nodes} {
 				setFor(t, ctx, cl, callers, growthTurn/4) // to warm up
 				var costs, rates []float64
@@ -51,12 +52,12 @@ func TestGrowthFigures(t *testing.T) {
 // wait for the last. Otherwise the start would overload a machine that all of them share.
 func growCluster(t *testing.T, ctx context.Context, nodes int) *localcluster.Cluster {
 	t.Helper()
-	c := startCluster(t, ctx, 3, "PARTITION_COUNT=256")
-	ctl(t, ctx, c, "migration", "pause")
+	c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=256")
+	harness.Ctl(t, ctx, c, "migration", "pause")
 	for len(c.Nodes()) < nodes {
 		join(t, ctx, c)
 	}
-	ctl(t, ctx, c, "migration", "resume")
+	harness.Ctl(t, ctx, c, "migration", "resume")
 	balanced(t, ctx, c)
 	return c
 }

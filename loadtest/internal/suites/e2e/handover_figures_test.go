@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 var handOvers = flag.Int("handovers", 3, "number of planned hand-overs in TestHandOvers")
@@ -146,8 +147,8 @@ func TestHandOvers(t *testing.T) {
 	if !*figures {
 		t.Skip("this test only measures: use make migration-bench")
 	}
-	ctx := within(t, time.Minute+time.Duration(*handOvers)*5*time.Second)
-	c := startCluster(t, ctx, 3)
+	ctx := harness.Within(t, time.Minute+time.Duration(*handOvers)*5*time.Second)
+	c := harness.StartCluster(t, ctx, 3)
 	balanced(t, ctx, c)
 	s, err := c.Status(ctx)
 	must(t, "status", err)
@@ -174,7 +175,7 @@ func TestHandOvers(t *testing.T) {
 		must(t, "status", err)
 		p := now.Partitions[index]
 		to := p.InSync[slices.IndexFunc(p.InSync, func(m client.Member) bool { return m.Node != p.Primary })]
-		ctl(t, ctx, c, "partition", "move", partition, "--primary", to.Node)
+		harness.Ctl(t, ctx, c, "partition", "move", partition, "--primary", to.Node)
 		awaitPrimary(t, ctx, c, index, to.Node)
 		middle := pause(t, ctx, aside)
 		end := pause(t, ctx, middle.Sub(from))

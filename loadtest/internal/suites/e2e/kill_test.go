@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/report"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // writers returns a load of 16 clients, with 90 % writes. It has a fixed rate, because most tests
@@ -80,8 +81,8 @@ func TestPrimaryKilled(t *testing.T) {
 	if testing.Short() {
 		*kills = 1
 	}
-	ctx := within(t, 2*time.Minute+time.Duration(*kills)*time.Minute)
-	c := startCluster(t, ctx, 3)
+	ctx := harness.Within(t, 2*time.Minute+time.Duration(*kills)*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
 	p := new(progress)
 	failovers := make(map[bool][]time.Duration)
 	result, err := load.During(ctx, writers(), p.over(storeOf(t, c)), func(ctx context.Context) error {
@@ -149,9 +150,9 @@ func killPrimary(ctx context.Context, t *testing.T, c *localcluster.Cluster, pro
 func TestAllKilledAtOnce(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 5*time.Minute)
-	c := startCluster(t, ctx, 3)
-	cl := clientOf(t, c, 0)
+	ctx := harness.Within(t, 5*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
+	cl := harness.ClientOf(t, c, 0)
 	_, err := cl.Set(ctx, "before", []byte("the power cut"))
 	must(t, "set", err)
 	p, busy := new(progress), writers()

@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // These tests demand their time limits only with -figures, because a busy machine could miss them.
@@ -38,7 +39,7 @@ func startWired(t *testing.T, zones []string, env ...string) *wired {
 	if why := wire.Lacks(t.Context()); why != "" {
 		t.Skip(why)
 	}
-	w := &wired{t: t, ctx: within(t, 5*time.Minute)}
+	w := &wired{t: t, ctx: harness.Within(t, 5*time.Minute)}
 	var err error
 	w.network, err = wire.New(w.ctx, 1)
 	must(t, "network", err)
@@ -55,7 +56,7 @@ func startWired(t *testing.T, zones []string, env ...string) *wired {
 	must(t, "cluster", err)
 	t.Cleanup(func() {
 		w.Close()
-		logIfFailed(t, w.Cluster)
+		harness.LogIfFailed(t, w.Cluster)
 	})
 	must(t, "wait", w.WaitBalanced(w.ctx))
 	return w
@@ -307,7 +308,7 @@ func TestSlowLinkFigures(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := startWired(t, threeNodes)
 			slow, others := w.roles()
-			kv := clientOf(t, w.Cluster, 0)
+			kv := harness.ClientOf(t, w.Cluster, 0)
 			median, p99 := w.latencies(kv, 5*time.Second)
 			w.shape(shape, []*localcluster.Node{slow}, others)
 			w.timed("the node steps aside", 20*time.Second, func() error {

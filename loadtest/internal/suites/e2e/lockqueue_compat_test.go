@@ -10,13 +10,14 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestCompatLocks lets the clients and nodes of both releases share a lock. Node 0 is upgraded.
 func TestCompatLocks(t *testing.T) {
 	eachPeerWithout(t, protocol.LockBids, func(t *testing.T, r release.Release) {
-		ctx, old := within(t, 3*time.Minute), programsOf(t, r)
-		c := newCluster(t, 3, "PARTITION_COUNT=6")
+		ctx, old := harness.Within(t, 3*time.Minute), programsOf(t, r)
+		c := harness.NewCluster(t, 3, "PARTITION_COUNT=6")
 		for i := range c.Nodes() {
 			c.Install(i, old.kvnode)
 			must(t, "start", c.Restart(ctx, i))

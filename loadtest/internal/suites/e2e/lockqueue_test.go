@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // lockQueue is a lock that the test holds, and its waiters. Their tokens show the order of their turns.
@@ -32,7 +33,7 @@ type lockQueue struct {
 
 func newLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster, name string) *lockQueue {
 	t.Helper()
-	holder, err := clientOf(t, c, 0).Lock(ctx, name, time.Hour)
+	holder, err := harness.ClientOf(t, c, 0).Lock(ctx, name, time.Hour)
 	must(t, "lock", err)
 	return &lockQueue{t: t, ctx: ctx, c: c, name: name, holder: holder}
 }
@@ -67,7 +68,7 @@ func (q *lockQueue) add(wait func() (uint64, error)) {
 
 func (q *lockQueue) addClient(node int) {
 	q.t.Helper()
-	cl := clientOf(q.t, q.c, node)
+	cl := harness.ClientOf(q.t, q.c, node)
 	q.add(func() (uint64, error) {
 		lock, err := cl.Lock(q.ctx, q.name, time.Hour)
 		if err != nil {
@@ -111,7 +112,7 @@ func printedToken(cmd *exec.Cmd) (token uint64, err error) {
 // expectOrder releases the lock and at once asks for it again. All waiters must come first, in order.
 func (q *lockQueue) expectOrder() {
 	q.t.Helper()
-	cl := clientOf(q.t, q.c, 0)
+	cl := harness.ClientOf(q.t, q.c, 0)
 	must(q.t, "unlock", q.holder.Unlock(q.ctx))
 	again, err := cl.TryLock(q.ctx, q.name, time.Hour)
 	if errors.Is(err, api.ErrConditionFailed) {
@@ -182,7 +183,7 @@ func checkLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster) 
 		q.awaitWaiters(1)
 		must(t, "suspend", suspended.Process.Signal(syscall.SIGSTOP))
 		must(t, "unlock", q.holder.Unlock(ctx))
-		next, err := clientOf(t, c, 1).Lock(ctx, q.name, time.Hour)
+		next, err := harness.ClientOf(t, c, 1).Lock(ctx, q.name, time.Hour)
 		must(t, "lock", err)
 		must(t, "continue", suspended.Process.Signal(syscall.SIGCONT))
 		q.awaitWaiters(1)
@@ -200,14 +201,14 @@ func TestLockFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("it only measures: use -figures")
 	}
-	ctx := within(t, 2*time.Minute)
-	c := startCluster(t, ctx, 3)
+	ctx := harness.Within(t, 2*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
 	const period = 5 * time.Second
 	turns := make([]int, 3)
 	var clients sync.WaitGroup
-	busy := within(t, period)
+	busy := harness.Within(t, period)
 	for i := range turns {
-		cl := clientOf(t, c, i)
+		cl := harness.ClientOf(t, c, i)
 		clients.Go(func() {
 			for busy.Err() == nil {
 				if lock, err := cl.Lock(busy, "busy", 10*time.Second); err == nil && lock.Unlock(ctx) == nil {
@@ -225,7 +226,7 @@ func TestLockFigures(t *testing.T) {
 	const waiters = 1000
 	q := newLockQueue(t, ctx, c, "idle")
 	for node := range 3 {
-		cl := clientOf(t, c, node)
+		cl := harness.ClientOf(t, c, node)
 		for range (waiters + node) / 3 {
 			clients.Go(func() {
 				lock, err := cl.Lock(ctx, q.name, 10*time.Second)
@@ -246,7 +247,7 @@ func TestLockFigures(t *testing.T) {
 		return sum
 	}
 	before := requests()
-	<-within(t, period).Done()
+	<-harness.Within(t, period).Done()
 	idle, began := requests(), time.Now()
 	must(t, "unlock", q.holder.Unlock(ctx))
 	clients.Wait()

@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/filefault"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // kvnode and kvctl are the paths of the binaries under test.
@@ -24,17 +24,11 @@ func TestMain(m *testing.M) {
 	if os.Getenv(spinVariable) != "" {
 		spin()
 	}
-	kvnode = build("cmd/kvnode")
-	kvctl = build("cmd/kvctl")
-	goleak.VerifyTestMain(m)
-}
-
-func build(program string) string {
-	binary, err := gobuild.Shared(program)
-	if err != nil {
+	var err error
+	if kvnode, kvctl, err = harness.BuildPrograms(); err != nil {
 		fatal(err)
 	}
-	return binary
+	goleak.VerifyTestMain(m)
 }
 
 func fatal(err error) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 const (
@@ -52,7 +53,7 @@ func checkAllTypes(ctx context.Context, rdb *redis.Client, prefix string) error 
 func TestCompatCollectionsThatScriptsHaveDamagedAreRecovered(t *testing.T) {
 	t.Parallel()
 	old := release.Build(t, release.Protocol3, "cmd/kvnode")
-	o := startFilled(t, newCluster(t, 3, "PARTITION_COUNT=4"), old)
+	o := startFilled(t, harness.NewCluster(t, 3, "PARTITION_COUNT=4"), old)
 	var prefixes []string
 	clients := make([]*redis.Client, len(o.Nodes()))
 	for i, n := range o.Nodes() {
@@ -75,12 +76,12 @@ func TestCompatCollectionsThatScriptsHaveDamagedAreRecovered(t *testing.T) {
 		}
 		must(t, "stop", o.Stop(o.ctx, step))
 		o.startAll(kvnode)
-		ctl(t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
+		harness.Ctl(t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
 	}
 
 	for _, prefix := range prefixes {
 		await.NoError(t, "the collections are recovered", func() error { return checkAllTypes(o.ctx, clients[0], prefix) })
 	}
 	o.check()
-	ctl(t, o.ctx, o.Cluster, "backup", filepath.Join(t.TempDir(), "backup"))
+	harness.Ctl(t, o.ctx, o.Cluster, "backup", filepath.Join(t.TempDir(), "backup"))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // mixedCluster has three nodes, which begin with a release and change their programs one by one.
@@ -37,8 +38,8 @@ var allNodes = []int{0, 1, 2}
 
 func startMixed(t *testing.T, r release.Release) *mixedCluster {
 	t.Helper()
-	m := &mixedCluster{t: t, ctx: within(t, 8*time.Minute), old: programsOf(t, r).kvnode}
-	m.Cluster = newCluster(t, len(allNodes), fmt.Sprint("PARTITION_COUNT=", mixedPartitions))
+	m := &mixedCluster{t: t, ctx: harness.Within(t, 8*time.Minute), old: programsOf(t, r).kvnode}
+	m.Cluster = harness.NewCluster(t, len(allNodes), fmt.Sprint("PARTITION_COUNT=", mixedPartitions))
 	for i := range m.Nodes() {
 		m.Install(i, m.old)
 		must(t, "start", m.Restart(m.ctx, i))
@@ -51,7 +52,7 @@ func startMixed(t *testing.T, r release.Release) *mixedCluster {
 func (m *mixedCluster) settle() {
 	m.t.Helper()
 	must(m.t, "wait", m.WaitInSync(m.ctx))
-	ctl(m.t, m.ctx, m.Cluster, "cluster", "wait", "--for", "balanced")
+	harness.Ctl(m.t, m.ctx, m.Cluster, "cluster", "wait", "--for", "balanced")
 }
 
 // restart ends a node with a signal, and starts today's program or the old one. After the last

@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestClientsFromTheDefaultGateway runs the nodes like containers, whose host publishes their ports.
@@ -21,7 +22,7 @@ func TestClientsFromTheDefaultGateway(t *testing.T) {
 	if why := wire.Lacks(t.Context()); why != "" {
 		t.Skip(why)
 	}
-	ctx := within(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	network, err := wire.New(ctx, 1)
 	must(t, "network", err)
 	t.Cleanup(func() { must(t, "close", network.Close()) })
@@ -42,7 +43,7 @@ func TestClientsFromTheDefaultGateway(t *testing.T) {
 	must(t, "cluster", err)
 	t.Cleanup(func() {
 		c.Close()
-		logIfFailed(t, c)
+		harness.LogIfFailed(t, c)
 	})
 	var published []string
 	for _, n := range c.Nodes() {

@@ -27,6 +27,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/kubernetes"
 )
 
 // needPrograms skips the test if a program is not installed.
@@ -69,12 +71,12 @@ func TestCertificatesForRealClients(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	needPrograms(t, "curl", "redis-cli")
-	ctx := within(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	file, old, next := filepath.Join(t.TempDir(), "token"), identity.NewToken(), identity.NewToken()
 	must(t, "write", os.WriteFile(file, []byte(old), 0o600))
-	env := readManifests(t).set.Spec.Template.Spec.Containers[0].environment(fieldsOf("kvnode-0"))
+	env := kubernetes.ReadManifests(t).Set.Spec.Template.Spec.Containers[0].Environment(kubernetes.FieldsOf("kvnode-0"))
 	names := env[slices.IndexFunc(env, func(v string) bool { return strings.HasPrefix(v, "HOST_NAMES=") })]
-	n := newCluster(t, 1, "PARTITION_COUNT=1", "ANONYMOUS=false", "JOIN_TOKEN_FILE="+file, names+" *.KV.example. https://[fd00::7]:443/").Nodes()[0]
+	n := harness.NewCluster(t, 1, "PARTITION_COUNT=1", "ANONYMOUS=false", "JOIN_TOKEN_FILE="+file, names+" *.KV.example. https://[fd00::7]:443/").Nodes()[0]
 	must(t, "start", n.Start(ctx))
 	user, err := runWith(ctx, []string{"JOIN_TOKEN=" + old}, "/bin/sh", "-c", `"$0" --endpoints "$1" user create ann --role admin 2>/dev/null`, kvctl, n.HTTPAddr)
 	must(t, "create a user", err)
@@ -164,8 +166,8 @@ func TestClusterOnIPv6(t *testing.T) {
 		t.Skip(err)
 	}
 	must(t, "close", probe.Close())
-	ctx := within(t, 2*time.Minute)
-	c := newCluster(t, 2, "PARTITION_COUNT=4", "REPLICATION_FACTOR=2")
+	ctx := harness.Within(t, 2*time.Minute)
+	c := harness.NewCluster(t, 2, "PARTITION_COUNT=4", "REPLICATION_FACTOR=2")
 	for _, n := range c.Nodes() {
 		for _, addr := range []*string{&n.RESPAddr, &n.RESPClusterAddr, &n.RaftAddr} {
 			*addr = strings.Replace(*addr, "127.0.0.1", "[::1]", 1)
@@ -212,7 +214,7 @@ func TestClusterBehindALoadBalancer(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	ctx, token := within(t, 2*time.Minute), identity.NewToken()
+	ctx, token := harness.Within(t, 2*time.Minute), identity.NewToken()
 	c, err := localcluster.Start(ctx, localcluster.Options{
 		Binary: kvnode, Nodes: 2, Dir: t.TempDir(), JoinToken: token,
 		Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4", "REPLICATION_FACTOR=2", "RESP_ADVERTISE_ADDR=" + front.Addr().String()},
@@ -256,7 +258,7 @@ func TestClusterBehindALoadBalancer(t *testing.T) {
 func TestNothingGoesThroughAProxy(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	var asked atomic.Int64
 	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Add(1) }))
 	defer proxy.Close()
@@ -264,11 +266,11 @@ func TestNothingGoesThroughAProxy(t *testing.T) {
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "http_proxy", "https_proxy", "all_proxy"} {
 		env = append(env, name+"="+proxy.URL)
 	}
-	c := startCluster(t, ctx, 3, append(env, "ADVERTISE_ADDR=LOCALHOST", "PARTITION_COUNT=2")...)
+	c := harness.StartCluster(t, ctx, 3, append(env, "ADVERTISE_ADDR=LOCALHOST", "PARTITION_COUNT=2")...)
 	named := func(addr string) string { return strings.Replace(addr, "127.0.0.1", "LOCALHOST", 1) }
 	first := named(c.Nodes()[0].HTTPAddr)
 	env = append(env, "KVCTL_ENDPOINTS="+first, "HTTP_ADDR="+first)
-	preStop := readManifests(t).set.Spec.Template.Spec.Containers[0].Lifecycle.PreStop.Exec.Command
+	preStop := kubernetes.ReadManifests(t).Set.Spec.Template.Spec.Containers[0].Lifecycle.PreStop.Exec.Command
 	run := func(program string, args ...string) {
 		out, err := runWith(ctx, env, program, args...)
 		must(t, fmt.Sprint(args, out), err)

@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestCompatNextProtocol builds the programs of the next protocol version by the recipe of
@@ -60,7 +61,7 @@ func (o *oldCluster) killRunning() {
 // upgradeWithoutANode kills all nodes of a release, and starts all but one with the next program.
 // They must serve requests. The last node returns later, and a new one joins.
 func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
-	o := startFilled(t, newCluster(t, 3, "PARTITION_COUNT=4"), release.Build(t, r.Commit, "cmd/kvnode"))
+	o := startFilled(t, harness.NewCluster(t, 3, "PARTITION_COUNT=4"), release.Build(t, r.Commit, "cmd/kvnode"))
 	if r.Protocol == 0 {
 		// After a conversion, partitions wait 30 seconds for a copy that was in sync.
 		must(t, "stop", o.Stop(o.ctx, 2))
@@ -70,7 +71,7 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 	must(t, "start", o.start(0, next.kvnode))
 	must(t, "start", o.start(1, next.kvnode))
 	o.grow()
-	o.data.check(t, o.ctx, clientOf(t, o.Cluster, 0))
+	o.data.check(t, o.ctx, harness.ClientOf(t, o.Cluster, 0))
 	if r.Protocol > 0 {
 		// The Raft log or the leader's answer ends the node, whichever comes first.
 		o.refuses(2, o.old, "upgrade this node", "start the newer program")
@@ -91,14 +92,14 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 // must end, and leave the cluster and its own directory fit for the old program.
 func refuseRollingUpgrade(t *testing.T, r release.Release, next programs) {
 	const reason = "upgrade all nodes to a release in between"
-	o := startFilled(t, newCluster(t, 3, "PARTITION_COUNT=4"), release.Build(t, r.Commit, "cmd/kvnode"))
+	o := startFilled(t, harness.NewCluster(t, 3, "PARTITION_COUNT=4"), release.Build(t, r.Commit, "cmd/kvnode"))
 	must(t, "stop", o.Stop(o.ctx, 0))
 	o.refuses(0, next.kvnode, reason)
 	o.startAll(o.old)
 
 	// The old node misses entries of the Raft log, so the new program becomes the leader.
 	must(t, "stop", o.Stop(o.ctx, 1))
-	ctl(t, o.ctx, o.Cluster, "node", "weight", o.Nodes()[2].ID, "2")
+	harness.Ctl(t, o.ctx, o.Cluster, "node", "weight", o.Nodes()[2].ID, "2")
 	o.killRunning()
 	must(t, "start", o.start(1, o.old))
 	o.refuses(0, next.kvnode, reason)
@@ -107,7 +108,7 @@ func refuseRollingUpgrade(t *testing.T, r release.Release, next programs) {
 	}
 
 	o.startAll(o.old)
-	o.data.check(t, o.ctx, clientOf(t, o.Cluster, 0))
+	o.data.check(t, o.ctx, harness.ClientOf(t, o.Cluster, 0))
 	if got := o.protocol(); got != r.Protocol {
 		t.Errorf("the cluster uses protocol version %d, want %d", got, r.Protocol)
 	}

@@ -2,30 +2,18 @@ package e2e
 
 import (
 	"context"
-	"os/exec"
-	"strings"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
-
-// ctl runs kvctl and returns its output.
-func ctl(t *testing.T, ctx context.Context, c *localcluster.Cluster, args ...string) string {
-	t.Helper()
-	args = append(args, "--endpoints", strings.Join(c.Endpoints(), ","), "--timeout", "2m")
-	out, err := exec.CommandContext(ctx, kvctl, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("kvctl %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return string(out)
-}
 
 // balanced waits until all copies and primaries are on their planned nodes.
 func balanced(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
 	t.Helper()
-	ctl(t, ctx, c, "cluster", "wait", "--for", "balanced")
-	ctl(t, ctx, c, "cluster", "wait", "--for", "healthy")
+	harness.Ctl(t, ctx, c, "cluster", "wait", "--for", "balanced")
+	harness.Ctl(t, ctx, c, "cluster", "wait", "--for", "healthy")
 }
 
 // copiesOf returns the partitions on each node.

@@ -25,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // checksumsOf returns the checksum of each file in a directory.
@@ -63,7 +64,7 @@ func TestOneSurvivorIsRecovered(t *testing.T) { recoverOneOfThree(t, kvnode) }
 func recoverOneOfThree(t *testing.T, program string) {
 	short.Skip(t)
 	t.Parallel()
-	ctx := within(t, 3*time.Minute)
+	ctx := harness.Within(t, 3*time.Minute)
 	c, token := startSecure(t, ctx, program)
 	survivor := c.Nodes()[2]
 	ctl := func(args string) string {
@@ -134,9 +135,9 @@ func recoverOneOfThree(t *testing.T, program string) {
 func TestTwoOfFiveAreRecovered(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	ctx := within(t, 3*time.Minute)
-	c := startCluster(t, ctx, 5, "PARTITION_COUNT=8")
-	cl := clientOf(t, c, 4)
+	ctx := harness.Within(t, 3*time.Minute)
+	c := harness.StartCluster(t, ctx, 5, "PARTITION_COUNT=8")
+	cl := harness.ClientOf(t, c, 4)
 	ctl := func(args ...string) {
 		out, err := exec.CommandContext(ctx, kvctl, append(args, "--timeout", "1m", "--endpoints", c.Nodes()[4].HTTPAddr)...).CombinedOutput()
 		must(t, fmt.Sprintf("kvctl %v: %s", args, out), err)

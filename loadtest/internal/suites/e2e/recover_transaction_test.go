@@ -13,14 +13,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // Each partition has one copy. The home of a transaction is lost while it has a key of the survivor locked.
 func TestRecoveryReportsAndFreesTheKeysOfALostDecision(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	ctx := within(t, 3*time.Minute)
-	c := startCluster(t, ctx, 3, "PARTITION_COUNT=3", "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
+	ctx := harness.Within(t, 3*time.Minute)
+	c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=3", "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
 	out, err := exec.CommandContext(ctx, kvctl, "cluster", "wait", "--for", "balanced", "--timeout", "1m", "--endpoints", c.Endpoints()[0]).CombinedOutput()
 	must(t, string(out), err)
 	status, err := c.Status(ctx)
@@ -36,7 +37,7 @@ func TestRecoveryReportsAndFreesTheKeysOfALostDecision(t *testing.T) {
 			}
 		}
 	}
-	locked, neighbor, cl := keyIn(0, "\x1b[2Jann"), keyIn(0, "neighbor"), clientOf(t, c, survivor)
+	locked, neighbor, cl := keyIn(0, "\x1b[2Jann"), keyIn(0, "neighbor"), harness.ClientOf(t, c, survivor)
 
 	busy, stop := context.WithCancel(ctx)
 	var writers sync.WaitGroup

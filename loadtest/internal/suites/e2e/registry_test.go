@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // listen begins a watch, and calls heard for its changes. stop ends it and waits for that.
@@ -47,7 +48,7 @@ func listenMany(t *testing.T, ctx context.Context, c *localcluster.Cluster, n in
 	t.Helper()
 	var clients []*client.Client
 	for i := range c.Endpoints() {
-		clients = append(clients, clientOf(t, c, i))
+		clients = append(clients, harness.ClientOf(t, c, i))
 	}
 	var stops []func()
 	for i := range n {
@@ -119,8 +120,8 @@ func (r *registry) await() (longest time.Duration) {
 func disturb(t *testing.T, ctx context.Context, fill func(*client.Client), check func(r *registry, name string, change func()), env ...string) {
 	settings := filepath.Join(t.TempDir(), "settings")
 	must(t, "settings", os.WriteFile(settings, nil, 0o600))
-	c := startCluster(t, ctx, 3, append(env, "CONFIG_FILE="+settings)...)
-	cl := clientOf(t, c, 0)
+	c := harness.StartCluster(t, ctx, 3, append(env, "CONFIG_FILE="+settings)...)
+	cl := harness.ClientOf(t, c, 0)
 	fill(cl)
 	try := func(name string, change func()) {
 		r := newRegistry(t, ctx, cl)

@@ -9,18 +9,19 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestReload changes the file with the settings of a running node.
 func TestReload(t *testing.T) {
 	t.Parallel()
-	ctx := within(t, time.Minute)
+	ctx := harness.Within(t, time.Minute)
 	file := filepath.Join(t.TempDir(), "kvnode.conf")
 	write := func(lines ...string) {
 		must(t, "write", os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
 	}
 	write("LOG_LEVEL=warn")
-	n := startCluster(t, ctx, 1, "CONFIG_FILE="+file, "CLEANUP_KEYS_PER_SECOND=1000").Nodes()[0]
+	n := harness.StartCluster(t, ctx, 1, "CONFIG_FILE="+file, "CLEANUP_KEYS_PER_SECOND=1000").Nodes()[0]
 	reload := func() { must(t, "send SIGHUP", syscall.Kill(n.PID(), syscall.SIGHUP)) }
 	log := func() string {
 		text, err := os.ReadFile(n.LogFile)
@@ -50,7 +51,7 @@ func TestReload(t *testing.T) {
 	write("SLOW_REQUEST=0", "LOG_RETAIN_BYTES=0")
 	reload()
 	logged("LOG_RETAIN_BYTES: 0 is too small: use 1 or more")
-	request(t, ctx, "GET", "http://"+n.HTTPAddr+"/v1/kv/key", nil)
+	harness.Request(t, ctx, "GET", "http://"+n.HTTPAddr+"/v1/kv/key", nil)
 	logged(`msg="slow request"`)
 	if strings.Contains(log(), "setting=CLEANUP_KEYS_PER_SECOND") || strings.Count(log(), "setting changed") != 2 {
 		t.Errorf("another setting has changed:\n%s", log())

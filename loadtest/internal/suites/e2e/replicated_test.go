@@ -25,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/history"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // cacheNode is a process of examples/cache, or of a program with the same settings.
@@ -112,7 +113,7 @@ func (c cacheTarget) Do(ctx context.Context, op target.Op) (target.Result, error
 // addCache starts one more node, which joins the given ones.
 func addCache(t *testing.T, nodes []*cacheNode, binary string) []*cacheNode {
 	t.Helper()
-	n := &cacheNode{t: t, binary: binary, dir: nodesDir(t), addr: freeport.Addr(t)}
+	n := &cacheNode{t: t, binary: binary, dir: harness.NodesDir(t), addr: freeport.Addr(t)}
 	n.env = []string{fmt.Sprintf("NODE_ID=node-%d", len(nodes)+1), "HTTP_ADDR=" + n.addr, "RAFT_ADDR=" + freeport.Addr(t)}
 	if len(nodes) > 0 {
 		n.env = append(n.env, "JOIN_ADDR="+nodes[0].addr)

@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // caller sends requests with one identity.
@@ -61,11 +62,11 @@ func (c *caller) do(method, path, body string) (status int, answer string) {
 func startSecure(t *testing.T, ctx context.Context, binary string) (c *localcluster.Cluster, token string) {
 	t.Helper()
 	token = identity.NewToken()
-	c, err := localcluster.New(localcluster.Options{Binary: binary, Dir: nodesDir(t), JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
+	c, err := localcluster.New(localcluster.Options{Binary: binary, Dir: harness.NodesDir(t), JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
 	must(t, "cluster", err)
 	t.Cleanup(func() {
 		c.Close()
-		logIfFailed(t, c)
+		harness.LogIfFailed(t, c)
 	})
 	for _, n := range c.Nodes() {
 		must(t, "start", n.Start(ctx))
@@ -79,7 +80,7 @@ func startSecure(t *testing.T, ctx context.Context, binary string) (c *localclus
 func TestAttacks(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	c, token := startSecure(t, ctx, kvnode)
 	target := c.Nodes()[0]
 
@@ -148,8 +149,8 @@ func TestAttacks(t *testing.T) {
 	}
 
 	t.Run("without TLS", func(t *testing.T) {
-		if a := request(t, ctx, "GET", "http://"+target.HTTPAddr+"/v1/kv/secret", nil); a.status != unknown {
-			t.Errorf("%d %s", a.status, a.body)
+		if a := harness.Request(t, ctx, "GET", "http://"+target.HTTPAddr+"/v1/kv/secret", nil); a.Status != unknown {
+			t.Errorf("%d %s", a.Status, a.Body)
 		}
 	})
 	t.Run("a node speaks for another one", func(t *testing.T) {
@@ -213,7 +214,7 @@ func redisAttacks(t *testing.T, ctx context.Context, n *localcluster.Node, token
 func TestTokenIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	file := filepath.Join(t.TempDir(), "token")
 	old, next := identity.NewToken(), identity.NewToken()
 	write := func(tokens string) {
@@ -222,7 +223,7 @@ func TestTokenIsReplacedUnderLoad(t *testing.T) {
 		must(t, "rename", os.Rename(file+".new", file))
 	}
 	write(old)
-	c := startCluster(t, ctx, 3, "JOIN_TOKEN_FILE="+file)
+	c := harness.StartCluster(t, ctx, 3, "JOIN_TOKEN_FILE="+file)
 	// accepts reports whether a node and a member with these tokens accept each other.
 	accepts := func(n *localcluster.Node, tokens string) bool {
 		k, err := identity.NewKeyring("node-9", nil, tokens)

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // A node of the release would hand partitions back to a slow node. So the slow one only warns
@@ -19,12 +20,12 @@ import (
 func TestCompatSlowDiskStepsAsideAfterTheUpgrade(t *testing.T) {
 	eachPeerWithout(t, protocol.SlowDisks, func(t *testing.T, r release.Release) {
 		old := release.Build(t, r.Commit, "cmd/kvnode")
-		ctx := within(t, 3*time.Minute)
+		ctx := harness.Within(t, 3*time.Minute)
 		d := newDelayable(t, ctx, 3, "PARTITION_COUNT=6")
 		d.Install(0, old)
 		d.start()
 		const slow = "node-3"
-		counters, cl := startCounting(t, ctx, d.Cluster), clientOf(t, d.Cluster, 0)
+		counters, cl := startCounting(t, ctx, d.Cluster), harness.ClientOf(t, d.Cluster, 0)
 		d.disks[slow].Set(50 * time.Millisecond)
 		warns := func() bool { // the status of the old node has no warnings
 			health, err := get(ctx, "http://"+d.Nodes()[2].HTTPAddr+"/health/detailed")

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 var (
@@ -26,7 +28,7 @@ type writeCounter struct {
 // startWriters starts clients that write until the test ends.
 func (d *delayable) startWriters(clients int) *writeCounter {
 	ctx, cancel := context.WithCancel(d.ctx)
-	w, store := &writeCounter{ctx: ctx}, clientOf(d.t, d.Cluster, 0)
+	w, store := &writeCounter{ctx: ctx}, harness.ClientOf(d.t, d.Cluster, 0)
 	var wg sync.WaitGroup
 	d.t.Cleanup(func() {
 		cancel()
@@ -75,7 +77,7 @@ func TestSlowDiskFigures(t *testing.T) {
 	for _, role := range []string{"follower", "leader"} {
 		for _, clients := range []int{1, 64} {
 			t.Run(fmt.Sprintf("%s/%d", role, clients), func(t *testing.T) {
-				d := newDelayable(t, within(t, 2*time.Minute), 3).start()
+				d := newDelayable(t, harness.Within(t, 2*time.Minute), 3).start()
 				leader, err := d.Index(d.status().Leader)
 				must(t, "leader", err)
 				slow := d.Nodes()[leader].ID
@@ -103,7 +105,7 @@ func TestEqualOverloadFigures(t *testing.T) {
 	}
 	for _, resource := range []string{"processors", "disks"} {
 		t.Run(resource, func(t *testing.T) {
-			d := newDelayable(t, within(t, *overloadFor+2*time.Minute), 3).start()
+			d := newDelayable(t, harness.Within(t, *overloadFor+2*time.Minute), 3).start()
 			before := d.versions()
 			w := d.startWriters(64)
 			if resource == "processors" {

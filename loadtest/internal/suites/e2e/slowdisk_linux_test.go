@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // delayable is a cluster whose disks a test can make slow.
@@ -47,7 +48,7 @@ func newDelayable(t *testing.T, ctx context.Context, nodes int, env ...string) *
 	must(t, "cluster", err)
 	t.Cleanup(func() {
 		d.Close()
-		logIfFailed(t, d.Cluster)
+		harness.LogIfFailed(t, d.Cluster)
 	})
 	return d
 }
@@ -78,7 +79,7 @@ func (d *delayable) status() *client.Status {
 // versions returns the version of each partition. It rises with each change of a role.
 func (d *delayable) versions() (versions []uint64) {
 	var list struct{ Partitions []struct{ Version uint64 } }
-	decode(d.t, request(d.t, d.ctx, http.MethodGet, "http://"+d.Endpoints()[0]+"/partitions", nil), &list)
+	decode(d.t, harness.Request(d.t, d.ctx, http.MethodGet, "http://"+d.Endpoints()[0]+"/partitions", nil), &list)
 	for _, p := range list.Partitions {
 		versions = append(versions, p.Version)
 	}

@@ -14,11 +14,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // startOneUpgraded starts two nodes of a release, and a third of this tree.
 func startOneUpgraded(t *testing.T, ctx context.Context, r release.Release) *localcluster.Cluster {
-	c := newCluster(t, 3)
+	c := harness.NewCluster(t, 3)
 	for i, n := range c.Nodes() {
 		if i < 2 {
 			c.Install(i, programsOf(t, r).kvnode)
@@ -32,12 +33,12 @@ func startOneUpgraded(t *testing.T, ctx context.Context, r release.Release) *loc
 // Old nodes, as the endpoint or as a primary, refuse ranges with the fix and delete nothing.
 func TestCompatRangesNeedAnUpgrade(t *testing.T) {
 	eachPeerWithout(t, protocol.Ranges, func(t *testing.T, r release.Release) {
-		ctx := within(t, 3*time.Minute)
+		ctx := harness.Within(t, 3*time.Minute)
 		c := startOneUpgraded(t, ctx, r)
 		const keys = 100
-		setOrdered(t, ctx, clientOf(t, c, 0), "k/", keys, nil, 0)
+		setOrdered(t, ctx, harness.ClientOf(t, c, 0), "k/", keys, nil, 0)
 		for _, i := range []int{0, 2} {
-			cl := clientOf(t, c, i)
+			cl := harness.ClientOf(t, c, i)
 			_, count := cl.Count(ctx, client.Range{})
 			_, deletion := cl.DeleteRange(ctx, client.Range{Prefix: "k/"}, client.DeleteRangeOptions{})
 			var scan error

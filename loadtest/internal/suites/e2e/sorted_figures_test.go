@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestSortedPageFigures measures a sorted page of 10 keys in turns on two clusters, of which one
@@ -22,12 +23,12 @@ func TestSortedPageFigures(t *testing.T) {
 	}
 	for _, partitions := range []int{16, 256, 1024} {
 		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
-			ctx := within(t, 5*time.Minute)
+			ctx := harness.Within(t, 5*time.Minute)
 			var clients []*client.Client
 			for _, keys := range []int{10_000, million} {
-				c := startCluster(t, ctx, 3, fmt.Sprint("PARTITION_COUNT=", partitions), "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
+				c := harness.StartCluster(t, ctx, 3, fmt.Sprint("PARTITION_COUNT=", partitions), "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
 				balanced(t, ctx, c)
-				cl := clientOf(t, c, 0)
+				cl := harness.ClientOf(t, c, 0)
 				setOrdered(t, ctx, cl, "k/", keys, bytes.Repeat([]byte("v"), 50), 0)
 				clients = append(clients, cl)
 			}
@@ -78,9 +79,9 @@ func TestSpaceFigures(t *testing.T) {
 	for _, way := range []string{"deleted", "deleted before a restart", "overwritten", "expired"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
-			ctx := within(t, 8*time.Minute)
-			c := startCluster(t, ctx, 1, "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
-			cl, dir, value := clientOf(t, c, 0), c.Nodes()[0].DataDir, bytes.Repeat([]byte("v"), 50)
+			ctx := harness.Within(t, 8*time.Minute)
+			c := harness.StartCluster(t, ctx, 1, "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
+			cl, dir, value := harness.ClientOf(t, c, 0), c.Nodes()[0].DataDir, bytes.Repeat([]byte("v"), 50)
 			show := func(when string) {
 				t.Logf("%s: %d MB in all, %d MB of storage, %d MB of log", when, allocated(dir)/1e6, dataOnDisk(t, c, 0)/1e6, allocated(filepath.Join(dir, "kv", "log"))/1e6)
 			}

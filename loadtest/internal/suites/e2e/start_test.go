@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // Nodes that join can start before the node that creates the cluster. SIGTERM
@@ -12,13 +13,13 @@ import (
 func TestStartInReverseAndStop(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
-	c := newCluster(t, 3)
+	ctx := harness.Within(t, 3*time.Minute)
+	c := harness.NewCluster(t, 3)
 	for i := range c.Nodes() {
 		must(t, "start", c.Nodes()[2-i].Start(ctx))
 	}
 	must(t, "wait", c.WaitInSync(ctx))
-	_, err := clientOf(t, c, 1).Set(ctx, "k", []byte("v"))
+	_, err := harness.ClientOf(t, c, 1).Set(ctx, "k", []byte("v"))
 	must(t, "set", err)
 	for i := range c.Nodes() {
 		must(t, "stop", c.Stop(ctx, i))
@@ -30,7 +31,7 @@ func TestStartInReverseAndStop(t *testing.T) {
 		must(t, "restart", c.Restart(ctx, 2-i))
 	}
 	must(t, "wait", c.WaitInSync(ctx))
-	if got, err := clientOf(t, c, 2).Get(ctx, "k"); err != nil || string(got.Data) != "v" {
+	if got, err := harness.ClientOf(t, c, 2).Get(ctx, "k"); err != nil || string(got.Data) != "v" {
 		t.Errorf("get: %q, %v", got.Data, err)
 	}
 }
@@ -40,19 +41,19 @@ func TestStartInReverseAndStop(t *testing.T) {
 func TestNotReady(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, time.Minute)
-	c := newCluster(t, 2)
+	ctx := harness.Within(t, time.Minute)
+	c := harness.NewCluster(t, 2)
 	joiner := c.Nodes()[1]
 	must(t, "start", joiner.Start(ctx))
 	base := "http://" + joiner.HTTPAddr
-	if got := request(t, ctx, "GET", base+"/livez", nil); got.status != 200 {
+	if got := harness.Request(t, ctx, "GET", base+"/livez", nil); got.Status != 200 {
 		t.Errorf("/livez: %+v", got)
 	}
-	if got := request(t, ctx, "GET", base+"/readyz", nil); got.status != 503 {
+	if got := harness.Request(t, ctx, "GET", base+"/readyz", nil); got.Status != 503 {
 		t.Errorf("/readyz: %+v", got)
 	}
 	for _, method := range []string{"PUT", "GET", "DELETE"} {
-		wantError(t, request(t, ctx, method, base+"/v1/kv/k", nil), 503, "unavailable")
+		wantError(t, harness.Request(t, ctx, method, base+"/v1/kv/k", nil), 503, "unavailable")
 	}
 	must(t, "stop", c.Stop(ctx, 1))
 }

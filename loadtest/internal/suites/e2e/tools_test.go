@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // promptExit keeps a program with the race detector from sleeping for a second at its end.
@@ -25,8 +26,8 @@ const promptExit = "GORACE=atexit_sleep_ms=0"
 func TestProgramsUseACluster(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 4*time.Minute)
-	c := startCluster(t, ctx, 3)
+	ctx := harness.Within(t, 4*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
 	t.Run("lock queue", func(t *testing.T) { checkLockQueue(t, ctx, c) })
 	t.Run("commands of the documentation", func(t *testing.T) { runCommandsOfTheDocumentation(t, ctx, c) })
 }
@@ -36,7 +37,7 @@ func TestProgramsUseASecureCluster(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	loadtest := gobuild.Program(t, "loadtest")
-	ctx := within(t, 4*time.Minute)
+	ctx := harness.Within(t, 4*time.Minute)
 	c, joinToken := startSecure(t, ctx, kvnode)
 	t.Run("the tools need only one node", func(t *testing.T) { checkTools(t, ctx, c, joinToken, loadtest) })
 	t.Run("the console needs a user", func(t *testing.T) { checkConsoleLogin(t, ctx, c, joinToken) })

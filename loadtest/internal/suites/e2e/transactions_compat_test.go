@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // stalledTransaction overwrites keys of several partitions in one database.
@@ -56,10 +57,10 @@ func TestCompatTransactionsInFlight(t *testing.T) {
 // upgradeWithIntents kills all nodes of a release while their logs have intents, with and
 // without a decision. The other kvnode must complete the first kind, and drop the second.
 func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
-	o := startFilled(t, newCluster(t, 3, "PARTITION_COUNT=4"), release.EditedNode(t, r.Commit))
-	ctl(t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
+	o := startFilled(t, harness.NewCluster(t, 3, "PARTITION_COUNT=4"), release.EditedNode(t, r.Commit))
+	harness.Ctl(t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
 	transactions := []stalledTransaction{{0, "undecided"}, {0, "committed"}, {7, "undecided"}, {7, "committed"}}
-	cl := clientOf(t, o.Cluster, 0)
+	cl := harness.ClientOf(t, o.Cluster, 0)
 	waiting, giveUp := context.WithCancel(o.ctx)
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -71,7 +72,7 @@ func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
 		}
 	}
 	for _, s := range transactions {
-		own := clientOf(t, o.Cluster, 0) // a stalled request holds up its connection
+		own := harness.ClientOf(t, o.Cluster, 0) // a stalled request holds up its connection
 		clients.Go(func() { _ = s.set(waiting, own, "after") })
 		line := fmt.Sprintf("stalled: db%02d%s", s.database, s.stage)
 		await.True(t, "the log line "+line, func() bool { return o.logged(line) > 0 })
@@ -81,7 +82,7 @@ func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
 	clients.Wait()
 
 	o.startAll(binary)
-	cl = clientOf(t, o.Cluster, 0)
+	cl = harness.ClientOf(t, o.Cluster, 0)
 	for _, s := range transactions {
 		want := "before"
 		if s.stage == "committed" {

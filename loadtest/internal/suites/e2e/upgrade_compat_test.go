@@ -14,10 +14,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // No test of an upgrade cuts the power, so none needs to wait for a disk.
-func init() { nodesDir = testdisk.TempDir }
+func init() { harness.NodesDir = testdisk.TempDir }
 
 // eachRelease runs a parallel subtest for each release since a protocol version.
 func eachRelease(t *testing.T, since int, test func(*testing.T, release.Release)) {
@@ -128,12 +129,12 @@ func upgradeAfterFullStop(t *testing.T, r release.Release, stop fullStop, to pro
 // today that has just joined, and back.
 func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
-		c, data := newCluster(t, 1, "PARTITION_COUNT=2"), dataset{}
+		c, data := harness.NewCluster(t, 1, "PARTITION_COUNT=2"), dataset{}
 		c.Install(0, release.Build(t, r.Commit, "cmd/kvnode"))
-		ctx := within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		must(t, "start", c.Restart(ctx, 0))
 		must(t, "wait", c.WaitInSync(ctx))
-		cl := clientOf(t, c, 0)
+		cl := harness.ClientOf(t, c, 0)
 		data.grow(t, ctx, cl)
 		var collections []*collectionSet
 		if r.Protocol >= protocol.Collections {
@@ -147,7 +148,7 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 		must(t, "start", c.Restart(ctx, added))
 		must(t, "wait", c.WaitInSync(ctx))
 		for _, n := range c.Nodes() {
-			ctl(t, ctx, c, "node", "drain", n.ID)
+			harness.Ctl(t, ctx, c, "node", "drain", n.ID)
 			await.True(t, n.ID+" to be empty", func() bool {
 				s, err := c.Status(ctx)
 				return err == nil && len(copiesOf(s)[n.ID]) == 0
@@ -158,7 +159,7 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 				set.grow(t, ctx, cl)
 				set.check(t, ctx, cl)
 			}
-			ctl(t, ctx, c, "node", "undrain", n.ID)
+			harness.Ctl(t, ctx, c, "node", "undrain", n.ID)
 		}
 	})
 }
@@ -173,7 +174,7 @@ func restoreBackupOf(t *testing.T, r release.Release, to programs) {
 	began := time.Now()
 	old.ctl("backup", dir)
 	old.Close()
-	c := newCluster(t, 1, "PARTITION_COUNT=3")
+	c := harness.NewCluster(t, 1, "PARTITION_COUNT=3")
 	c.Install(0, to.kvnode)
 	must(t, "start", c.Restart(old.ctx, 0))
 	must(t, "wait", c.WaitInSync(old.ctx))
@@ -190,11 +191,11 @@ func restoreBackupOf(t *testing.T, r release.Release, to programs) {
 			}
 			data[key] = want
 		}
-		data.check(t, old.ctx, clientOf(t, c, 0).Database(database))
+		data.check(t, old.ctx, harness.ClientOf(t, c, 0).Database(database))
 	}
 	for _, collections := range old.collections {
-		collections.check(t, old.ctx, clientOf(t, c, 0))
-		collections.grow(t, old.ctx, clientOf(t, c, 0))
-		collections.check(t, old.ctx, clientOf(t, c, 0))
+		collections.check(t, old.ctx, harness.ClientOf(t, c, 0))
+		collections.grow(t, old.ctx, harness.ClientOf(t, c, 0))
+		collections.check(t, old.ctx, harness.ClientOf(t, c, 0))
 	}
 }

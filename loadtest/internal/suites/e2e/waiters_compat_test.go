@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // TestCompatWaiters takes blocking commands and waiters for locks through a rolling upgrade. Some
@@ -121,7 +122,7 @@ var elementName = regexp.MustCompile(`element-\d+`)
 func (b *blocked) serve() {
 	t, ctx := b.m.t, b.m.ctx
 	t.Helper()
-	cl := clientOf(t, b.m.Cluster, 0)
+	cl := harness.ClientOf(t, b.m.Cluster, 0)
 	for _, key := range b.keys {
 		var want, got []string
 		for i := range b.clients {

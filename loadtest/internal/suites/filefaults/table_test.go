@@ -1,4 +1,4 @@
-package e2e
+package filefaults
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/failedtable"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // smallFiles lets a node fill, compact and remove its files after a few hundred writes.
@@ -49,31 +50,31 @@ func TestFailedTable(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			t.Parallel()
-			ctx := within(t, 5*time.Minute)
-			c := newCluster(t, nodes, "PARTITION_COUNT=1")
+			ctx := harness.Within(t, 5*time.Minute)
+			c := harness.NewCluster(t, nodes, "PARTITION_COUNT=1")
 			for i := range c.Nodes() {
 				c.Install(i, binary)
 				must(t, "start", c.Restart(ctx, i))
 			}
 			lead := func(ctx context.Context) error { return leadFirstPartition(ctx, c, c.Nodes()[0].ID) }
 			await.True(t, "the first node is the primary", func() bool { return lead(ctx) == nil })
-			cl := clientOf(t, c, 0)
+			cl := harness.ClientOf(t, c, 0)
 			f, err := failedtable.Inject(ctx, c, 0, cl, smallKeyBytes)
 			must(t, "fail a table", err)
 
-			b, dir := backups{t, ctx, nil}, t.TempDir()
+			b, dir := harness.Backups{T: t, Ctx: ctx}, t.TempDir()
 			must(t, "back up", f.Supervise(ctx, func(context.Context) error {
-				_, err := b.kvctl(c, []string{"backup", dir})
+				_, err := b.Kvctl(c, []string{"backup", dir})
 				return err
 			}))
-			restored := startCluster(t, ctx, 1, "PARTITION_COUNT=1")
-			b.run(restored, "restore", dir)
-			wantIncrements(t, ctx, clientOf(t, restored, 0), f.Counters)
+			restored := harness.StartCluster(t, ctx, 1, "PARTITION_COUNT=1")
+			b.Run(restored, "restore", dir)
+			wantIncrements(t, ctx, harness.ClientOf(t, restored, 0), f.Counters)
 
 			must(t, "read back", f.ReadBack(ctx))
 			must(t, "return to the node's own copy", f.Supervise(ctx, lead))
 			wantIncrements(t, ctx, cl, f.Counters)
-			ctl(t, ctx, c, "partition", "verify", "--all")
+			harness.Ctl(t, ctx, c, "partition", "verify", "--all")
 			t.Logf("%s failed, and the node ended %d times", f.Table, f.Ends)
 		})
 	}

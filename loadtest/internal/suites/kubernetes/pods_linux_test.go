@@ -1,4 +1,4 @@
-package e2e
+package kubernetes
 
 import (
 	"context"
@@ -30,6 +30,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // pods runs the pods of the StatefulSet as Kubernetes does. Each pod has a network namespace,
@@ -60,7 +61,7 @@ type pod struct {
 // newPods prepares the pods of the manifest without starting them.
 func newPods(t *testing.T) *pods {
 	t.Helper()
-	k := &pods{t: t, set: readManifests(t).set, image: t.TempDir(), token: identity.NewToken()}
+	k := &pods{t: t, set: ReadManifests(t).Set, image: t.TempDir(), token: identity.NewToken()}
 	var err error
 	k.network, err = wire.New(t.Context(), 1)
 	must(t, "network", err)
@@ -168,7 +169,7 @@ func (k *pods) exec(p *pod, args ...string) {
 func (k *pods) command(p *pod, args ...string) *exec.Cmd {
 	spec := k.set.Spec.Template.Spec
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Env = "/", spec.Containers[0].environment(fieldsOf(p.name))
+	cmd.Dir, cmd.Env = "/", spec.Containers[0].Environment(FieldsOf(p.name))
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Chroot:     p.root,
 		Credential: &syscall.Credential{Uid: uint32(spec.SecurityContext.RunAsUser), Gid: uint32(spec.SecurityContext.RunAsGroup)},
@@ -439,7 +440,7 @@ func TestKubernetesPods(t *testing.T) {
 	if why := wire.Lacks(t.Context()); why != "" {
 		t.Skip(why)
 	}
-	ctx := within(t, 3*time.Minute)
+	ctx := harness.Within(t, 3*time.Minute)
 	k := newPods(t)
 
 	// The pods start one after the other, the last one first.

@@ -1,6 +1,6 @@
 //go:build amd64 || arm64
 
-package e2e
+package filefaults
 
 import (
 	"bytes"
@@ -26,6 +26,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // victim is the first node of a cluster with one partition. It suffers one file fault
@@ -138,8 +139,8 @@ func (v *victim) during(p phase, do func()) (hit string) {
 // suffer repeats the phase of the fault until that fires. It then reads every key back,
 // from the same process if that goes on, and again after more writes and a kill.
 func (v *victim) suffer(t *testing.T, f fileFault) {
-	v.t, v.ctx, v.client = t, within(t, 2*time.Minute), clientOf(t, v.cluster, 0)
-	defer logIfFailed(t, v.cluster)
+	v.t, v.ctx, v.client = t, harness.Within(t, 2*time.Minute), harness.ClientOf(t, v.cluster, 0)
+	defer harness.LogIfFailed(t, v.cluster)
 	v.mu.Lock()
 	v.fault, v.hit = f, ""
 	v.mu.Unlock()

@@ -1,0 +1,65 @@
+// Package harness starts clusters of real kvnode processes for tests, and talks to them. The
+// packages e2e, filefaults and kubernetes share it.
+package harness
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+)
+
+// Within returns a context with a timeout for the test.
+func Within(t *testing.T, d time.Duration) context.Context {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// NodesDir returns a directory for the data of nodes. With the tag compat, it is in memory.
+var NodesDir = testing.TB.TempDir
+
+// NewCluster prepares a cluster that is removed when the test ends. If the test
+// fails, it prints the last log lines of the nodes.
+func NewCluster(t *testing.T, nodes int, env ...string) *localcluster.Cluster {
+	t.Helper()
+	c, err := localcluster.New(localcluster.Options{Binary: gobuild.Program(t, "cmd/kvnode"), Nodes: nodes, Dir: NodesDir(t), Env: env})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		c.Close()
+		LogIfFailed(t, c)
+	})
+	return c
+}
+
+// LogIfFailed prints the last log lines of the nodes if the test has failed.
+func LogIfFailed(t *testing.T, c *localcluster.Cluster) {
+	if t.Failed() {
+		for _, n := range c.Nodes() {
+			t.Logf("the end of the log of %s:\n%s", n.ID, n.LogTail())
+		}
+	}
+}
+
+// StartCluster starts a cluster and waits until it is in sync.
+func StartCluster(t *testing.T, ctx context.Context, nodes int, env ...string) *localcluster.Cluster {
+	t.Helper()
+	c := NewCluster(t, nodes, env...)
+	for _, n := range c.Nodes() {
+		must(t, "start", n.Start(ctx))
+	}
+	must(t, "wait", c.WaitInSync(ctx))
+	return c
+}
+
+func must(t *testing.T, what string, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("%s: %v", what, err)
+	}
+}
