@@ -440,8 +440,8 @@ func TestKubernetesPods(t *testing.T) {
 	if why := wire.Lacks(t.Context()); why != "" {
 		t.Skip(why)
 	}
-	ctx := harness.Within(t, 3*time.Minute)
 	k := newPods(t)
+	ctx := harness.Within(t, 3*time.Minute)
 
 	// The pods start one after the other, the last one first.
 	for _, p := range slices.Backward(k.all) {
