@@ -162,7 +162,7 @@ func (s *redisServer) noteDefinitions(ctx context.Context) error {
 	if s.info == "" {
 		return nil
 	}
-	ofModules, err := s.Info(ctx, "modules").Result() // plain INFO leaves out what modules report
+	ofModules, err := s.conn.Info(ctx, "modules").Result() // plain INFO leaves out what modules report
 	if err != nil && !isRefusal(err) {
 		return err
 	}
@@ -180,7 +180,7 @@ func (s *redisServer) record(key string, value []byte) bulk.Record {
 }
 
 func (s *redisServer) scanDatabase(ctx context.Context, database int) error {
-	if err := s.Select(ctx, database).Err(); err != nil {
+	if err := s.conn.Select(ctx, database).Err(); err != nil {
 		return err
 	}
 	s.database = database
@@ -191,7 +191,7 @@ func (s *redisServer) scanDatabase(ctx context.Context, database int) error {
 func (s *redisServer) scan(ctx context.Context) error {
 	var cursor uint64
 	for {
-		pipe := s.Pipeline()
+		pipe := s.conn.Pipeline()
 		page := pipe.Scan(ctx, cursor, "", redisScanKeys)
 		if err := s.execute(ctx, pipe); err != nil {
 			return err
@@ -209,7 +209,7 @@ func (s *redisServer) scan(ctx context.Context) error {
 
 // readKeys asks for types and sizes first, because a string of Redis may have 512 MiB.
 func (s *redisServer) readKeys(ctx context.Context, keys []string) error {
-	pipe := s.Pipeline()
+	pipe := s.conn.Pipeline()
 	types, sizes := make([]*redis.StatusCmd, len(keys)), make([]*redis.IntCmd, len(keys))
 	for i, key := range keys {
 		types[i], sizes[i] = pipe.Type(ctx, key), pipe.StrLen(ctx, key)
@@ -259,7 +259,7 @@ func (s *redisServer) setExpiry(r *bulk.Record, answer *redis.Cmd) (exists bool,
 }
 
 func (s *redisServer) fetch(ctx context.Context, keys []string) error {
-	pipe := s.Pipeline()
+	pipe := s.conn.Pipeline()
 	values, ttls := make([]*redis.StringCmd, len(keys)), make([]*redis.Cmd, len(keys))
 	for i, key := range keys {
 		values[i], ttls[i] = pipe.Get(ctx, key), pipe.Do(ctx, "pttl", key) // PTTL may overflow a Duration

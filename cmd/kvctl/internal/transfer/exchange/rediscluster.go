@@ -33,18 +33,18 @@ var (
 // inCluster reports whether the server is a node of a Redis Cluster. Every user may send HELLO, but
 // servers before Redis 6 only know INFO.
 func (s *redisServer) inCluster(ctx context.Context) (bool, error) {
-	hello, err := s.Do(ctx, "hello", 2).Slice()
+	hello, err := s.conn.Do(ctx, "hello", 2).Slice()
 	if _, refused := errors.AsType[redis.Error](err); !refused {
 		return slices.Contains(hello, "cluster"), err
 	}
-	info, err := s.Info(ctx, "cluster").Result()
+	info, err := s.conn.Info(ctx, "cluster").Result()
 	return strings.Contains(info, "cluster_enabled:1"), err
 }
 
 // readCluster reads every primary. A scan covers one node only, so a key could escape it by moving.
 // The slots must therefore be at rest, and on the same nodes, at every page of every scan.
 func (r *Redis) readCluster(ctx context.Context, seed *redisServer) error {
-	nodes, err := seed.ClusterNodes(ctx).Result()
+	nodes, err := seed.conn.ClusterNodes(ctx).Result()
 	if err != nil {
 		return fmt.Errorf("cannot list the nodes of the Redis Cluster: %w", err)
 	}

@@ -96,12 +96,12 @@ func (s *redisServer) readCollections(ctx context.Context, all []redisCollection
 
 // measure fills in the lengths and sizes.
 func (s *redisServer) measure(ctx context.Context, all []redisCollection) error {
-	err := s.Do(ctx, "memory", "usage", all[0].key).Err()
+	err := s.conn.Do(ctx, "memory", "usage", all[0].key).Err()
 	tellsSizes := !isFailure(err)
 	if !tellsSizes && !isRefusal(err) {
 		return err
 	}
-	pipe := s.Pipeline()
+	pipe := s.conn.Pipeline()
 	lengths, sizes := make([]*redis.Cmd, len(all)), make([]*redis.Cmd, len(all))
 	for i, c := range all {
 		lengths[i] = pipe.Do(ctx, redisCommands[c.kind].count, c.key)
@@ -164,7 +164,7 @@ func (s *redisServer) passWhole(r bulk.Record, fields hashFields) error {
 
 // readWhole returns a record for each of the collections that still exists.
 func (s *redisServer) readWhole(ctx context.Context, small []redisCollection) (records []bulk.Record, err error) {
-	pipe := s.Pipeline()
+	pipe := s.conn.Pipeline()
 	contents, ttls := make([]*redis.Cmd, len(small)), make([]*redis.Cmd, len(small))
 	for i, c := range small {
 		contents[i] = pipe.Do(ctx, c.readAll()...)

@@ -63,7 +63,7 @@ type hashFields struct {
 func (s *redisServer) sortFields(ctx context.Context, records []bulk.Record) ([]hashFields, error) {
 	sorted := make([]hashFields, len(records))
 	answers := make([]*redis.Cmd, len(records))
-	pipe := s.Pipeline()
+	pipe := s.conn.Pipeline()
 	for i, r := range records {
 		sorted[i].wanted = r.Part.Elements
 		if s.probe.command == "" || r.Part.Type != valuetype.Hash || len(r.Part.Elements) == 0 {
@@ -132,7 +132,7 @@ func (s *redisServer) reportExpiring(r bulk.Record, remains bool) {
 func (s *redisServer) tryCommands(ctx context.Context, key string) error {
 	s.probe.tried = true
 	for _, command := range fieldTTLCommands {
-		err := s.Do(ctx, command, key, "fields", 1, "any").Err()
+		err := s.conn.Do(ctx, command, key, "fields", 1, "any").Err()
 		switch {
 		case !isFailure(err):
 			s.probe.command = command

@@ -58,7 +58,7 @@ func (s *redisServer) readInParts(ctx context.Context, c redisCollection) error 
 // ask sends a command on the key. It returns the answer, and a record with the expiry that the key then has.
 func (p *partReader) ask(ctx context.Context, command ...any) (any, bulk.Record, error) {
 	r := p.record(p.key, nil)
-	pipe := p.Pipeline()
+	pipe := p.conn.Pipeline()
 	answer := pipe.Do(ctx, command...)
 	ttl := pipe.Do(ctx, "pttl", p.key)
 	err := p.execute(ctx, pipe)

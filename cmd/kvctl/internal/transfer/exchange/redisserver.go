@@ -23,7 +23,8 @@ var (
 // without an error, and skips keys. A redisServer therefore has one connection and never dials
 // again. A proxy can hide a change of the server, so each round trip also ends with the checks.
 type redisServer struct {
-	*redis.Conn
+	// conn is not embedded, because the wrappers for its hundreds of methods take seconds to compile.
+	conn   *redis.Conn
 	client *redis.Client
 	// database is the database that the connection has selected.
 	database int
@@ -55,12 +56,12 @@ type redisCheck struct {
 // newRedisServer returns a server that connects at its first command. The caller must close it.
 func newRedisServer(options redis.Options, now func() time.Time, sink Sink) *redisServer {
 	client := redis.NewClient(&options)
-	return &redisServer{Conn: client.Conn(), client: client, database: options.DB, now: now, sink: sink, noted: map[string]bool{}}
+	return &redisServer{conn: client.Conn(), client: client, database: options.DB, now: now, sink: sink, noted: map[string]bool{}}
 }
 
 // close ends the connection. Nothing was written to the server, so an error does not matter.
 func (s *redisServer) close() {
-	_ = s.Close()
+	_ = s.conn.Close()
 	_ = s.client.Close()
 }
 
@@ -75,7 +76,7 @@ func (s *redisServer) noteOnce(remark string) {
 // pinIdentity adds the check that the same server answers, with the same data. It returns the
 // answer to INFO, or "" if the server refuses that command.
 func (s *redisServer) pinIdentity(ctx context.Context) (string, error) {
-	info, err := s.Info(ctx).Result()
+	info, err := s.conn.Info(ctx).Result()
 	if isRefusal(err) {
 		return "", s.pinConnection(ctx)
 	}
@@ -108,7 +109,7 @@ func (s *redisServer) pinIdentity(ctx context.Context) (string, error) {
 func (s *redisServer) pinConnection(ctx context.Context) error {
 	s.sink.Note("the server refuses INFO, so functions, search indexes, a replica that lacks keys or a failover behind a proxy may go unnoticed; allow INFO for this user")
 	command := []any{"hello", 2}
-	first, err := s.Do(ctx, command...).Result()
+	first, err := s.conn.Do(ctx, command...).Result()
 	if isRefusal(err) {
 		return nil
 	}
