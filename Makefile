@@ -1,16 +1,15 @@
 GO ?= go
 SEED ?= 1
 
-# All targets compile in one of two ways, so that they share their compiled packages: like the
-# Dockerfile, or with the race detector. In GOFLAGS, -race also applies to the programs that tests build.
-export GOFLAGS += -trimpath
-export CGO_ENABLED = 0
+# The targets compile with Go's default flags, so they share their compiled packages with each other
+# and with a plain go run or go test. Only the race detector needs a second set, and a C compiler.
+# In GOFLAGS, -race also applies to the programs that tests build.
+RACE = CGO_ENABLED=1 GOFLAGS="$(GOFLAGS) -race"
 # Property tests draw the same cases in each run. SEED=0 draws new ones.
 export RAPID_SEED = $(SEED)
-RACE = CGO_ENABLED=1 GOFLAGS="$(GOFLAGS) -race"
 
 # Marks in the source of a test choose its suites: see internal/testkit/suite.
-# ARGS may hold directories and then flags of go test, as in: make test ARGS="./clusterkit -v"
+# ARGS may hold directories and then flags of go test, as in: make test-race ARGS="./clusterkit -v"
 SUITE = $(GO) run ./internal/testkit/suite
 # Three packages at a time keep two processors busy, because some tests wait.
 TESTFLAGS = $(ARGS) -p 3 -shuffle=on -timeout 20m
@@ -19,12 +18,18 @@ MEASURE = -v -p 1 -timeout 0
 LINTER_VERSION = v2.15.0
 LINTER = bin/golangci-lint-$(LINTER_VERSION)
 
-.PHONY: help build demo demo-queues cluster clean
+.PHONY: help build test demo demo-queues cluster clean
 help: ## list all targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1 /p' Makefile | while read -r target text; do printf '  make %-17s %s\n' "$$target" "$$text"; done
 
 build: ## build kvnode, kvctl and loadtest into bin/
 	$(GO) build -o bin/ ./cmd/kvnode ./cmd/kvctl ./loadtest
+
+# The test command of the README. It leaves out packages because compiling and linking all tests takes
+# longer than running the short ones. -count=1 turns off Go's cache of results, which does not notice
+# a change in a program that a test builds.
+test: ## run the short tests of the central packages (under four minutes on two cores)
+	$(GO) test -short -vet=off ./clusterkit/... ./internal/engine/... ./kvstore ./kvstore/internal/core/... ./kvstore/internal/sim ./kvstore/internal/scenarios ./loadtest/internal/suites/e2e -count=1
 
 demo: build ## kill a node of a cluster under load, and check that no write is lost (half a minute)
 	bin/loadtest demo
@@ -40,19 +45,19 @@ clean: ## remove bin/
 
 # What CI runs.
 
-.PHONY: test test-long test-heavy test-repeats test-modules test-newest-go compile-newest-go compat faults-smoke compose-test typecheck linter lint check
-test: ## run the most important tests with the race detector (under seven minutes on two cores, more at first)
+.PHONY: test-race test-long test-heavy test-repeats test-modules test-newest-go compile-newest-go compat faults-smoke compose-test typecheck linter lint check
+test-race: ## run the short tests of all packages with the race detector (under seven minutes on two cores, more at first)
 	@# The programs come first, or go test and the first test would both compile them.
 	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
 	@$(RACE) $(SUITE) short $(TESTFLAGS) -short
 
-test-long: ## run the tests that make test skips, with the race detector
-	@CGO_ENABLED=1 $(SUITE) long $(TESTFLAGS) -race -parallel 3
+test-long: ## run the tests that -short skips, with the race detector
+	@$(SUITE) long $(TESTFLAGS) -race -parallel 3
 
 test-heavy: ## run the tests that the race detector would make too slow
 	@$(SUITE) heavy $(TESTFLAGS)
 
-test-repeats: ## run with all their cases the tests that make test shortens
+test-repeats: ## run with all their cases the tests that -short shortens
 	@$(SUITE) repeats $(TESTFLAGS)
 
 # These are modules of their own, so that importers do not download what they need.
@@ -64,7 +69,7 @@ test-modules: ## test the PostgreSQL example, and hooks and storages that use re
 # No other target shares these compiled packages, so they can do without the data for debuggers.
 NEWEST_GO = go1.27.3
 NEWEST = GOTOOLCHAIN=$(NEWEST_GO) GOFLAGS="$(GOFLAGS) -gcflags=all=-dwarf=false"
-test-newest-go: ## run the tests of make test with the newest Go, without the race detector
+test-newest-go: ## run the short tests of all packages with the newest Go, without the race detector
 	@$(NEWEST) $(GO) list -export ./cmd/... >/dev/null
 	@$(NEWEST) $(SUITE) short $(TESTFLAGS) -short
 
@@ -95,18 +100,18 @@ $(LINTER):
 	mv bin/golangci-lint $@
 
 lint: $(LINTER) ## run the linters on the code that is new since release 1001d72, tests included
-	@# With -race, they read the packages that make test has compiled.
+	@# With -race, they read the packages that make test-race has compiled.
 	$(RACE) $(LINTER) run --new-from-rev 1001d72
 	@# The suites turn off the vet of go test, which covers the older code too.
 	$(RACE) $(LINTER) run --enable-only govet
 	for module in $(MODULES); do (cd $$module && $(RACE) "$(CURDIR)/$(LINTER)" run) || exit 1; done
 
-check: ## run everything that must pass before a commit: format, tidy, vet, lint and test
+check: ## run everything that must pass before a commit: format, tidy, vet, lint and test-race
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) vet -tags compat ./...
 	$(GO) vet -tags convict ./loadtest/internal/suites/convict
-	$(MAKE) lint test
+	$(MAKE) lint test-race
 
 # Longer searches for faults.
 
@@ -129,7 +134,7 @@ combinations: ## compare random programs with Redis 7.0, and restore their backu
 
 SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
-	CGO_ENABLED=1 $(SUITE) documented $(MEASURE) -race -count $(SETS)
+	$(SUITE) documented $(MEASURE) -race -count $(SETS)
 
 planted: ## break one rule at a time, and record which check finds it and how soon (about five minutes)
 	$(SUITE) planted ./clusterkit/internal/sim

@@ -44,7 +44,7 @@ func TestOneNodeOfTheREADMEGrowsAndIsKilled(t *testing.T) {
 	for _, block := range regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		for line := range strings.Lines(block[1]) {
 			switch node := nodeCommand.FindStringSubmatch(line); {
-			case strings.HasPrefix(line, "make "):
+			case strings.HasPrefix(line, "make "), strings.HasPrefix(line, "go test "):
 			case line == "go run ./cmd/kvnode\n":
 				startFirst("")
 				pid = p.awaitOutput("node-1", p.ports.Replace(`(?s)PID (\d+).*127.0.0.1:8080.*one copy`))

@@ -1,21 +1,21 @@
-// Package short marks slow tests, which `make test` skips.
+// Package short marks slow tests, which `go test -short` skips.
 package short
 
 import "testing"
 
-// Skip marks a long test. `make test` skips it, and `make test-long` runs it with the race detector.
+// Skip marks a long test. The flag -short skips it, and `make test-long` runs it with the race detector.
 func Skip(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
-		tb.Skip("takes too long for make test; make test-long runs it")
+		tb.Skip("takes too long for -short; make test-long runs it")
 	}
 }
 
 // Heavy marks a long test that the race detector would make too slow.
-// `make test` skips it, and `make test-heavy` runs it without the race detector.
+// The flag -short skips it, and `make test-heavy` runs it without the race detector.
 func Heavy(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
-		tb.Skip("takes too long for make test; make test-heavy runs it")
+		tb.Skip("takes too long for -short; make test-heavy runs it")
 	}
 }

@@ -34,9 +34,9 @@ func main() {
 	case len(args) == 0:
 		err = errors.New("usage: suite NAME [./DIRECTORY ...] [flags of go test]")
 	case args[0] == wrapFlag:
-		err = runBinary(args[1], args[2], args[3:], os.Getenv("GOFLAGS"))
+		err = runBinary(args[1], args[2], args[3], args[4:])
 	default:
-		err = runSuite(args[0], args[1:], os.Getenv("GOFLAGS"))
+		err = runSuite(args[0], args[1:], os.Getenv("GOFLAGS"), os.Getenv("CGO_ENABLED"))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "suite:", err)
@@ -44,8 +44,9 @@ func main() {
 	}
 }
 
-// runSuite runs `go test` on the packages that have tests of the suite.
-func runSuite(suite string, args []string, goflags string) error {
+// runSuite runs `go test` on the packages that have tests of the suite. goflags and cgo are the
+// caller's GOFLAGS and CGO_ENABLED.
+func runSuite(suite string, args []string, goflags, cgo string) error {
 	var roots []string
 	for len(args) > 0 && strings.HasPrefix(args[0], ".") {
 		roots = append(roots, args[0])
@@ -60,8 +61,9 @@ func runSuite(suite string, args []string, goflags string) error {
 		return err
 	}
 
+	wrapper := fmt.Sprintf("'%s' %s %s CGO_ENABLED=%s", self, wrapFlag, suite, cgo)
 	// The linter runs vet. Here it would analyze every dependency again.
-	cmd := exec.Command("go", "test", "-count=1", "-vet=off", "-exec", fmt.Sprintf("'%s' %s %s", self, wrapFlag, suite))
+	cmd := exec.Command("go", "test", "-count=1", "-vet=off", "-exec", wrapper)
 	if slices.Contains(buildTags, suite) {
 		cmd.Args = append(cmd.Args, "-tags", suite)
 	}
@@ -70,6 +72,9 @@ func runSuite(suite string, args []string, goflags string) error {
 		"GOFLAGS=-ldflags=-w "+goflags, // the programs that tests build link faster without DWARF
 		"GORACE=atexit_sleep_ms=0",     // by default, each process waits a second before it exits
 	)
+	if slices.Contains(args, "-race") {
+		cmd.Env = append(cmd.Env, "CGO_ENABLED=1") // the race detector needs cgo
+	}
 	if slices.Contains(args, "-v") {
 		cmd.Args = slices.Concat(cmd.Args, dirs, args)
 		cmd.Stdout = os.Stdout
@@ -103,7 +108,10 @@ func summarize(cmd *exec.Cmd) error {
 // runBinary runs the tests of the suite in one test binary, and prints its CPU time.
 // `go test` calls it in the directory of the package. So each package has its own list of
 // tests, although two packages may use the same name.
-func runBinary(suite, binary string, args []string, goflags string) error {
+//
+// cgoSetting, such as "CGO_ENABLED=0", restores what [runSuite] may have changed for the race detector.
+// The programs that the tests build then share their compiled packages with `make build`.
+func runBinary(suite, cgoSetting, binary string, args []string) error {
 	cmd := exec.Command(binary)
 	if suite != shortSuite {
 		tests, err := readPackage(".")
@@ -115,10 +123,7 @@ func runBinary(suite, binary string, args []string, goflags string) error {
 	cmd.Args = append(cmd.Args, args...)
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = os.Stderr
-	if !slices.Contains(strings.Fields(goflags), "-race") {
-		// The programs that the tests build then share their compiled packages with `make build`.
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	}
+	cmd.Env = append(os.Environ(), cgoSetting)
 	err := cmd.Run()
 	if cmd.ProcessState != nil {
 		fmt.Printf(cpuLine, cpuSeconds(cmd))

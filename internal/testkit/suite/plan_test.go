@@ -129,6 +129,22 @@ func TestCIRunsTheSuitesThatMarksChoose(t *testing.T) {
 	}
 }
 
+func TestCIAndTheMakefileRunTheCommandOfTheREADME(t *testing.T) {
+	found := regexp.MustCompile(`(?m)^go (test .*)$`).FindStringSubmatch(read(t, "README.md"))
+	if found == nil {
+		t.Fatal("the README has no line that begins with go test")
+	}
+	arguments := found[1]
+	for file, line := range map[string]string{
+		".ci/run":  "stage go " + arguments + " &\n",
+		"Makefile": "$(GO) " + arguments + " -count=1\n",
+	} {
+		if !strings.Contains(read(t, file), line) {
+			t.Errorf("%s lacks the line %q", file, line)
+		}
+	}
+}
+
 func TestTheMakefileNamesNoTest(t *testing.T) {
 	if name := regexp.MustCompile(`\b(Test|Benchmark|Fuzz)[A-Z]\w+`).FindString(read(t, "Makefile")); name != "" {
 		t.Errorf("the Makefile names %s: mark it in its source", name)

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 }
 
 // defaultSeeds returns the number of schedules in a test run. The race detector of
-// make test makes each of them ten times as slow.
+// make test-race makes each of them ten times as slow.
 func defaultSeeds() uint64 {
 	if testing.Short() {
 		return 50
