@@ -25,11 +25,11 @@ help: ## list all targets
 build: ## build kvnode, kvctl and loadtest into bin/
 	$(GO) build -o bin/ ./cmd/kvnode ./cmd/kvctl ./loadtest
 
-# The test command of the README. It leaves out packages because compiling and linking all tests takes
-# longer than running the short ones. -count=1 turns off Go's cache of results, which does not notice
+# The test command of the README. It leaves out the programs and the examples, whose tests would double
+# the time, mostly by compiling. -count=1 turns off Go's cache of results, which does not notice
 # a change in a program that a test builds.
-test: ## run the short tests of the central packages (under four minutes on two cores)
-	$(GO) test -short -vet=off ./clusterkit/... ./internal/engine/... ./kvstore ./kvstore/internal/core/... ./kvstore/internal/sim ./kvstore/internal/scenarios ./loadtest/internal/suites/e2e -count=1
+test: ## run the short tests of the library, the engine and the store (three minutes on two cores)
+	$(GO) test -short -vet=off ./clusterkit/... ./internal/engine/... ./kvstore/... -count=1
 
 demo: build ## kill a node of a cluster under load, and check that no write is lost (half a minute)
 	bin/loadtest demo
