@@ -2,6 +2,7 @@ package voters
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,6 +15,13 @@ import (
 //   - One draining node keeps its vote if the other voters are an even number. It breaks ties while
 //     it runs, and its stop costs nothing: two of three voters are a majority, as are two of two.
 //   - A draining leader resigns, because Raft's leader must be a voter.
+
+// drainSettleTime is how long a new drain must last before it lowers an odd number of voters. It is
+// longer than a session, so a node that was switched off before that drain is known to be down.
+//
+// For example, a, b and c vote. An operator drains b, switches it off, and at once drains c. While b
+// still counts as up, the leader a might take the vote from c, and a and b would have no majority.
+const drainSettleTime = 3 * time.Second
 
 // suspendDrains lets draining nodes vote like all others if fewer nodes stay than a partition has
 // copies. The draining nodes then keep their copies too: see state.Placeable.

@@ -67,6 +67,8 @@ type Server struct {
 	removed bool
 	// draining is true if its node is draining, and enough other nodes can take its copies.
 	draining bool
+	// justDrained is true if this leader has seen its node draining for less than [drainSettleTime].
+	justDrained bool
 	// mayLead is true if its node is not about to stop, and would go on handing votes over as
 	// the leader. A leader of release 0.3.0 would give them back to the draining nodes.
 	mayLead bool
@@ -136,6 +138,7 @@ func Next(servers []Server) (Change, bool) {
 	enough := t.voters < fewVoters && t.voters+t.caughtUp >= fewVoters
 	complete := t.voters == limit && t.live == limit
 	shrink := mustShrink(servers, t, limit)
+	settled := !slices.ContainsFunc(servers, func(s Server) bool { return s.voter && s.draining && s.justDrained })
 	drainingVoter := func(s Server) bool { return s.voter && s.draining && !s.self }
 	candidate := func(s Server) bool { return !s.voter && !s.draining }
 	for _, rule := range []struct {
@@ -157,7 +160,7 @@ func Next(servers []Server) (Change, bool) {
 		{Promotion, emptiest, func(s Server) bool { return candidate(s) && s.proven && complete && zones.CanSpread(s.zone) }},
 		{Demotion, servers, func(s Server) bool { return drainingVoter(s) && !s.live && canTake && shrink }},
 		{Demotion, servers, func(s Server) bool { return s.voter && s.lost && canTake && shrink }},
-		{Demotion, fullest, func(s Server) bool { return drainingVoter(s) && t.live == t.voters && shrink }},
+		{Demotion, fullest, func(s Server) bool { return drainingVoter(s) && t.live == t.voters && shrink && settled }},
 		{Resignation, servers, func(s Server) bool { return s.self && s.draining && len(Successors(servers)) > 0 }},
 	} {
 		if i := slices.IndexFunc(rule.among, rule.when); i >= 0 {
@@ -240,6 +243,9 @@ type serverStanding struct {
 	// incarnation is that of the current session, if the node has one.
 	incarnation uint64
 	since       time.Duration
+	// draining is set while its node is draining, and drainingSince is when this leader first saw that.
+	draining      bool
+	drainingSince time.Duration
 }
 
 type serverCondition int
@@ -296,6 +302,11 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 	if known && before.condition == is.condition && before.incarnation == is.incarnation {
 		is.since = before.since
 	}
+	is.draining = registered && n.Draining
+	is.drainingSince = now
+	if before.draining {
+		is.drainingSince = before.drainingSince
+	}
 	w.standing[s.ID] = is
 
 	lasts := now - is.since
@@ -304,6 +315,7 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 		out.member = true
 		out.zone = n.Zone
 		out.draining = n.Draining
+		out.justDrained = n.Draining && now-is.drainingSince < drainSettleTime
 		out.mayLead = !n.Stopping && n.Protocol >= protocol.VoteHandOver
 	}
 	out.live = registered && n.Alive
