@@ -3,7 +3,9 @@
 package console
 
 import (
+	"crypto/sha256"
 	"embed"
+	"encoding/base64"
 	"html"
 	"io"
 	"io/fs"
@@ -14,8 +16,23 @@ import (
 // Path is the path of the files that the page of the store needs.
 const Path = "/console/"
 
+// retryScript gets the files of the page that have not arrived. A browser drops requests when the
+// network of its machine changes, as it does when a container starts or stops there. Only a reload
+// makes it ask for a module again. retryScript stands in the page, because a file could be dropped too.
+const retryScript = `addEventListener('error', ({ target }) => {
+  if (target.id === 'main-script') setTimeout(() => location.reload(), 1000)
+  if (target.id === 'main-style') setTimeout(() => target.replaceWith(target.cloneNode()), 1000)
+}, { capture: true })`
+
 // policy lets the page ask other nodes too when this one is gone. It uses no other server.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+var policy = "default-src 'none'; script-src 'self' " + allowInline(retryScript) +
+	"; style-src 'self'; img-src 'self' data:; connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+// allowInline returns the words of a Content-Security-Policy that allow exactly this script in a page.
+func allowInline(script string) string {
+	hash := sha256.Sum256([]byte(script))
+	return "'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'"
+}
 
 //go:embed static
 var files embed.FS
@@ -39,6 +56,7 @@ func handler(path, page string) http.Handler {
 	if err != nil {
 		panic(err) // the directory is part of the program
 	}
+	page = strings.Replace(page, "<!-- retryScript -->", "<script>"+retryScript+"</script>", 1)
 	serveFile := http.StripPrefix(path, http.FileServerFS(static))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", policy)

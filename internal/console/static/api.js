@@ -6,6 +6,7 @@ const timeout = 4000
 const headStart = 100
 let nodes = [location.origin]
 let token = sessionStorage.getItem('token')
+let changesOnTheWay = 0
 
 // know records the addresses of all nodes, for the time when this one is gone. Nodes in
 // containers have names that the browser may not know. Their ports are then those of the host
@@ -70,12 +71,8 @@ function libraryRefusal() {
   return 'That is not the token of this console.'
 }
 
-// goToAnotherNode opens the console of a node that answers. The library answers only the page
-// that it has served itself.
-export async function goToAnotherNode() {
-  const node = await firstToAnswer([location.origin])
-  if (node) location.replace(node + location.pathname)
-}
+// anotherNode returns a node that answers and has not served this page, or undefined.
+export const anotherNode = () => firstToAnswer([location.origin])
 
 // firstToAnswer returns a node that answers and has not failed, or undefined. It asks them with
 // short delays, so dead hosts cost one timeout together.
@@ -83,31 +80,39 @@ function firstToAnswer(failed) {
   const signal = AbortSignal.timeout(timeout)
   return Promise.any(nodes.filter((node) => !failed.includes(node)).map(async (node, i) => {
     await new Promise((done) => setTimeout(done, i * headStart))
-    if (!libraryOnly) await send(node, '/cluster', { signal })
+    if (!libraryOnly) await send(node, '/cluster', { method: 'GET', signal })
     else if (!(await fetch(node + location.pathname, { signal, cache: 'no-store' })).ok) throw new Refused('it has no console')
     return node
   })).catch(() => undefined)
 }
 
-// send names the API version. Nodes of release 1001d72 do not allow that header in requests from
-// the page of another node, so the browser fails before it sends the request.
+// send sends a request to one node. Unless it is unrepeatable, it does so again after a failure:
+// a browser drops requests when the network of its machine changes.
 async function send(node, path, options, unrepeatable) {
-  try {
-    return await fetch(node + path, { ...options, headers: { ...authorization(), 'Clusterkit-Api-Version': '1' } })
-  } catch (error) {
-    if (unrepeatable || node === location.origin || options.signal.aborted) throw error
-    return fetch(node + path, { ...options, headers: authorization() })
+  const attempt = (headers) => fetch(node + path, { ...options, headers: { ...authorization(), ...headers } })
+  const version = { 'Clusterkit-Api-Version': '1' }
+  let answer = attempt(version)
+  if (!unrepeatable) {
+    answer = answer.catch(() => attempt(version))
+    // Nodes of release 0.1.0 do not allow that header in requests from the page of another node.
+    if (node !== location.origin) answer = answer.catch(() => attempt({}))
   }
+  if (options.method === 'GET') return answer
+  changesOnTheWay++
+  return answer.finally(() => changesOnTheWay--)
 }
+
+// awaitsChange reports whether a request other than a GET still waits for its answer.
+export const awaitsChange = () => changesOnTheWay > 0
 
 const authorization = () => token ? { Authorization: `Bearer ${token}` } : {}
 
-// refused returns the error in an answer, with its details.
+// refused returns the error in an answer, with its details and its HTTP status.
 async function refused(answer) {
   const text = await answer.text()
   try {
     const { message, details } = JSON.parse(text).error
-    return Object.assign(new Refused(message), { details })
+    return Object.assign(new Refused(message), { details, status: answer.status })
   } catch {
     return new Refused(text || answer.statusText)
   }

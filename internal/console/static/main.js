@@ -1,6 +1,7 @@
 // The page asks the cluster every second and draws the answers.
 
-import { ask, goToAnotherNode, know, Refused, source, Unreachable } from './api.js'
+import { act, fragmentForNextPage, showWarningOfLastPage } from './actions.js'
+import { anotherNode, ask, know, Refused, source, Unreachable } from './api.js'
 import { updateBusy } from './busy.js'
 import { drawPartitions } from './capacity.js'
 import { drawHistory } from './charts.js'
@@ -16,17 +17,6 @@ const every = 1000
 const historyEvery = 10
 const busyEvery = 3
 let history, version
-
-// act runs something that the user has asked for, and reports a failure in words.
-async function act(something) {
-  let failure = ''
-  try {
-    await something()
-  } catch (error) {
-    failure = error instanceof Unreachable ? `${error.message}. It is not known whether the cluster does this.` : error.message
-  }
-  say('#refusal', failure)
-}
 
 // copiesOf returns the copies that some nodes are receiving. The browser may reach only one node,
 // so that node asks the others.
@@ -73,6 +63,13 @@ async function update() {
   return changed
 }
 
+// goToAnotherNode opens the console of a node that answers. The library answers only the page
+// that it has served itself.
+async function goToAnotherNode() {
+  const node = await anotherNode()
+  if (node) location.replace(node + location.pathname + fragmentForNextPage())
+}
+
 async function run() {
   for (let turn = 0; ; turn++) {
     try {
@@ -92,6 +89,7 @@ async function run() {
   }
 }
 
+showWarningOfLastPage()
 watchForm()
 watchCommand()
 watchMoves(act)

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -69,12 +70,17 @@ func (a *libraryApp) add(hook func()) {
 
 func (a *libraryApp) kvctl(ctx context.Context, args ...string) string {
 	a.t.Helper()
+	out, err := a.tryKvctl(ctx, args...)
+	must(a.t, fmt.Sprint("kvctl ", args), err)
+	return out
+}
+
+func (a *libraryApp) tryKvctl(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, kvctl, append(args, "--endpoints", a.nodes[0].Self().IP)...)
 	cmd.Env = []string{"JOIN_TOKEN=" + a.token, promptExit}
 	cmd.Stderr = a.t.Output()
 	out, err := cmd.Output()
-	must(a.t, fmt.Sprint("kvctl ", args), err)
-	return strings.TrimSpace(string(out))
+	return strings.TrimSpace(string(out)), err
 }
 
 func keepCopying(end <-chan struct{}) { <-end }
@@ -120,12 +126,13 @@ func TestConsoleWithTheLibraryAlone(t *testing.T) {
 	app.kvctl(ctx, "cluster", "wait", "--nodes", "3", "--timeout", "1m")
 
 	// The node that served the page stops. The page goes to another one, and changes the cluster there.
-	must(t, "stop", app.nodes[0].Stop())
-	await.True(t, "the page of another node", func() bool {
-		text, _ := chromedp.Run(page, chromedp.Evaluate[string]("document.body.innerText")) // it fails while the page loads
-		return strings.Contains(text, "node-1 is down")
-	})
-	press(t, page, "#pause")
+	host := hostOf(t, page)
+	serving := app.nodes[slices.IndexFunc(app.nodes, func(n *clusterkit.ClusterKit) bool { return n.Self().IP == host })]
+	down := serving.Self().ID + " is down"
+	must(t, "stop", serving.Stop())
+	leaves(t, page, host)
+	sees(t, page, "#summary", down)
+	pressWithKeyboard(t, page, "#pause")
 	press(t, page, "#ask .do")
 	sees(t, page, "#still", "All moves are paused")
 	if n := app.strays.Load(); n > 0 {
@@ -163,7 +170,7 @@ func TestConsoleShowsAndLimitsTheCopier(t *testing.T) {
 	app.add(nil)
 	page := browser(t, ctx, "http://"+app.nodes[0].Self().IP+"/console")
 	sees(t, page, "#throttle", "Limit the speed")
-	press(t, page, "#throttle")
+	pressWithKeyboard(t, page, "#throttle")
 	must(t, "enter a rate", chromedp.Do(page, chromedp.SendKeys(chromedp.CSS("#ask input"), "0.2")))
 	press(t, page, "#ask .do")
 	await.True(t, "the limit", func() bool { return strings.Contains(app.kvctl(ctx, "migration", "throttle"), "195.3 KiB/s") })
@@ -195,9 +202,13 @@ func TestConsoleWithTheLibraryAndAToken(t *testing.T) {
 	app.add(func() {})
 	addr := app.nodes[0].Self().IP
 	app.kvctl(ctx, "cluster", "wait", "--nodes", "2", "--timeout", "1m")
-	if status := app.kvctl(ctx, "status"); strings.Contains(status, "No answer") {
-		t.Errorf("the nodes cannot ask each other:\n%s", status)
-	}
+	await.NoError(t, "a healthy cluster whose nodes can ask each other", func() error {
+		status, err := app.tryKvctl(ctx, "status")
+		if strings.Contains(status, "No answer") {
+			return errors.New(status)
+		}
+		return err
+	})
 	stranger := exec.CommandContext(ctx, kvctl, "status", "--endpoints", addr)
 	stranger.Env = []string{promptExit}
 	if out, err := stranger.CombinedOutput(); err == nil || !strings.Contains(string(out), "JOIN_TOKEN") {
@@ -206,7 +217,7 @@ func TestConsoleWithTheLibraryAndAToken(t *testing.T) {
 
 	page := browser(t, ctx, "http://"+addr+"/console/")
 	sees(t, page, "#trouble", "open https://"+addr+"/console/")
-	must(t, "use TLS", chromedp.Do(page, chromedp.Navigate("https://"+addr+"/console/")))
+	visit(t, page, "https://"+addr+"/console/")
 	login := func(secret string) {
 		sees(t, page, "#login[open]", "kvctl token console")
 		must(t, "log in", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#login [name=token]"), secret), chromedp.Click(chromedp.CSS("#login .do"))))
@@ -215,7 +226,7 @@ func TestConsoleWithTheLibraryAndAToken(t *testing.T) {
 	sees(t, page, "#login[open]", "That is not the token")
 	login(app.kvctl(ctx, "token", "console"))
 	sees(t, page, "#summary", "All 4 partitions take writes")
-	press(t, page, "#pause")
+	pressWithKeyboard(t, page, "#pause")
 	press(t, page, "#ask .do")
 	sees(t, page, "#still", "All moves are paused")
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -37,12 +38,29 @@ func browser(t *testing.T, ctx context.Context, url string) context.Context {
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.NoSandbox, chromedp.IgnoreCertErrors, chromedp.WindowSize(1280, 900))
 	options = append(options, chromedp.StartTimeout(2*time.Minute)) // a busy machine needs more than the default
+	// As in a browser without automation, a page that fails to load is tried again.
+	options = append(options, chromedp.Flag("enable-auto-reload", true))
+	// Browsers refuse port 10080 by default, but a node may get it.
+	options = append(options, chromedp.Flag("explicitly-allowed-ports", "10080"))
 	ctx, cancel := chromedp.NewExecAllocator(ctx, options...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
-	must(t, "open the console", chromedp.Do(ctx, chromedp.Navigate(url)))
+	must(t, "start Chromium", chromedp.Do(ctx))
+	visit(t, ctx, url)
 	return ctx
+}
+
+// visit opens an address. Tests that create networks change the addresses of this machine, and
+// Chromium then drops the requests that are connecting. So visit tries again after that error.
+func visit(t *testing.T, page context.Context, url string) {
+	t.Helper()
+	var err error
+	await.True(t, "a network that does not change", func() bool {
+		err = chromedp.Do(page, chromedp.Navigate(url))
+		return err == nil || !strings.Contains(err.Error(), "ERR_NETWORK_CHANGED")
+	})
+	must(t, "open "+url, err)
 }
 
 // sees waits until the visible text of an element contains a text.
@@ -54,8 +72,26 @@ func sees(t *testing.T, page context.Context, selector, text string) {
 			return err
 		}
 		all, _ := chromedp.Run(page, chromedp.Evaluate[string]("document.body.innerText"))
-		return fmt.Errorf("the page says:\n%s", all)
+		address, _ := chromedp.Run(page, chromedp.Evaluate[string]("location.href"))
+		return fmt.Errorf("the page at %s says:\n%s", address, all)
 	})
+}
+
+// hostOf returns the address of the node that has served the page.
+func hostOf(t *testing.T, page context.Context) (host string) {
+	t.Helper()
+	await.NoError(t, "the address of the page", func() (err error) {
+		host, err = chromedp.Run(page, chromedp.Evaluate[string]("location.host")) // it fails while the page loads
+		return err
+	})
+	return host
+}
+
+// leaves waits until the page is no longer the one that host has served, and shows the cluster again.
+func leaves(t *testing.T, page context.Context, host string) {
+	t.Helper()
+	await.True(t, "the page of another node", func() bool { return hostOf(t, page) != host })
+	sees(t, page, "#cluster", "seen through")
 }
 
 func picture(t *testing.T, page context.Context, name string) {
@@ -176,6 +212,12 @@ func runsCommand(t *testing.T, page context.Context, line, reply string) {
 func press(t *testing.T, page context.Context, selector string) {
 	t.Helper()
 	must(t, "press "+selector, chromedp.Do(page, chromedp.Click(chromedp.CSS(selector))))
+}
+
+// pressWithKeyboard is for a button that may move. A click could miss it.
+func pressWithKeyboard(t *testing.T, page context.Context, selector string) {
+	t.Helper()
+	must(t, "press "+selector, chromedp.Do(page, chromedp.SendKeys(chromedp.CSS(selector), kb.Enter)))
 }
 
 func count(t *testing.T, page context.Context, selector string) int {
