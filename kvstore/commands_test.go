@@ -12,8 +12,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // commandCase is a request for [api.PathCommands], and a part of its response.
@@ -66,7 +66,7 @@ func TestCommandsOverHTTP(t *testing.T) {
 }
 
 func TestTheLimitsOfCommandsAreThoseOfTheStore(t *testing.T) {
-	if api.MaxCommandBytes != command.MaxRequestBytes || api.MaxReplyBytes != command.MaxAnswerBytes {
+	if api.MaxCommandBytes != limits.Small.Arguments || api.MaxReplyBytes != limits.Small.Answer {
 		t.Error("package api and package command have different limits")
 	}
 }

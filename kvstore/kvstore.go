@@ -24,6 +24,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -274,6 +275,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		},
 		CacheBytes:   budget.ReadCache(),
 		OverlayBytes: budget.Overlay(),
+		Large:        budget.Large(runtime.GOMAXPROCS(0)),
 	})
 	if err != nil {
 		return nil, err

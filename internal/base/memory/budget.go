@@ -25,6 +25,10 @@ const (
 	// is of no use, because the log that a restart must read limits them too.
 	overlayPart = 16
 	maxOverlay  = 48 << 20
+	// A large request may write up to maxLargeData. It takes about largeCopies times the memory of its
+	// data, for its arguments, its pages, and its log entries.
+	maxLargeData = 64 << 20
+	largeCopies  = 4
 	// sharedPart is the part of the memory that a node takes if other programs may need the rest.
 	sharedPart = 4
 )
@@ -53,6 +57,24 @@ func (b Budget) WriteCache() int { return b.Caches() / 3 }
 // Overlay returns the size of the committed writes that wait in Go's heap to be stored. Twice as much
 // piles up while the storage is behind, which a small node could not afford with maxOverlay.
 func (b Budget) Overlay() int64 { return min(int64(b)/overlayPart, maxOverlay) }
+
+// Large is what a node can afford for large requests, which are those that exceed the small limits of
+// the store.
+type Large struct {
+	// DataBytes is how much data one of them may write.
+	DataBytes int
+	// AtOnce is how many of them may run at the same time.
+	AtOnce int
+}
+
+// Large returns what the budget leaves for large requests. Together they take about as much as the
+// caches. No more run at once than half of the processors, or two, so that other requests find one free.
+func (b Budget) Large(processors int) Large {
+	part := b.Caches()
+	data := min(part/largeCopies, maxLargeData)
+	atOnce := min(part/(largeCopies*data), max(2, processors/2))
+	return Large{DataBytes: data, AtOnce: atOnce}
+}
 
 // Heap returns what the caches leave to Go's runtime.
 func (b Budget) Heap() int64 { return int64(b) - int64(b.Caches()) }

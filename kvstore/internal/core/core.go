@@ -95,6 +95,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 		Replicas:   c.Replicas,
 		Logger:     c.Log,
 		Registerer: c.Metrics,
+		Large:      opts.Large,
 	})
 	if err != nil {
 		return nil, errors.Join(err, c.Replicas.Close())

@@ -46,10 +46,10 @@ func (tx *Tx) noteGeneration(head *entry, number uint64) {
 // [Purge] deletes them soon.
 //
 // This is only a shortcut: the primary also searches for unused pages from time to time, see
-// [Abandon]. So markAbandoned adds nothing to a log entry that is already half full.
+// [Abandon]. So markAbandoned adds nothing to a request that has written half of what it may.
 func (tx *Tx) markAbandoned() {
 	for _, g := range tx.pages.generations {
-		if g.head.isHeadOf(g.number) || tx.written > maxEntry/2 {
+		if g.head.isHeadOf(g.number) || tx.written > tx.limits.Written/2 {
 			continue
 		}
 		marker := pagekey.Marker(g.head.key, g.number)
@@ -88,7 +88,7 @@ func (a Abandon) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 // collection uses its pages.
 func (tx *Tx) abandon(key []byte) {
 	head, id, _ := pagekey.Split(key)
-	// [maxLoaded] limits the memory for values that were read. Those read for earlier markers are no
+	// [limits.Request.Loaded] limits the memory for values that were read. Those read for earlier markers are no
 	// longer held, so count from zero.
 	tx.loaded = 0
 	item := tx.read(&entry{key: head}, true)

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -89,10 +90,10 @@ func (r MethodResult) Check() error {
 		largest = max(largest, len(w.Value))
 	}
 	switch {
-	case largest > api.MaxValueBytes:
-		return api.Errorf(api.CodeTooLarge, "the object, the result or a timer has %d bytes, at most %d are allowed: divide it among several objects", largest, api.MaxValueBytes)
-	case size > maxEntry:
-		return api.Errorf(api.CodeTooLarge, "the object, the result and the timers have %d bytes together, at most %d are allowed: do less in one call", size, maxEntry)
+	case largest > limits.Small.Value:
+		return api.Errorf(api.CodeTooLarge, "the object, the result or a timer has %d bytes, at most %d are allowed: divide it among several objects", largest, limits.Small.Value)
+	case size > limits.Small.Written:
+		return api.Errorf(api.CodeTooLarge, "the object, the result and the timers have %d bytes together, at most %d are allowed: do less in one call", size, limits.Small.Written)
 	default:
 		return nil
 	}

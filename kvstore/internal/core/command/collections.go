@@ -18,12 +18,8 @@ import (
 // locks, versions and expiry need only deal with the collection's key, as with a string.
 
 var (
-	errPageBytes = api.Errorf(api.CodeTooLarge, "commands: the request would read more than %d bytes of collections: "+
-		"read them in parts, by ranges or with a scan", maxPageBytes)
 	errLargeElement = api.Errorf(api.CodeTooLarge, "element: it has more than %d bytes with its field: store it in parts", collection.MaxElementBytes)
-	errLargeChange  = api.Errorf(api.CodeTooLarge, "commands: the command would copy or remove more of a collection than fits into %d bytes: "+
-		"do it in parts", maxEntry)
-	errDamaged = api.Errorf(api.CodeUnavailable, "a page of the collection is missing or damaged: "+
+	errDamaged      = api.Errorf(api.CodeUnavailable, "a page of the collection is missing or damaged: "+
 		"kvctl partition verify names the key, and counts its lost elements")
 )
 
@@ -73,7 +69,8 @@ func (tx *Tx) noteFailure(err error) {
 	case errors.Is(err, collection.ErrLargeElement):
 		tx.refusal = errLargeElement
 	case errors.Is(err, collection.ErrLargeChange):
-		tx.refusal = errLargeChange
+		tx.refusal = api.Errorf(api.CodeTooLarge, "commands: the command would copy or remove more of a collection than fits into %d bytes: "+
+			"do it in parts", tx.limits.Written)
 	}
 }
 

@@ -50,6 +50,10 @@
 //	group_versions.go                      the versions of keys that several members write
 //	group_scripts.go                       further locks for keys that scripts have not declared
 //
+// Requests that write more than fits into one log entry:
+//
+//	large.go                               the work with which a transaction executes them
+//
 // Large collections, and the store's own work:
 //
 //	collections.go, pages.go               how a command reads and writes the pages of a collection

@@ -6,15 +6,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-)
-
-const (
-	// maxEntry limits the bytes of one log entry, and so the writes of one request. The storage engine
-	// must be able to apply an entry in one atomic write.
-	maxEntry = 2 << 20
-	// MaxAnswerBytes limits the total size of the replies to one request.
-	MaxAnswerBytes = maxLoaded
 )
 
 // Outcome is the result of evaluating a [Plan]: the writes for the log, and the answer for the client.
@@ -63,7 +56,7 @@ func (o *Outcome) Written(at partition.Position) {
 // that it has not declared, or the members of a [Group] are too large to run together.
 func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply) (Outcome, error) {
 	*tx = Tx{
-		inherited:  inherited{host: &plan.Host, now: now},
+		inherited:  inherited{host: &plan.Host, now: now, limits: &limits.Small},
 		source:     source,
 		latest:     true,
 		validUntil: math.MaxUint64,

@@ -1,5 +1,7 @@
 package command
 
+import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+
 // Fetch is the work that reads keys for a transaction which another partition evaluates. It fills in
 // the states, and deletes the values that have expired.
 //
@@ -15,6 +17,9 @@ type Fetch struct {
 	// by then, and it stores its new values without latches. So the fetch could see an old, expired
 	// value, and then delete the new one.
 	KeepsExpired bool
+	// Large is set for the keys of a large request, of which more may have expired than one log entry can
+	// delete. The fetch then deletes only the first ones, and leaves the others to the transaction.
+	Large bool
 }
 
 // State is both the question and the answer of a [Fetch] for one key. [Group.Wants] fills in Key,
@@ -46,8 +51,7 @@ func (f *Fetch) Plan() Plan {
 }
 
 func (f *Fetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
-	tx.keepsExpired = f.KeepsExpired
-	tx.fetchAll(f.States, f.Budget)
+	tx.fetchAll(f)
 	return tx.outcome(nil), tx.failure
 }
 
@@ -57,21 +61,30 @@ func (f *Fetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 // soon: see [Tx.markAbandoned].
 const maxFetchedHeads = 64 << 10
 
-// fetchAll reads each key as far as its [State.Depth] asks, and fills in its state. budget is
-// [Fetch.Budget].
-func (tx *Tx) fetchAll(states []State, budget int) {
+// longAgo is the expiry that a [Fetch] reports for an expired value which it has not deleted. So the
+// transaction finds that value expired too, even if the clock of its node is behind.
+const longAgo = 1
+
+// fetchAll reads each key as far as its [State.Depth] asks, and fills in its state.
+func (tx *Tx) fetchAll(f *Fetch) {
+	budget := f.Budget
 	headBytes := 0
-	for i := range states {
-		s := &states[i]
+	for i := range f.States {
+		s := &f.States[i]
 		if s.Depth == Blind {
 			continue
 		}
 		withValue := s.Depth == Whole && budget >= 0
-		// Count the bytes read from zero for each key. Otherwise their total could exceed [maxLoaded],
+		// Count the bytes read from zero for each key. Otherwise their total could exceed the limit,
 		// and tx would read no more. A fetch has the budget as its limit instead.
 		tx.loaded = 0
+		entryIsFull := f.Large && tx.written >= limits.Large.Piece
+		tx.keepsExpired = f.KeepsExpired || entryIsFull
 		// Each key is read once, so tx need not keep an entry for it.
 		s.Item = tx.read(&entry{key: s.Key}, withValue)
+		if entryIsFull && s.Expired(tx.now.Clock) {
+			s.Expires = longAgo
+		}
 		s.Absence = ""
 		if !s.Found {
 			s.Absence = tx.source.Absence(s.Key)

@@ -1,6 +1,9 @@
 package command
 
-import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+import (
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
 
 // Group is requests that run together as one transaction, and so share its locks and its commit. They
 // are its members. Each member sees the writes of those before it, and has its own replies or its own
@@ -19,6 +22,8 @@ type Group struct {
 	// Extends is set if the group may add keys to a member whose script has not declared them: see
 	// [Request.Extends].
 	Extends bool
+	// Large is set if the only member is a large request: see package limits.
+	Large bool
 
 	// remote has the keys that were fetched from their primaries, by name. It is set only in the copy
 	// of the group that [Group.Plan] puts into a plan.
@@ -49,8 +54,17 @@ func NewGroup(members ...*Request) *Group {
 		g.Adds = g.Adds || m.Adds
 		g.Rewrites = g.Rewrites || m.Rewrites
 		g.Extends = g.Extends || m.Extends
+		g.Large = g.Large || m.Large
 	}
 	return g
+}
+
+// Limits returns the limits for all members together.
+func (g *Group) Limits() *limits.Request {
+	if g.Large {
+		return g.Members[0].limits
+	}
+	return &limits.Small
 }
 
 // Refused returns a member for a [Group] that has no commands, and answers with err. It stands in for
@@ -87,6 +101,7 @@ func (g *Group) Owner() string {
 }
 
 func (g *Group) evaluate(tx *Tx, _ []reply) (Outcome, error) {
+	tx.limits = g.Limits()
 	tx.remote = g.remote
 	tx.firstRun = g.firstRun
 	if !g.Lone() {

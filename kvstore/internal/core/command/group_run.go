@@ -61,7 +61,7 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 	replies := make([]message.Reply, 0, len(answers)) // most members have one command
 	answerBytes := 0
 	for i, member := range members {
-		if member.HasScripts && tx.host.Scripts != nil && tx.host.Scripts.Overdue() {
+		if member.HasScripts && !member.Large && tx.host.Scripts != nil && tx.host.Scripts.Overdue() {
 			return Outcome{}, errGroupTime
 		}
 		g.current = i
@@ -70,7 +70,10 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 		switch {
 		case tx.failure != nil:
 			return Outcome{}, tx.failure
-		case tx.refusal != nil, tx.written > maxEntry, answerBytes > MaxAnswerBytes:
+		case member.Large && tx.refusal != nil:
+			return Outcome{}, tx.refusal
+		case member.Large: // it is alone, so its own checks are enough
+		case tx.refusal != nil, tx.written > tx.limits.Written, answerBytes > tx.limits.Answer:
 			return Outcome{}, errGroupSize
 		// Fail the whole group, so that this member can run alone. It may succeed then: the router can,
 		// for example, run a large MGET on a few keys at a time, see [Keys.Apart].
@@ -85,7 +88,7 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 	tx.markAbandoned()
 	g.assignVersions()
 	g.remember()
-	if tx.written > maxEntry {
+	if tx.written > tx.limits.Written && !members[0].Large {
 		return Outcome{}, errGroupSize
 	}
 	return Outcome{

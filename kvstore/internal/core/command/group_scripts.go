@@ -92,7 +92,7 @@ func (r *Request) withCommands(commands []args) (*Request, error) {
 		return nil, err
 	}
 	next.Extends = true
-	return next, nil
+	return next, next.LimitTo(r.limits)
 }
 
 // foundKey is a key that a script has used without declaring it. member is the index of the script's

@@ -150,7 +150,7 @@ func opIncrement(tx *Tx, c api.Command, r *api.Result) error {
 
 func opAppend(tx *Tx, c api.Command, r *api.Result) error {
 	item := tx.Get(c.Key)
-	value, err := overwritten(item.Data, len(item.Data), c.Value)
+	value, err := tx.overwritten(item.Data, int64(len(item.Data)), c.Value)
 	if err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func (tx *Tx) describe(r *api.Result, key []byte, item Item) {
 }
 
 // checkOperation returns an operation, or the first error in its fields.
-func checkOperation(op api.Op, args message.Args) (api.Command, error) {
+func checkOperation(op api.Op, args message.Args, maxValue int) (api.Command, error) {
 	c, err := message.Operation(args)
 	if err != nil {
 		return c, refuse("commands: %v", err)
@@ -221,8 +221,8 @@ func checkOperation(op api.Op, args message.Args) (api.Command, error) {
 		err = refuse("keep_ttl: %s does not support it, only set does", op)
 	case c.Report && op != api.OpSet && op != api.OpDelete:
 		err = refuse("report: %s does not support it, only set and delete do", op)
-	case len(c.Value) > api.MaxValueBytes:
-		err = errValue(len(c.Value))
+	case len(c.Value) > maxValue:
+		err = errValue(len(c.Value), maxValue)
 	case c.TTL < 0 || c.TTL > api.MaxTTL:
 		err = refuse("ttl_ms: %d is out of range: use 1 to %d, or 0 for no expiry", c.TTL, int64(api.MaxTTL))
 	case c.TTL != 0 && c.KeepTTL:

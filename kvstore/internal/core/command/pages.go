@@ -2,18 +2,14 @@ package command
 
 import (
 	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-const (
-	// maxPageBytes limits the total bytes of collections' pages that one request reads. A page that is
-	// read twice counts twice.
-	maxPageBytes = 32 << 20
-	// pageOverhead is added to the size of each page that is read, so that a limit on bytes also
-	// bounds the number of tiny pages.
-	pageOverhead = 64
-)
+// pageOverhead is added to the size of each page that is read, so that a limit on bytes also bounds
+// the number of tiny pages.
+const pageOverhead = 64
 
 // usedPages is what a [Tx] records about the collections that it has used, and about their pages. A
 // page is a node of a large collection's tree, and is stored under a key of its own.
@@ -22,7 +18,7 @@ type usedPages struct {
 	// Later reads find the page there, and a later write replaces it.
 	effects map[string]int
 	// bytes is the size of the pages that were read.
-	bytes int
+	bytes int64
 	// opened are the collections that the current command has opened.
 	opened []*collection.Collection
 	// generations has the sets of pages that collections have used at some point in this Tx. At its
@@ -52,14 +48,17 @@ func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.
 	} else {
 		data, err = tx.loadPage(head, key, id, hint)
 	}
-	tx.pages.bytes += len(data) + pageOverhead
-	if err == nil && tx.pages.bytes > maxPageBytes {
-		err = errPageBytes
+	tx.pages.bytes += int64(len(data) + pageOverhead)
+	if err == nil && tx.pages.bytes > tx.limits.Pages {
+		tx.refusal = api.Errorf(api.CodeTooLarge, "commands: the request would read more than %d bytes of collections: "+
+			"read them in parts, by ranges or with a scan", tx.limits.Pages)
+		return data, tx.refusal
 	}
 	switch {
-	case err == errPageBytes: //nolint:errorlint // errors.Is would only compare the codes
-		tx.refusal = errPageBytes
-	case err != nil:
+	case err == nil:
+	case tx.outer != nil && tx.outer.refusal != nil:
+		tx.refusal = tx.outer.refusal
+	default:
 		tx.failure = err
 	}
 	return data, err

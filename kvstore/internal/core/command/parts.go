@@ -20,9 +20,9 @@ func strlen(tx *Tx, a args) (reply, error) {
 
 // overwritten returns a copy of value in which part replaces the bytes from offset on, as for
 // SETRANGE. The copy grows as needed. If offset is beyond the end of value, zeros fill the gap.
-func overwritten[N int | int64](value []byte, offset N, part []byte) ([]byte, error) {
-	if offset > N(api.MaxValueBytes-len(part)) {
-		return nil, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", uint64(offset)+uint64(len(part)), api.MaxValueBytes)
+func (tx *Tx) overwritten(value []byte, offset int64, part []byte) ([]byte, error) {
+	if offset > int64(tx.limits.Value-len(part)) {
+		return nil, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", uint64(offset)+uint64(len(part)), tx.limits.Value)
 	}
 	result := make([]byte, max(len(value), int(offset)+len(part)))
 	copy(result, value)
@@ -33,7 +33,7 @@ func overwritten[N int | int64](value []byte, offset N, part []byte) ([]byte, er
 // overwrite writes part into the string of a key at an offset, and replies with the new length. item
 // is the present state of the key.
 func (tx *Tx) overwrite(key []byte, item Item, offset int64, part []byte) (reply, error) {
-	value, err := overwritten(item.Data, offset, part)
+	value, err := tx.overwritten(item.Data, offset, part)
 	if err != nil {
 		return reply{}, err
 	}

@@ -36,6 +36,9 @@ type Needs struct {
 //	[Group]      runs the requests of a transaction, whose keys are in several partitions
 //	[Fetch]      reads keys for a transaction that another partition evaluates
 //	[PageFetch]  reads pages of a collection for such a transaction
+//	[Draft]      runs a large request, and keeps its writes out of the log
+//	[Commit]     appends those writes of a draft that commit it
+//	[Piece]      reads some staged writes of a large request, so that they can be applied
 //	[Sweep]      deletes values that have expired
 //	[Abandon]    marks the pages that no collection uses any more
 //	[Purge]      deletes such pages
@@ -56,6 +59,9 @@ type Host struct {
 	// store collections. A script then gets an error for a command such as HSET. And the deletion of
 	// an expired value is not marked as such in the log, because those nodes could not read the mark.
 	BeforeCollections bool
+	// BeforeLarge is set while the cluster uses a protocol before 4. A request that exceeds the small
+	// limits is then refused, and not repeated as a large one.
+	BeforeLarge bool
 }
 
 // Requests yields the requests of clients that the plan executes: one for a [Request], the members
@@ -64,6 +70,8 @@ func (p *Plan) Requests(yield func(*Request) bool) {
 	switch work := p.Work.(type) {
 	case *Request:
 		yield(work)
+	case *Commit:
+		yield(work.group.Members[0])
 	case *Group:
 		for _, member := range work.Members {
 			if !yield(member) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -193,9 +194,14 @@ func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
 	// not take effect after the client was told otherwise.
 	outcome := tx.run(dst)
 	remember := tx.rememberEffect(r, &outcome)
-	if size := tx.written + cost(remember); outcome.Refused == nil && size > maxEntry {
-		outcome = tx.refuse(errEntryWithAnswer(r, size))
+	if err := tx.checkAnswerFits(remember); err != nil && outcome.Refused == nil {
+		outcome = tx.refuse(err)
 		remember.Value = outcome.encodeAnswer(r)
+	}
+	// The exception is a refusal that no client gets, because the request is repeated as a large one.
+	// That repetition has the same ID, and must be executed.
+	if outcome.Refused != nil && tx.willGrow(outcome.Refused) {
+		return outcome, tx.failure
 	}
 	outcome.Effects = append(outcome.Effects, remember)
 	return outcome, tx.failure
@@ -223,11 +229,27 @@ func (tx *Tx) rememberEffect(r *Request, outcome *Outcome) effect.Effect {
 	}
 }
 
-func errEntryWithAnswer(r *Request, size int) error {
-	if !r.Operations {
-		return api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
-			"so that a failover cannot lose it, and at most %d are allowed: take fewer elements", size, maxEntry)
+// maxStoredAnswer limits the answer that is stored for a request ID. It is one value, in the log entry
+// that commits the request, which also needs room for the decision of a transaction.
+const maxStoredAnswer = limits.MaxEntry - 1<<20
+
+// checkAnswerFits returns an error if the write that stores the answer to a request is too large, alone
+// or with the request's other writes.
+func (tx *Tx) checkAnswerFits(remember effect.Effect) error {
+	size := tx.written + cost(remember)
+	limit := tx.limits.Written
+	if size <= limit {
+		size = len(remember.Value)
+		limit = maxStoredAnswer
 	}
-	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
-		"at most %d are allowed: use smaller batches, and head in place of get", size, maxEntry)
+	switch {
+	case size <= limit:
+		return nil
+	case tx.request.Operations:
+		return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
+			"at most %d are allowed: use smaller batches, and head in place of get", size, limit)
+	default:
+		return api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
+			"so that a failover cannot lose it, and at most %d are allowed: take fewer elements", size, limit)
+	}
 }

@@ -84,7 +84,7 @@ func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
 	case s.Depth == Blind, s.Depth == Metadata && withValue:
 		return Item{}, fmt.Errorf("the command reads more of %q than was fetched", e.key[1:])
 	case s.Skipped && withValue:
-		tx.refusal = errLoaded()
+		tx.refusal = tx.errLoaded()
 		return Item{}, nil
 	default:
 		return s.Item, nil

@@ -7,11 +7,9 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
-
-// MaxRequestBytes limits the total size of the arguments of a request with Redis commands.
-const MaxRequestBytes = 3 << 20
 
 // Request is the request of a client after it has passed all checks that need no stored data. It also
 // has what the command table says about its commands, for example that "SET a 1" writes the key a.
@@ -44,6 +42,8 @@ type Request struct {
 	// rights to further keys.
 	Extends bool
 
+	// limits are those of [message.Request.Limits], unless [Request.LimitTo] has lowered them.
+	limits *limits.Request
 	// serial is set if the request has the command [Serial]. The partition then stores its answer in
 	// place of the answer to the client's previous request.
 	serial bool
@@ -71,6 +71,7 @@ func (r *Request) Parse(m message.Request, rights Rights) error {
 		Label:          "batch",
 		Operations:     true,
 		OtherDatabases: m.Database != 0,
+		limits:         m.Limits(),
 		rights:         rights,
 	}
 	if m.Database < 0 || m.Database >= api.Databases {
@@ -78,6 +79,9 @@ func (r *Request) Parse(m message.Request, rights Rights) error {
 	}
 	if m.ID != nil && (m.ID.Client == "" || len(m.ID.Client) > api.MaxClientBytes) {
 		return refuse("id.client: %d bytes, use 1 to %d random bytes", len(m.ID.Client), api.MaxClientBytes)
+	}
+	if err := r.checkItems(); err != nil {
+		return err
 	}
 	for i, args := range m.Commands {
 		if err := r.add(args, i == 0, rights); err != nil {
@@ -89,6 +93,9 @@ func (r *Request) Parse(m message.Request, rights Rights) error {
 	}
 	if err := r.checkID(); err != nil {
 		return err
+	}
+	if r.Large && (r.Calls || r.Reserves) {
+		return refuse("commands: a call or a reservation cannot be a large request")
 	}
 	if r.Reserves {
 		r.Writes = false
@@ -106,16 +113,36 @@ func (r *Request) Clone() *Request {
 	}
 	clone := new(Request)
 	_ = clone.Parse(r.Request.Clone(), nil) // r has passed the same checks
+	clone.limits = r.limits
 	clone.rights = r.rights
 	clone.Extends = r.Extends
 	return clone
 }
 
-// checkSize returns an error if the request has too many commands, arguments or bytes.
-func (r *Request) checkSize() error {
-	var size, items int
+// LimitTo gives a large request the limits of this node, which are lower if the node has little memory.
+// It returns an error if the arguments exceed them.
+func (r *Request) LimitTo(lower *limits.Request) error {
+	r.limits = lower
+	return r.checkSize()
+}
+
+// checkItems returns an error if the request has too many commands and arguments. It comes before the
+// checks of each command, which take long for a million arguments.
+func (r *Request) checkItems() error {
+	items := 0
 	for _, args := range r.Commands {
 		items += 1 + len(args)
+	}
+	if items > r.limits.Items {
+		return api.Errorf(api.CodeTooLarge, "commands: there are %d arguments, at most %d are allowed", items, r.limits.Items)
+	}
+	return nil
+}
+
+// checkSize returns an error if the request has too many operations or bytes.
+func (r *Request) checkSize() error {
+	size := 0
+	for _, args := range r.Commands {
 		if isOperation(args) {
 			args = args[1:3] // of an operation, only the key and the value count
 		}
@@ -123,17 +150,15 @@ func (r *Request) checkSize() error {
 			size += len(arg)
 		}
 	}
-	limit := MaxRequestBytes
+	limit := r.limits.Arguments
 	if r.Operations {
-		limit = api.MaxBatchBytes
+		limit = min(limit, api.MaxBatchBytes)
 	}
 	switch {
 	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxBatchCommands):
 		return refuse("commands: there are %d, use 1 to %d", len(r.Commands), api.MaxBatchCommands)
 	case size > limit:
 		return api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
-	case items > message.MaxItems:
-		return api.Errorf(api.CodeTooLarge, "commands: there are %d arguments, at most %d are allowed", items, message.MaxItems)
 	default:
 		return nil
 	}
@@ -182,7 +207,7 @@ func (r *Request) add(args message.Args, first bool, rights Rights) error {
 		return err
 	}
 	if isOperation(args) {
-		c, err := checkOperation(spec.Op, args)
+		c, err := checkOperation(spec.Op, args, r.limits.Value)
 		if err != nil {
 			return err
 		}

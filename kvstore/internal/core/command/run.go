@@ -33,6 +33,7 @@ func (tx *Tx) execute(r *Request, dst []reply) (Outcome, error) {
 // begin prepares tx for the commands of a request, and selects the database in which they start.
 func (tx *Tx) begin(r *Request) {
 	tx.request = r
+	tx.limits = r.limits
 	tx.space = SpaceOf(r.Database)
 }
 
@@ -99,17 +100,17 @@ func countItems(r reply) int {
 	return n
 }
 
-// checkLimits returns an error if the log entry or the answer has become too large.
+// checkLimits returns an error if the writes or the answer have become too large.
 func (tx *Tx) checkLimits(answerBytes, items int) error {
-	if tx.changes && tx.written > maxEntry {
-		return errEntry(tx.written)
+	if tx.changes && tx.written > tx.limits.Written {
+		return tx.errWritten()
 	}
-	if items > message.MaxItems {
-		return datatype.ErrManyItems
+	if items > tx.limits.Items {
+		return datatype.ErrManyItems(tx)
 	}
-	limit := MaxAnswerBytes
+	limit := tx.limits.Answer
 	if tx.request.Operations {
-		limit = api.MaxAnswerBytes
+		limit = min(limit, api.MaxAnswerBytes)
 	}
 	if answerBytes > limit {
 		return api.Errorf(api.CodeTooLarge, "commands: the answer would have at least %d bytes, at most %d are allowed: use smaller batches", answerBytes, limit)
@@ -127,7 +128,7 @@ func (tx *Tx) refuse(err error) Outcome {
 	return Outcome{Effects: tx.expired, Refused: e, ValidUntil: tx.validUntil}
 }
 
-func errEntry(size int) error {
+func (tx *Tx) errWritten() error {
 	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: "+
-		"use smaller batches, or change a collection in parts", size, maxEntry)
+		"use smaller batches, or change a collection in parts", tx.written, tx.limits.Written)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -33,7 +34,7 @@ type Scripts interface {
 // scriptRuns is what a [Tx] records about the scripts that have run in it.
 type scriptRuns struct {
 	// replyItems is how many items the replies to the request have so far, with an estimate for those
-	// of the commands that are no scripts. All replies together may have [message.MaxItems], so the
+	// of the commands that are no scripts. All replies together may have [limits.Request.Items], so the
 	// next script may return the difference. It is 0 before the first script.
 	replyItems int
 	// undeclared has an error for each script that has used keys which its command does not name.
@@ -121,7 +122,7 @@ func eval(tx *Tx, a args) (reply, error) {
 		ReadOnly: !spec.Writes(),
 		Alone:    len(tx.request.Commands) == 1,
 		outer:    tx,
-		keys:     keyUse{given: keys},
+		keys:     keyUse{given: keys, maxMissing: tx.limits.Undeclared},
 	}
 	if isRepetition(spec) {
 		valid := s.takeRepetition()
@@ -132,14 +133,14 @@ func eval(tx *Tx, a args) (reply, error) {
 	if tx.host.Scripts == nil {
 		return reply{}, refuse("this node runs no scripts")
 	}
-	// All replies to the request together may have [message.MaxItems] items, so the script must leave
+	// All replies to the request together may have only so many items, so the script must leave
 	// room for those of the other commands. Estimate one item for each argument, as MGET needs.
 	if tx.scripts.replyItems == 0 {
 		for _, other := range tx.request.Commands {
 			tx.scripts.replyItems += len(other)
 		}
 	}
-	s.MaxItems = message.MaxItems - tx.scripts.replyItems
+	s.MaxItems = tx.limits.Items - tx.scripts.replyItems
 	// Make the script see writes that are not committed yet, even if it only reads one key: see
 	// [Want.Latest]. It may read that key twice, first the metadata and then the value. If it saw only
 	// committed writes, a commit between the two reads could show it two different states.
@@ -175,6 +176,9 @@ func (s *Script) Begin() {
 	s.inner = s.outer.nested((*outerView)(s))
 	s.inner.random = rand.NewPCG(s.Seed, 0)
 }
+
+// Limits returns the limits of the script's request.
+func (s *Script) Limits() *limits.Request { return s.outer.limits }
 
 // Written returns about how many bytes the script's writes and published messages take so far. The
 // interpreter counts them against the script's memory limit.
@@ -308,6 +312,8 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 		return reply{}, tx.failure
 	case tx.refusal != nil:
 		return reply{}, tx.refusal
+	case err != nil && tx.willGrow(err):
+		return reply{}, err // the script must not catch an error that its repetition will not have
 	case err != nil:
 		return failed(Wording(err)), nil
 	}

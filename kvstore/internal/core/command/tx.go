@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // Item is the state of a key: whether it exists, and its type, value, expiry and version.
@@ -91,10 +92,6 @@ type Time struct {
 	Seed uint64
 }
 
-// maxLoaded limits the total bytes of the values that one request reads, and so the memory that it
-// holds.
-const maxLoaded = 4 * api.MaxAnswerBytes
-
 // Tx is the view that the commands of one request have of their keys, during one evaluation. It shows
 // their own writes, and collects them as effects for the log. For example, "INCR n" calls Get and then
 // Put, which records the effect "n is 6". An expired value counts as absent, and its deletion becomes
@@ -160,6 +157,8 @@ type Tx struct {
 type inherited struct {
 	host *Host
 	now  Time
+	// limits are those of the request. The store's own work has the small ones.
+	limits *limits.Request
 	// request is the one whose commands run. It is nil for the store's own work.
 	request *Request
 	// space is the first byte of the stored keys in the selected database: see [SpaceOf].
@@ -251,8 +250,8 @@ func (tx *Tx) read(e *entry, withValue bool) Item {
 	}
 	if withValue {
 		tx.loaded += len(e.Data)
-		if tx.loaded > maxLoaded {
-			tx.refusal = errLoaded()
+		if tx.loaded > tx.limits.Loaded {
+			tx.refusal = tx.errLoaded()
 		}
 	}
 	return e.Item
@@ -307,8 +306,8 @@ func (tx *Tx) Put(key, value []byte, expires uint64) {
 }
 
 func (tx *Tx) put(e *entry, kind valuetype.Type, value []byte, expires uint64) {
-	if len(value) > api.MaxValueBytes {
-		tx.refusal = errValue(len(value))
+	if len(value) > tx.limits.Value {
+		tx.refusal = errValue(len(value), tx.limits.Value)
 		return
 	}
 	tx.write(e, effect.Effect{Kind: effect.Set, Type: kind, Key: e.key, Value: value, Expires: expires})
@@ -323,7 +322,7 @@ func (tx *Tx) Edit(key, value []byte, expires uint64) {
 }
 
 func (tx *Tx) edit(e *entry, value []byte, expires uint64) {
-	if e.set == 0 || len(value) > api.MaxValueBytes {
+	if e.set == 0 || len(value) > tx.limits.Value {
 		tx.put(e, e.Type, value, expires)
 		return
 	}
@@ -352,7 +351,7 @@ func (tx *Tx) write(e *entry, change effect.Effect) {
 	tx.written += cost(change)
 }
 
-// cost returns how many bytes a write counts against [maxEntry], the limit of a log entry. It
+// cost returns how many bytes a write counts against [limits.Request.Written]. It
 // deliberately exceeds what the storage engine counts, so that an entry within the limit can always be
 // stored.
 func cost(e effect.Effect) int { return 2*len(e.Key) + len(e.Value) + 96 }
@@ -361,13 +360,16 @@ func cost(e effect.Effect) int { return 2*len(e.Key) + len(e.Value) + 96 }
 // margin, because one command may write thousands of pages.
 func pageCost(e effect.Effect) int { return max(96, len(e.Key)+len(e.Value)+64) }
 
-func errLoaded() *api.Error {
-	return api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)
+func (tx *Tx) errLoaded() *api.Error {
+	return api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", tx.limits.Loaded)
 }
 
-func errValue(size int) *api.Error {
-	return api.Errorf(api.CodeTooLarge, "value: %d bytes, at most %d are allowed", size, api.MaxValueBytes)
+func errValue(size, limit int) *api.Error {
+	return api.Errorf(api.CodeTooLarge, "value: %d bytes, at most %d are allowed", size, limit)
 }
+
+// Limits implements [datatype.Tx]. It returns the limits of the request.
+func (tx *Tx) Limits() *limits.Request { return tx.limits }
 
 // fail ends the evaluation with an error. It also fails each Tx in which this one is nested, so that
 // the error of a script or of a group's member ends the whole evaluation.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -37,13 +38,12 @@ const (
 	repeatReadOnly = "script.again_ro"
 )
 
-// MaxUndeclared limits the keys that a script may use without declaring them.
-const MaxUndeclared = 1024
-
 // reasonUndeclared is the detail "reason" in the error of a script that has used undeclared keys.
 const reasonUndeclared = "undeclared_keys"
 
-var errManyUndeclared = ScriptError(Limit+"the script uses more than %d keys that it has not declared: pass them in KEYS", MaxUndeclared)
+func errManyUndeclared(limit int) error {
+	return api.Errorf(api.CodeTooLarge, "the script uses more than %d keys that it has not declared: pass them in KEYS", limit)
+}
 
 // isRepetition reports whether a command is one that [Repeat] has made from EVAL or EVAL_RO.
 func isRepetition(spec *Spec) bool { return spec.Name == repeat || spec.Name == repeatReadOnly }
@@ -77,6 +77,8 @@ type keyUse struct {
 	// missing are the keys that the script has used although its command does not name them, in the
 	// order of their first use.
 	missing args
+	// maxMissing limits the length of missing.
+	maxMissing int
 }
 
 // use records that the script uses a key, and adds it to the missing ones unless it is given. It
@@ -93,8 +95,8 @@ func (u *keyUse) use(key []byte) error {
 		}
 	}
 	if _, seen := u.known[string(key)]; !seen {
-		if len(u.missing) > MaxUndeclared {
-			return errManyUndeclared
+		if len(u.missing) > u.maxMissing {
+			return errManyUndeclared(u.maxMissing)
 		}
 		u.known[string(key)] = false
 		u.missing = append(u.missing, key)
@@ -159,8 +161,8 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 		return nil, err
 	}
 	keys, _ := countedKeys(commands[i]) // cannot fail: the script has run with these arguments
-	if len(keys)+len(added)-int(declared) > MaxUndeclared {
-		return nil, errManyUndeclared
+	if len(keys)+len(added)-int(declared) > limits.Large.Undeclared {
+		return nil, errManyUndeclared(limits.Large.Undeclared)
 	}
 	commands = slices.Clone(commands)
 	commands[i] = repetition(commands[i], slices.Concat(keys, added), declared, seed)

@@ -121,6 +121,11 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 	return a.result.Answer()
 }
 
+// behindLargeMillis is how long a request waits for a key that a large request has locked, before it fails
+// with [txn.ErrBehindLarge]. That must come before any timeout on its way, whose error would not tell the
+// client's node to give it more time.
+const behindLargeMillis = 200
+
 // awaitIntents returns when no transaction across partitions holds a lock, called an intent, that
 // conflicts with this request. The caller holds the [latches] of the keys, and holds them again if there
 // is no error. They are released while the request waits, because the transaction that it waits for may
@@ -131,6 +136,7 @@ func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 	}
 	waiter := &txn.Waiter{Plan: a.Plan, Step: a.Step, Wake: a.Task.Waker().Wake}
 	defer table.Leave(waiter)
+	began := a.Clock.Now()
 	for {
 		entered, err := table.Enter(waiter)
 		if entered {
@@ -143,7 +149,13 @@ func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 		if err != nil {
 			return err
 		}
+		if waiter.BehindLarge() && a.Clock.Now() >= began+behindLargeMillis {
+			return txn.ErrBehindLarge
+		}
 		if !a.Task.Sleep() {
+			if waiter.BehindLarge() {
+				return txn.ErrBehindLarge
+			}
 			return errLocked(a.Partition.id)
 		}
 		if a.Log.Serving() != a.epoch {

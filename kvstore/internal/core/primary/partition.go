@@ -2,7 +2,6 @@ package primary
 
 import (
 	"encoding/binary"
-	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -93,10 +92,10 @@ func (p *Partition) Transactions(env *Env, epoch uint64) (*txn.Table, error) {
 		return table, nil
 	}
 	table := txn.NewTable(p.id, epoch)
-	intentsErr := env.Keys.Each(txn.IntentSpace, table.Load)
-	decisionsErr := env.Keys.Each(txn.DecisionSpace, table.Load)
-	if err := errors.Join(intentsErr, decisionsErr); err != nil {
-		return nil, api.Errorf(api.CodeUnavailable, "partition-%d: read its transactions: %v", p.id, err)
+	for _, space := range txn.Spaces {
+		if err := env.Keys.Each(space, table.Load); err != nil {
+			return nil, api.Errorf(api.CodeUnavailable, "partition-%d: read its transactions: %v", p.id, err)
+		}
 	}
 	p.table.Store(table)
 	return table, nil

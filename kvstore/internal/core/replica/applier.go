@@ -23,6 +23,9 @@ const (
 	// New writes are held back when all tables together reach maxTables times their
 	// limits for memory or log entries, because the storage is behind.
 	maxTables = 2
+	// A large request already waits at largeTables times these limits. So it goes at the pace of the
+	// storage, and does not make the node hold back the writes of others.
+	largeTables = 1.1
 	// stepMemory is about how much of the queued tables is stored at once. Their memory is free
 	// only after the step, so writes that are held back wait that long.
 	stepMemory = 8 << 20
@@ -195,6 +198,23 @@ func (a *applier) catchUp(ctx context.Context, r *Replica) error {
 // overloaded reports whether to hold back new writes from clients and entries
 // from primaries.
 func (a *applier) overloaded() bool { return a.exceeds(&a.all, maxTables) }
+
+// awaitRoom waits until a large request may add its next writes, or until the context or the deadline ends.
+func (a *applier) awaitRoom(ctx context.Context, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for {
+		stored := a.node.stored.Next()
+		if !a.exceeds(&a.all, largeTables) {
+			return
+		}
+		select {
+		case <-stored:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
 
 // run moves tables to the storage until the context ends. Writes that remain are
 // recovered from the log at the next start.

@@ -62,14 +62,20 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 	if r.Serving() == 0 {
 		return engine.ErrNotServing
 	}
-	if err := r.Admit(job.Plan.Needs); err != nil {
-		return err
-	}
-	if len(job.Plan.Keys) > ManyKeys {
+	large := job.Step != nil && job.Step.Large
+	if large || len(job.Plan.Keys) > ManyKeys {
 		job.Task.Leave()
 		defer job.Task.Return()
 	}
-	job.Plan.Host.BeforeCollections = r.node.cluster.Map().Protocol < protocol.Collections
+	if large && (job.Plan.Writes || job.Step.Kind == txn.Finish) {
+		r.node.applier.awaitRoom(job.Context, job.Deadline)
+	}
+	if err := r.Admit(job.Plan.Needs); err != nil {
+		return err
+	}
+	version := r.node.cluster.Map().Protocol
+	job.Plan.Host.BeforeCollections = version < protocol.Collections
+	job.Plan.Host.BeforeLarge = version < protocol.LargeRequests
 	r.node.listeners.announceRequest(job.Plan)
 
 	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task, plan: job.Plan}

@@ -79,8 +79,15 @@ func (e *env) Item(key []byte, want command.Want) (command.Item, error) {
 	e.reads++
 	if e.reads%readsPerRound == 0 {
 		e.task.Yield()
+		if time.Now().After(e.deadline) {
+			return command.Item{}, errSlow(e.ID())
+		}
 	}
 	return e.Replica.Item(e.task, key, want)
+}
+
+func errSlow(partition uint32) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: the request timed out while it read its keys, and was not executed", partition)
 }
 
 func (e *env) Sleep() bool { return e.task.Await(e.ctx, e.deadline) }

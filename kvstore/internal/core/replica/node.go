@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/clock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -34,6 +35,8 @@ type Options struct {
 	// OverlayBytes is the size of the committed writes in memory from which the oldest are moved to
 	// the storage. At twice that size, new writes wait. Default 48 MiB.
 	OverlayBytes int64
+	// Large is what the node can afford for large requests. The router enforces it.
+	Large memory.Large
 	// StoreAfter is how long a committed write may stay in memory before it is moved
 	// to the storage. Later writes of the same key replace it in this time. Default 30
 	// seconds.

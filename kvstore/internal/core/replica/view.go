@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"time"
 
@@ -30,6 +31,8 @@ type View struct {
 	// epoch is the period of this replica as the primary in which Settle ran. clock is the time by
 	// which the view judges expiry: the cluster's clock from before Settle began to wait.
 	epoch, clock uint64
+	// prefix is that of the clients' keys for which Settle has waited.
+	prefix []byte
 }
 
 // Settle returns a [View] for reading many keys. It reads the clock, and then waits until all
@@ -52,7 +55,7 @@ func (r *Replica) Settle(ctx context.Context, prefix []byte) (View, error) {
 	if err != nil {
 		return View{}, err
 	}
-	return View{replica: r, epoch: epoch, clock: clock}, nil
+	return View{replica: r, epoch: epoch, clock: clock, prefix: prefix}, nil
 }
 
 // Partition returns the ID of the partition.
@@ -77,7 +80,28 @@ func (v View) Snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 // primary. It is for a reader that accepts stale keys: another node may have taken over, and have
 // later writes.
 func (v View) UnconfirmedSnapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
-	return v.replica.snapshot(ctx, prefix)
+	r := v.replica
+	table := r.requests.Loaded(v.epoch)
+	if table == nil {
+		return nil, engine.ErrNotServing
+	}
+	hasPrefix := func(key []byte) bool { return bytes.HasPrefix(key, v.prefix) }
+	for {
+		committed := r.Head().LSN
+		snapshot, err := r.snapshot(ctx, prefix)
+		if err != nil || table.WholeSince(committed, hasPrefix) {
+			return snapshot, err
+		}
+		// A large request has begun to write since Settle, and the snapshot may have only some of its pieces.
+		snapshot.Close()
+		again, err := r.Settle(ctx, v.prefix)
+		if err != nil {
+			return nil, err
+		}
+		if again.epoch != v.epoch {
+			return nil, engine.ErrNotServing
+		}
+	}
 }
 
 // Range returns an iterator over the keys k with from <= k < below, in rising order or in reverse.

@@ -58,7 +58,7 @@ type call struct {
 	partition int
 	// coordinated is set if the primary does not execute the call within its partition, but as a
 	// coordinator that may send steps ([txn.Step]) to other partitions. That is so for keys in several
-	// partitions, for a group, and for a request that reserves keys.
+	// partitions, for a group, for a large request, and for one that reserves keys.
 	coordinated bool
 	// pipelined is set if the caller goes on as soon as the request is in the primary's log, before its
 	// commit. The primary may then hold the entry back, to write it to disk together with later ones.
@@ -93,6 +93,11 @@ func (c *call) open(rt *Router, caller *Caller, timeout time.Duration) {
 // setRequest checks a request and finds its partition. It leaves any error in c.err.
 func (c *call) setRequest(request message.Request) {
 	request.Database = cmp.Or(request.Database, c.caller.Database)
+	if request.Large {
+		c.deadline = c.caller.longDeadline(c.start)
+		c.caller.Task.Leave() // to check a million arguments
+		defer c.caller.Task.Return()
+	}
 	c.err = c.parse(request)
 	c.plan.Host.Scripts = (*scripts)(c)
 	c.setRoute(c.deadline)
@@ -121,12 +126,22 @@ func (c *call) begin() {
 }
 
 // retry reports whether the error of the last attempt proves that nothing was executed, so that another
-// attempt may follow. It then clears the error.
+// attempt may follow. It then clears the error, unless the request is invalid as a large one too.
 func (c *call) retry() bool {
+	if c.err == nil {
+		return false
+	}
+	if c.mayGrow() {
+		c.grow()
+		return true
+	}
+	if txn.IsBehindLarge(c.err) {
+		return c.outlastLarge()
+	}
 	if c.caller.NeedsPermit && replica.IsRevoked(c.err) { // the next attempt gets a new permit
 		c.err = &peer.NotExecuted{Cause: c.err}
 	}
-	if c.err == nil || !c.route.Again(c.err) {
+	if !c.route.Again(c.err) {
 		return false
 	}
 	c.err = nil
@@ -161,7 +176,11 @@ func (c *call) answer() ([]message.Reply, error) {
 	if c.err != nil && notExecuted(c.err) {
 		c.err = api.Errorf(api.CodeUnavailable, "the primary changed or did not answer, and the request was not executed: %v", c.err)
 	}
+	if c.err != nil && command.Outgrown(c.err) {
+		c.err = c.explainLimit(c.err)
+	}
 	if c.step == nil {
+		c.caller.Grown = c.request.Large
 		took := time.Since(c.start)
 		c.caller.Answered = c.start.Add(took)
 		c.router.observe(c.request.Label, c.partition, c.caller.Forwarded, took, c.outcome())

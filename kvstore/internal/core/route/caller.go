@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -31,11 +32,17 @@ type Caller struct {
 	Context context.Context
 	Task    *task.Task
 	// Timeout limits each request. 0 leaves that to the context and to the limits of the node.
-	Timeout   time.Duration
+	Timeout time.Duration
+	// Patient lets a large request take [txn.LargeTimeout] in place of Timeout, and so one that waits for
+	// the keys of a large one. A caller without a Timeout is always patient.
+	Patient   bool
 	Elsewhere Elsewhere
 	// Forwarded is set if the caller is another node, which sends steps of transactions or the requests of
 	// its own clients. That node reports their latency, so this one does not.
 	Forwarded bool
+	// Relayed is set if the caller is the router of another node. That one repeats a request as a large
+	// one, or gives it more time, so this one only returns the error.
+	Relayed bool
 	// NeedsPermit is set if the caller has work to do after the commit of its writes, such as publishing
 	// a message. They then carry a [message.Permit], so that they cannot commit after it has given up.
 	NeedsPermit bool
@@ -46,6 +53,9 @@ type Caller struct {
 	// Answered is when the last request ended. The router sets it, so that a caller that measures its
 	// requests need not read the clock again.
 	Answered time.Time
+	// Grown is set by the router if the last request has run as a large one. A caller that sends the
+	// request again can then mark it as [message.Request.Large] at once.
+	Grown bool
 
 	// call is the memory for [Router.Do].
 	call call
@@ -68,6 +78,14 @@ func (c *Caller) deadline(start time.Time, timeout time.Duration) time.Time {
 		return limit
 	}
 	return deadline
+}
+
+// longDeadline is like [Caller.deadline] for a large request, and for one that waits for a large one.
+func (c *Caller) longDeadline(start time.Time) time.Time {
+	if c.Patient || c.Timeout == 0 {
+		return c.deadline(start, txn.LargeTimeout)
+	}
+	return c.deadline(start, c.Timeout)
 }
 
 // sleep waits until something wakes the caller's task, such as an answer or a commit, or until the

@@ -11,6 +11,9 @@ import (
 // of its own, because it works for many callers, and goes on after they have their answers.
 func (rt *Router) startGroup(group *txn.Group) {
 	rt.coordinators.Go(func(t *task.Task) {
+		if endTurn := group.Submissions[0].EndTurn; endTurn != nil {
+			defer endTurn()
+		}
 		defer rt.Recover(group.Fail)
 		if err := rt.coordinateGroup(t, group); err != nil {
 			group.Fail(err)
@@ -33,7 +36,7 @@ func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
 	if err := home.Admit(requests.Needs); err != nil {
 		return err
 	}
-	if len(requests.Keys) > txn.MaxGroupKeys {
+	if requests.Large || len(requests.Keys) > txn.MaxGroupKeys {
 		t.Leave()
 		defer t.Return()
 	}

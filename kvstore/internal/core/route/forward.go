@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -67,7 +68,7 @@ func (c *call) forward() error {
 // isQuick reports whether a healthy primary answers the request at once, as it does a small read. Such a
 // request is repeated if it takes longer than [readTimeout], because the node has probably stalled.
 func (c *call) isQuick() bool {
-	if len(c.plan.Keys) > replica.ManyKeys {
+	if len(c.plan.Keys) > replica.ManyKeys || c.step != nil && c.step.Large {
 		return false
 	}
 	if c.step != nil {
@@ -139,6 +140,9 @@ func errNoAnswer(addr string, writes bool) error {
 // refusal converts the error in the answer of another node. If that node was not the primary or was
 // unavailable, it has executed nothing. The result is then [peer.NotExecuted], so the call tries again.
 func refusal(err error) error {
+	if txn.IsBehindLarge(err) {
+		return err // it must reach the client's node as it is
+	}
 	if errors.Is(err, api.ErrNotPrimary) || errors.Is(err, api.ErrUnavailable) {
 		return &peer.NotExecuted{Cause: err}
 	}

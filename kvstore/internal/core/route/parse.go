@@ -44,6 +44,11 @@ func (c *call) parseCommands(request message.Request) error {
 		return ErrNoMap(c.router.cluster)
 	}
 
+	if request.Large {
+		if err := c.limitLarge(m, &c.request); err != nil {
+			return err
+		}
+	}
 	highest := 0
 	several := false
 	for i, key := range c.plan.Keys {
@@ -72,7 +77,7 @@ func (c *call) parseCommands(request message.Request) error {
 	}
 
 	c.partition = highest
-	c.coordinated = several || c.request.Reserves
+	c.coordinated = several || c.request.Reserves || request.Large
 	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // MOVED can name only one slot
 		c.elsewhere = Forward
 	}

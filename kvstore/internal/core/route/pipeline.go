@@ -3,6 +3,7 @@ package route
 import (
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -136,6 +137,9 @@ func (c *call) place() bool {
 	case runningRemotely:
 		return c.awaitPlace()
 	case runningLocally:
+		if _, err := c.local.Result().Answer(); err != nil && command.Outgrown(err) {
+			return false // it will be repeated as a large request
+		}
 		if !c.local.Result().IsRead() {
 			c.caller.localWrites = append(c.caller.localWrites, c)
 		}

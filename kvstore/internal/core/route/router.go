@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
@@ -28,12 +29,14 @@ type Cluster interface {
 	PartitionIndex(key []byte) (int, error)
 }
 
-// Options configures a [Router]. All fields are required.
+// Options configures a [Router]. All fields but Large are required.
 type Options struct {
 	Cluster    Cluster
 	Replicas   *replica.Node
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// Large is what the node can afford for large requests. The default is one at a time, of any size.
+	Large memory.Large
 }
 
 // Router executes a request for any key, on any node. If this node is not the
@@ -55,6 +58,7 @@ type Router struct {
 	waitlist     *txn.Waitlist
 	coordinators *task.Runner
 	busyKeys     busyKeys
+	large        largeRequests
 	// round counts how often this node has revoked its permits to write ([message.Permit]). Each new
 	// permit carries the count, so a primary can tell whether it is older than a revocation: see
 	// [Router.NewRound].
@@ -78,6 +82,7 @@ func New(opts Options) (*Router, error) {
 		engine:   opts.Replicas.Engine(),
 		log:      opts.Logger,
 		metrics:  newMetrics(),
+		large:    newLargeRequests(opts.Large),
 		started:  make(chan struct{}),
 	}
 	if err := rt.registerMetrics(opts.Registerer); err != nil {

@@ -122,6 +122,9 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 		s.uncancelled.Task = s.caller.Task
 		c.caller = &s.uncancelled
 		c.deadline = now.Add(readTimeout)
+		if step.Large {
+			c.deadline = now.Add(replica.CommitTimeout) // it may wait for the storage
+		}
 		patience = 0 // one attempt
 	case !s.keysDeadline.IsZero() && step.Kind == txn.Pages:
 		// A large collection may need many of these steps, one after the other. So each gets a deadline of

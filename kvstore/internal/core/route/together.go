@@ -36,7 +36,11 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 	if p.Prepare != nil {
 		candidates = p.Prepare(c.caller, candidates)
 	}
-	members := parseMembers(c.caller, candidates)
+	members, outgrown := parseMembers(c.caller, candidates)
+	if len(members) == 0 && p.Grouped {
+		p.failure = outgrown
+		return dst
+	}
 	if len(members) <= 1 && !p.Grouped { // for example, the first request leaves no room for a second
 		p.pace.alone = 1
 		return dst
@@ -87,6 +91,12 @@ func (c *call) setGroup(group *command.Group) {
 		return
 	}
 
+	if group.Large {
+		c.deadline = c.caller.longDeadline(c.start)
+		if c.err = c.limitLarge(m, group.Members[0]); c.err != nil {
+			return
+		}
+	}
 	c.err = nil
 	c.group = group
 	c.plan = group.Plan(group.Keys, nil)
@@ -131,9 +141,10 @@ func (rt *Router) leavesNode(m *clusterkit.Map, request message.Request) bool {
 }
 
 // parseMembers parses the requests that will form a group, its members. It takes as many from the start
-// of requests as fit into a group, and at least one. An invalid request becomes a member that only
-// answers with its error.
-func parseMembers(caller *Caller, requests []message.Request) []*command.Request {
+// of requests as fit into a group. An invalid request becomes a member that only answers with its
+// error. One that exceeds the small limits must run alone, so the members end before it, and outgrown is
+// its error. Only then can there be no member.
+func parseMembers(caller *Caller, requests []message.Request) (_ []*command.Request, outgrown error) {
 	// All members share these two allocations. Most requests have one key.
 	parsed := make([]command.Request, len(requests))
 	firstKeys := make([][]byte, len(requests))
@@ -144,7 +155,11 @@ func parseMembers(caller *Caller, requests []message.Request) []*command.Request
 		request.Database = cmp.Or(request.Database, caller.Database)
 		member := &parsed[i]
 		member.Keys = firstKeys[i : i : i+1]
-		if err := member.Parse(request, caller.Rights); err != nil {
+		err := member.Parse(request, caller.Rights)
+		if command.Outgrown(err) && !request.Large {
+			return members, err
+		}
+		if err != nil {
 			member = command.Refused(member.Label, err)
 		}
 		member.Extends = member.HasScripts
@@ -156,7 +171,7 @@ func parseMembers(caller *Caller, requests []message.Request) []*command.Request
 		}
 		members = append(members, member)
 	}
-	return members
+	return members, nil
 }
 
 // homeFor returns a replica of which this node is the serving primary, or nil if there is none. It

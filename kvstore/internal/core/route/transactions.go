@@ -68,12 +68,19 @@ func (c *call) readOnce(requests *command.Group) ([]command.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(requests.Keys) > manyReadKeys {
+	if requests.Large || len(requests.Keys) > manyReadKeys {
 		c.caller.Task.Leave()
 		defer c.caller.Task.Return()
 	}
+	if requests.Large {
+		endTurn, err := c.takeTurn(c.router.large.executing)
+		if err != nil {
+			return nil, err
+		}
+		defer endTurn()
+	}
 	sender := c.router.newSender(c.caller, home, c.deadline)
-	if !requests.Lone() {
+	if !requests.Lone() && !requests.Large {
 		sender.limitPatience()
 	}
 	answers, err := table.Read(sender, requests)
@@ -98,14 +105,23 @@ func (c *call) transact() error {
 		Deadline: c.deadline.Add(-min(reportTime, time.Until(c.deadline)/8)),
 		Wake:     c.caller.Task.Wake,
 	}
+	if requests.Large {
+		c.caller.Task.Leave()
+		defer c.caller.Task.Return()
+		submission.EndTurn, err = c.takeTurn(c.router.large.executing)
+		if err != nil {
+			return err
+		}
+	}
 	for _, request := range requests.Members {
 		submission.Requests = append(submission.Requests, request.Clone())
 	}
 
 	// A request that has reserved its keys runs alone. With others it would deadlock: their group would
 	// wait for the reservation to end, which happens only when this request has run. And during an
-	// upgrade, nodes of release 0.2.0 cannot take part in a group of several.
-	if table.HasReserved(requests) || c.router.cluster.Map().Protocol < protocol.Groups {
+	// upgrade, nodes of release 0.2.0 cannot take part in a group of several. A large request leaves
+	// no room for others.
+	if requests.Large || table.HasReserved(requests) || c.router.cluster.Map().Protocol < protocol.Groups {
 		c.router.waitlist.StartAlone(submission)
 	} else {
 		c.router.waitlist.Join(submission)

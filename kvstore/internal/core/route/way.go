@@ -66,6 +66,9 @@ func (c *call) attempt() error {
 	case toOldPrimary:
 		return c.forwardToOld()
 	case toPrimary:
+		if c.request.Large {
+			return c.forwardLarge()
+		}
 		return c.forward()
 	case onThisNode:
 		return c.startLocally(c.replica())

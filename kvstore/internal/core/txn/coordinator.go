@@ -142,13 +142,18 @@ func (c *coordinator) transact() error {
 // decide sends the [Decide] step, which runs the requests in the [Home] on the keys that the locks
 // have fetched. It returns the step with its outcome.
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
-	_, local := c.lockedParts()
 	pages := &remotePages{cluster: c.cluster, errChanged: errUnlocked}
-	s := decideStep(pages, id, c.requests, local, locks)
-	s.group = c.group
-	s.failsIfBusy = !c.waitsAtHome()
 	c.evaluations++
-	c.cluster.Do(s)
+	var s *Step
+	if c.requests.Large {
+		s = c.decideLarge(id, remoteKeys(locks, id.Home, pages))
+	} else {
+		_, local := c.lockedParts()
+		s = decideStep(pages, id, c.requests, local, locks)
+		s.group = c.group
+		s.failsIfBusy = !c.waitsAtHome()
+		c.cluster.Do(s)
+	}
 	if pages.failure != nil && s.Err != nil && !s.appended {
 		// Another partition has failed to send pages of a collection. This error names it, so that the
 		// requests that do not need it can start again: see [Group.failIn].
@@ -199,7 +204,7 @@ func (c *coordinator) finish(id ID, locks []*Step, writeSets []writeSet, lazy bo
 			s = writeSets[i]
 		}
 		step := s.finish(id)
-		step.Lazy = lazy
+		step.Lazy = lazy && !step.Large
 		steps = append(steps, step)
 	}
 	c.table.finish(c.cluster, steps)

@@ -17,6 +17,9 @@
 // of a coordinator that has failed. The [Waitlist] of a node joins transactions that want the same
 // keys into one [Group], so that they share these steps.
 //
+// A large request is a transaction even if its keys are in one partition. It has two more steps, because
+// its writes may not fit into one log entry: see large.go.
+//
 // In this package, a lock is always an intent, and has nothing to do with the locks that the store
 // offers to applications. A latch is the mutex of a key in the memory of its primary, which a
 // request holds only while it is evaluated and appended. An epoch is the term of one primary of a

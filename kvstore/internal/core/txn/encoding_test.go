@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 var (
@@ -43,7 +44,7 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 		for _, key := range rapid.SliceOfN(anyKey, 0, 3).Draw(t, "keys") {
 			states = append(states, command.State{Key: key, Depth: command.Depth(rapid.IntRange(0, int(command.Whole)).Draw(t, "depth"))})
 		}
-		kind, budget := Kind(rapid.IntRange(int(Read), int(Forget)).Draw(t, "kind")), rapid.IntRange(0, command.MaxAnswerBytes).Draw(t, "budget")
+		kind, budget := Kind(rapid.IntRange(int(Read), int(Forget)).Draw(t, "kind")), rapid.IntRange(0, limits.Small.Answer).Draw(t, "budget")
 		if kind == Pages {
 			return // it has a form of its own
 		}
@@ -61,7 +62,7 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 			t.Fatalf("%v arrives as %v", sent(s), sent(got))
 		}
 		if kind == Lock || kind == TryLock {
-			s.spareVersions = rapid.IntRange(1, maxKeys).Draw(t, "spare")
+			s.spareVersions = rapid.IntRange(1, limits.Small.Keys).Draw(t, "spare")
 			if got, err := ParseStep(s.Message()); err != nil || !same(sent(got), sent(s)) {
 				t.Fatalf("%v does not arrive: %v", sent(s), err)
 			}

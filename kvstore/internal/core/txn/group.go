@@ -165,13 +165,13 @@ func (g *Group) release() {
 // With several, the error may be the fault of only one, for example of a request that is too large.
 // So they start again as two groups of half the size, until the one at fault is alone. The
 // exception is [api.ErrOutcomeUnknown]: the group may have committed, so the submissions that write
-// get this error, and only the others start again.
+// get this error, and only the others start again. And all get [ErrBehindLarge], which they repeat.
 func (g *Group) Fail(err error) {
 	unknown := errors.Is(err, api.ErrOutcomeUnknown)
 	g.end(func() {
 		var again []*Submission
 		for _, s := range g.Submissions {
-			if len(g.Submissions) == 1 || unknown && s.Writes() {
+			if len(g.Submissions) == 1 || IsBehindLarge(err) || unknown && s.Writes() {
 				s.finish(nil, err)
 			} else {
 				again = append(again, s)

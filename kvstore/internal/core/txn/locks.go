@@ -31,13 +31,13 @@ func (e *lockError) Error() string { return e.err.Error() }
 // chooseLocks decides whether the first attempt locks the keys of the [Home] too, and in which
 // partitions it waits for its locks instead of only trying them.
 func (c *coordinator) chooseLocks() {
-	// The keys of the [Home] need an [Intent] in two cases. First, a script that uses undeclared keys runs
+	// The keys of the [Home] need an [Intent] in three cases. First, a script that uses undeclared keys runs
 	// again when these are locked too. It may compute their names from the values that it reads, so no
 	// value may change between the runs. Second, if several requests write one key, each write needs a
 	// version of its own. A version is a log position, and only a lock can set extra ones aside: see
-	// [Step.SpareEntries].
+	// [Step.SpareEntries]. Third, a large request writes them in several log entries.
 	_, local := split(c.parts, c.table.partition)
-	c.locksHome = c.requests.Extends || c.requests.SpareVersions(local) > 0
+	c.locksHome = c.requests.Extends || c.requests.SpareVersions(local) > 0 || c.requests.Large
 	// Trying all locks at once gains nothing if there is only one. A client with a [reservation] waits for
 	// its locks too, because a failed try would need a second attempt. Taking a lock ends the client's
 	// reservations in that partition, so other writers could change the keys between the two attempts.
@@ -82,7 +82,7 @@ func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 			tried = append(tried, p)
 			continue
 		}
-		s := fetchStep(Lock, id, p, budgetAfter(locks), c.requests)
+		s := fetchStep(Lock, id, p, budgetAfter(locks, c.requests), c.requests)
 		c.cluster.Do(s)
 		if s.Err != nil {
 			return locks, &lockError{partition: s.Partition, err: s.Err}
@@ -117,7 +117,7 @@ func (c *coordinator) awaitPrimaries() error {
 // Lock may use all that are left. Any other error ends the attempts, unless the group is
 // [Group.Patient].
 func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, error) {
-	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks), c.requests)
+	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks, c.requests), c.requests)
 	locks = append(locks, tries...)
 	var failure error
 	busy := 0

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // part is the keys of a transaction that are in one partition. For example, "MSET a 1 b 2 c 3" has
@@ -16,23 +17,11 @@ type part struct {
 	wants []command.State
 }
 
-// maxKeys and maxKeyBytes limit the number of distinct keys of a transaction, and the total size of
-// their names. They make sure that the writes of a [Finish] fit into one log entry. A participant that
-// could not append that entry would keep its keys locked.
-//
-// The writes of the commands need no such help: the evaluation refuses a request that writes too much.
-// But even a refused request, or one that only reads, deletes the expired values that it finds. At worst
-// all its keys have expired, so the deletion of all must fit.
-const (
-	maxKeys     = 10_000
-	maxKeyBytes = api.MaxBatchBytes
-)
-
 // divide returns the keys of the requests as one [part] for each partition, in ascending order of
 // the partitions. It fails if there are too many keys.
 func divide(cluster Cluster, requests *command.Group) ([]part, error) {
 	wants := requests.Wants()
-	if err := checkSize(wants); err != nil {
+	if err := checkSize(wants, requests.Limits()); err != nil {
 		return nil, err
 	}
 
@@ -58,14 +47,19 @@ func divide(cluster Cluster, requests *command.Group) ([]part, error) {
 	return parts, nil
 }
 
-func checkSize(wants []command.State) error {
+// checkSize returns an error if a transaction has too many distinct keys, or their names are too long.
+//
+// These limits make sure that an [Intent] fits into one log entry, and so do the writes of a [Finish] that
+// are not staged. The evaluation refuses a request that writes too much. But even a refused request, or
+// one that only reads, deletes the expired values that it finds, and at worst all its keys have expired.
+func checkSize(wants []command.State, limit *limits.Request) error {
 	size := 0
 	for i := range wants {
 		size += len(wants[i].Key) - 1
 	}
-	if len(wants) > maxKeys || size > maxKeyBytes {
+	if len(wants) > limit.Keys || size > limit.KeyNames {
 		return api.Errorf(api.CodeTooLarge, "commands: the transaction has %d keys with %d bytes of names, at most %d keys and %d bytes are allowed: use smaller transactions",
-			len(wants), size, maxKeys, maxKeyBytes)
+			len(wants), size, limit.Keys, limit.KeyNames)
 	}
 	return nil
 }
@@ -92,6 +86,7 @@ func fetchStep(kind Kind, id ID, p part, budget int, requests *command.Group) *S
 	// With the owner, the step may use keys for which its client has a [reservation], and then ends these
 	// reservations. A Read does that too.
 	s.owner = requests.Owner()
+	s.setLarge(requests.Large)
 	s.spareVersions = requests.SpareVersions(p.wants)
 	return s
 }
@@ -166,8 +161,8 @@ func (s *Step) fetched() (bytes int) {
 
 // budgetAfter returns how many bytes of values a transaction may still fetch, given the steps that
 // have fetched some already.
-func budgetAfter(steps []*Step) int {
-	budget := command.MaxAnswerBytes
+func budgetAfter(steps []*Step, requests *command.Group) int {
+	budget := requests.Limits().Loaded
 	for _, s := range steps {
 		budget -= s.fetched()
 	}

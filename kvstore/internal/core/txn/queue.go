@@ -23,7 +23,12 @@ type Waiter struct {
 
 	// queued is set exactly while the waiter is in the queue of each of its keys.
 	queued bool
+	// behindLarge is set if the last [Table.Enter] has found a key that a large request has locked.
+	behindLarge bool
 }
+
+// BehindLarge reports whether the waiter waits for a key that a large request has locked.
+func (w *Waiter) BehindLarge() bool { return w.behindLarge }
 
 // Free reports whether no key of the partition is locked or reserved. Work that is not a [Step] may
 // then skip [Table.Enter] and its mutex. The caller must hold the latches of its keys, which keeps
@@ -65,6 +70,8 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 		w.Step.fetch.KeepsExpired = t.intentOf(w.Step) != nil
 	}
 	switch {
+	case kind == Finish:
+		w.Step.piece.Key = t.nextPiece(w.Step)
 	case kind == Pause:
 		t.pause(owner)
 	case kind == Reserve:
@@ -91,12 +98,13 @@ func (w *Waiter) describe() (Kind, string) {
 // check returns [ErrOtherEpoch] for a step that this primary cannot judge:
 //   - A local step, such as [Decide], of an attempt that has begun in another epoch. Participants
 //     may have released its locks since.
-//   - An [Inquire] or a [Finish] about a transaction or an intent of a later epoch. This primary
-//     has been replaced, so its table may lack the decision or the intent.
+//   - An [Inquire], a [Stage] or a [Finish] about a transaction or an intent of a later epoch. This
+//     primary has been replaced, so its table may lack the decision or the intent.
 func (t *Table) check(kind Kind, s *Step) error {
 	switch {
 	case kind.Local() && s.id.Epoch != t.epoch,
 		kind == Inquire && s.id.Epoch > t.epoch,
+		kind == Stage && s.position.Epoch > t.epoch,
 		kind == Finish && s.position.Epoch > t.epoch:
 		return ErrOtherEpoch
 	default:
@@ -116,8 +124,10 @@ func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
 	if willHold && t.intentOf(w.Step) != nil {
 		return false // a repeated step must not wait for its own intent
 	}
+	w.behindLarge = false
 	for _, key := range w.Plan.Keys {
-		if t.locked[string(key)] != nil {
+		if held := t.locked[string(key)]; held != nil {
+			w.behindLarge = held.Large
 			return true
 		}
 		r, reserved := t.reserved[string(key)]

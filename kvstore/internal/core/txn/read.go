@@ -31,6 +31,7 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	}
 	pages := &remotePages{cluster: cluster, errChanged: ErrChanged}
 	decide := decideStep(pages, ID{Home: t.partition, Epoch: t.epoch}, requests, local, reads)
+	decide.setLarge(requests.Large)
 	cluster.Do(decide)
 	if !decide.answered {
 		return nil, decide.Err
@@ -42,8 +43,9 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	// A read has writes only if a value has expired since it was fetched: the commands saw it as absent,
 	// and want it deleted. No client may learn that before the key's partition has logged the deletion, or
 	// a later primary whose clock is behind could show the value again. Without a lock, the [Home] cannot
-	// write to that partition, so the read fails.
-	if len(decide.writeSets) > 0 {
+	// write to that partition, so the read fails. A large read leaves even the home's deletions to a
+	// transaction: see [Table.completeDecide].
+	if len(decide.writeSets) > 0 || decide.withdrawn {
 		return nil, ErrChanged
 	}
 	if len(changed) > 0 {
@@ -56,10 +58,10 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 // the bytes that a transaction may fetch. A partition whose values are larger is asked again, with
 // all the bytes that the others have not used.
 func fetchForRead(cluster Cluster, parts []part, requests *command.Group) ([]*Step, error) {
-	reads := fetchAtOnce(cluster, Read, ID{}, parts, command.MaxAnswerBytes, requests)
+	reads := fetchAtOnce(cluster, Read, ID{}, parts, requests.Limits().Loaded, requests)
 	for i, s := range reads {
 		if s.Err == nil && s.skipped() {
-			reads[i] = fetchStep(Read, ID{}, parts[i], budgetAfter(reads)+s.fetched(), requests)
+			reads[i] = fetchStep(Read, ID{}, parts[i], budgetAfter(reads, requests)+s.fetched(), requests)
 			cluster.Do(reads[i])
 		}
 		if err := reads[i].Err; err != nil {
@@ -78,6 +80,7 @@ func changedKeys(cluster Cluster, before []*Step) (map[string]bool, error) {
 			states[k] = command.State{Key: s.fetch.States[k].Key, Depth: command.Metadata}
 		}
 		after[i] = newStep(Read, s.Partition, ID{}, states, 0, nil)
+		after[i].setLarge(s.Large)
 	}
 	cluster.Do(after...)
 

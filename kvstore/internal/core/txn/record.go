@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -19,8 +20,11 @@ import (
 // that is not in use. So a primary overwrites the same few keys again and again, and most records
 // are replaced in memory before they would be written to the storage. The values are:
 //
-//	intent   = ID | list of keys
-//	decision = ID | list of (partition | log position of the intent | effects)
+//	intent   = ID | list of keys [ | 1, for a large request ]
+//	decision = ID | list of (partition | log position of the intent | effects) [ | size of a piece ... ]
+//
+// The decision of a large request has no effects, because these are staged: see [PieceSpace]. It has
+// the size of the largest piece for each item of its list instead.
 //
 // Slot 0 of DecisionSpace has no decision, but an empty value. When a primary deletes decisions, it
 // keeps the log position of the newest decision as the version of that value. [Between] needs this
@@ -78,6 +82,8 @@ type Intent struct {
 	// Keys are the names that clients use, without the byte for the database. So the intent locks
 	// each name in all databases.
 	Keys [][]byte
+	// Large is set for a large request, which may keep the keys locked for seconds.
+	Large bool
 }
 
 func (i *Intent) encode() []byte {
@@ -86,6 +92,9 @@ func (i *Intent) encode() []byte {
 	b = binary.AppendUvarint(b, uint64(len(i.Keys)))
 	for _, key := range i.Keys {
 		b = message.AppendBytes(b, key)
+	}
+	if i.Large {
+		b = append(b, 1)
 	}
 	return b
 }
@@ -97,6 +106,7 @@ func DecodeIntent(b []byte) (Intent, error) {
 	for range d.Count() {
 		i.Keys = append(i.Keys, d.Bytes())
 	}
+	i.Large = d.More() && d.Byte() != 0
 	return i, d.End()
 }
 
@@ -107,6 +117,9 @@ type writeSet struct {
 	// intent identifies the intent, by its position in the log of the partition that stores it.
 	intent  partition.Position
 	effects []effect.Effect
+	// pieceBytes is positive if the writes are not in effects, but staged in the partition of the intent.
+	// It is the size of their largest piece.
+	pieceBytes int
 }
 
 // isFor reports whether these are the writes for the intent at a position in the log of a
@@ -121,6 +134,26 @@ func indexOfWriteSet(writeSets []writeSet, partitionID uint32, intent partition.
 	return slices.IndexFunc(writeSets, func(s writeSet) bool { return s.isFor(partitionID, intent) })
 }
 
+// sortWrites divides the writes of a transaction's commands. Those to the keys in remote, which are
+// locked, get their versions, and form one [writeSet] for each intent. The others are in the [Home].
+func sortWrites(all []effect.Effect, remote map[string]*command.Remote) (local []effect.Effect, writeSets []writeSet) {
+	for _, e := range all {
+		key := remote[string(command.NameOf(e.Key))]
+		if key == nil {
+			local = append(local, e)
+			continue
+		}
+		i := indexOfWriteSet(writeSets, key.Partition, key.Version)
+		if i < 0 {
+			i = len(writeSets)
+			writeSets = append(writeSets, writeSet{partition: key.Partition, intent: key.Version})
+		}
+		e.Version = e.VersionIn(key.Version)
+		writeSets[i].effects = append(writeSets[i].effects, e)
+	}
+	return local, writeSets
+}
+
 func encodeDecision(id ID, writeSets []writeSet) []byte {
 	b := make([]byte, 0, 64)
 	b = appendID(b, id)
@@ -129,6 +162,11 @@ func encodeDecision(id ID, writeSets []writeSet) []byte {
 		b = binary.AppendUvarint(b, uint64(s.partition))
 		b = appendPosition(b, s.intent)
 		b = appendEffects(b, s.effects)
+	}
+	for _, s := range writeSets {
+		if s.pieceBytes > 0 { // that is so for all or none
+			b = binary.AppendUvarint(b, uint64(s.pieceBytes))
+		}
 	}
 	return b
 }
@@ -142,6 +180,11 @@ func decodeDecision(b []byte) (id ID, writeSets []writeSet, err error) {
 		entry, entryErr := effect.Decode(d.Bytes())
 		err = errors.Join(err, entryErr)
 		writeSets = append(writeSets, writeSet{partition: partitionID, intent: intent, effects: entry.Effects})
+	}
+	if d.More() {
+		for i := range writeSets {
+			writeSets[i].pieceBytes = int(d.Unsigned())
+		}
 	}
 	return id, writeSets, errors.Join(err, d.End())
 }

@@ -108,13 +108,15 @@ func (s writeSet) finish(id ID) *Step {
 	step := newStep(Finish, s.partition, id, nil, 0, nil)
 	step.position = s.intent
 	step.effects = s.effects
+	step.Large = s.pieceBytes > 0
+	step.pieceBytes = s.pieceBytes
 	return step
 }
 
-// finish executes steps. For each [Finish] that succeeds, it removes the [writeSet] from its
+// finish executes steps, and repeats a [Finish] while staged writes remain. For each [Finish] that succeeds, it removes the [writeSet] from its
 // decision, because the partition has now committed these writes.
 func (t *Table) finish(cluster Cluster, steps []*Step) {
-	cluster.Do(steps...)
+	doPaced(cluster, steps, nextFinish)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, step := range steps {
@@ -139,12 +141,20 @@ func (t *Table) decisionOf(id ID) *decision {
 }
 
 // Stuck returns the number of intents that this primary has had for more than a second. A
-// transaction normally takes far less, so they suggest that a home is unavailable.
+// transaction normally takes far less, so they suggest that a home is unavailable. The intent of a
+// large request counts only after [LargeTimeout].
 func (t *Table) Stuck() (intents int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, i := range t.intents {
-		if i != nil && i.knownSince+uint64(time.Second/TickEvery) < t.ticks {
+		if i == nil {
+			continue
+		}
+		usual := time.Second
+		if i.Large {
+			usual = LargeTimeout
+		}
+		if i.knownSince+uint64(usual/TickEvery) < t.ticks {
 			intents++
 		}
 	}

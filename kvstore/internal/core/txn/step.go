@@ -14,7 +14,7 @@ type Kind uint8
 // as a client's request on the keys of one partition.
 const noStep Kind = 0
 
-// The kinds of steps. The numbers of those up to [Pages] are sent to other nodes, so they must not
+// The kinds of steps. The numbers of those up to [Stage] are sent to other nodes, so they must not
 // change. These steps are also safe to repeat, for example when an answer is lost.
 const (
 	// Read returns the state of some keys, as soon as no transaction has them locked. It locks
@@ -27,6 +27,7 @@ const (
 	TryLock
 	// Finish deletes an intent, which unlocks its keys. If the transaction has committed, the same
 	// log entry applies its writes to these keys. If the intent is gone already, Finish does nothing.
+	// If the writes are staged, each Finish applies one piece of them, and the last deletes the intent.
 	Finish
 	// Inquire asks the [Home] of a transaction whether one of its intents may be deleted without any
 	// writes. A partition sends it when it has waited too long for the Finish.
@@ -44,11 +45,16 @@ const (
 	// Pages fetches pages of a large collection, such as a hash, of which a Read or a Lock has
 	// fetched only the head: see [remotePages].
 	Pages
+	// Stage stores one piece of the writes of a large request beside its intent: see [PieceSpace].
+	Stage
 
 	// The [Home] sends the next kinds only to itself, and never repeats them: see [Kind.Local].
 
 	// Await waits until the partition is no longer paused, so that a new transaction can begin.
 	Await
+	// Evaluate runs the commands of a large request, and appends nothing. Its writes are then staged,
+	// and its Decide only appends the decision.
+	Evaluate
 	// Decide runs the commands of the clients, on the [Home]'s own keys and those that earlier steps
 	// have fetched. It appends the writes to the home's keys and the [decision] as one log entry,
 	// whose commit is the commit of the transaction.
@@ -81,8 +87,9 @@ var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the 
 // the same value.
 //
 // Invariants:
-//   - The work of Plan is a [command.Group] for [Decide], a [command.PageFetch] for [Pages], and
-//     otherwise a [command.Fetch], which may have no keys.
+//   - The work of Plan is a [command.Group] or a [command.Commit] for [Decide], a [command.Draft] for
+//     [Evaluate], a [command.PageFetch] for [Pages], a [command.Piece] for [Finish], and otherwise a
+//     [command.Fetch], which may have no keys.
 //   - The fields of the answer are valid only after [Step.Answered], and only if Err is nil.
 //   - A step that is not [Kind.Local] may be executed twice, and has its effects at most once.
 type Step struct {
@@ -95,6 +102,9 @@ type Step struct {
 	// primary may then delay its log entry for a moment, so that it shares a disk write with later
 	// entries.
 	Lazy bool
+	// Large is set if the step belongs to a large request, and so may take long. In a [Finish], it says
+	// that the request has committed, and that its writes to the keys of the intent are staged.
+	Large bool
 	// DayOffset is part of the answer: the [command.Time.DayOffset] of the primary that has the keys.
 	// The [Home] needs it to convert their expiry to and from dates, as for PEXPIRETIME. It is nil if
 	// the step has no keys, or if the cluster may have nodes of release 0.2.0, which cannot read it.
@@ -109,24 +119,32 @@ type Step struct {
 	// that client's reservations. In [Pause], [Drain] and [Resume], it is the name of the pause.
 	owner string
 	// fetch has the keys that the step reads, and receives their values, versions and expiry. It is
-	// the work of Plan, except in a [Decide] or a [Pages].
+	// the work of Plan in most kinds of steps.
 	fetch command.Fetch
 	// spareVersions is the number of log entries that a [Lock] or [TryLock] appends before its
 	// intent, only to get more versions for the keys: see [Step.SpareEntries].
 	spareVersions int
 	// position has a meaning that depends on the kind:
-	//   - In the answer to [Lock] and [TryLock], it is the log position of the intent. [Finish] and
-	//     [Inquire] name the intent by it.
+	//   - In the answer to [Lock] and [TryLock], it is the log position of the intent. [Stage], [Finish]
+	//     and [Inquire] name the intent by it.
 	//   - In the answer to [Drain], it is no log position, but the number that identifies the pause:
 	//     see [pause.serial]. [Resume] sends it back.
 	//   - In the answer to [Resume], it is the log position of the partition's newest [decision].
 	position partition.Position
-	// effects are the writes that a [Finish] applies.
+	// effects are the writes that a [Finish] applies, or that a [Stage] stores.
 	effects []effect.Effect
+	// pieceIndex is the number of the piece that a [Stage] stores, from 0. pieceBytes is about how much
+	// the step adds to a log, if it stores or applies a piece.
+	pieceIndex, pieceBytes int
+	// piece receives the next staged writes of the intent that a [Finish] names.
+	piece command.Piece
+	// hasMore is the answer to a [Finish]: staged writes remain, so the intent does too.
+	hasMore bool
 	// pages says which pages a step of the kind [Pages] asks for, and receives them.
 	pages *command.PageFetch
 	// confirmed is the answer to [Inquire]: the intent may be deleted. It is also the answer to [Resume]:
-	// the partition has stayed paused ever since the [Drain].
+	// the partition has stayed paused ever since the [Drain]. And it is the answer to [Stage]: the piece is
+	// stored.
 	confirmed bool
 
 	// slots are the numbers in the keys of the intents or decisions that the step writes or deletes:
@@ -143,6 +161,7 @@ type Step struct {
 	// The remaining fields are the outcome of a [Decide].
 
 	// writeSets are the writes to the fetched keys, one set for each intent whose keys are written.
+	// For a large request, the coordinator sets them beforehand.
 	writeSets []writeSet
 	// appended is set if the [Home] has appended the entry with the decision. That entry may be
 	// committed even if the step fails, and the transaction with it.
@@ -150,7 +169,7 @@ type Step struct {
 	// answered is set if the step has succeeded: its entry, if it has one, is committed.
 	answered bool
 	// withdrawn is set if the [Home] has dropped all writes, because the caller of one of the requests
-	// had given up: see [Group.seal].
+	// had given up: see [Group.seal]. That also happens to the deletions of a large read.
 	withdrawn bool
 	// answers has the result of each request, if answered is set.
 	answers []command.Answer
@@ -167,12 +186,20 @@ func newStep(kind Kind, partitionID uint32, id ID, states []command.State, budge
 		fetch:     command.Fetch{States: states, Budget: budget},
 	}
 	s.Plan = s.fetch.Plan()
+	if kind == Finish {
+		s.Plan = s.piece.Plan()
+	}
 	if needs != nil {
 		s.Plan.Writes = true
 		s.Plan.Adds = needs.Adds
 		s.Plan.Rewrites = needs.Rewrites
 	}
 	return s
+}
+
+func (s *Step) setLarge(large bool) {
+	s.Large = large
+	s.fetch.Large = large
 }
 
 // SpareEntries returns how many spare entries the primary must append to its log before the entry

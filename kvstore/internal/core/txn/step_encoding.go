@@ -3,12 +3,14 @@ package txn
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -40,8 +42,12 @@ func (s *Step) Message() message.Request {
 	}
 	// Nodes of release 0.2.0 cannot read this field. It is 0 while the cluster has such nodes,
 	// because each transaction then has only one request.
-	if s.spareVersions > 0 {
+	if s.spareVersions > 0 || s.Large {
 		b = binary.AppendUvarint(b, uint64(s.spareVersions))
+	}
+	// Only the steps of a large request have this field, and so it also marks them.
+	if s.Large {
+		b = binary.AppendUvarint(b, uint64(s.pieceIndex))
 	}
 	return stepRequest(b)
 }
@@ -67,7 +73,7 @@ func ParseStep(r message.Request) (*Step, error) {
 	id := readID(&d)
 	partitionID := uint32(d.Unsigned())
 	at := readPosition(&d)
-	budget := int(min(d.Unsigned(), command.MaxAnswerBytes))
+	budget := int(min(d.Unsigned(), uint64(limits.Large.Loaded)))
 	owner := d.Bytes()
 	entry, err := effect.Decode(d.Bytes())
 	states := make([]command.State, d.Count())
@@ -79,8 +85,13 @@ func ParseStep(r message.Request) (*Step, error) {
 	if d.More() {
 		spare = d.Unsigned()
 	}
+	large := d.More()
+	var pieceIndex uint64
+	if large {
+		pieceIndex = d.Unsigned()
+	}
 	locks := kind == Lock || kind == TryLock
-	invalid := kind == noStep || kind.Local() || spare > maxKeys || spare > 0 && !locks || !onlyClientKeys(states, entry.Effects)
+	invalid := kind == noStep || kind.Local() || spare > uint64(limits.Small.Keys) || spare > 0 && !locks || !onlyClientKeys(states, entry.Effects)
 	if errors.Join(err, d.End()) != nil || invalid {
 		return nil, errInvalidStep
 	}
@@ -89,6 +100,8 @@ func ParseStep(r message.Request) (*Step, error) {
 	s.Plan.Adds = adds
 	s.Plan.Rewrites = rewrites
 	s.spareVersions = int(spare)
+	s.setLarge(large)
+	s.pieceIndex = int(min(pieceIndex, math.MaxInt32))
 	s.position = at
 	s.owner = string(owner)
 	s.effects = entry.Effects
@@ -126,11 +139,14 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 		s.answers = x.Answers()
 		return nil, nil
 	}
+	if s.Kind == Evaluate {
+		return nil, nil
+	}
 	if s.Kind == Pages {
 		return []message.Reply{message.Value(s.appendPagesAnswer(nil))}, nil
 	}
 	b := make([]byte, 0, 32+32*len(s.fetch.States)+s.fetched())
-	b = append(b, flag(s.confirmed))
+	b = append(b, flag(*s.verdict()))
 	b = appendPosition(b, s.position)
 	for i := range s.fetch.States {
 		if s.fetch.States[i].Depth != command.Blind {
@@ -147,7 +163,7 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 // [Step.Answer] has made, or the error with which the step has failed.
 func (s *Step) Answered(replies []message.Reply, err error) {
 	s.Err = err
-	if err != nil || s.Kind == Decide {
+	if err != nil || s.Kind == Decide || s.Kind == Evaluate {
 		return
 	}
 	d := message.NewDecoder(replies[0].Bytes)
@@ -162,7 +178,7 @@ func (s *Step) Answered(replies []message.Reply, err error) {
 }
 
 func (s *Step) readAnswer(d *message.Decoder) {
-	s.confirmed = d.Byte() != 0
+	*s.verdict() = d.Byte() != 0
 	s.position = readPosition(d)
 	for i := range s.fetch.States {
 		if s.fetch.States[i].Depth != command.Blind {
@@ -173,6 +189,14 @@ func (s *Step) readAnswer(d *message.Decoder) {
 	if d.More() {
 		s.DayOffset = new(d.Signed())
 	}
+}
+
+// verdict returns the field that the first byte of the step's answer stands for.
+func (s *Step) verdict() *bool {
+	if s.Kind == Finish {
+		return &s.hasMore
+	}
+	return &s.confirmed
 }
 
 // appendState appends what a step has fetched of one key.

@@ -22,6 +22,9 @@ type Submission struct {
 	Deadline time.Time
 	// Wake is called when [Waitlist.Result] has the result. It must not block.
 	Wake func()
+	// EndTurn is set for a large request, which holds a turn. The task that coordinates its group calls
+	// it when the transaction has ended, which is after the result.
+	EndTurn func()
 
 	// keys has a hash of each key of the requests. Two keys with the same hash only cause a needless
 	// wait.

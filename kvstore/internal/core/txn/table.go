@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -40,6 +39,8 @@ type Table struct {
 	// lastStepLSN is the LSN of the last entry that a step has appended. Once that is committed, no
 	// failover can undo an intent or a decision that the table shows.
 	lastStepLSN uint64
+	// lastPieceLSN is the LSN of the last entry that has applied the last piece of a large request.
+	lastPieceLSN uint64
 
 	// The next fields are about the keys of this partition.
 
@@ -81,6 +82,9 @@ type intent struct {
 	position partition.Position
 	// knownSince is the value of [Table.ticks] when this primary has appended or loaded the intent.
 	knownSince uint64
+	// staged is the number of pieces that a large request has stored beside the intent. The first applied
+	// of them have been applied, and deleted.
+	staged, applied int
 }
 
 // decision is the record with which a [Home] commits a transaction. It has the writes to all locked
@@ -108,7 +112,8 @@ func (d *decision) finished() bool { return d != nil && len(d.writeSets) == 0 }
 func (d *decision) unfinished() bool { return d != nil && len(d.writeSets) > 0 }
 
 // NewTable returns the empty table of a primary that has begun to serve in an epoch. The caller
-// passes all committed intents and decisions to [Table.Load] before it uses the table.
+// passes the committed values of each of [Spaces] to [Table.Load], in that order, before it uses the
+// table.
 func NewTable(partitionID uint32, epoch uint64) *Table {
 	return &Table{
 		partition: partitionID,
@@ -125,8 +130,11 @@ func NewTable(partitionID uint32, epoch uint64) *Table {
 // Epoch returns the epoch for which the table is valid.
 func (t *Table) Epoch() uint64 { return t.epoch }
 
-// Load adds a stored intent or decision to a new table. key and value are from [IntentSpace] or
-// [DecisionSpace]. at is the version of the value, which is the log position at which it was
+// Spaces are the key spaces in which transactions store their records.
+var Spaces = []byte{IntentSpace, DecisionSpace, PieceSpace}
+
+// Load adds a stored intent, decision or piece to a new table. key and value are from one of
+// [Spaces]. at is the version of the value, which is the log position at which it was
 // written.
 func (t *Table) Load(key, value []byte, at partition.Position) error {
 	if err := t.load(key, value, at); err != nil {
@@ -136,6 +144,9 @@ func (t *Table) Load(key, value []byte, at partition.Position) error {
 }
 
 func (t *Table) load(key, value []byte, at partition.Position) error {
+	if key[0] == PieceSpace {
+		return t.loadPiece(key)
+	}
 	slot, err := slotOf(key)
 	if err != nil {
 		return err
@@ -174,6 +185,8 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 	switch s.Kind {
 	case Lock, TryLock:
 		t.addIntent(s, x, logEnd)
+	case Stage:
+		t.addPiece(s, x)
 	case Finish:
 		t.removeIntent(s, x)
 	case Inquire:
@@ -188,11 +201,7 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 		s.confirmed = t.resume(s.owner, s.position)
 		s.position = t.lastDecision
 	case Decide:
-		s.withdrawn = s.group != nil && !s.group.seal()
-		if s.withdrawn {
-			x.SetEffects(nil)
-		}
-		x.SetEffects(t.decisionEffects(s, x.Effects()))
+		t.completeDecide(s, x)
 	case Forget:
 		x.SetEffects(t.forgetEffects(s))
 	default:
@@ -219,44 +228,57 @@ func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 			x.Effects()[i].Version = partition.Position{Epoch: t.epoch, LSN: logEnd + 1}
 		}
 	}
-	record := Intent{ID: s.id, Keys: s.Plan.Keys}
+	record := Intent{ID: s.id, Keys: s.Plan.Keys, Large: s.Large}
 	set := effect.Effect{Kind: effect.Set, Key: recordKey(IntentSpace, slot), Value: record.encode()}
 	x.SetEffects(append(x.Effects(), set))
 }
 
 // removeIntent gives a [Finish] its effects: the writes of the transaction, and the deletion of the
 // intent. If the intent is gone, an earlier Finish has done both, and this one writes nothing.
+//
+// If the writes are staged, it applies only their next piece, and deletes the intent with the last one.
 func (t *Table) removeIntent(s *Step, x *execute.Execution) {
-	slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.position == s.position })
+	s.hasMore = false
+	slot := t.slotAt(s.position)
 	if slot < 0 {
 		x.After = t.lastStepLSN // an earlier Finish may not be committed yet
 		return
 	}
 	s.slots = []uint32{uint32(slot)}
-	deletion := effect.Effect{Kind: effect.Delete, Key: recordKey(IntentSpace, uint32(slot))}
-	x.SetEffects(append(slices.Clip(s.effects), deletion))
+	effects := t.pieceEffects(s, slot)
+	if !s.hasMore {
+		deletion := effect.Effect{Kind: effect.Delete, Key: recordKey(IntentSpace, uint32(slot))}
+		effects = append(effects, deletion)
+	}
+	x.SetEffects(effects)
 }
 
-// decisionEffects returns what a [Decide] appends to the log of the [Home]. all are the writes of the
-// commands. Those to keys without an intent, which are in the home, stay as they are. Those to
-// locked keys are sorted into s.writeSets, and replaced by one effect that stores them as the
-// [decision].
-func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Effect) {
-	s.writeSets = nil
-	for _, e := range all {
-		remote := s.remote[string(command.NameOf(e.Key))]
-		if remote == nil {
-			local = append(local, e)
-			continue
-		}
-		i := indexOfWriteSet(s.writeSets, remote.Partition, remote.Version)
-		if i < 0 {
-			i = len(s.writeSets)
-			s.writeSets = append(s.writeSets, writeSet{partition: remote.Partition, intent: remote.Version})
-		}
-		e.Version = e.VersionIn(remote.Version)
-		s.writeSets[i].effects = append(s.writeSets[i].effects, e)
+// slotAt returns the slot of the intent with a log position, or -1 if that intent is gone.
+func (t *Table) slotAt(at partition.Position) int {
+	return slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.position == at })
+}
+
+// completeDecide gives a [Decide] its effects: the writes to keys that are not locked, and the decision.
+func (t *Table) completeDecide(s *Step, x *execute.Execution) {
+	// A large read may find more expired values than one entry can delete. It then deletes none, and is
+	// repeated as a transaction.
+	largeReadDeletes := s.group == nil && s.Large && len(x.Effects()) > 0
+	s.withdrawn = largeReadDeletes || s.group != nil && !s.group.seal()
+	if s.withdrawn {
+		s.writeSets = nil
+		x.SetEffects(nil)
+		return
 	}
+	local := x.Effects()
+	if !s.Large {
+		local, s.writeSets = sortWrites(local, s.remote)
+	}
+	x.SetEffects(t.addDecision(s, local))
+}
+
+// addDecision adds the effect that stores s.writeSets as the [decision] to the other effects of a
+// [Decide].
+func (t *Table) addDecision(s *Step, local []effect.Effect) []effect.Effect {
 	// Without writes to locked keys, no decision is needed. A Decide from [Table.Read] gets none either,
 	// and is recognized by an ID that is not running. It has no locks, so it must not write to other
 	// partitions, not even to delete an expired value. Read then sees s.writeSets, and fails with
@@ -308,9 +330,18 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 				keys[i] = bytes.Clone(key)
 			}
 			s.position = at
-			t.lock(slot, Intent{ID: s.id, Keys: keys}, at)
+			t.lock(slot, Intent{ID: s.id, Keys: keys, Large: s.Large}, at)
+		case Stage:
+			t.intents[slot].staged++
 		case Finish:
-			if len(s.effects) > 0 {
+			if s.hasMore {
+				t.intents[slot].applied++
+				break
+			}
+			if t.intents[slot].appliesPieces(s) {
+				t.lastPieceLSN = at.LSN
+			}
+			if len(s.effects) > 0 || t.lastPieceLSN == at.LSN {
 				// A read may normally ignore uncommitted writes. But these belong to a transaction that has
 				// committed in its [Home], so reads must see them, and wait for this entry.
 				p.Placed(at.LSN)

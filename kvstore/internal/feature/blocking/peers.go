@@ -13,7 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -33,7 +32,7 @@ const (
 	takeTime = 2*requestTime + turnTime + time.Second
 	// maxMessage limits the size of a call and of its answer, in bytes. It is more than the keys of a
 	// command or a popped element take in JSON.
-	maxMessage = 2 * command.MaxRequestBytes
+	maxMessage = 6 << 20
 )
 
 // takeQuestion asks the primary of a key to pop from it for a waiter. See [Service.takeElement].

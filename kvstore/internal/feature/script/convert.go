@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -106,7 +107,7 @@ type answer struct {
 }
 
 var errAnswer = command.ScriptError("ERR the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items, in %d levels",
-	api.MaxAnswerBytes, message.MaxItems, message.MaxDepth)
+	api.MaxAnswerBytes, limits.Small.Items, message.MaxDepth)
 
 func (a *answer) text(kind message.Kind, text string) message.Reply {
 	a.bytes -= len(text)

@@ -144,8 +144,8 @@ func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
 			return failure("ERR Lua redis lib command arguments must be strings or integers")
 		}
 		size += len(text)
-		if size > command.MaxRequestBytes {
-			in.Abort(command.ScriptError("ERR the script calls a command with more than %d bytes, and has written nothing", command.MaxRequestBytes))
+		if size > in.script.Limits().Arguments {
+			in.Abort(command.ScriptError("ERR the script calls a command with more than %d bytes, and has written nothing", in.script.Limits().Arguments))
 		}
 		args[i] = []byte(text)
 	}

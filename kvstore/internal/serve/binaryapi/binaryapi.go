@@ -107,6 +107,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		counted: s.conns.Add(conn),
 	}
 	defer c.counted.Remove()
+	if ofNode {
+		c.served.AcceptLarge()
+	}
 	c.counted.SetBusy()
 
 	cancelGoodbye := context.AfterFunc(welcome, c.served.Goodbye)

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -21,6 +22,9 @@ const (
 	taskBytes   = 16 << 10
 	// noPartition has the budget for requests without a key.
 	noPartition = -1
+	// largePartition has the budget for large requests and their steps, so that they leave room for the
+	// other requests of their partitions.
+	largePartition = -2
 )
 
 var (
@@ -45,6 +49,7 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 		Timeout:   rest.WithoutMargin(r.Timeout),
 		Rights:    c.session,
 		Forwarded: c.ofNode,
+		Relayed:   c.ofNode,
 	}
 	if r.NoForward {
 		caller.Elsewhere = route.Refuse
@@ -52,6 +57,10 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	replies, err := c.run(caller, r)
 	if err == nil && mustDrop(r, replies) {
 		err = errCongested
+	}
+	if r.Large {
+		t.Leave() // to encode a million items
+		defer t.Return()
 	}
 	r.Answer(t, replies, err)
 }
@@ -77,7 +86,10 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 	}()
 	size := taskBytes + r.Size
 	part := noPartition
-	if len(r.Commands) > 0 && len(r.Commands[0]) > 1 {
+	switch {
+	case r.Size > limits.Small.Arguments:
+		part = largePartition
+	case len(r.Commands) > 0 && len(r.Commands[0]) > 1:
 		part, _ = s.core.Router.Partition(r.Commands[0][1]) // the router reports the error
 	}
 	if !s.budget.take(part, size) {

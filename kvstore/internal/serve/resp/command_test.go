@@ -9,8 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // Each line contains a command and its response. The commands are executed in
@@ -399,7 +398,7 @@ func TestErrorsOfTheStore(t *testing.T) {
 func TestMemoryOfTransactions(t *testing.T) {
 	server, addr := serve(t, polledConns, newStore(), nil)
 	c := dial(t, addr)
-	const size, tooLarge = command.MaxRequestBytes / 3, "-" + string(errTransactionSize)
+	const size, tooLarge = limits.Small.Arguments / 3, "-" + string(errTransactionSize)
 	c.want("MULTI", "+OK")
 	for range 3 {
 		c.want("ECHO "+strings.Repeat("x", size), "+QUEUED")
@@ -409,7 +408,7 @@ func TestMemoryOfTransactions(t *testing.T) {
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
 	c.want("MULTI", "+OK")
-	c.want("DEL"+strings.Repeat(" k", message.MaxItems-4), "+QUEUED")
+	c.want("DEL"+strings.Repeat(" k", limits.Small.Items-4), "+QUEUED")
 	c.want("PING", "+QUEUED")
 	c.want("PING", tooLarge)
 	c.want("DISCARD", "+OK")

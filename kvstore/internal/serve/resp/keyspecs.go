@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -50,7 +51,7 @@ func (c *client) keysOf(a args) (reply, error) {
 		return reply{}, refusal("ERR The command has no key arguments")
 	case !cmd.Takes(len(a)):
 		return reply{}, refusal("ERR Invalid number of arguments specified for command")
-	case len(a) > message.MaxItems:
+	case len(a) > limits.Small.Items:
 		return reply{}, errTooLarge
 	}
 	return message.List(valuesOf(slices.Collect(cmd.KeysOf(a)))...), nil

@@ -271,7 +271,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	raw, start := s.loops.Take(conn)
 	c.conn = newSocket(c, raw, port.Secure)
 	c.in = input.NewReader(c.conn, input.MaxCommand)
-	c.caller = route.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
+	c.caller = route.Caller{Context: s.ctx, Timeout: s.opts.Timeout, Patient: true}
 	c.redirected.Wake = c.conn.interrupt
 	c.logOut()
 	if s.conns.MakeRoom() {

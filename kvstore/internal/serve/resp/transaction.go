@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -55,7 +56,7 @@ func (c *client) enqueue(cmd *row, a args) error {
 	switch {
 	case cmd.lists(), cmd.traits&subscribes != 0:
 		return refusal(fmt.Sprintf(command.Unsupported+"'%s' is not supported in a transaction", cmd.Name))
-	case t.bytes+sizeOf(a[1:]) > command.MaxRequestBytes || len(t.commands)+t.args+len(a) >= message.MaxItems:
+	case t.bytes+sizeOf(a[1:]) > limits.Large.Arguments || len(t.commands)+t.args+len(a) >= limits.Large.Items:
 		return errTransactionSize
 	}
 	if cmd.traits&publishes != 0 {

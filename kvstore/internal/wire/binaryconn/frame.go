@@ -21,6 +21,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // kind is the type of a frame. Package protocol says how to add one.
@@ -57,9 +59,11 @@ const (
 	headerBytes = 1 + 8 + 4
 	frameBytes  = 32 << 10
 	// The limits of messages are above those of requests and replies, which give better errors.
-	maxRequestBytes = 4 << 20
-	maxAnswerBytes  = 20 << 20
-	writeTimeout    = 30 * time.Second
+	// Only a node may send a request above maxRequestBytes: see [Served.AcceptLarge].
+	maxRequestBytes      = 4 << 20
+	maxLargeRequestBytes = 3 * limits.MaxData / 2
+	maxAnswerBytes       = 3 * limits.MaxData
+	writeTimeout         = 30 * time.Second
 )
 
 var le = binary.LittleEndian

@@ -38,13 +38,19 @@ type Handler interface {
 type Served struct {
 	out     writer
 	writers sync.WaitGroup
+	// maxRequest is the size of the largest request.
+	maxRequest int
 }
 
 // NewServed returns the node's end of a connection from [Accept]. unsent counts the bytes of the
 // answers that wait to be sent. All connections of a node share it.
 func NewServed(conn net.Conn, unsent *atomic.Int64) *Served {
-	return &Served{out: writer{conn: conn, total: unsent}}
+	return &Served{out: writer{conn: conn, total: unsent}, maxRequest: maxRequestBytes}
 }
+
+// AcceptLarge lets the client send large requests: see package limits. It is for other nodes, which send
+// only a few at a time. It must be called before [Served.Serve].
+func (s *Served) AcceptLarge() { s.maxRequest = maxLargeRequestBytes }
 
 // Incoming is a request that has arrived on a connection.
 type Incoming struct {
@@ -123,7 +129,7 @@ func (s *Served) Serve(h Handler) error {
 
 // receive starts a task for each request. It runs a round whenever it would have to wait for the client.
 func (s *Served) receive(h Handler, tasks *task.Scheduler) error {
-	in := reader{Reader: bufio.NewReaderSize(s.out.conn, frameBytes+headerBytes), limit: maxRequestBytes}
+	in := reader{Reader: bufio.NewReaderSize(s.out.conn, frameBytes+headerBytes), limit: s.maxRequest}
 	var round task.Round
 	begun := 0   // frames since the last round
 	idle := true // no request since the last ping

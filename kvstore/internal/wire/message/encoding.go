@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // Numbers are varints. Bytes and lists begin with their length.
@@ -15,10 +16,6 @@ import (
 //	command = list of bytes
 //	answer  = 0 | replies    or   1 | api.Error in JSON
 //	reply   = kind | the fields that the kind uses
-
-// MaxItems limits the commands and arguments of a request together, and the replies in an
-// answer. So a decoded message takes little more memory than its bytes.
-const MaxItems = 1 << 15
 
 // ErrInvalid is returned for bytes that are no message.
 var ErrInvalid = errors.New("the message is damaged or has too many items")
@@ -37,12 +34,16 @@ const (
 	hasDatabase
 	hasChannels
 	hasPermit
+	isLarge
 )
 
 // AppendRequest appends the encoding of a request.
 func AppendRequest(dst []byte, r Request) []byte {
 	flagsAt := len(dst)
 	dst = append(dst, 0)
+	if r.Large {
+		dst[flagsAt] |= isLarge
+	}
 	if r.ID != nil {
 		dst[flagsAt] |= hasID
 		dst = AppendBytes(dst, r.ID.Client)
@@ -111,6 +112,8 @@ func DecodeRequest(b []byte) (r Request, err error) {
 	if flags&hasPermit != 0 {
 		r.Permit = d.permit()
 	}
+	r.Large = flags&isLarge != 0
+	d.itemsLeft = r.Limits().Items
 	r.Commands = make([]Args, d.Count())
 	for i := range r.Commands {
 		r.Commands[i] = make(Args, d.Count())
@@ -197,13 +200,13 @@ const MaxDepth = 15
 type Decoder struct {
 	// rest is what has not been read. It is empty after a failure.
 	rest []byte
-	// items is the sum of all counts so far, and at most MaxItems.
-	items  int
-	failed bool
+	// itemsLeft limits the sum of the lengths of all further lists, and so the memory of the result.
+	itemsLeft int
+	failed    bool
 }
 
 // NewDecoder returns a decoder whose results share memory with b.
-func NewDecoder(b []byte) Decoder { return Decoder{rest: b} }
+func NewDecoder(b []byte) Decoder { return Decoder{rest: b, itemsLeft: limits.MaxItems} }
 
 func (d *Decoder) fail() {
 	d.rest = nil
@@ -264,11 +267,11 @@ func (d *Decoder) Signed() int64 {
 // Count reads the length of a list. Each item takes at least one byte.
 func (d *Decoder) Count() int {
 	n := d.Unsigned()
-	if n > uint64(min(len(d.rest), MaxItems-d.items)) {
+	if n > uint64(min(len(d.rest), d.itemsLeft)) {
 		d.fail()
 		return 0
 	}
-	d.items += int(n)
+	d.itemsLeft -= int(n)
 	return int(n)
 }
 

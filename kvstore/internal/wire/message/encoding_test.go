@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // someBytes are nil if they are empty, like decoded ones.
@@ -93,7 +94,7 @@ func TestEncodingIsFixed(t *testing.T) {
 }
 
 func TestTooManyItemsAreRefused(t *testing.T) {
-	wide := append(binary.AppendUvarint([]byte{0}, MaxItems+1), make([]byte, MaxItems+1)...)
+	wide := append(binary.AppendUvarint([]byte{0}, uint64(limits.Small.Items+1)), make([]byte, MaxItems+1)...)
 	if _, err := DecodeRequest(wide); !errors.Is(err, ErrInvalid) {
 		t.Errorf("many commands: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // Args are the name of a command and its arguments.
@@ -24,6 +25,17 @@ type Request struct {
 	Channels []string
 	// Permit, if set, must still be valid when the request enters a log. It never changes. It needs protocol 4.
 	Permit *Permit
+	// Large makes the request run within the larger of the two sets of limits: see package limits. The
+	// router sets it when the request has exceeded the smaller one. It needs protocol 4.
+	Large bool
+}
+
+// Limits returns the limits of the request. A node with little memory has lower ones for a large request.
+func (r *Request) Limits() *limits.Request {
+	if r.Large {
+		return &limits.Large
+	}
+	return &limits.Small
 }
 
 // Clone returns a copy that shares no memory with the request.
@@ -37,7 +49,8 @@ func (r Request) Clone() Request {
 	}
 	lists := make(Args, 0, args)
 	memory := make([]byte, 0, size)
-	clone := Request{Commands: make([]Args, len(r.Commands)), Database: r.Database, Channels: r.Channels, Permit: r.Permit}
+	clone := r
+	clone.Commands = make([]Args, len(r.Commands))
 	for i, command := range r.Commands {
 		first := len(lists)
 		for _, arg := range command {

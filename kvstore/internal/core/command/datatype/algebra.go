@@ -226,6 +226,7 @@ func (c combination) cardinality(limit int) reply {
 type resultLimit struct {
 	// itemsEach is the number of items that an element has in the reply, or 0 if the result is stored.
 	itemsEach int
+	tx        Tx
 	// elements and bytes count the result so far.
 	elements, bytes int
 }
@@ -246,7 +247,7 @@ func (r *resultLimit) take(member []byte) error {
 	r.bytes += len(member) + storedOverhead
 	switch {
 	case r.itemsEach > 0:
-		return checkItems(r.elements, r.itemsEach)
+		return checkItems(r.tx, r.elements, r.itemsEach)
 	case r.bytes > maxStoredBytes:
 		return errLargeResult
 	default:
@@ -275,7 +276,7 @@ func membersOfSets(tx Tx, operation Operation, keys args, limit resultLimit) ([]
 // SCombine implements SUNION, SINTER and SDIFF key [key ...].
 func SCombine(operation Operation) Command {
 	return func(tx Tx, a args) (reply, error) {
-		members, err := membersOfSets(tx, operation, a[1:], resultLimit{itemsEach: 1})
+		members, err := membersOfSets(tx, operation, a[1:], resultLimit{tx: tx, itemsEach: 1})
 		sortIntegers(members)
 		return valuesOf(message.Set, members), err
 	}
@@ -284,7 +285,7 @@ func SCombine(operation Operation) Command {
 // SCombineStore implements SUNIONSTORE, SINTERSTORE and SDIFFSTORE destination key [key ...].
 func SCombineStore(operation Operation) Command {
 	return func(tx Tx, a args) (reply, error) {
-		members, err := membersOfSets(tx, operation, a[2:], resultLimit{})
+		members, err := membersOfSets(tx, operation, a[2:], resultLimit{tx: tx})
 		if err != nil {
 			return reply{}, err
 		}
@@ -404,7 +405,7 @@ func ZCombine(operation Operation) Command {
 		if err != nil {
 			return reply{}, err
 		}
-		elements, err := c.result(resultLimit{itemsEach: itemsPerElement(withScores)})
+		elements, err := c.result(resultLimit{tx: tx, itemsEach: itemsPerElement(withScores)})
 		sortByScore(elements)
 		return scoredReply(elements, withScores), err
 	}
@@ -420,7 +421,7 @@ func ZCombineStore(operation Operation) Command {
 		if _, err := c.parseOptions(options, true); err != nil {
 			return reply{}, err
 		}
-		elements, err := c.result(resultLimit{})
+		elements, err := c.result(resultLimit{tx: tx})
 		if err != nil {
 			return reply{}, err
 		}

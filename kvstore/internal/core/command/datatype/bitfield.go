@@ -217,8 +217,8 @@ func BitField(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if length > api.MaxValueBytes {
-		return reply{}, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", length, api.MaxValueBytes)
+	if length > tx.Limits().Value {
+		return reply{}, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", length, tx.Limits().Value)
 	}
 
 	changed := length > len(value)

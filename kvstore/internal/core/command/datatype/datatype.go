@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -54,7 +55,11 @@ type Tx interface {
 	Now() int64
 	// Random returns a number from 0 to below n.
 	Random(n int) int
+	// Limits returns the limits of the request.
+	Limits() *limits.Request
 }
 
-// ErrManyItems is returned for a reply with more than [message.MaxItems] items.
-var ErrManyItems = api.Errorf(api.CodeTooLarge, "the reply would have more than %d items: read the collection in parts, by ranges or with a scan", message.MaxItems)
+// ErrManyItems returns the error for a reply with more items than the request may have.
+func ErrManyItems(tx Tx) error {
+	return api.Errorf(api.CodeTooLarge, "the reply would have more than %d items: read the collection in parts, by ranges or with a scan", tx.Limits().Items)
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -91,10 +92,10 @@ func texts(r message.Reply) (all []string) {
 
 func TestLargeCollectionsAreReadOnlyInPart(t *testing.T) {
 	s := newStore(t)
-	s.fill("RPUSH list", "%d", message.MaxItems)
-	s.fill("SADD set", "%d", message.MaxItems)
-	s.fill("HSET hash", "%d v", message.MaxItems/2)
-	s.fill("ZADD zset", "%[1]d %[1]d", message.MaxItems/2)
+	s.fill("RPUSH list", "%d", limits.Small.Items)
+	s.fill("SADD set", "%d", limits.Small.Items)
+	s.fill("HSET hash", "%d v", limits.Small.Items/2)
+	s.fill("ZADD zset", "%[1]d %[1]d", limits.Small.Items/2)
 	s.do("SADD small 1 2 x")
 
 	for _, text := range []string{
@@ -103,7 +104,7 @@ func TestLargeCollectionsAreReadOnlyInPart(t *testing.T) {
 		"SRANDMEMBER small -2000000000", "HRANDFIELD hash -9223372036854775807", "ZRANDMEMBER zset -20000 WITHSCORES",
 	} {
 		outcome := s.evaluate(text)
-		if outcome.Refused == nil || outcome.Refused.Message != datatype.ErrManyItems.Message || len(outcome.Effects) > 0 || s.reads > 1 {
+		if outcome.Refused == nil || outcome.Refused.Message != "more than 32768 items" || len(outcome.Effects) > 0 || s.reads > 1 {
 			t.Errorf("%s: %d reads, %d effects and the error %v; want a refusal after the head", text, s.reads, len(outcome.Effects), outcome.Refused)
 		}
 	}

@@ -194,7 +194,7 @@ func allFields(tx Tx, key []byte, itemsEach int) ([]collection.Field, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkItems(h.Len(), itemsEach); err != nil {
+	if err := checkItems(tx, h.Len(), itemsEach); err != nil {
 		return nil, err
 	}
 	fields := slices.Collect(h.All())

@@ -47,8 +47,8 @@ func push(end End, creates bool) Command {
 
 // elementsOf returns the elements at the positions from to below to, as replies. It returns an
 // error if they are too many for one reply.
-func elementsOf(l collection.List, from, to int, reverse bool) ([]reply, error) {
-	if err := checkItems(to-from, 1); err != nil {
+func elementsOf(tx Tx, l collection.List, from, to int, reverse bool) ([]reply, error) {
+	if err := checkItems(tx, to-from, 1); err != nil {
 		return nil, err
 	}
 	elements := make([]reply, 0, to-from)
@@ -62,7 +62,7 @@ func elementsOf(l collection.List, from, to int, reverse bool) ([]reply, error) 
 func popElements(tx Tx, key []byte, c *collection.Collection, end End, count int) ([]reply, error) {
 	l := collection.List{Collection: c}
 	from, to := end.span(count, l.Len())
-	elements, err := elementsOf(l, from, to, end == Back)
+	elements, err := elementsOf(tx, l, from, to, end == Back)
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +158,7 @@ func LRange(tx Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	from, to := wanted.within(l.Len())
-	elements, err := elementsOf(l, from, to, false)
+	elements, err := elementsOf(tx, l, from, to, false)
 	return message.List(elements...), err
 }
 
@@ -318,8 +318,8 @@ func LPos(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if s.count == 0 || s.count > message.MaxItems {
-		s.count = message.MaxItems // enough to know that the reply is too long
+	if s.count == 0 || s.count > tx.Limits().Items {
+		s.count = tx.Limits().Items // enough to know that the reply is too long
 	}
 	var positions []reply
 	for _, position := range s.positions(l) {
@@ -327,7 +327,7 @@ func LPos(tx Tx, a args) (reply, error) {
 	}
 	switch {
 	case hasCount:
-		return message.List(positions...), checkItems(len(positions), 1)
+		return message.List(positions...), checkItems(tx, len(positions), 1)
 	case len(positions) == 0:
 		return reply{}, nil
 	default:

@@ -41,7 +41,7 @@ func draw[T any](tx Tx, s sample, length int, at func(position int) T) ([]T, err
 	if s.count < 0 && length > 0 {
 		count = -s.count
 	}
-	if err := checkItems(count, itemsPerElement(s.withValues)); err != nil {
+	if err := checkItems(tx, count, itemsPerElement(s.withValues)); err != nil {
 		return nil, err
 	}
 	var elements []T

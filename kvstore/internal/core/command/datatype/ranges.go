@@ -181,7 +181,7 @@ func (q *rangeQuery) reply(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := checkItems(selected.len(), itemsPerElement(q.withScores)); err != nil {
+	if err := checkItems(tx, selected.len(), itemsPerElement(q.withScores)); err != nil {
 		return reply{}, err
 	}
 	elements := slices.Collect(selected.elements(q.start))
@@ -207,7 +207,7 @@ func ZRangeStore(tx Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	var elements []scored
-	var limit resultLimit
+	limit := resultLimit{tx: tx}
 	for element := range selected.elements(Front) {
 		if err := limit.take(element.Member); err != nil {
 			return reply{}, err

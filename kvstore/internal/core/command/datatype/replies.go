@@ -9,12 +9,12 @@ import (
 // This file has what the replies of several types share.
 
 // checkItems returns [ErrManyItems] if a reply with this many elements would exceed
-// [message.MaxItems]. itemsEach is the number of items that one element takes: for HGETALL it is 2,
+// the limit. itemsEach is the number of items that one element takes: for HGETALL it is 2,
 // a field and its value.
-func checkItems(elements, itemsEach int) error {
+func checkItems(tx Tx, elements, itemsEach int) error {
 	const envelope = 4 // the list itself, and a key or a cursor around it
-	if elements > (message.MaxItems-envelope)/itemsEach {
-		return ErrManyItems
+	if elements > (tx.Limits().Items-envelope)/itemsEach {
+		return ErrManyItems(tx)
 	}
 	return nil
 }

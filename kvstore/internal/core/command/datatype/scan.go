@@ -18,7 +18,7 @@ const (
 	// maxScanCount caps the option COUNT, so that the reply stays below [message.MaxItems]. An
 	// element can take two items, and a call can return more elements than COUNT: the cursor is a
 	// hash, so elements with the same hash must come in the same call.
-	maxScanCount = message.MaxItems / 4
+	maxScanCount = 8192
 	// smallLength is the size up to which a collection counts as small. Redis keeps small
 	// collections in a compact form, which a scan returns in one call and in a predictable order.
 	// Programs rely on that, so this store does the same.

@@ -82,11 +82,11 @@ func SMembers(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return allMembers(s)
+	return allMembers(tx, s)
 }
 
-func allMembers(s collection.Set) (reply, error) {
-	if err := checkItems(s.Len(), 1); err != nil {
+func allMembers(tx Tx, s collection.Set) (reply, error) {
+	if err := checkItems(tx, s.Len(), 1); err != nil {
 		return reply{}, err
 	}
 	members := slices.Collect(s.All())
@@ -125,7 +125,7 @@ func SPop(tx Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	if len(a) == 3 && count >= s.Len() {
-		members, err := allMembers(s)
+		members, err := allMembers(tx, s)
 		if err == nil {
 			tx.Replace(a[1], collection.New(valuetype.Set))
 		}

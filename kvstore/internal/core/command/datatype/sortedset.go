@@ -238,7 +238,7 @@ func ZRank(start End) Command {
 // long, popScored removes nothing and returns an error.
 func popScored(tx Tx, key []byte, z collection.SortedSet, end End, count, itemsEach int) ([]scored, error) {
 	from, to := end.span(count, z.Len())
-	if err := checkItems(to-from, itemsEach); err != nil {
+	if err := checkItems(tx, to-from, itemsEach); err != nil {
 		return nil, err
 	}
 	elements := slices.Collect(z.Range(from, to, end == Back))

@@ -15,8 +15,13 @@ import (
 // This file has the commands that read a stream.
 
 // recordReader turns the records of streams into replies. It counts the items in all of them, so
-// that a command that reads several streams stays below [message.MaxItems] in total.
-type recordReader struct{ items int }
+// that a command that reads several streams stays below the limit in total.
+type recordReader struct {
+	tx    Tx
+	items int
+}
+
+func newRecordReader(tx Tx) *recordReader { return &recordReader{tx: tx} }
 
 // read returns up to count of the records at the positions from to below to. It begins with the
 // oldest if start is [Front], and with the newest if it is [Back]. A count of 0 stands for all.
@@ -24,13 +29,13 @@ func (r *recordReader) read(s collection.Stream, from, to int, start End, count 
 	const overhead = 3 // the record, its ID and its list of fields
 	length := max(0, to-from)
 	first, end := start.span(cmp.Or(count, length), length)
-	if err := checkItems(r.items+(end-first)*(overhead+2), 1); err != nil {
+	if err := checkItems(r.tx, r.items+(end-first)*(overhead+2), 1); err != nil {
 		return nil, err
 	}
 	var records []reply
 	for record := range s.Range(from+first, from+end, start == Back) {
 		r.items += overhead + len(record.Fields)
-		if err := checkItems(r.items, 1); err != nil {
+		if err := checkItems(r.tx, r.items, 1); err != nil {
 			return nil, err
 		}
 		records = append(records, message.List(idReply(record.ID), valuesOf(message.Array, record.Fields)))
@@ -60,7 +65,7 @@ func XRange(start End) Command {
 		}
 		from := s.CountBelow(low.id, low.exclusive)
 		to := s.CountBelow(high.id, !high.exclusive)
-		records, err := new(recordReader).read(s, from, to, start, count)
+		records, err := newRecordReader(tx).read(s, from, to, start, count)
 		return message.List(records...), err
 	}
 }
@@ -126,7 +131,7 @@ func XRead(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	var reader recordReader
+	reader := newRecordReader(tx)
 	streams := reply{Kind: message.PairMap}
 	for i, key := range r.Keys {
 		s, err := openStream(tx, key)
@@ -182,15 +187,15 @@ func XInfo(tx Tx, a args) (reply, error) {
 	}
 	switch options := a[3:]; {
 	case len(options) == 0:
-		return briefInfo(s)
+		return briefInfo(tx, s)
 	case len(options) == 1 && arg.Is(options[0], "FULL"):
-		return fullInfo(s, defaultInfoRecords)
+		return fullInfo(tx, s, defaultInfoRecords)
 	case len(options) == 3 && arg.Is(options[0], "FULL") && arg.Is(options[1], "COUNT"):
 		count, err := arg.Int(options[2])
 		if err != nil {
 			return reply{}, err
 		}
-		return fullInfo(s, count)
+		return fullInfo(tx, s, count)
 	default:
 		return reply{}, arg.Refuse("unknown subcommand or wrong number of arguments for '%s'. Try XINFO HELP.", a[1])
 	}
@@ -223,11 +228,11 @@ func commonInfo(s collection.Stream) (info streamInfo) {
 	return info
 }
 
-func briefInfo(s collection.Stream) (reply, error) {
+func briefInfo(tx Tx, s collection.Stream) (reply, error) {
 	info := commonInfo(s)
 	info.add("groups", message.Number(0))
 	for end, name := range [...]string{Front: "first-entry", Back: "last-entry"} {
-		records, err := new(recordReader).read(s, 0, s.Len(), End(end), 1)
+		records, err := newRecordReader(tx).read(s, 0, s.Len(), End(end), 1)
 		if err != nil {
 			return reply{}, err
 		}
@@ -240,12 +245,12 @@ func briefInfo(s collection.Stream) (reply, error) {
 	return reply{Kind: message.Map, Items: info}, nil
 }
 
-func fullInfo(s collection.Stream, count int) (reply, error) {
+func fullInfo(tx Tx, s collection.Stream, count int) (reply, error) {
 	if count < 0 {
 		count = defaultInfoRecords
 	}
 	info := commonInfo(s)
-	records, err := new(recordReader).read(s, 0, s.Len(), Front, count)
+	records, err := newRecordReader(tx).read(s, 0, s.Len(), Front, count)
 	info.add("entries", message.List(records...))
 	info.add("groups", message.List())
 	return reply{Kind: message.Map, Items: info}, err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -79,8 +80,8 @@ func countSubscribers(kind pubsub.Kind, names message.Args, census Census) (mess
 	if len(names) == 0 {
 		return list, nil
 	}
-	if len(names) > message.MaxItems {
-		return list, api.Errorf(api.CodeTooLarge, "there are %d channels, at most %d are allowed", len(names), message.MaxItems)
+	if len(names) > limits.Small.Items {
+		return list, api.Errorf(api.CodeTooLarge, "there are %d channels, at most %d are allowed", len(names), limits.Small.Items)
 	}
 	subscribers, err := census(pubsub.Query{Kind: kind, Names: names})
 	for _, name := range names {

@@ -1,0 +1,156 @@
+package route
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+)
+
+// This file repeats a request that has exceeded the small limits as a large one, and lets large requests
+// take turns. Package limits defines both words, and package txn executes large requests.
+
+// largeRequests is what the large requests of a node share.
+type largeRequests struct {
+	limits limits.Request
+	// executing has a token for each large request that this node coordinates, and forwarding for each that
+	// it has sent to another node. These are their turns. With one kind of turn, two nodes that forward
+	// large requests to each other would wait for each other.
+	executing, forwarding chan struct{}
+}
+
+func newLargeRequests(affordable memory.Large) largeRequests {
+	turns := max(1, affordable.AtOnce)
+	return largeRequests{
+		limits:     limits.ForData(min(cmp.Or(affordable.DataBytes, limits.MaxData), limits.MaxData)),
+		executing:  make(chan struct{}, turns),
+		forwarding: make(chan struct{}, turns),
+	}
+}
+
+// LargeLimits returns the limits of a large request on this node. The caller must not change them.
+func (rt *Router) LargeLimits() *limits.Request { return &rt.large.limits }
+
+var (
+	errNoTurn = api.Errorf(api.CodeUnavailable,
+		"the request is large, and has waited too long for other large requests of this node, so it was not executed: retry")
+	errBeforeLarge = api.Errorf(api.CodeTooLarge, "commands: the request is too large%s", needsUpgrade)
+)
+
+var needsUpgrade = fmt.Sprintf("; the limits rise when the cluster uses protocol %d: upgrade all nodes", protocol.LargeRequests)
+
+// mayGrow reports whether the last attempt has exceeded the small limits, and this node should repeat the
+// request as a large one.
+func (c *call) mayGrow() bool {
+	if !command.Outgrown(c.err) || !c.couldGrow() {
+		return false
+	}
+	m := c.router.cluster.Map()
+	return m != nil && m.Protocol >= protocol.LargeRequests
+}
+
+// couldGrow reports whether the call has a request that this node would repeat as a large one.
+func (c *call) couldGrow() bool {
+	return c.step == nil && c.group == nil && !c.caller.Relayed && c.request.MayGrow()
+}
+
+// grow makes the call's request a large one. It leaves any error in c.err.
+func (c *call) grow() {
+	request := c.request.Request
+	request.Large = true
+	c.pipelined = false
+	c.setRequest(request)
+}
+
+// limitLarge gives a large request the limits of this node.
+func (c *call) limitLarge(m *clusterkit.Map, request *command.Request) error {
+	// The map of a node that has forwarded the request may show the end of the upgrade before this one.
+	if m.Protocol < protocol.LargeRequests && !c.caller.Relayed {
+		return errBeforeLarge
+	}
+	return request.LimitTo(c.router.LargeLimits())
+}
+
+// outlastLarge prepares another attempt after [txn.ErrBehindLarge], and reports whether there is one. The
+// request gets its usual time again, so that it does not fail only because a large one takes long. A step
+// and a request from another router get none: the error goes back to the node of their client.
+func (c *call) outlastLarge() bool {
+	isPipeline := c.group != nil && len(c.group.Members) > 1
+	if c.step != nil || c.caller.Relayed || isPipeline {
+		return false
+	}
+	now := time.Now()
+	last := c.caller.longDeadline(c.start)
+	if !now.Before(last) || c.caller.Context.Err() != nil {
+		return false
+	}
+	renewed := c.caller.deadline(now, c.caller.Timeout)
+	if renewed.After(last) {
+		renewed = last
+	}
+	if renewed.After(c.deadline) {
+		c.deadline = renewed
+	}
+	c.setRoute(c.deadline)
+	c.err = nil
+	return true
+}
+
+// takeTurn waits until a large request has one of some turns, which requests get in the order of their
+// arrival. The caller has left its round, and calls endTurn exactly once.
+func (c *call) takeTurn(turns chan struct{}) (endTurn func(), err error) {
+	// A write that begins shortly before its deadline would have an unknown outcome.
+	ctx, cancel := context.WithTimeout(c.caller.Context, time.Until(c.deadline)*3/4)
+	defer cancel()
+	select {
+	case turns <- struct{}{}:
+		return func() { <-turns }, nil
+	case <-ctx.Done():
+		return nil, errNoTurn
+	}
+}
+
+// forwardLarge sends a large request to its primary, and waits for the answer.
+func (c *call) forwardLarge() error {
+	c.caller.Task.Leave()
+	defer c.caller.Task.Return()
+	endTurn, err := c.takeTurn(c.router.large.forwarding)
+	if err != nil {
+		return err
+	}
+	defer endTurn()
+	if err := c.forward(); err != nil {
+		return err
+	}
+	c.await()
+	return c.err
+}
+
+// explainLimit adds to the refusal of a request that is too large how the limit can be raised, if it can.
+func (c *call) explainLimit(err error) error {
+	e, _ := errors.AsType[*api.Error](err)
+	m := c.router.cluster.Map()
+	var hint string
+	switch {
+	case e == nil || m == nil || e.Details["limited_by"] != "":
+		return err
+	case c.couldGrow() && m.Protocol < protocol.LargeRequests:
+		e = e.With("limited_by", "protocol")
+		hint = needsUpgrade
+	case c.request.Large && c.router.large.limits != limits.Large:
+		e = e.With("limited_by", "memory")
+		hint = fmt.Sprintf("; %s has lower limits than usual because it has little memory: raise its MEMORY_BUDGET", c.router.id)
+	default:
+		return err
+	}
+	e.Message += hint
+	return e
+}

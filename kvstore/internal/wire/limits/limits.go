@@ -1,0 +1,82 @@
+// Package limits has the sizes that one request may reach.
+//
+// There are two sets of limits. Every request first runs within [Small], which cost a node so little
+// that any number of such requests may run at once. If it exceeds one of them, nothing is written, and
+// the node of its client repeats it as a large request, within [Large]. A large request waits for its
+// turn, runs as a transaction, and writes in pieces. Clients see only the large limits, unless the
+// cluster still uses a protocol before 4. kvstore/DESIGN.md has the rules, under "Large requests".
+package limits
+
+// Request is a set of limits for one request. Sizes are in bytes.
+type Request struct {
+	// Items limits the commands and their arguments together. It also limits the items of the replies.
+	Items int
+	// Arguments limits the total size of the arguments.
+	Arguments int
+	// Value limits one string.
+	Value int
+	// Keys limits the different keys of a transaction, and KeyNames the total size of their names.
+	Keys, KeyNames int
+	// Undeclared limits the keys that a script uses although it has not declared them in KEYS.
+	Undeclared int
+	// Loaded limits the total size of the values that the request reads.
+	Loaded int
+	// Pages limits the total size of the pages of collections that it reads. A page that is read twice
+	// counts twice.
+	Pages int64
+	// Written limits the writes as they are stored. That is more than the client has sent: each key has
+	// some overhead, and a sorted set keeps each member in two trees.
+	Written int
+	// Piece is about how much of the writes of a large request goes into one log entry.
+	Piece int
+	// Answer limits the memory of the replies. Each item counts 72 bytes more than its value.
+	Answer int
+}
+
+// Small are the limits within which every request runs first. Its writes then fit into one log entry.
+// Nodes of release 0.3.0 have no other limits, so none of these may rise.
+var Small = Request{
+	Items:      1 << 15,
+	Arguments:  3 << 20,
+	Value:      1<<20 - 1,
+	Keys:       10_000,
+	KeyNames:   1<<20 + 4<<10,
+	Undeclared: 1024,
+	Loaded:     16 << 20,
+	Pages:      32 << 20,
+	Written:    2 << 20,
+	Answer:     16 << 20,
+}
+
+// Large are the limits of a large request on a node that has enough memory.
+var Large = ForData(MaxData)
+
+const (
+	// MaxData is how much data a large request may write, on a node that has enough memory.
+	MaxData = 64 << 20
+	// MaxItems and MaxValue are [Request.Items] and [Request.Value] of a large request on any node.
+	MaxItems = 1 << 20
+	MaxValue = 16 << 20
+	// MaxEntry is the size of the largest log entry. An entry exceeds [Small.Written] only by one large
+	// value. The largest is the answer that is stored for a request ID, which has a value in base64.
+	MaxEntry = 24 << 20
+)
+
+// ForData returns the limits of a large request that may write some bytes of data, at most [MaxData].
+// Whatever that number is, the request can read the largest value, which another node may have written.
+func ForData(data int) Request {
+	const largestRead = MaxValue + 1<<20
+	return Request{
+		Items:      MaxItems,
+		Arguments:  data + data/8,
+		Value:      MaxValue,
+		Keys:       1 << 17,
+		KeyNames:   min(data/2, MaxValue),
+		Undeclared: 1 << 17,
+		Loaded:     max(data+data/8, largestRead),
+		Pages:      4 << 30,
+		Written:    2*data + data/4,
+		Piece:      1 << 20,
+		Answer:     max(2*data+data/2, largestRead),
+	}
+}
