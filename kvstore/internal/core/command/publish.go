@@ -27,13 +27,13 @@ func LacksChannels(err error) bool {
 	return ok && e.Details["lacks"] == "channels"
 }
 
-// CheckMessage returns an error if a channel or a message is too long.
-func CheckMessage(channel, payload []byte) error {
+// CheckMessage returns an error if a channel is too long, or a message has more than limit bytes.
+func CheckMessage(channel, payload []byte, limit int) error {
 	switch {
 	case len(channel) > api.MaxKeyBytes:
 		return api.Errorf(api.CodeTooLarge, "channel: %d bytes, at most %d are allowed", len(channel), api.MaxKeyBytes)
-	case len(payload) > api.MaxValueBytes:
-		return api.Errorf(api.CodeTooLarge, "message: %d bytes, at most %d are allowed", len(payload), api.MaxValueBytes)
+	case len(payload) > limit:
+		return api.Errorf(api.CodeTooLarge, "message: %d bytes, at most %d are allowed", len(payload), limit)
 	default:
 		return nil
 	}
@@ -55,8 +55,8 @@ func (s *Script) publish(a args) (reply, error) {
 	case !slices.ContainsFunc(prefixes, covers):
 		return failed(fmt.Sprintf("NOPERM this user may only use channels that begin with %q", prefixes)), nil
 	}
-	if err := CheckMessage(a[1], a[2]); err != nil {
-		return failed(Wording(err)), nil
+	if err := CheckMessage(a[1], a[2], s.Limits().Value); err != nil {
+		return s.refused(err)
 	}
 	recorded := []reply{message.Value(a[0]), message.Value(a[1]), message.Value(a[2])}
 	s.published = append(s.published, recorded...)

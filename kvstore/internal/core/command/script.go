@@ -312,10 +312,8 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 		return reply{}, tx.failure
 	case tx.refusal != nil:
 		return reply{}, tx.refusal
-	case err != nil && tx.willGrow(err):
-		return reply{}, err // the script must not catch an error that its repetition will not have
 	case err != nil:
-		return failed(Wording(err)), nil
+		return s.refused(err)
 	}
 	for _, e := range tx.effects[earlier:] {
 		if e.Kind != effect.Set {
@@ -327,4 +325,13 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 		}
 	}
 	return r, nil
+}
+
+// refused returns the result of [Script.Call] for a command that has failed. The script may catch the
+// error, unless the request will be repeated as a large one, in which the command may succeed.
+func (s *Script) refused(err error) (reply, error) {
+	if s.outer.willGrow(err) {
+		return reply{}, err
+	}
+	return failed(Wording(err)), nil
 }

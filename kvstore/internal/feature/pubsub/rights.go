@@ -60,7 +60,7 @@ func CheckMessage(rights Rights, channel, payload []byte) error {
 	if user := userOf(rights); !covers(user, channel) {
 		return errPrefixes(user)
 	}
-	return command.CheckMessage(channel, payload)
+	return command.CheckMessage(channel, payload, api.MaxValueBytes)
 }
 
 // allChannels is the list of prefixes for a user who may publish on any channel.
@@ -86,7 +86,7 @@ func checkSubscription(rights Rights, kind Kind, name []byte) error {
 	if user := userOf(rights); !maySubscribe(user, kind, name) {
 		return errPrefixes(user)
 	}
-	return command.CheckMessage(name, nil)
+	return command.CheckMessage(name, nil, 0)
 }
 
 // maySubscribe reports whether a user may subscribe to a channel or a pattern. The user's prefixes
