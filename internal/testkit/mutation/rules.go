@@ -1,5 +1,7 @@
 package mutation
 
+import "slices"
+
 // Where the rules are kept.
 const (
 	abdicate   = "internal/engine/partition/abdicate.go"
@@ -46,7 +48,7 @@ func onceEvaluated(change string) Edit {
 const checkLease = "a.leased = a.result.IsRead() && a.Log.Leased(a.epoch)"
 
 // Rules are all rules that tests break.
-var Rules = append(partitionRules, transactionRules()...)
+var Rules = slices.Concat(partitionRules, transactionRules(), largeRules())
 
 // partitionRules are the rules of one partition.
 var partitionRules = []Rule{

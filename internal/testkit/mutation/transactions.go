@@ -11,6 +11,7 @@ const (
 	groupVersions  = "kvstore/internal/core/command/group_versions.go"
 	txnPause       = "kvstore/internal/core/txn/pause.go"
 	txnQueue       = "kvstore/internal/core/txn/queue.go"
+	txnRecord      = "kvstore/internal/core/txn/record.go"
 	txnRecovery    = "kvstore/internal/core/txn/recovery.go"
 	txnStep        = "kvstore/internal/core/txn/step.go"
 	txnTable       = "kvstore/internal/core/txn/table.go"
@@ -21,7 +22,7 @@ func transactionRules() []Rule {
 	rule := func(name, broken string, edits ...Edit) Rule {
 		return Rule{Name: "txn-" + name, Broken: broken, Transactions: true, Edits: edits}
 	}
-	const locked = "if t.locked[string(key)] != nil {"
+	const locked = "held != nil {"
 	// This edit declares a function which reports whether a plan executes the request of a client.
 	ofClient := Edit{txnQueue, "func (t *Table) enqueue(", `func ofClient(plan *command.Plan) bool {
 	for range plan.Requests {
@@ -34,13 +35,13 @@ func (t *Table) enqueue(`}
 	return []Rule{
 		// The commit and the recovery.
 		rule("read-locked", "a read does not wait for an intent",
-			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (w.Plan.Writes || !ofClient(w.Plan)) {"}, ofClient),
+			Edit{txnQueue, locked, "held != nil && (w.Plan.Writes || !ofClient(w.Plan)) {"}, ofClient),
 		rule("write-locked", "a write of one partition does not wait for an intent",
-			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (kind != noStep || !w.Plan.Writes) {"}),
+			Edit{txnQueue, locked, "held != nil && (kind != noStep || !w.Plan.Writes) {"}),
 		rule("decide-locked", "a transaction does not wait for intents in its home",
-			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && kind != Decide {"}),
+			Edit{txnQueue, locked, "held != nil && kind != Decide {"}),
 		rule("expire-locked", "expiry does not wait for an intent",
-			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (kind != noStep || ofClient(w.Plan)) {"}, ofClient),
+			Edit{txnQueue, locked, "held != nil && (kind != noStep || ofClient(w.Plan)) {"}, ofClient),
 		rule("relock-expires", "a repeated Lock deletes a locked value that has expired",
 			Edit{txnQueue, "KeepsExpired = t.intentOf(w.Step) != nil", "KeepsExpired = false"}),
 		rule("scan-locked", "a scan does not wait for intents",
@@ -70,7 +71,7 @@ func (t *Table) enqueue(`}
 		rule("lock-uncommitted", "a repeated Lock is confirmed before the first is committed",
 			Edit{txnTable, "max(x.After, t.lastStepLSN)", "x.After"}),
 		rule("finish-by-id", "a Finish names its transaction, and not the position of its intent",
-			Edit{txnTable, "i != nil && i.position == s.position", "i != nil && i.ID == s.id"}),
+			Edit{txnTable, "slot := t.slotAt(s.position)", "slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.ID == s.id })"}),
 		rule("finish-twice", "a Finish applies its effects without its intent",
 			Edit{txnTable, "if slot < 0 {", "if slot < 0 {\nx.SetEffects(slices.Clone(s.effects))"}),
 		rule("finish-unplaced", "a read does not wait for a Finish that is appended",
@@ -120,9 +121,9 @@ func (t *Table) enqueue(`}
 		rule("read-absent-again", "a read without locks misses that a key was set and deleted again",
 			Edit{txnRead, " && a.Absence == b.Absence", ""}),
 		rule("read-expired", "a read without locks hides an expired value that is not deleted",
-			Edit{txnRead, "if len(decide.writeSets) > 0 {", "if false {"}),
+			Edit{txnRead, "if len(decide.writeSets) > 0 || ", "if "}),
 		rule("version-of-finish", "the values of a participant get another version than the client",
-			Edit{txnTable, "e.Version = e.VersionIn(remote.Version)", ""}),
+			Edit{txnRecord, "e.Version = e.VersionIn(key.Version)", ""}),
 
 		// Groups.
 		rule("group-left", "a group executes a member that has left",

@@ -76,13 +76,13 @@ func (c *cluster) noteEntry(e *env, o *operation) {
 // executedBy returns the operations that a request which changes keys has executed.
 func (c *cluster) executedBy(e *env, o *operation) (executed []*attempt) {
 	result := e.attempt.Result()
-	group, ok := e.attempt.Plan.Work.(*command.Group)
-	if !ok {
+	if e.attempt.Step == nil {
 		replies, _ := result.Answer() // a request that changes keys is not refused
 		return []*attempt{{op: o, results: message.Results(replies)}}
 	}
+	members := slices.Collect(e.attempt.Plan.Requests)
 	for i, answer := range result.Answers() {
-		request := group.Members[i]
+		request := members[i]
 		remembers := func(f effect.Effect) bool { return bytes.Equal(f.Key, command.RememberedKey(*request.ID)) }
 		repeated := request.ID != nil && !slices.ContainsFunc(result.Effects(), remembers)
 		if request.Writes && answer.Err == nil && !repeated {
@@ -95,6 +95,9 @@ func (c *cluster) executedBy(e *env, o *operation) (executed []*attempt) {
 // noteStep records that a node has completed the effects of a step.
 func (c *cluster) noteStep(n *node, step *txn.Step, effects int) {
 	c.note("step", n.id, uint64(n.w.partition), uint64(step.Kind), uint64(effects))
+	if step.Kind == txn.Stage {
+		c.count(stagedPieces)
+	}
 	if step.Kind == txn.Inquire {
 		c.count(inquiries)
 	}
@@ -132,18 +135,18 @@ func (c *cluster) checkTurn(e *env, earlier []*env) {
 
 func (w *world) isAway(m partition.Member) bool { return w.nodes[nodeOf(m)] == w.away }
 
-// record is an intent or a decision.
+// record is an intent, a decision or a staged piece.
 type record struct {
 	part int
 	key  string
 	at   partition.Position
 }
 
-// records returns the committed intents and decisions. Decision slot 0 is not a decision.
+// records returns the committed records. Decision slot 0 is not a decision.
 func (c *cluster) records() (all []record) {
 	for i, p := range c.parts {
 		for key, item := range p.leader().items {
-			if (key[0] == txn.IntentSpace || key[0] == txn.DecisionSpace) && len(item.Data) > 0 {
+			if slices.Contains(txn.Spaces, key[0]) && len(item.Data) > 0 {
 				all = append(all, record{i, key, item.Version})
 			}
 		}
@@ -212,6 +215,7 @@ func (c *cluster) checkTransactions() {
 	if !c.trouble.falseLeases {
 		c.checkBackups(lsns)
 	}
+	c.checkSnapshots(lsns)
 	c.checkVersions()
 	c.checkOrder(executed)
 }

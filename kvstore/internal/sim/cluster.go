@@ -39,6 +39,10 @@ type cluster struct {
 	// cleanups are the entries that may only delete values that have expired.
 	cleanups map[place]bool
 	backups  []backup
+	// drafts has the writes of each large request that was evaluated.
+	drafts map[*command.Draft][]write
+	// snapshots are those that scans have read.
+	snapshots []place
 }
 
 // trouble selects what happens to the transactions of a run, as [plan] does for a partition.
@@ -68,7 +72,9 @@ type trouble struct {
 	// hot, unless 0, restricts the tellers to this many keys, each in another partition.
 	hot                           int
 	deleting, expiring, reserving float64 // probabilities for each write
-	backups                       bool
+	// large is the probability that a request runs as a large one.
+	large   float64
+	backups bool
 	// anyHome lets any partition coordinate a request without an ID. crowded adds tellers, so that they form groups.
 	anyHome, crowded bool
 }
@@ -90,6 +96,7 @@ const (
 func newCluster(w *world) *cluster {
 	c := &cluster{world: w, keys: &unit{name: "cluster"}, cleanups: map[place]bool{}}
 	c.operations = map[*command.Request]*operation{}
+	c.drafts = map[*command.Draft][]write{}
 	c.trouble = c.drawTrouble()
 	c.plan.apart = pick(w, 0, 20*time.Millisecond, 200*time.Millisecond)
 	for i := range c.opt.Partitions {
@@ -129,6 +136,7 @@ func (c *cluster) drawTrouble() trouble {
 		deleting:  pick(w, 0.1, 0.5),
 		expiring:  pick(w, 0, 0.1, 0.6),
 		reserving: pick(w, 0, 0, 0.1),
+		large:     pick(w, 0, 0, 0, 0.2, 0.8),
 		backups:   c.chance(0.4),
 		anyHome:   c.chance(0.3),
 		crowded:   c.chance(0.3),
@@ -152,6 +160,9 @@ func (c *cluster) drawTrouble() trouble {
 	t.patience = pick(w, 20*time.Millisecond, 100*time.Millisecond, attemptTimeout)
 	for range 2 {
 		kind := pick(w, txn.Decide, txn.Decide, txn.Finish, txn.Lock, txn.Read+txn.Kind(c.rng.IntN(int(txn.Forget))))
+		if t.large > 0 && c.chance(0.5) {
+			kind = pick(w, txn.Stage, txn.Finish)
+		}
 		t.traps = append(t.traps, trap{kind, pick(w, beforeAppend, beforeCommit, beforeAnswer)})
 	}
 	t.likely = pick(w, 0, 0.02, 0.1)

@@ -55,8 +55,16 @@ func (t *task) serveTeller(o *operation, deadline time.Duration) ([]message.Repl
 		return message.FromResults(results), err
 	}
 	request := t.w.parse(o)
+	if request.Reserves || !t.c.chance(t.c.trouble.large) {
+		return t.serveRequest(request, o, deadline)
+	}
+	return t.serveLarge(request, o, deadline)
+}
+
+// serveRequest executes the request of an operation in its partition, or as a transaction.
+func (t *task) serveRequest(request *command.Request, o *operation, deadline time.Duration) ([]message.Reply, error) {
 	isRemote := func(key []byte) bool { return partitionOf(key) != t.node.w.partition }
-	if request.Reserves || slices.ContainsFunc(request.Keys, isRemote) {
+	if request.Reserves || request.Large || slices.ContainsFunc(request.Keys, isRemote) {
 		return t.coordinate(request, o, deadline)
 	}
 	return t.execute(new(request.Plan()), nil, o, deadline)
@@ -93,7 +101,7 @@ func (t *task) coordinate(request *command.Request, o *operation, deadline time.
 		Deadline: time.Time{}.Add(deadline),
 		Wake:     t.wake,
 	}
-	answers, err := t.transact(submission, table.HasReserved(group), deadline)
+	answers, err := t.transact(submission, request.Large || table.HasReserved(group), deadline)
 	if errors.Is(err, errUnknown) {
 		c.count(undecided)
 	}
@@ -121,7 +129,7 @@ func (t *task) transact(submission *txn.Submission, alone bool, deadline time.Du
 		deadline = c.now + c.someTime()
 	}
 	if t.await(deadline, isDone) {
-		if errors.Is(err, api.ErrUnavailable) {
+		if errors.Is(err, api.ErrUnavailable) && !txn.IsBehindLarge(err) {
 			err = errNotServing
 		}
 		return answers, err

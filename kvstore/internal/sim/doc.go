@@ -37,5 +37,6 @@
 //
 // Clients transfer amounts, read and write several keys, repeat requests, reserve
 // keys, scan, and take backups. Their requests form groups, which some leave early.
+// In some runs, requests are large ones, each of whose writes is staged as a piece.
 // The checks from [Serializability] on belong to these runs.
 package sim

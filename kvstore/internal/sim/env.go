@@ -99,8 +99,8 @@ func (e *env) Lock() {
 	e.task.preempt()
 	e.task.ambush(e.attempt.Step, beforeAppend)
 	e.locked = true
-	if e.task.c != nil {
-		e.writes = writesOf(e.attempt.Result().Effects())
+	if e.task.c != nil && e.attempt.Plan != nil {
+		e.writes = e.commandWrites()
 	}
 }
 

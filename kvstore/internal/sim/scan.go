@@ -23,11 +23,18 @@ func (t *task) scan(op *operation, pause, deadline time.Duration) ([]api.Result,
 	if err != nil {
 		return nil, e.simplify(err)
 	}
+	since := n.committed
+	if t.c != nil && t.c.trouble.large > 0 { // the server may wait for its storage here
+		t.delay(t.c.someTime())
+	}
 	t.preempt()
 
 	snapshot := make([]command.Item, len(op.steps))
 	for i := range op.steps {
 		snapshot[i] = n.items[string(command.UserKey(op.steps[i].Key))]
+	}
+	if t.c != nil && !t.takesWholeSnapshot(epoch, since) {
+		return t.scan(op, pause, deadline)
 	}
 	n.w.count(scans)
 

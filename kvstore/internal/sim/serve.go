@@ -96,7 +96,7 @@ func (e *env) begin(o *operation) error {
 		n.w.count(busyLocks)
 		return err
 	}
-	if errors.Is(err, errNotServing) {
+	if errors.Is(err, errNotServing) || e.failsHarmlessly(err) {
 		return err
 	}
 	if err != nil {
@@ -115,6 +115,13 @@ func (e *env) begin(o *operation) error {
 		o.appended = append(o.appended, e.appended)
 	}
 	return nil
+}
+
+// failsHarmlessly reports whether an error of the evaluation is expected, and has its sender try again.
+func (e *env) failsHarmlessly(err error) bool {
+	step := e.attempt.Step
+	lacksPiece := step != nil && step.Kind == txn.Finish && errors.Is(err, api.ErrUnavailable)
+	return lacksPiece || txn.IsBehindLarge(err) || command.Outgrown(err)
 }
 
 // simplify replaces the errors of package primary by the two that clients tell apart.

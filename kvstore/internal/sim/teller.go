@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -141,6 +142,9 @@ func (l *teller) send(t *task, o *operation, timeout time.Duration) ([]api.Resul
 	replies, err := t.ask(home, timeout, o.batch.ID != nil, func(t *task, deadline time.Duration) ([]message.Reply, error) {
 		return t.serveTeller(o, deadline)
 	})
+	if txn.IsBehindLarge(err) {
+		return nil, errNotServing // the server repeats such a request, also without faults
+	}
 	if l.c.trouble.calm && err != nil && !errors.Is(err, api.ErrConditionFailed) {
 		l.c.violate(Progress, "without faults, %+v ends with: %v", o.batch, err)
 	}

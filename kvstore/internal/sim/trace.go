@@ -79,6 +79,8 @@ const (
 	brokenPauses
 	equalMarks
 	barriers
+	stagedPieces
+	tornSnapshots
 	ambushes
 	numCounts
 )
@@ -90,7 +92,7 @@ var countNames = [numCounts]string{
 	"scans", "rises of min-in-sync", "falls of min-in-sync", "released copies",
 	"committed transactions", "reads without locks", "reads with locks", "busy locks", "waits for keys", "decisions of unknown outcome",
 	"recovered effects", "inquiries", "repeated finishes", "equal answers", "reservations", "groups", "members that gave up",
-	"backups", "broken pauses", "equal marks", "scans behind a barrier", "ambushes",
+	"backups", "broken pauses", "equal marks", "scans behind a barrier", "staged pieces", "torn snapshots", "ambushes",
 }
 
 func (c Counts) String() string {

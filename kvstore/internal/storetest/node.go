@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/machine"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
@@ -69,6 +70,8 @@ type Node struct {
 	LazyExpiry bool
 	// LargeValues gives the storage its default memtable, which values of a megabyte need.
 	LargeValues bool
+	// Large is what the node can afford for large requests.
+	Large memory.Large
 	// WrapSnapshots, if set, wraps the handler that serves the node's snapshots.
 	WrapSnapshots func(http.Handler) http.Handler
 	// WrapCopies, if set, wraps the handler for requests about the node's
@@ -176,6 +179,7 @@ func (p *Node) open(network clusterkit.Network, computer machine.Machine) error 
 		Storage:    data,
 		StoreAfter: p.StoreAfter,
 		LazyExpiry: p.LazyExpiry,
+		Large:      p.Large,
 	})
 	if err != nil {
 		return err

@@ -11,10 +11,13 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // TestIncrementsAndSwapsFromEverywhere changes one counter through all nodes at
@@ -168,12 +171,13 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 }
 
 // The effects of a small batch can be larger than the storage accepts in one
-// transaction. The batch is refused before any replica has it in its log.
+// transaction. Before protocol 4, the batch is refused before any replica has it in its log.
 func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
-		big := make([]byte, api.MaxValueBytes)
+		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
+		big := make([]byte, limits.Small.Value)
 		var expiries []api.Command
 		for i := range 3 {
 			key := fmt.Append(nil, "big ", i)

@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // primary is a fake node of release 1001d72, whose answers the test determines.
@@ -199,7 +200,11 @@ func TestAnswersThatAreFinal(t *testing.T) {
 				if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), nil); !errors.Is(err, want) {
 					t.Errorf("%v, want %v", err, want)
 				}
-				if n := p.executed.Load(); n != 1 {
+				attempts := 1
+				if code == api.CodeTooLarge {
+					attempts = 2 // the second as a large request
+				}
+				if n := p.executed.Load(); int(n) != attempts {
 					t.Errorf("asked %d times", n)
 				}
 			})
@@ -362,7 +367,7 @@ func TestRequestsThatCannotBeServed(t *testing.T) {
 		if err := storetest.Delete(storetest.Context(t), router, []byte(strings.Repeat("k", api.MaxKeyBytes+1))); !errors.Is(err, api.ErrTooLarge) {
 			t.Errorf("long key: %v", err)
 		}
-		if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), make([]byte, api.MaxValueBytes+1)); !errors.Is(err, api.ErrTooLarge) {
+		if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), make([]byte, limits.MaxValue+1)); !errors.Is(err, api.ErrTooLarge) {
 			t.Errorf("large value: %v", err)
 		}
 

@@ -96,10 +96,11 @@ func TestRequestIDThatIsUsedForOtherKeysIsRefused(t *testing.T) {
 	})
 }
 
-func TestTransactionOfAThousandKeysAndOfTooMuch(t *testing.T) {
+func TestTransactionOfAThousandKeysAndOfTooMuchForProtocol3(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 3, "a", "b", "c")
 		a := storetest.StartLarge(t, c, "a", "b", "c")["a"]
+		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
 		mset, r := "MSET", a.Redis()
 		for i := range 1000 {
 			mset += fmt.Sprintf(" many%d %d", i, i)

@@ -108,9 +108,9 @@ func TestStepReachesOnlyTheKeysOfClients(t *testing.T) {
 func TestRecordIsLoadedWholeOrRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		id, at := anyID.Draw(t, "id"), anyPosition.Draw(t, "at")
-		locked := Intent{id, rapid.SliceOfN(anyName, 1, 3).Draw(t, "keys")}
+		locked := Intent{id, rapid.SliceOfN(anyName, 1, 3).Draw(t, "keys"), false}
 		writeSets := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) writeSet {
-			return writeSet{rapid.Uint32().Draw(t, "partition"), anyPosition.Draw(t, "intent"), anyEffects.Draw(t, "effects")}
+			return writeSet{rapid.Uint32().Draw(t, "partition"), anyPosition.Draw(t, "intent"), anyEffects.Draw(t, "effects"), 0}
 		}), 1, 3).Draw(t, "writeSets")
 
 		table := NewTable(0, 1)
@@ -135,11 +135,14 @@ func TestRecordIsLoadedWholeOrRefused(t *testing.T) {
 // FuzzDecode reads any bytes as a step and as records. What is accepted must survive another encoding.
 func FuzzDecode(f *testing.F) {
 	id, key := ID{1, 2, 3}, command.UserKey([]byte("k"))
-	s := writeSet{1, partition.Position{Epoch: 4, LSN: 5}, []effect.Effect{{Kind: effect.Set, Key: key, Value: []byte("v")}}}
+	s := writeSet{1, partition.Position{Epoch: 4, LSN: 5}, []effect.Effect{{Kind: effect.Set, Key: key, Value: []byte("v")}}, 0}
 	f.Add(s.finish(id).Message().Commands[0][1])
 	f.Add(newStep(Lock, 1, id, []command.State{{Key: key, Depth: command.Whole}}, 9, nil).Message().Commands[0][1])
-	f.Add((&Intent{id, [][]byte{key[1:]}}).encode())
+	f.Add((&Intent{id, [][]byte{key[1:]}, true}).encode())
 	f.Add(encodeDecision(id, []writeSet{s}))
+	staged := writeSet{partition: 1, intent: s.intent, pieceBytes: 700}
+	f.Add(staged.finish(id).Message().Commands[0][1])
+	f.Add(encodeDecision(id, []writeSet{staged}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if s, err := ParseStep(stepRequest(b)); err == nil {
 			if again, err := ParseStep(s.Message()); err != nil || !same(sent(again), sent(s)) {

@@ -94,10 +94,15 @@ func TestEncodingIsFixed(t *testing.T) {
 }
 
 func TestTooManyItemsAreRefused(t *testing.T) {
-	wide := append(binary.AppendUvarint([]byte{0}, uint64(limits.Small.Items+1)), make([]byte, MaxItems+1)...)
+	wide := append(binary.AppendUvarint([]byte{0}, uint64(limits.Small.Items+1)), make([]byte, limits.Small.Items+1)...)
 	if _, err := DecodeRequest(wide); !errors.Is(err, ErrInvalid) {
 		t.Errorf("many commands: %v", err)
 	}
+	wide = append(binary.AppendUvarint([]byte{isLarge}, limits.MaxItems+1), make([]byte, limits.MaxItems+1)...)
+	if _, err := DecodeRequest(wide); !errors.Is(err, ErrInvalid) {
+		t.Errorf("many commands in a large request: %v", err)
+	}
+	wide[0] = answerReplies
 	deep := append(append([]byte{0}, bytes.Repeat([]byte{1, byte(Array)}, (1+MaxDepth))...), 0)
 	for name, answer := range map[string][]byte{"many": wide, "nested": deep} {
 		if _, err := DecodeAnswer(answer); !errors.Is(err, ErrInvalid) {
