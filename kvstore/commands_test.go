@@ -59,15 +59,25 @@ func TestCommandsOverHTTP(t *testing.T) {
 			commandCase{`{"commands":[[]]}`, 400, "one is empty"},
 			commandCase{`{}`, 400, "there are none"},
 			commandCase{`GET a`, 400, "send JSON like"},
-			commandCase{`{"commands":[["DEL"` + strings.Repeat(`,"a"`, api.MaxCommandItems) + `]]}`, 413, "more than 32768"},
+			commandCase{`{"commands":[["DEL"` + strings.Repeat(`,"a"`, api.MaxCommandItems) + `]]}`, 413, "more than 1048576"},
 		)
 		checkCommands(w, identity.Login{}, "?db=2", commandCase{`{"commands":[["GET","a"]]}`, 200, `[null]`})
 	})
 }
 
-func TestTheLimitsOfCommandsAreThoseOfTheStore(t *testing.T) {
-	if api.MaxCommandBytes != limits.Small.Arguments || api.MaxReplyBytes != limits.Small.Answer {
-		t.Error("package api and package command have different limits")
+func TestTheLimitsOfTheAPIAreThoseOfTheStore(t *testing.T) {
+	for name, pair := range map[string][2]int{
+		"MaxValueBytes":    {api.MaxValueBytes, limits.Large.Value},
+		"MaxBatchCommands": {api.MaxBatchCommands, limits.Large.Batch.Commands},
+		"MaxBatchBytes":    {api.MaxBatchBytes, limits.Large.Batch.Bytes},
+		"MaxAnswerBytes":   {api.MaxAnswerBytes, limits.Large.Batch.Answer},
+		"MaxCommandItems":  {api.MaxCommandItems, limits.Large.Items},
+		"MaxCommandBytes":  {api.MaxCommandBytes, limits.Large.Arguments},
+		"MaxReplyBytes":    {api.MaxReplyBytes, limits.Large.Answer},
+	} {
+		if pair[0] != pair[1] {
+			t.Errorf("api.%s is %d, and package limits has %d", name, pair[0], pair[1])
+		}
 	}
 }
 

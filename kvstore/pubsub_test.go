@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -271,7 +272,7 @@ func TestSubscribersMustRead(t *testing.T) {
 		patient := subscriber(w, "quiet")
 		publisher := w.RawRedis()
 		subscriber(w, "loud")
-		large := strings.Repeat("x", api.MaxValueBytes)
+		large := strings.Repeat("x", limits.Small.Value)
 		publisher.Want("PUBLISH loud x"+large+";SUBSCRIBE "+large[:api.MaxKeyBytes+1], "LIMIT LIMIT")
 		sent := 0
 		for sent < 50 && rawredis.Brief(publisher.Do(rawredis.Steps("PUBLISH loud "+large))) == "1" {

@@ -89,17 +89,19 @@ const (
 	HeaderTimeout = "Clusterkit-Timeout"
 )
 
-// Limits, enforced before a body is read into memory.
+// Limits, enforced before a body is read into memory. A node with little memory has lower limits for
+// batches and their answers, and so has a cluster that still uses a protocol before 4. The error with
+// [CodeTooLarge] then says so.
 const (
 	MaxKeyBytes   = 4 << 10
-	MaxValueBytes = 1<<20 - 1
+	MaxValueBytes = 16 << 20
 	// MaxBatchCommands and MaxBatchBytes limit the number of commands in a batch,
 	// and the total size of their keys and values.
-	MaxBatchCommands = 1024
-	MaxBatchBytes    = 1<<20 + MaxKeyBytes
+	MaxBatchCommands = 1 << 17
+	MaxBatchBytes    = 72 << 20
 	// MaxAnswerBytes limits the total size of the values in the response to a batch
 	// or to [Keys].
-	MaxAnswerBytes = 4 << 20
+	MaxAnswerBytes = 72 << 20
 	// MaxBatchJSON and MaxAnswerJSON are the same limits for the JSON encoding, in
 	// which text takes at most twice its size.
 	MaxBatchJSON  = 2*MaxBatchBytes + 256*MaxBatchCommands

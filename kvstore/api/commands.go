@@ -10,13 +10,13 @@ import (
 // PathCommands accepts POST with [Commands], and answers with [Replies].
 const PathCommands = "/v1/commands"
 
-// The limits of [PathCommands].
+// The limits of [PathCommands]. Like [MaxBatchBytes], they are lower on some nodes.
 const (
 	// MaxCommandItems limits the commands and their arguments together, and the items of their replies.
-	MaxCommandItems = 1 << 15
+	MaxCommandItems = 1 << 20
 	// MaxCommandBytes limits the total size of the arguments, and MaxReplyBytes that of the replies.
-	MaxCommandBytes = 3 << 20
-	MaxReplyBytes   = 16 << 20
+	MaxCommandBytes = 72 << 20
+	MaxReplyBytes   = 160 << 20
 	// MaxCommandJSON and MaxReplyJSON are the same limits for the JSON encoding.
 	MaxCommandJSON = 2*MaxCommandBytes + 32*MaxCommandItems
 	MaxReplyJSON   = 2*MaxReplyBytes + 32*MaxCommandItems

@@ -9,10 +9,13 @@ const (
 	PathDigests = "/v1/backup/digests"
 )
 
+// MaxLoadParts limits the parts or queries in one request to either route.
+const MaxLoadParts = 1024
+
 // MaxLoadJSON limits the body of both routes.
 const MaxLoadJSON = 3 << 20
 
-// LoadRequest has 1 to [MaxBatchCommands] parts.
+// LoadRequest has 1 to [MaxLoadParts] parts.
 type LoadRequest struct {
 	Parts []LoadPart `json:"parts"`
 }
@@ -53,7 +56,7 @@ type LoadPart struct {
 	State string `json:"state,omitempty"`
 }
 
-// DigestRequest has 1 to [MaxBatchCommands] queries.
+// DigestRequest has 1 to [MaxLoadParts] queries.
 type DigestRequest struct {
 	Queries []DigestQuery `json:"queries"`
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -291,7 +292,7 @@ func fitsBinary(commands []api.Command) bool {
 		c := &commands[i]
 		size += len(c.Key) + len(c.Value) + len(c.Op) + len(c.If) + len(c.Version)
 	}
-	return len(commands) <= api.MaxBatchCommands && size <= 2*api.MaxBatchBytes
+	return len(commands) <= limits.Small.Batch.Commands && size <= 2*limits.Small.Batch.Bytes
 }
 
 // mgetOverBinary reads the keys of each partition as a batch. It returns nil if anything fails.
@@ -301,7 +302,7 @@ func (c *Client) mgetOverBinary(ctx context.Context, op *operation, keys []strin
 	ofKey := make([]*exchange, len(keys))
 	for i, key := range keys {
 		conn, partition := c.binary.to(key)
-		if conn == nil || partition < 0 || len(keys) > api.MaxBatchCommands {
+		if conn == nil || partition < 0 || len(keys) > limits.Small.Batch.Commands {
 			return nil
 		}
 		x := byPartition[partition]

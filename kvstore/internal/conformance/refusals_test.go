@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // phpredis turns the code ERR into false, so that code is only for what Redis refuses too.
@@ -15,7 +16,7 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		c := w.RawRedis()
-		largest := strings.Repeat("v", api.MaxValueBytes)
+		largest := strings.Repeat("v", limits.Small.Value)
 		longKey := strings.Repeat("k", api.MaxKeyBytes+1)
 		c.Do(rawredis.Steps("HELLO 2;SET full " + largest))
 		eval := func(source string) []string { return []string{"EVAL", source, "1", "k"} }
@@ -43,7 +44,7 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 			{"LIMIT the command", []string{"SET", "k", largest + largest}},
 			{"LIMIT commands", []string{"MSET", "{a}1", largest, "{a}2", largest, "{a}3", "v"}},
 			{"LIMIT commands", []string{"MSET", "a", largest, "b", largest, "c", "v"}},
-			{"LIMIT too many keys", strings.Fields("WATCH" + strings.Repeat(" k", api.MaxBatchCommands+1))},
+			{"LIMIT too many keys", strings.Fields("WATCH" + strings.Repeat(" k", limits.Small.Batch.Commands+1))},
 			{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^20))`)},
 			{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^22))`)},
 			{"LIMIT ", eval(`return ("x"):rep(5e6)`)},

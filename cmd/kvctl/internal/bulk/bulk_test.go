@@ -61,14 +61,14 @@ func numbered(n, size int, taken *int) Records {
 
 func TestBatchesFitTheLimitsOfTheClusterAndOfMemory(t *testing.T) {
 	for _, partitions := range []int{1, 16, topology.MaxPartitions} {
-		for _, size := range []int{0, 5000, api.MaxValueBytes} {
+		for _, size := range []int{0, 5000, 1<<20 - 1} {
 			var taken, sent int
 			err := inBatches(numbered(3000, size, &taken), partitions, func(b batch) error {
 				seen, n := map[int]bool{}, len(b.records)
 				for _, r := range b.records {
 					seen[topology.PartitionOf(topology.HashCRC16Slots, r.Key, partitions)] = true
 				}
-				if len(seen) != 1 || n > api.MaxBatchCommands || n*size > api.MaxBatchBytes || (taken-sent-1)*size > windowBytes {
+				if len(seen) != 1 || n > api.MaxLoadParts || n*size > 1<<20 || (taken-sent-1)*size > windowBytes {
 					t.Fatalf("a batch has %d values of %d bytes in %d partitions, and %d are waiting", n, size, len(seen), taken-sent)
 				}
 				sent += n

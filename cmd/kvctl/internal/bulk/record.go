@@ -88,7 +88,7 @@ func (r Record) Bytes() int {
 }
 
 // size estimates the memory that the record takes. The overhead also limits the records in a batch.
-func (r Record) size() int { return r.Bytes() + batchBytes/api.MaxBatchCommands }
+func (r Record) size() int { return r.Bytes() + batchBytes/api.MaxLoadParts }
 
 // JSON is a record as a line of a backup or an export. Keys and values that are not text are in
 // base64, as in the HTTP API.

@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 func TestMGet(t *testing.T) {
@@ -55,7 +56,7 @@ func TestMGet(t *testing.T) {
 		if _, err := nodes["a"].Batches.MGet(storetest.Context(t), route.Client{NoForward: true}, keys); !errors.Is(err, api.ErrNotPrimary) {
 			t.Errorf("without forwarding: %v", err)
 		}
-		large := bytes.Repeat([]byte("x"), api.MaxValueBytes)
+		large := bytes.Repeat([]byte("x"), limits.Small.Value)
 		for i := range 6 {
 			if _, err := storetest.Set(storetest.Context(t), nodes["a"].Batches, keys[i], large); err != nil {
 				t.Fatal(err)

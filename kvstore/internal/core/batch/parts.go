@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -42,11 +42,11 @@ func (p *part) command(name []byte) message.Request {
 func (r *Runner) divide(keys [][]byte) ([]*part, error) {
 	maxKeys := partKeys
 	if m := r.cluster.Map(); m != nil && m.Protocol < protocol.BinaryConns {
-		maxKeys = api.MaxBatchCommands
+		maxKeys = limits.Small.Batch.Commands
 	}
 	// [Runner.MGet] promises to read the keys of one partition at one instant. So as many keys as it
 	// accepts stay together, however long they are.
-	limitBytes := len(keys) > api.MaxBatchCommands
+	limitBytes := len(keys) > limits.Small.Batch.Commands
 
 	var parts []*part
 	last := map[int]*part{}

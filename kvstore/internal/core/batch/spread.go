@@ -5,12 +5,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // IsLarge reports whether a command has too many keys for one request, so that it needs [Runner.Spread].
 func IsLarge(args message.Args) bool {
-	if len(args) > api.MaxBatchCommands {
+	if len(args) > limits.Small.Batch.Commands {
 		return true
 	}
 	return message.RequestBytes(message.Request{Commands: []message.Args{args}}) > partBytes

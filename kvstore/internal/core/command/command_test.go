@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -163,7 +164,7 @@ func TestABatchIsAllOrNothing(t *testing.T) {
 	if len(s) != len(before) || string(s["\x00a"].Data) != "11" {
 		t.Errorf("a refused batch changed %v to %v", before, s)
 	}
-	big := strings.Repeat("x", api.MaxValueBytes)
+	big := strings.Repeat("x", limits.Small.Value)
 	if _, err := s.do(1, partition.Position{Epoch: 1, LSN: 3}, on("big", command(api.OpSet, big))); err != nil {
 		t.Fatal(err)
 	}
@@ -298,11 +299,11 @@ func TestChecks(t *testing.T) {
 		want  string
 	}{
 		"no commands":     {api.Batch{}, "commands: there are 0"},
-		"too many":        {api.Batch{Commands: slices.Repeat([]api.Command{command(api.OpGet, "")}, api.MaxBatchCommands+1)}, "commands: there are 1025"},
+		"too many":        {api.Batch{Commands: slices.Repeat([]api.Command{command(api.OpGet, "")}, limits.Small.Batch.Commands+1)}, "commands: there are 1025"},
 		"unknown op":      {api.Batch{Commands: []api.Command{{Op: "sett", Key: long(1)}}}, `op: unknown operation "sett"`},
 		"no key":          {api.Batch{Commands: []api.Command{{Op: api.OpGet}}}, "key: must not be empty"},
 		"long key":        {api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: long(api.MaxKeyBytes + 1)}}}, "key: 4097 bytes"},
-		"long value":      {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Value: long(api.MaxValueBytes + 1)}}}, "value: 1048576 bytes"},
+		"long value":      {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Value: long(limits.Small.Value + 1)}}}, "value: 1048576 bytes"},
 		"negative ttl":    {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), TTL: -1}}}, "ttl_ms: -1"},
 		"two ttls":        {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), TTL: 1, KeepTTL: true}}}, "keep_ttl"},
 		"needless value":  {api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: long(1), Value: long(1)}}}, "value: increment does not support it"},

@@ -152,11 +152,13 @@ func (r *Request) checkSize() error {
 	}
 	limit := r.limits.Arguments
 	if r.Operations {
-		limit = min(limit, api.MaxBatchBytes)
+		limit = r.limits.Batch.Bytes
 	}
 	switch {
 	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxBatchCommands):
 		return refuse("commands: there are %d, use 1 to %d", len(r.Commands), api.MaxBatchCommands)
+	case r.Operations && len(r.Commands) > r.limits.Batch.Commands:
+		return api.Errorf(api.CodeTooLarge, "commands: there are %d, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
 	case size > limit:
 		return api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
 	default:

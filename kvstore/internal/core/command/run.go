@@ -110,7 +110,7 @@ func (tx *Tx) checkLimits(answerBytes, items int) error {
 	}
 	limit := tx.limits.Answer
 	if tx.request.Operations {
-		limit = min(limit, api.MaxAnswerBytes)
+		limit = tx.limits.Batch.Answer
 	}
 	if answerBytes > limit {
 		return api.Errorf(api.CodeTooLarge, "commands: the answer would have at least %d bytes, at most %d are allowed: use smaller batches", answerBytes, limit)

@@ -13,6 +13,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
+// maxForwardedJSON limits the answer of an endpoint that has no limit of its own.
+const maxForwardedJSON = 9 << 20
+
 // Forwarding completes an endpoint with what a node needs to call the HTTP API of another node on
 // behalf of a client. The other node does not forward the call again, and answers before its
 // deadline. The errors of the call are those of package api, or [peer.NotExecuted] if it should be
@@ -20,7 +23,7 @@ import (
 func Forwarding[Q, A any](e peer.Endpoint[Q, A]) *peer.Endpoint[Q, A] {
 	e.Header = forwardingHeaders
 	e.DecodeError = func(r *peer.Refusal) error { return decodeRefusal(e.Method, r) }
-	e.MaxAnswerBytes = cmp.Or(e.MaxAnswerBytes, api.MaxAnswerJSON)
+	e.MaxAnswerBytes = cmp.Or(e.MaxAnswerBytes, maxForwardedJSON)
 	return &e
 }
 

@@ -141,7 +141,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
-		big := make([]byte, api.MaxValueBytes)
+		big := make([]byte, limits.Small.Value)
 		var gets []api.Command
 		for i := range 17 {
 			key := fmt.Append(nil, "big ", i)

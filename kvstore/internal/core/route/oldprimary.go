@@ -24,7 +24,7 @@ var batchEndpoint = Forwarding(peer.Endpoint[[]byte, api.BatchAnswer]{
 	Path:             api.PathBatch,
 	Question:         peer.Bytes(),
 	Answer:           peer.JSON[api.BatchAnswer](),
-	MaxQuestionBytes: api.MaxAnswerJSON,
+	MaxQuestionBytes: maxForwardedJSON,
 	Timeout:          forwardTimeout,
 })
 

@@ -386,20 +386,20 @@ func TestLargestValueIsForwarded(t *testing.T) {
 		p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, body string) bool {
 			if strings.Contains(body, `"set"`) {
 				var b api.Batch
-				if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands[0].Value) != api.MaxValueBytes {
+				if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands[0].Value) != limits.Small.Value {
 					t.Errorf("%d bytes arrived", len(body))
 				}
 				accept(w, "1.1")
 			} else {
-				found(w, make([]byte, api.MaxValueBytes))
+				found(w, make([]byte, limits.Small.Value))
 			}
 			return true
 		})
 		router, _ := routerTo(t, p)
-		if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), make([]byte, api.MaxValueBytes)); err != nil {
+		if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), make([]byte, limits.Small.Value)); err != nil {
 			t.Error(err)
 		}
-		if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); err != nil || len(v.Value) != api.MaxValueBytes {
+		if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); err != nil || len(v.Value) != limits.Small.Value {
 			t.Errorf("%d bytes, %v", len(v.Value), err)
 		}
 	})

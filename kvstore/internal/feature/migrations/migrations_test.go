@@ -112,17 +112,20 @@ func TestCatchingUpAgainIsThrottled(t *testing.T) {
 		learner.Kill()
 		const values = 4
 		for i := range values {
-			nodes["a"].Set(fmt.Sprint("key ", i), strings.Repeat("v", api.MaxValueBytes))
+			nodes["a"].Set(fmt.Sprint("key ", i), strings.Repeat("v", largeValue))
 		}
 		given := nodes["a"].Metric("kvstore_migration_bytes_total", "out")
 		compares.Store(true)
 		learner.Start()
 		c.WaitInSync(t, 3)
-		if given = nodes["a"].Metric("kvstore_migration_bytes_total", "out") - given; given < values*api.MaxValueBytes {
+		if given = nodes["a"].Metric("kvstore_migration_bytes_total", "out") - given; given < values*largeValue {
 			t.Errorf("%.0f bytes were given at the rate, want all %d values", given, values)
 		}
 	})
 }
+
+// largeValue is the size of the largest value that a small request writes.
+const largeValue = 1<<20 - 1
 
 // withFourthNode starts a, b and c with one partition, and returns a function
 // that starts d and assigns a copy to it.
@@ -149,7 +152,7 @@ func TestNewNodeGetsLargeValuesAtTheRate(t *testing.T) {
 		const values, rate = 8, 2 << 20
 		c, nodes, join := withFourthNode(t)
 		for i := range values {
-			nodes["a"].Set(fmt.Sprint("key ", i), strings.Repeat("v", api.MaxValueBytes))
+			nodes["a"].Set(fmt.Sprint("key ", i), strings.Repeat("v", largeValue))
 		}
 		nodes["a"].Throttle(rate)
 		began := time.Now()
@@ -157,12 +160,12 @@ func TestNewNodeGetsLargeValuesAtTheRate(t *testing.T) {
 		c.WaitInSync(t, 4)
 		took := time.Since(began)
 		given := nodes["a"].Metric("kvstore_migration_bytes_total", "out")
-		if given < values*api.MaxValueBytes {
+		if given < values*largeValue {
 			t.Fatalf("%.0f bytes were given at the rate, want all %d values", given, values)
 		}
 		// The last message may leave as soon as the rate has covered those before
 		// it.
-		if allowed := took.Seconds()*rate + 2*api.MaxValueBytes; given > allowed {
+		if allowed := took.Seconds()*rate + 2*largeValue; given > allowed {
 			t.Errorf("%.0f bytes were given in %v, the limit allows %.0f", given, took, allowed)
 		}
 	})

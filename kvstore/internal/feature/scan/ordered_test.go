@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // sortedInTurns reads a sorted scan, with each page from the next node.
@@ -102,10 +103,10 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 			}
 			return answer.Count
 		}
-		for i, size := range []int{api.MaxValueBytes, 1, 600 << 10, 600 << 10} {
+		for i, size := range []int{limits.Small.Value, 1, 600 << 10, 600 << 10} {
 			a.Set(fmt.Sprint("large/", i), strings.Repeat("v", size))
 		}
-		if items := sortedInTurns(t, nodes, scan.Query{Limit: 100}); len(items) != 4 || len(items[0].Value) != api.MaxValueBytes {
+		if items := sortedInTurns(t, nodes, scan.Query{Limit: 100}); len(items) != 4 || len(items[0].Value) != limits.Small.Value {
 			t.Errorf("%d of 4 large values", len(items))
 		}
 		if _, err := a.Repeat(api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("gone"), TTL: 1}}}, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {

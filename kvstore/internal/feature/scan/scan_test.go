@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 func all(prefix string) scan.Query {
@@ -101,7 +102,7 @@ func TestScanOfLargeValues(t *testing.T) {
 		c := storetest.NewControl(t, 1, "a")
 		nodes := storetest.StartLarge(t, c, "a")
 		want := map[string]string{}
-		for i, size := range []int{api.MaxValueBytes, 10, 400 << 10, 400 << 10, 400 << 10, api.MaxValueBytes} {
+		for i, size := range []int{limits.Small.Value, 10, 400 << 10, 400 << 10, 400 << 10, limits.Small.Value} {
 			key := fmt.Sprint("key ", i)
 			want[key] = strings.Repeat(strconv.Itoa(i), size)
 			nodes["a"].Set(key, want[key])

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
@@ -96,7 +95,7 @@ func (in *interpreter) items(r message.Reply) sandbox.Value {
 
 // answer converts the result of a script.
 func (in *interpreter) answer(v sandbox.Value) message.Reply {
-	a := answer{interpreter: in, bytes: api.MaxAnswerBytes, items: in.script.MaxItems}
+	a := answer{interpreter: in, bytes: limits.Small.Batch.Answer, items: in.script.MaxItems}
 	return a.reply(v, message.MaxDepth)
 }
 
@@ -107,7 +106,7 @@ type answer struct {
 }
 
 var errAnswer = command.ScriptError("ERR the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items, in %d levels",
-	api.MaxAnswerBytes, limits.Small.Items, message.MaxDepth)
+	limits.Small.Batch.Answer, limits.Small.Items, message.MaxDepth)
 
 func (a *answer) text(kind message.Kind, text string) message.Reply {
 	a.bytes -= len(text)

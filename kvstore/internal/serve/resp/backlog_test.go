@@ -15,8 +15,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // smallBuffers limits what the kernel holds for a connection, so that short pipelines block.
@@ -74,7 +74,7 @@ func TestPipelineThatIsSentBeforeAnyAnswerIsRead(t *testing.T) {
 	short.Skip(t)
 	for name, tc := range map[string]struct{ rounds, size int }{
 		"small values": {20_000, 100},
-		"large values": {6, api.MaxValueBytes},
+		"large values": {6, limits.Small.Value},
 	} {
 		t.Run(name, func(t *testing.T) {
 			value := func(round int) string { return fmt.Sprintf("%08d", round) + strings.Repeat("v", tc.size-8) }

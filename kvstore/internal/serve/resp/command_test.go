@@ -414,10 +414,10 @@ func TestMemoryOfTransactions(t *testing.T) {
 	c.want("DISCARD", "+OK")
 
 	key := strings.Repeat("k", api.MaxKeyBytes)
-	for range api.MaxBatchCommands {
+	for range limits.Small.Batch.Commands {
 		c.want("WATCH "+key, "+OK")
 	}
-	await.True(t, "the watched keys count as memory", func() bool { return server.memory.Load() >= api.MaxBatchCommands*api.MaxKeyBytes })
+	await.True(t, "the watched keys count as memory", func() bool { return server.memory.Load() >= int64(limits.Small.Batch.Commands*api.MaxKeyBytes) })
 	c.want("WATCH k", "-LIMIT too many keys are watched: at most 1024 are allowed, and these were not added")
 	c.want("UNWATCH", "+OK")
 	c.want("WATCH k", "+OK")

@@ -21,8 +21,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -217,7 +217,7 @@ func TestAnswersThatFillNoBuffer(t *testing.T) {
 		s := newStore()
 		_, addr := serve(t, listen, s, nil)
 		c := dial(t, addr)
-		value := strings.Repeat("v", api.MaxValueBytes)
+		value := strings.Repeat("v", limits.Small.Value)
 		c.want("SET k "+value, "+OK")
 		for range 3 {
 			c.send("GET k", "MGET k k k")
@@ -434,7 +434,7 @@ func TestAnswersThatWaitForTheClient(t *testing.T) {
 	each(t, func(t *testing.T, listen listener) {
 		_, addr := serve(t, listen, newStore(), nil)
 		c, other := dial(t, addr), dial(t, addr)
-		value := strings.Repeat("v", api.MaxValueBytes)
+		value := strings.Repeat("v", limits.Small.Value)
 		c.want("SET k "+value, "+OK")
 		const gets = 40
 		sent := make(chan error, 1)
@@ -562,7 +562,7 @@ func TestClientsThatDoNotReadTheirAnswers(t *testing.T) {
 		s := newStore()
 		server, addr := serve(t, listen, s, func(o *Options) { o.WriteTimeout = 50 * time.Millisecond })
 		c := dial(t, addr)
-		c.want("SET k "+strings.Repeat("v", api.MaxValueBytes), "+OK")
+		c.want("SET k "+strings.Repeat("v", limits.Small.Value), "+OK")
 		c.send(slices.Repeat([]string{"GET k"}, 100)...)
 		await.True(t, "the client is gone", func() bool {
 			_, _ = io.WriteString(c.conn, "\r\n")

@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -20,8 +21,8 @@ func (c *client) watch(a args) (reply, error) {
 	if c.transaction != nil {
 		return reply{}, refusal("ERR WATCH inside MULTI is not allowed")
 	}
-	if len(c.watched)/2+len(a)-1 > api.MaxBatchCommands {
-		return reply{}, refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed, and these were not added", api.MaxBatchCommands))
+	if len(c.watched)/2+len(a)-1 > limits.Small.Batch.Commands {
+		return reply{}, refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed, and these were not added", limits.Small.Batch.Commands))
 	}
 	a = clone(append(args{[]byte(command.Stamp)}, a[1:]...))
 	if c.conflicts >= reserveAfter || c.reservation != "" {

@@ -31,6 +31,16 @@ type Request struct {
 	Piece int
 	// Answer limits the memory of the replies. Each item counts 72 bytes more than its value.
 	Answer int
+	// Batch has the further limits of a batch, which is a request with only operations of package api.
+	Batch Batch
+}
+
+// Batch is a set of limits for a batch.
+type Batch struct {
+	// Commands limits the number of operations.
+	Commands int
+	// Bytes limits the total size of their keys and values, and Answer that of the values that they return.
+	Bytes, Answer int
 }
 
 // Small are the limits within which every request runs first. Its writes then fit into one log entry.
@@ -46,6 +56,7 @@ var Small = Request{
 	Pages:      32 << 20,
 	Written:    2 << 20,
 	Answer:     16 << 20,
+	Batch:      Batch{Commands: 1024, Bytes: 1<<20 + 4<<10, Answer: 4 << 20},
 }
 
 // Large are the limits of a large request on a node that has enough memory.
@@ -78,5 +89,6 @@ func ForData(data int) Request {
 		Written:    2*data + data/4,
 		Piece:      1 << 20,
 		Answer:     max(2*data+data/2, largestRead),
+		Batch:      Batch{Commands: 1 << 17, Bytes: data + data/8, Answer: max(data+data/8, largestRead)},
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
@@ -89,7 +88,7 @@ func (o *oldCluster) grow() {
 	o.t.Helper()
 	rdb, cl, prefix := redisOf(o.t, o.Cluster), harness.ClientOf(o.t, o.Cluster, 0), fmt.Sprint(datasetPrefix, len(o.data), "/\x00\xff")
 	// The old store splits the last two sizes, and today's has a value log from 64 bytes on.
-	for i, size := range []int{0, 1, 63, 64, 65, 300, 5000, 70_000, api.MaxValueBytes - 30, api.MaxValueBytes - 29, api.MaxValueBytes} {
+	for i, size := range []int{0, 1, 63, 64, 65, 300, 5000, 70_000, largestOldValue - 30, largestOldValue - 29, largestOldValue} {
 		key, ttl, began := fmt.Sprint(prefix, i), time.Duration(i%3)*time.Hour, time.Now()
 		stored := datum{value: bytes.Repeat(fmt.Appendf(nil, "<value %d>", len(o.data)), size/8+1)[:size]}
 		await.NoError(o.t, "a write", func() error {

@@ -8,9 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
+
+// largestOldValue is the size of the largest value that the releases before protocol 4 store.
+const largestOldValue = 1<<20 - 1
 
 // dataset is what a cluster must hold under datasetPrefix, by key.
 type dataset map[string]datum
@@ -40,7 +42,7 @@ func (d dataset) grow(t *testing.T, ctx context.Context, cl *client.Client) {
 		d[prefix+name] = stored
 	}
 	if len(d) == 0 {
-		set("largest", bytes.Repeat([]byte("ab\x00\xff"), api.MaxValueBytes/4), 0)
+		set("largest", bytes.Repeat([]byte("ab\x00\xff"), largestOldValue/4), 0)
 	}
 	set("expired", []byte("gone"), time.Millisecond)
 	set("deleted", []byte("gone"), 0)

@@ -20,7 +20,7 @@ const (
 	// MaxCommand limits the memory for one command, and maxArg that for one argument. A larger
 	// command is read and discarded, so that the client gets an error and can continue.
 	MaxCommand = 16 << 20
-	maxArg     = api.MaxBatchBytes
+	maxArg     = 1<<20 + api.MaxKeyBytes
 	// Beyond these limits, the connection ends.
 	MaxArgs      = 1 << 20
 	maxRedisBulk = 512 << 20
