@@ -16,8 +16,8 @@ import (
 // noSpaceRetry is the delay before a write is retried after the disk was full.
 const noSpaceRetry = 200 * time.Millisecond
 
-// maxAppend limits the size of one batch for the log. The log accepts at most
-// half a segment.
+// maxAppend is the size from which a batch for the log takes no further write. With
+// the largest entry as its last write, it stays below [wal.MaxBatchBytes].
 const maxAppend = 4 << 20
 
 // recordOverhead is an upper bound for what the log adds to the data of a

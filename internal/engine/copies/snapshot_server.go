@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
@@ -27,7 +28,10 @@ import (
 const SnapshotPath = "/internal/snapshot"
 
 const (
-	maxChunkBytes = 8 << 20
+	// maxAskedBytes limits the size of chunks that a target may ask for. A chunk is larger only if it
+	// consists of one large item, which a log entry has written.
+	maxAskedBytes = 8 << 20
+	maxChunkBytes = partition.MaxEntryBytes + 1<<10
 	// partTimeout is how long a part of a chunk may take, in addition to the
 	// time that the throttle requires.
 	partTimeout = 30 * time.Second
@@ -65,7 +69,7 @@ func (m *Manager) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case http.MethodGet:
 		after, parsed := base64.RawURLEncoding.DecodeString(q.Get("after"))
 		size, parsed2 := strconv.Atoi(q.Get("bytes"))
-		if errors.Join(parsed, parsed2) != nil || size < 1 || size > maxChunkBytes {
+		if errors.Join(parsed, parsed2) != nil || size < 1 || size > maxAskedBytes {
 			http.Error(w, "after is not base64, or bytes is not 1 to 8388608", http.StatusBadRequest)
 			return
 		}

@@ -1,6 +1,9 @@
 package partition
 
-import "sort"
+import (
+	"slices"
+	"sort"
+)
 
 // run is a sequence of entries of the same epoch, starting at LSN first.
 type run struct{ epoch, first uint64 }
@@ -91,15 +94,23 @@ func (h *history) forget(lsn uint64) {
 		return
 	}
 	n := min(lsn, h.last) - first + 1
+	large := false
 	for _, e := range h.tail[:n] {
 		h.bytes -= e.size()
+		large = large || len(e.Data) > lingerBytes
 	}
 	// Callers may still hold slices of this array, so leave it to the garbage
 	// collector.
 	if h.tail = h.tail[n:]; len(h.tail) == 0 {
 		h.tail = nil
+	} else if large {
+		h.tail = slices.Clone(h.tail)
 	}
 }
+
+// lingerBytes is the largest entry that may stay in memory after forget. The array of the tail
+// refers to forgotten entries until the tail outgrows it, which can take thousands of entries.
+const lingerBytes = 2 << 20
 
 // raiseBase drops everything that is known about the entries through lsn, except
 // the epoch of the last one.

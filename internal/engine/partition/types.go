@@ -15,6 +15,10 @@ type Entry struct {
 	Data       []byte
 }
 
+// MaxEntryBytes is the most data of an entry that the log, the connections and the copies of the
+// engine can carry. Each application has its own limit, which must not be higher.
+const MaxEntryBytes = 24 << 20
+
 // Position returns the position of the entry.
 func (e Entry) Position() Position { return Position{e.Epoch, e.LSN} }
 

@@ -5,8 +5,9 @@
 //
 // A single message is sent at once, by the goroutine that flushes it. While a frame
 // is being written, further messages are collected for the next one. Messages can
-// be lost when a connection breaks, which the protocol tolerates. They are never
-// reordered within a connection.
+// be lost when a connection breaks, which the protocol tolerates. Within a
+// connection, the Appends of a partition keep their order. Other messages may pass an
+// entry that is so large that it is sent in parts.
 package replication
 
 // Peer identifies another node and its disk.

@@ -42,7 +42,7 @@ func next(t *testing.T, conn net.Conn) (envelopes []Envelope) {
 	if err != nil {
 		t.Fatalf("no frame arrives: %v", err)
 	}
-	for e, err := range messages(body, alpha, beta) {
+	for e, err := range messages(body, alpha, beta, new(joiner)) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,12 +23,12 @@ import (
 //
 // All numbers of messages and entries are unsigned varints. from and to are the
 // incarnations of the members. Their nodes and stores are known from the
-// connection. The LSNs of the entries follow prev. Package protocol says how to change the
-// format.
+// connection. The LSNs of the entries follow prev. An entry that is too large for a message
+// is sent in parts: see parts.go. Package protocol says how to change the format.
 const (
 	headerBytes = 8
 	// maxFrameBytes limits the memory that a peer can make this node allocate. It
-	// is more than frameTarget, maxQueued answers and one message together.
+	// is more than frameTarget, maxQueued answers, one message and one part together.
 	maxFrameBytes = 16 << 20
 	// maxMessageBytes limits the entries of one message, where each counts with
 	// entryCost in addition to its data. This node writes the entries of a message
@@ -106,12 +106,20 @@ func readFrame(r io.Reader) ([]byte, error) {
 // messages decodes the messages of a body. At the first invalid message it yields
 // an error and ends. from and to complete the members of each message. The data of
 // the entries point into the body. A message is validated before memory is
-// allocated for its entries.
-func messages(body []byte, from, to Peer) iter.Seq2[Envelope, error] {
+// allocated for its entries. Parts go to the joiner of the connection, and only the
+// last one yields a message.
+func messages(body []byte, from, to Peer, parts *joiner) iter.Seq2[Envelope, error] {
 	return func(yield func(Envelope, error) bool) {
 		d := decoder{rest: body[1:]}
 		for len(d.rest) > 0 {
 			env, err := d.message(from, to)
+			if err == nil && env.Message.Kind == kindPart {
+				var complete bool
+				complete, err = parts.add(&d, &env)
+				if err == nil && !complete {
+					continue
+				}
+			}
 			if !yield(env, err) || err != nil {
 				return
 			}
@@ -135,7 +143,7 @@ func (d *decoder) message(from, to Peer) (env Envelope, err error) {
 		return env, Reject(Malformed, "a message ends early")
 	case part > math.MaxUint32:
 		return env, Reject(BadPartition, "partition %d", part)
-	case kind == 0 || kind > uint64(partition.Behind) || status > uint64(partition.Received):
+	case kind == 0 || kind > uint64(partition.Behind) && kind != kindPart || status > uint64(partition.Received):
 		return env, Reject(Malformed, "message of partition %d has kind %d and status %d", part, kind, status)
 	case n > 0 && kind != uint64(partition.Append):
 		return env, Reject(Malformed, "message of partition %d and kind %d has %d entries", part, kind, n)

@@ -41,7 +41,7 @@ func decode(frame []byte) (envelopes []Envelope, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for e, err := range messages(body, alpha, beta) {
+	for e, err := range messages(body, alpha, beta, new(joiner)) {
 		if err != nil {
 			return envelopes, err
 		}
@@ -281,7 +281,7 @@ func FuzzFrames(f *testing.F) {
 		}
 		body := append([]byte{protocol.Latest}, in...) // so that the fuzzer need not find a valid checksum
 		bytes := allocated(func() {
-			_ = each(ignore)(messages(body, alpha, beta))
+			_ = each(ignore)(messages(body, alpha, beta, new(joiner)))
 		})
 		if limit := uint64(64*len(body) + 64<<10); bytes > limit {
 			t.Errorf("%d bytes made it allocate %d", len(body), bytes)
@@ -323,7 +323,7 @@ func BenchmarkFrame(b *testing.B) {
 		buf = beginFrame(buf, protocol.Latest)
 		buf = appendMessage(buf, e.Partition, &e.Message)
 		finishFrame(buf)
-		if err := each(ignore)(messages(buf[headerBytes:], alpha, beta)); err != nil {
+		if err := each(ignore)(messages(buf[headerBytes:], alpha, beta, new(joiner))); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -99,12 +99,13 @@ func (r *Receiver) disconnect(from Peer, conn net.Conn) {
 // keep-alive detects a dead peer.
 func (r *Receiver) receive(conn net.Conn, buf *bufio.Reader, from Peer) error {
 	in := bufio.NewReaderSize(io.MultiReader(io.LimitReader(buf, int64(buf.Buffered())), conn), 64<<10)
+	var parts joiner
 	for {
 		body, err := readFrame(in)
 		if err != nil {
 			return err
 		}
-		if err := r.deliver(messages(body, from, r.self)); err != nil {
+		if err := r.deliver(messages(body, from, r.self, &parts)); err != nil {
 			return err
 		}
 	}

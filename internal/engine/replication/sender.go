@@ -79,6 +79,7 @@ type Sender struct {
 	prompt *promptWriter
 	buf    []byte
 	rest   []byte // the part of buf that conn must take next
+	large  splitter
 	// The buffers of the last messages that gather took, for reuse.
 	emptyQueue []Envelope
 	emptyReady []uint32
@@ -260,6 +261,7 @@ func (s *Sender) stream(ctx context.Context, conn net.Conn) error {
 		<-watched
 	}()
 	s.conn, s.prompt, s.rest = conn, newPromptWriter(conn), nil
+	defer func() { s.large = splitter{} }() // the next connection cannot continue an entry
 	for {
 		if err := s.sendAll(); err != nil {
 			return err
@@ -344,9 +346,9 @@ func (s *Sender) written(n int) {
 }
 
 // gather creates a frame from the queued messages and, if they are due, those of the
-// ready partitions, up to the size of one frame. The frame is then in rest. gather
-// reports whether the sender's goroutine has to continue, because there may be more
-// messages or the source has to wait for some.
+// ready partitions, up to the size of one frame. It adds one part of a large entry, if
+// one waits. The frame is then in rest. gather reports whether the sender's goroutine
+// has to continue, because there may be more messages or the source has to wait for some.
 func (s *Sender) gather(mayWait bool) (left bool) {
 	queue, ready := s.take()
 	buf := beginFrame(s.buf, s.source.Protocol())
@@ -355,7 +357,7 @@ func (s *Sender) gather(mayWait bool) (left bool) {
 		buf = appendMessage(buf, queue[i].Partition, &queue[i].Message)
 	}
 	for i, part := range ready {
-		for len(buf) <= frameTarget {
+		for len(buf) <= frameTarget && !s.large.holds(part) {
 			m, wait, ok := s.source.Next(part, s.to, mayWait)
 			if wait {
 				s.keep(part)
@@ -364,13 +366,21 @@ func (s *Sender) gather(mayWait bool) (left bool) {
 			if !ok {
 				break
 			}
-			buf = appendMessage(buf, part, &m)
+			if hasLargeEntry(&m) {
+				s.large.waiting = append(s.large.waiting, Envelope{part, m})
+			} else {
+				buf = appendMessage(buf, part, &m)
+			}
 		}
 		if len(buf) > frameTarget {
 			s.keep(ready[i:]...)
 			left = true
 			break
 		}
+	}
+	if len(s.large.waiting) > 0 {
+		buf = s.continueLarge(buf)
+		left = true
 	}
 	s.emptyQueue = recycled(queue)
 	if ready != nil {
@@ -381,6 +391,18 @@ func (s *Sender) gather(mayWait bool) (left bool) {
 		s.rest = buf
 	}
 	return left
+}
+
+// continueLarge adds the next part of a large entry to a frame. After the last one, the
+// partition of the entry may send its later messages.
+func (s *Sender) continueLarge(buf []byte) []byte {
+	part := s.large.waiting[0].Partition
+	buf = s.large.appendHeartbeats(buf)
+	buf, last := s.large.appendPart(buf)
+	if last {
+		s.keep(part)
+	}
+	return buf
 }
 
 // take returns the queued messages, and the ready partitions if they are due.

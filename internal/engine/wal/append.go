@@ -18,10 +18,14 @@ import (
 func (l *Log) Append(batch []Record) error {
 	l.appending.Lock()
 	defer l.appending.Unlock()
+	g := &l.group
+	defer g.dropLargeBuffer()
 	if err := l.encode(batch); err != nil {
 		return err
 	}
-	g := &l.group
+	if err := l.grow(g); err != nil {
+		return err
+	}
 	err := g.segment.file.WriteSync(g.buf, g.offset)
 	if err == nil {
 		err = l.highWater.advance(l.identity, g)
@@ -45,8 +49,8 @@ func (l *Log) encode(batch []Record) error {
 	for i := range batch {
 		size += recordSize(len(batch[i].Data))
 	}
-	if limit := l.opts.SegmentBytes / 2; groupHeader+size > limit {
-		return fmt.Errorf("%w: a batch of %d bytes, the limit is half of SegmentBytes, %d", ErrTooLarge, size, limit)
+	if size > MaxBatchBytes {
+		return fmt.Errorf("%w: a batch of %d bytes, the limit is %d", ErrTooLarge, size, MaxBatchBytes)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -56,6 +56,16 @@ func (g *group) reserve(n int64) {
 	}
 }
 
+// keptBufferBytes is the largest buffer that is kept for the next group.
+const keptBufferBytes = 8 << 20
+
+// dropLargeBuffer frees the memory of a group that had a large entry.
+func (g *group) dropLargeBuffer() {
+	if cap(g.buf) > keptBufferBytes {
+		g.buf = nil
+	}
+}
+
 func (g *group) begin(identity uint64, s *segment, offset int64, seq uint64) {
 	g.segment, g.offset, g.seq = s, offset, seq
 	g.buf = binary.LittleEndian.AppendUint32(g.buf[:0], groupMagic)

@@ -17,7 +17,8 @@
 // allocates no blocks and needs no journal commit. Segments are small (16 MiB),
 // because the next one is filled as a whole while the current one is in use.
 // Filling the current segment step by step would flush the zeros together with its
-// groups.
+// groups. A group that is larger than a segment begins the next one, which grows for
+// it and keeps that size.
 //
 // The log does not lock its directory. The caller must hold an exclusive lock on
 // the store.
@@ -44,8 +45,8 @@ var (
 	// space is below [Options.ReserveBytes]. Nothing of the batch was written. Reads continue to
 	// work, and writes do so again when there is space.
 	ErrNoSpace = errors.New("wal: free disk space is below the reserve")
-	// ErrTooLarge is returned by [Log.Append] if the batch does not fit into half a
-	// segment, or the states of all partitions would not fit into a quarter of one.
+	// ErrTooLarge is returned by [Log.Append] if the batch exceeds [MaxBatchBytes], or
+	// the states of all partitions would not fit into a quarter of a segment.
 	// Nothing of the batch was written.
 	ErrTooLarge = errors.New("wal: too large")
 	// ErrOrder is returned by [Log.Append] for an entry that would leave a gap, or
@@ -73,6 +74,9 @@ func (e *CorruptError) Error() string {
 
 func (e *CorruptError) Unwrap() error { return ErrCorrupt }
 
+// MaxBatchBytes limits the records of one call of [Log.Append], with their headers.
+const MaxBatchBytes = 32 << 20
+
 const (
 	defaultSegmentBytes = 16 << 20
 	defaultRetainBytes  = 256 << 20
@@ -97,7 +101,7 @@ type Options struct {
 	LastCopy bool
 	// SegmentBytes is the size of a segment file. The minimum is 4 KiB, and the
 	// size is rounded up to a multiple of that. It may change between two calls of
-	// Open. A batch may take at most half of it. Default 16 MiB.
+	// Open. Default 16 MiB.
 	SegmentBytes int64
 	// RetainBytes is how much of the log is kept after it has been applied, for
 	// replicas that are behind. Entries that are not applied or are pinned are

@@ -164,7 +164,7 @@ func TestAppendRefuses(t *testing.T) {
 		"the base":                  {[]Record{entry(2, 2, 10, "")}, ErrOrder},
 		"below a reset in the same": {[]Record{ResetRecord(1, partition.Position{Epoch: 1, LSN: 7}), entry(1, 2, 7, "")}, ErrOrder},
 		"an unknown kind":           {[]Record{{Kind: 9}}, ErrOrder},
-		"more than half a segment":  {[]Record{entry(1, 1, 4, string(make([]byte, 4<<10)))}, ErrTooLarge},
+		"more than a batch may be":  {[]Record{EntryRecord(1, Entry{1, 4, make([]byte, MaxBatchBytes)})}, ErrTooLarge},
 		"states beyond a quarter":   {[]Record{StateRecord(4, make([]byte, 2<<10))}, ErrTooLarge},
 	} {
 		t.Run(name, func(t *testing.T) {

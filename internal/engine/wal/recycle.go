@@ -245,10 +245,12 @@ func (l *Log) retirable(s *segment) bool {
 // segment, or creates a file if there is none.
 func (l *Log) prepare() (*segment, error) {
 	var old *segment
+	need := l.opts.SegmentBytes
 	if len(l.retired) > 0 {
 		old = l.retired[0]
+		need -= old.size
 	}
-	if err := l.checkSpace(old); err != nil {
+	if err := l.checkSpace(need); err != nil {
 		return nil, err
 	}
 	fs, name := l.opts.FS, segmentName(l.opts.Dir, l.nextSegment)
@@ -277,13 +279,9 @@ func (l *Log) prepare() (*segment, error) {
 	return s, nil
 }
 
-// checkSpace returns ErrNoSpace if a new segment would leave less free space than
-// the reserve. It may replace an old one.
-func (l *Log) checkSpace(old *segment) error {
-	need := l.opts.SegmentBytes
-	if old != nil {
-		need -= old.size
-	}
+// checkSpace returns ErrNoSpace if a segment that grows by need bytes would leave
+// less free space than the reserve.
+func (l *Log) checkSpace(need int64) error {
 	if need <= 0 {
 		return nil
 	}

@@ -11,8 +11,8 @@ import (
 
 const segmentSuffix = ".wal"
 
-// segment is one file of the log. Only readers and partitions change while the log
-// uses it.
+// segment is one file of the log. Only readers and partitions change once it has a
+// group.
 type segment struct {
 	seq  uint32
 	name string

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -47,10 +48,18 @@ func (e *env) Encode(effects []effect.Effect) ([]byte, error) {
 	// A small request can make a large entry, because its effects (its writes) have whole values:
 	// APPEND of one byte logs the whole new string. The size is checked before the entry is in the
 	// log, because the storage cannot refuse an entry that is committed.
-	if err := e.node.storage.CheckEntry(effects); err != nil {
+	if err := e.node.checkEntry(effects); err != nil {
 		return nil, api.Errorf(api.CodeTooLarge, "commands: the batch writes too much: %v", err)
 	}
 	return effect.Own(effect.Entry{Clock: e.node.clock.Now(), Effects: effects}), nil
+}
+
+// checkEntry returns an error unless every replica of the cluster can store an entry.
+func (n *Node) checkEntry(effects []effect.Effect) error {
+	if n.cluster.Map().Protocol < protocol.LargeRequests {
+		return n.storage.CheckSmallEntry(effects)
+	}
+	return n.storage.CheckEntry(effects)
 }
 
 func (e *env) Append(entry []byte) (partition.Position, error) {

@@ -15,9 +15,12 @@ import (
 
 const (
 	// shardBytes is the least size of a shard, unless the whole cache is smaller. An item may take
-	// half of a shard, which is enough for the largest value.
+	// half of a shard.
 	shardBytes = 4 << 20
-	maxShards  = 64
+	// maxItemBytes limits an item in larger shards too. A larger value would displace thousands of
+	// keys, and lock its shard for milliseconds whenever it is copied.
+	maxItemBytes = shardBytes / 2
+	maxShards    = 64
 )
 
 // Owner names a set of keys, such as one copy of a partition.

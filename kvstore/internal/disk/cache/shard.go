@@ -85,7 +85,7 @@ func (s *shard) put(n name, item Item, admit admission) {
 	if old, ok := s.index[n.hash]; ok {
 		s.remove(old)
 	}
-	if size > s.limit()/2 {
+	if size > min(s.limit()/2, maxItemBytes) {
 		return
 	}
 	for s.size()+size > s.limit() {

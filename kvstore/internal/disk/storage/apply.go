@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"runtime/debug"
 
 	"github.com/dgraph-io/badger/v4"
@@ -155,10 +156,24 @@ func (s *Store) Limits() Limits {
 	}
 }
 
-// CheckEntry returns [ErrTooLarge] if an entry with these operations is larger than
-// any that the store accepts. Large values count as a whole, so that entries are
-// limited in memory as well.
+// CheckEntry returns [ErrTooLarge] if an entry with these operations does not fit into a
+// [Batch], or into the engine's log. A large value takes only its location in a batch.
 func (s *Store) CheckEntry(effects []effect.Effect) error {
+	// The primary checks an entry before it knows its clock, so the longest one counts.
+	if size := effect.Size(effect.Entry{Clock: math.MaxUint64, Effects: effects}); size > partition.MaxEntryBytes {
+		return fmt.Errorf("%w: a log entry of %d bytes, the limit is %d", ErrTooLarge, size, partition.MaxEntryBytes)
+	}
+	limits := s.Limits()
+	bytes := int64(0)
+	for i := range effects {
+		bytes += limits.Cost(len(effects[i].Key), len(effects[i].Value))
+	}
+	return s.checkSize(bytes, len(effects))
+}
+
+// CheckSmallEntry is the stricter [Store.CheckEntry] of the releases before protocol 4, in which
+// large values count as a whole. Their replicas refuse an entry that fails it.
+func (s *Store) CheckSmallEntry(effects []effect.Effect) error {
 	bytes := int64(0)
 	for i := range effects {
 		bytes += int64(layout.ItemPrefix + len(effects[i].Key) + entryOverhead + layout.ValueHeader + len(effects[i].Value))

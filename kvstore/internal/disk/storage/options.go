@@ -26,9 +26,9 @@ type Options struct {
 	// a similar size for tables that are being built. Data are cached by the
 	// operating system only.
 	//
-	// An entry may take at most 13.5 % of MemTableBytes. Keys count twice, and each
-	// operation adds about 60 bytes. That limits a batch of commands, or with the
-	// minimum of 8 MiB, a value to just below 1 MiB. Default 16 MiB.
+	// An entry may take at most 13.5 % of MemTableBytes. Each operation counts its key
+	// and about 60 bytes, and its value unless that goes to the value log. With the
+	// minimum of 8 MiB, an entry has room for about 11,000 operations. Default 16 MiB.
 	MemTableBytes int64
 	// ReserveBytes is the minimum free space of the file system. Below it, writes
 	// are refused. Badger writes through mapped files, so a full disk would kill

@@ -285,11 +285,11 @@ func TestEntryTooLargeIsRefused(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir(), MemTableBytes: 8 << 20})
 	value := string(make([]byte, 450<<10))
 	writes := []Write{set(1, "a", value), set(1, "b", value), set(1, "c", value)}
-	if err := s.CheckEntry([]effect.Effect{writes[0].Effect, writes[1].Effect, writes[2].Effect}); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("CheckEntry = %v, want ErrTooLarge", err)
+	if err := s.CheckSmallEntry([]effect.Effect{writes[0].Effect, writes[1].Effect, writes[2].Effect}); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("CheckSmallEntry = %v, want ErrTooLarge", err)
 	}
-	if err := s.CheckEntry([]effect.Effect{writes[0].Effect, writes[1].Effect}); err != nil {
-		t.Errorf("CheckEntry of two = %v", err)
+	if err := s.CheckSmallEntry([]effect.Effect{writes[0].Effect, writes[1].Effect}); err != nil {
+		t.Errorf("CheckSmallEntry of two = %v", err)
 	}
 }
 
