@@ -120,7 +120,7 @@ func mayWrite(args []string) bool {
 
 // readCommands are known not to write. Any other command counts as a write, which is safe.
 var readCommands = strings.Fields(`
-	get mget strlen getrange substr getbit bitcount bitfield_ro
+	get mget strlen getrange substr getbit bitcount bitpos bitfield_ro memory
 	exists touch type ttl pttl expiretime pexpiretime eval_ro evalsha_ro
 	hexists hget hgetall hkeys hlen hmget hrandfield hscan hstrlen hvals
 	lindex llen lpos lrange

@@ -115,6 +115,9 @@ func TestCollectionsAnswerExactlyLikeRedis(t *testing.T) {
 		got, want := ours.Do(info)[0].Items[0].Items, theirs.Do(info)[0].Items[0].Items
 		movable := func(info []rawredis.Value) bool { return slices.Contains(info[2].Texts(), "movablekeys") }
 		sameKeys := got[3].Raw+got[4].Raw+got[5].Raw == want[3].Raw+want[4].Raw+want[5].Raw && movable(got) == movable(want)
+		if s.Name() == "zrank" || s.Name() == "zrevrank" {
+			want[1].Raw = ":-3\r\n" // since Redis 7.2
+		}
 		if got[1].Raw != want[1].Raw || !sameKeys && s.Name() != "xinfo" { // Redis describes its subcommands
 			t.Errorf("COMMAND INFO %s: the arity, the flags and the keys are %v, and %v in Redis", s.Name(), got[1:6], want[1:6])
 		}

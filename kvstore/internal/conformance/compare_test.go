@@ -273,9 +273,9 @@ func (c *comparison) align() {
 	c.t.Fatal("the store and Redis differ after their keys were deleted")
 }
 
-// withoutForms are the commands that other tests check: lua_test.go compares those for Lua. A
-// command that Redis 7.0 lacks belongs here too.
-var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", "script", "slowlog"}
+// withoutForms are the commands that other tests check: lua_test.go compares those for Lua, and
+// additions_test.go MEMORY. A command that Redis 7.0 lacks belongs here too.
+var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", "script", "slowlog", "memory"}
 
 // The comparison with Redis uses every command of the store.
 func TestAgainstRedisCoversAllCommands(t *testing.T) {

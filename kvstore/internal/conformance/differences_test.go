@@ -111,9 +111,9 @@ var differences = []difference{{
 	},
 }, {
 	doc:     "**Sizes.** Keys, values, commands and transactions have lower [limits](limits.md).",
-	example: "SETRANGE {a}k 1048575 x",
+	example: "SETRANGE {a}k 16777216 x",
 	effect:  otherData,
-	excuses: func(x exchange) bool { return x.fails("LIMIT value: it would have") && x.usesNumberAbove(1_000_000) },
+	excuses: func(x exchange) bool { return x.fails("LIMIT value: it would have") && x.usesNumberAbove(16_000_000) },
 }, {
 	doc:     "**Expiry** beyond 100 years is shortened to 100 years.",
 	example: "SET {a}k x EX 99999999999999;TTL {a}k",
@@ -160,6 +160,16 @@ var differences = []difference{{
 	excuses: func(x exchange) bool {
 		return x.is("xtrim") && slices.Contains(x.Args, "~") && x.ours.Raw[0] == ':' && x.theirs.Raw[0] == ':'
 	},
+}, {
+	doc:     "**`ZRANK`** and `ZREVRANK` have the option `WITHSCORE` of Redis 7.2.",
+	example: "ZRANK {a}none m WITHSCORE",
+	excuses: func(x exchange) bool {
+		return x.is("zrank") && x.Args[len(x.Args)-1] == "WITHSCORE" && x.ours.IsNil()
+	},
+}, {
+	doc:     "**`MEMORY USAGE`** reports [the bytes in this store](#the-size-of-a-key).",
+	example: "SET {a}k x;MEMORY USAGE {a}k",
+	excuses: func(x exchange) bool { return x.is("memory") && x.ours.Raw[0] == ':' && x.theirs.Raw[0] == ':' },
 }, {
 	doc:     "**`XINFO STREAM`** reports 0 for `radix-tree-keys` and `radix-tree-nodes`.",
 	example: "DEL {a}k;XADD {a}k 1 f v;XINFO STREAM {a}k;DEL {a}k",

@@ -98,6 +98,8 @@ var families = map[string]family{
 			`SETEX key seconds value,PSETEX key millis value,GETEX key,GETEX key expiry,GETEX key PERSIST,GETEX key option,GETEX key expiry expiry,GETEX key PERSIST expiry,` +
 			`STRLEN key,APPEND key value,GETRANGE key index index,SUBSTR key index index,SETRANGE key offset value,GETBIT key offset,SETBIT key offset bit,` +
 			`BITCOUNT key,BITCOUNT key index index,BITCOUNT key index index width,` +
+			`BITPOS key bit,BITPOS key bit index,BITPOS key bit index index,BITPOS key bit index index width,` +
+			`BITOP gate key key,BITOP gate key key key,BITOP gate key key key key,BITOP NOT key key,` +
 			`BITFIELD key GET field place SET field place integer,BITFIELD key OVERFLOW spill INCRBY field place integer SET field place integer,BITFIELD_RO key GET field place,BITFIELD_RO key SET u8 0 1,` +
 			`INCR key,DECR key,INCRBY key integer,DECRBY key integer,INCRBYFLOAT key float,SET key float;INCRBYFLOAT key float,SET key integer;INCRBY key integer`,
 	},

@@ -84,7 +84,7 @@ func TestNoCommandOnDataIsMerelyUnknown(t *testing.T) {
 	checked := 0
 	for _, category := range []string{"write", "read", "keyspace", "pubsub", "scripting", "blocking"} {
 		for _, name := range theirs.Do(rawredis.Steps("ACL CAT " + category))[0].Texts() {
-			if name == "lolwut" || name == "memory|usage" { // reports
+			if name == "lolwut" { // a report
 				continue
 			}
 			checked++

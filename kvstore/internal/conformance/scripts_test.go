@@ -56,6 +56,7 @@ var placeholders = map[string]struct{ usual, odd []string }{
 	"offset":  {[]string{"0", "1", "6", "7", "8", "30"}, slices.Concat(oddIntegers, []string{"-1", "4294967296"})},
 	"bit":     {[]string{"0", "1"}, []string{"2", "-1", "01", "-0", "+1", ""}},
 	"width":   {[]string{"BIT", "BYTE", "bit"}, []string{"BITS", ""}},
+	"gate":    {[]string{"AND", "OR", "xor"}, []string{"NOT", "NAND", ""}},
 	"option":  {[]string{"NX", "XX", "GET", "get", "KEEPTTL"}, []string{"PERSIST", "nx", "GT", ""}},
 	"when":    {[]string{"NX", "XX", "GT", "LT", "gt"}, []string{"GET", "", "a\tb", strings.Repeat("é", 100)}},
 	"db":      {databases, slices.Concat(oddIntegers, []string{"16", "-1", "2147483648"})},
@@ -99,6 +100,10 @@ var (
 var rareScripts = []string{
 	"SET {a}k 0.1;INCRBYFLOAT {a}k 0.2;INCRBYFLOAT {a}k 0e99999999999999999999;INCRBYFLOAT {a}k 1e99999999999999999999;SET {a}k 007;INCR {a}k",
 	"SET {a}k 1e4932;INCRBYFLOAT {a}k 1e4932;INCRBYFLOAT {a}k -1e4931;BITCOUNT {a}k -1 -2 BITS;BITCOUNT {a}k -2 -1 BITS",
+	"SET {a}k \xff\xff\xff\xff\xff\xff\xff\xff\xff\xff;BITPOS {a}k 0;BITPOS {a}k 0 2;BITPOS {a}k 0 10;BITPOS {a}k 0 2 -1;BITPOS {a}k 0 0 79 BIT;BITPOS {a}k 1 -20 -30;" +
+		"BITPOS {a}k 1 77 78 BIT;BITPOS {a}k 1 0 x y;BITOP NOT {b}k {a}k;SETBIT {b}k 70 1;BITPOS {b}k 1 3 69 BIT;BITPOS {b}k 1 3 70 BIT;BITCOUNT {a}k 3 70 BIT",
+	"SET {a}k abcdefghijklmnopqrs;SET {b}k 0123456789 EX 3600000;BITOP XOR {c}k {a}k {b}k {a}k;BITOP XOR {d}k {a}k {a}k;BITOP AND {b}k {a}k {b}k {a}k;" +
+		"BITOP OR {a}k {b}k {c}k {a}none;BITOP AND {c}k {a}none {a}k;BITOP OR {d}k {a}none",
 	"COPY {a}k {a}a-b DB 2147483648;SELECT 2147483648;SCAN +0 COUNT 1000;SCAN  COUNT 1000;SCAN -",
 	"NOPE a\x00b a\tb;CLIENT NOPE;CLIENT GETNAME x;CONFIG GET;CLUSTER KEYSLOT;HELLO 2 SETNAME é;MULTI;CLIENT NOPE;EXEC",
 	"SET {b}k x PXAT 4000000000499;PEXPIRETIME {b}k;EXPIRETIME {b}k;RENAME {b}k {b}a-b;PEXPIREAT {b}a-b 4000000000500 GT;EXPIRETIME {b}a-b",
@@ -183,7 +188,8 @@ func (a *author) commands(n, conn int, forms []string) (script []rawredis.Step) 
 					args = args[:1+a.IntN(len(args))]
 				}
 			case 1:
-				if s.Name() != "discard" {
+				// Redis 7.0 lacks the option of ZRANK: see TestRankWithScore.
+				if !slices.Contains([]string{"discard", "zrank", "zrevrank"}, s.Name()) {
 					args = append(args, "MORE")
 				}
 			}

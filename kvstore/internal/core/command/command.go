@@ -99,6 +99,8 @@ var stringRows = []Spec{
 	{"getbit", 3, api.OpGet, oneKey, readsValue, noProof, getBit},
 	{"setbit", 4, api.OpSet, oneKey, readsValue, noProof, setBit},
 	{"bitcount", -2, api.OpGet, oneKey, readsValue, noProof, bitCount},
+	{"bitpos", -3, api.OpGet, oneKey, readsValue, noProof, bitPos},
+	{"bitop", -4, api.OpSet, afterOperator, readsValue, noProof, bitOp},
 
 	{"incr", 2, api.OpIncrement, oneKey, readsValue, provedByAny, incrBy(1)},
 	{"decr", 2, api.OpIncrement, oneKey, readsValue, provedByAny, incrBy(-1)},

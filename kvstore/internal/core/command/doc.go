@@ -28,11 +28,13 @@
 //	rights.go                              what a client may do
 //	arg.go, random.go                      arguments and random numbers
 //	wording.go, unsupported.go             the errors that Redis clients get
+//	upgrade.go                             the commands that wait for the end of an upgrade
 //	remembered.go                          stored answers, which make retries safe
 //
 // The commands:
 //
-//	parts.go, numbers.go                   parts of strings, and counters
+//	parts.go, bits.go, numbers.go          parts and bits of strings, and counters
+//	usage.go                               the size of a key, for MEMORY USAGE
 //	keys.go, expiry.go, database.go        keys of any type
 //	types.go                               the rows for hashes, lists and so on, from package datatype
 //	operations.go                          the operations of the HTTP API and the Go client

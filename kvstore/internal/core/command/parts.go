@@ -1,8 +1,6 @@
 package command
 
 import (
-	"math/bits"
-
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -79,7 +77,12 @@ func parseRange(start, end []byte, length int) (from, to int64, err error) {
 	if err != nil || last < first && first < 0 {
 		return 0, -1, err
 	}
-	n := int64(length)
+	from, to = boundsWithin(first, last, int64(length))
+	return from, to, nil
+}
+
+// boundsWithin is [parseRange] for ends that are numbers already, and a value of length n.
+func boundsWithin(first, last, n int64) (from, to int64) {
 	if first < 0 {
 		first = max(0, first+n)
 	}
@@ -87,7 +90,7 @@ func parseRange(start, end []byte, length int) (from, to int64, err error) {
 		last = max(0, last+n)
 	}
 	to = min(last, n-1) + 1
-	return min(first, to), to, nil
+	return min(first, to), to
 }
 
 func getRange(tx *Tx, a args) (reply, error) {
@@ -157,14 +160,7 @@ func bitCount(tx *Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	count := 0
-	for i := from / 8; 8*i < to; i++ {
-		b := item.Data[i]
-		b &= 0xff >> max(0, from-8*i) // without the bits before the range
-		b &= 0xff << max(0, 8*i+8-to) // and those after it
-		count += bits.OnesCount8(b)
-	}
-	return message.Number(count), nil
+	return message.Number(countBits(item.Data, from, to)), nil
 }
 
 // parseBitRange is like [parseRange] for the options of BITCOUNT, and returns the bounds in bits.

@@ -20,6 +20,7 @@ const (
 var typeRows = []Spec{
 	{Load, 3, api.OpSet, oneKey, readsValue, noProof, loadPart},
 	{Digest, 3, api.OpGet, oneKey, readsValue, noProof, digest},
+	{"memory", -2, api.OpGet, afterSubcommand, readsValue, noProof, memory},
 
 	// Hashes
 	{"hset", -4, api.OpSet, oneKey, readsValue, provedByAny, on(datatype.HSet)},
@@ -90,8 +91,8 @@ var typeRows = []Spec{
 	{"zcard", 2, api.OpGet, oneKey, readsValue, noProof, on(datatype.Length(valuetype.SortedSet))},
 	{"zscore", 3, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZScore)},
 	{"zmscore", -3, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZMScore)},
-	{"zrank", 3, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZRank(front))},
-	{"zrevrank", 3, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZRank(back))},
+	{"zrank", -3, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZRank(front))},
+	{"zrevrank", -3, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZRank(back))},
 	{"zrandmember", -2, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZRandMember)},
 	{"zscan", -3, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZScan)},
 	{"zcount", 4, api.OpGet, oneKey, readsValue, noProof, on(datatype.ZCount(datatype.ByScore))},

@@ -11,11 +11,11 @@ import (
 //
 // Some commands of Redis are left out on purpose, because clients expect that usual error for them.
 // These are the commands by which clients find out what kind of server they have, and reports that
-// hosted servers often lack: SENTINEL, ROLE, MODULE, MEMORY, LATENCY, LASTSAVE and DEBUG, and most
-// subcommands of CLIENT, CLUSTER and COMMAND.
+// hosted servers often lack: SENTINEL, ROLE, MODULE, LATENCY, LASTSAVE and DEBUG, and most
+// subcommands of MEMORY, CLIENT, CLUSTER and COMMAND.
 var redisCommands = setOf(
 	// Strings and keys
-	"bitop bitpos delex delifeq digest lcs msetex",
+	"delex delifeq digest lcs msetex",
 	"dump migrate object restore restore-asking sort sort_ro swapdb",
 	// Hashes
 	"hexpire hexpireat hexpiretime hgetdel hgetex himport hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl",

@@ -75,6 +75,11 @@ func (c *call) parseCommands(request message.Request) error {
 	if c.plan.Host.BeforeCollections && !c.caller.Forwarded && c.request.NeedsCollections() {
 		return command.ErrBeforeCollections
 	}
+	if m.Protocol < protocol.LargeRequests && !c.caller.Relayed {
+		if err := c.request.CheckBeforeLarge(); err != nil {
+			return err
+		}
+	}
 
 	c.partition = highest
 	c.coordinated = several || c.request.Reserves || request.Large

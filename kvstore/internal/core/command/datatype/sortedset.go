@@ -215,19 +215,33 @@ func ZMScore(tx Tx, a args) (reply, error) {
 	return message.List(scores...), nil
 }
 
-// ZRank implements ZRANK and ZREVRANK key member, which count from an end.
+// ZRank implements ZRANK and ZREVRANK key member [WITHSCORE], which count from an end.
 func ZRank(start End) Command {
 	return func(tx Tx, a args) (reply, error) {
+		withScore := len(a) == 4
+		if len(a) > 4 {
+			return reply{}, arg.ErrArity(nameOf(a))
+		}
+		if withScore && !arg.Is(a[3], "WITHSCORE") {
+			return reply{}, arg.ErrSyntax
+		}
 		z, err := openSortedSet(tx, a[1])
 		if err != nil {
 			return reply{}, err
 		}
 		rank, found := z.Rank(a[2])
+		if !found && withScore {
+			return nilArray, nil
+		}
 		if !found {
 			return reply{}, nil
 		}
 		if start == Back {
 			rank = z.Len() - 1 - rank
+		}
+		if withScore {
+			score, _ := z.Score(a[2])
+			return message.List(message.Number(rank), scoreReply(score)), nil
 		}
 		return message.Number(rank), nil
 	}
