@@ -25,7 +25,7 @@ func (t *task) scan(op *operation, pause, deadline time.Duration) ([]api.Result,
 	}
 	since := n.committed
 	if t.c != nil && t.c.trouble.large > 0 { // the server may wait for its storage here
-		t.delay(t.c.someTime())
+		t.delay(t.c.between(0, 60*time.Millisecond))
 	}
 	t.preempt()
 

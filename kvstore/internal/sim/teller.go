@@ -73,6 +73,10 @@ func (l *teller) draw() *operation {
 	c := l.c
 	u := l.c.keys
 	cells := c.rng.Perm(len(u.keys))
+	if c.trouble.large > 0 && c.chance(0.7) { // keys of one partition make several pieces
+		neighbor := slices.Index(cells, cells[0]^1)
+		cells[1], cells[neighbor] = cells[neighbor], cells[1]
+	}
 	if hot := c.trouble.hot; hot > 0 {
 		cells = slices.DeleteFunc(cells, func(cell int) bool { return cell%keysEach > 0 || cell/keysEach >= hot })
 	}
