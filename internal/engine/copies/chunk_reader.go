@@ -120,7 +120,9 @@ func (r *chunkReader) read(ctx context.Context, body io.Reader, length int64, bu
 	m := r.from.manager
 	for len(buf) < int(length) {
 		part := min(m.throttle.Part(), int(length)-len(buf))
-		buf = slices.Grow(buf, part)
+		if cap(buf)-len(buf) < part {
+			buf = slices.Grow(buf, min(max(part, len(buf)), int(length)-len(buf)))
+		}
 		stalled := r.limitWait()
 		n, err := io.ReadAtLeast(body, buf[len(buf):len(buf)+part], 1)
 		stalled.Stop()

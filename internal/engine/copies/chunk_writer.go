@@ -39,6 +39,13 @@ type chunkRequest struct {
 // chunkBuffers holds buffers for encoding chunks.
 var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
+// reuse returns a buffer to chunkBuffers, unless it has grown for a large chunk.
+func reuse(buf *[]byte) {
+	if cap(*buf) <= largeChunkBytes {
+		chunkBuffers.Put(buf)
+	}
+}
+
 // sendChunks answers a request for chunks. It returns an error only if it has written nothing.
 func (m *Manager) sendChunks(ctx context.Context, w http.ResponseWriter, req chunkRequest) error {
 	held, done, err := m.leases.use(req.pin)
@@ -47,7 +54,7 @@ func (m *Manager) sendChunks(ctx context.Context, w http.ResponseWriter, req chu
 	}
 	defer done()
 	buf, _ := chunkBuffers.Get().(*[]byte)
-	defer chunkBuffers.Put(buf)
+	defer reuse(buf)
 	var turn uint64
 	*buf, turn, err = held.first((*buf)[:0], req.after, req.size)
 	if errors.Is(err, io.EOF) {

@@ -201,10 +201,16 @@ func (c *copying) resume(ctx context.Context, present *source) (*source, Loader,
 type received struct {
 	chunk Chunk
 	buf   []byte
+	// written is closed when a large chunk is written. It is nil for other chunks.
+	written chan struct{}
 }
 
 // chunksAhead is how many chunks are fetched while one is written.
 const chunksAhead = 3
+
+// largeChunkBytes is the size above which nothing is fetched while a chunk is written, and its
+// buffer is not reused. So a copy holds one large value in memory at a time.
+const largeChunkBytes = 4 << 20
 
 // pull copies all remaining chunks.
 func (c *copying) pull(ctx context.Context, from *source, l Loader) error {
@@ -265,12 +271,10 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 		case err == nil:
 			c.stall("")
 			spoilt = 0
-			select {
-			case chunks <- received{chunk, buf}:
-				holds = false
-			case <-ctx.Done():
-				return ctx.Err()
+			if err := pass(ctx, chunks, received{chunk: chunk, buf: buf}); err != nil {
+				return err
 			}
+			holds = false
 			continue
 		case errors.Is(err, errSpoilt):
 			if spoilt++; spoilt >= maxSpoilt {
@@ -286,6 +290,27 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 			return ctx.Err()
 		case <-time.After(minCopyDelay):
 		}
+	}
+}
+
+// pass hands a chunk to the goroutine that writes. It waits until a large one is written.
+func pass(ctx context.Context, chunks chan<- received, got received) error {
+	if len(got.buf) > largeChunkBytes {
+		got.written = make(chan struct{})
+	}
+	select {
+	case chunks <- got:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if got.written == nil {
+		return nil
+	}
+	select {
+	case <-got.written:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -309,6 +334,10 @@ func (c *copying) write(ctx context.Context, l Loader, chunks <-chan received, f
 				return err
 			}
 			c.loaded(l)
+			if got.written != nil {
+				close(got.written)
+				got.buf = nil
+			}
 			free <- got.buf
 		case <-flush.C:
 			if err := l.Flush(); err != nil {

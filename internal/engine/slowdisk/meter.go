@@ -5,6 +5,14 @@ import (
 	"time"
 )
 
+const (
+	// largeWrite is a size that a write reaches only with one large entry. Such a write takes long on
+	// any disk, and its peers may be writing as many bytes in small writes. So it counts as one write
+	// for each partBytes.
+	largeWrite = 6 << 20
+	partBytes  = 1 << 20
+)
+
 // Meter times the writes to the log, which run one after another. The zero value is ready
 // for use.
 type Meter struct {
@@ -31,13 +39,21 @@ func (m *Meter) Begin(bytes int) {
 func (m *Meter) End() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.writes++
+	m.writes += m.parts()
 	if m.size > 0 {
 		m.used++
 	}
 	m.bytes += m.size
 	m.took += time.Since(m.began)
 	m.began = time.Time{}
+}
+
+// parts returns as how many writes the one in progress counts. The caller holds m.mu.
+func (m *Meter) parts() int {
+	if m.size < largeWrite {
+		return 1
+	}
+	return int(m.size / partBytes)
 }
 
 // take returns the sample since the last call, and how many of its writes were no probes. A
@@ -58,7 +74,7 @@ func (m *Meter) take() (s Sample, used int, ok bool) {
 	m.took = 0
 
 	if age := time.Since(m.began); !m.began.IsZero() && age >= Interval {
-		s.Latency = max(s.Latency, age)
+		s.Latency = max(s.Latency, age/time.Duration(m.parts()))
 		ok = true
 		if m.size > 0 {
 			used++

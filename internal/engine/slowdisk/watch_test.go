@@ -118,6 +118,22 @@ func TestFastDisksCostNothing(t *testing.T) {
 	})
 }
 
+// All disks write 100 MiB/s. One gets them in entries of 16 MiB.
+func TestLargeEntriesDoNotMakeADiskSlow(t *testing.T) {
+	inWorld(t, 0, func(w *world) {
+		for n, mebibytes := range map[*node]int{w.a: 16, w.b: 1, w.c: 1} {
+			n.latency.Store(int64(mebibytes) * int64(10*ms))
+			w.running.Go(func() {
+				for w.Context().Err() == nil {
+					n.write(w.Context(), mebibytes<<20)
+				}
+			})
+		}
+		pass(w.Context(), 10*time.Second)
+		w.wantSlow(false)
+	})
+}
+
 func TestOneSlowWriteIsFollowedUpWithProbes(t *testing.T) {
 	for _, latency := range []time.Duration{30 * ms, time.Second} {
 		inWorld(t, 0, func(w *world) {

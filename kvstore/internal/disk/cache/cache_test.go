@@ -155,6 +155,16 @@ func TestLargestValueFitsIntoTheSmallestBudget(t *testing.T) {
 	}
 }
 
+func TestHugeValueIsNotCachedAndLeavesNoOlderOne(t *testing.T) {
+	c := mustNew(t, maxShards*2*shardBytes)
+	owner := c.NewOwner()
+	c.Put(owner, keyOf(1), itemOf(10))
+	c.Put(owner, keyOf(1), itemOf(maxItemBytes))
+	if _, cached := c.Get(owner, keyOf(1), false); cached || c.Stats().Bytes != 0 {
+		t.Errorf("cached is %v, and the cache has %d bytes", cached, c.Stats().Bytes)
+	}
+}
+
 func TestClosedCacheStaysEmpty(t *testing.T) {
 	c, err := New(1 << 20)
 	if err != nil {
