@@ -26,6 +26,16 @@ groups:
         expr: kvstore_disk_free_bytes < (kvstore_disk_low_bytes + kvstore_disk_reserve_bytes) / 2
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} is about to refuse writes: {{ $value | humanize1024 }}B of disk space are left"}
+      # A node has a series only for a refusal that repeats, and ends it five minutes after the last time.
+      # So a burst of refusals is over before the alert fires.
+      - alert: RefusalRepeats
+        expr: kvstore_repeated_refusals > 0
+        for: 6m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} keeps refusing {{ $labels.command }}{{ with $labels.script }} of the script {{ . }}{{ end }}
+            on the key "{{ $labels.key }}" in database {{ $labels.db }}: {{ $labels.limit }}
       # Prometheus refuses an expired certificate too, so the second part uses the last scrape.
       - alert: CertificateInvalid
         expr: >-

@@ -28,6 +28,7 @@
 //	rights.go                              what a client may do
 //	arg.go, random.go                      arguments and random numbers
 //	wording.go, unsupported.go             the errors that Redis clients get
+//	refusal.go                             what an operator is told of a request that passes a limit
 //	upgrade.go                             the commands that wait for the end of an upgrade
 //	remembered.go                          stored answers, which make retries safe
 //

@@ -184,6 +184,7 @@ func (c *call) answer() ([]message.Reply, error) {
 		took := time.Since(c.start)
 		c.caller.Answered = c.start.Add(took)
 		c.router.observe(c.request.Label, c.partition, c.caller.Forwarded, took, c.outcome())
+		c.reportRefusal(&c.request, c.err)
 	}
 	return c.replies, c.err
 }

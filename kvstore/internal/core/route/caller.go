@@ -46,6 +46,9 @@ type Caller struct {
 	// NeedsPermit is set if the caller has work to do after the commit of its writes, such as publishing
 	// a message. They then carry a [message.Permit], so that they cannot commit after it has given up.
 	NeedsPermit bool
+	// ReportsRefusals is set if not every refusal reaches the client, because the caller repeats some
+	// requests in another form. It then calls [Router.Refused] itself, and the router does not.
+	ReportsRefusals bool
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
 	// Database is the database of the requests that name none.

@@ -26,6 +26,7 @@ type metrics struct {
 	slowRequest atomic.Int64 // a time.Duration
 	slowLog     rate.Sometimes
 	onAnswer    atomic.Pointer[func(took time.Duration, err error)]
+	onRefusal   atomic.Pointer[func(command.Refusal)]
 }
 
 // succeeded holds metrics that were looked up once, because a lookup by labels

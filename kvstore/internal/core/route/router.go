@@ -146,4 +146,5 @@ type Executor interface {
 	Do(caller *Caller, r message.Request) ([]message.Reply, error)
 	Place(caller *Caller, p *Pipeline, dst []Placed) []Placed
 	EndPipeline(caller *Caller)
+	Refused(database int, commands []message.Args, err error)
 }

@@ -65,6 +65,7 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 	}
 	for i, answer := range c.answers {
 		c.router.observe(members[i].Label, c.partition, c.caller.Forwarded, took, answer.Err)
+		c.reportRefusal(members[i], answer.Err)
 		dst = append(dst, Ended(answer))
 	}
 	return dst

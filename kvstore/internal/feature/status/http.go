@@ -30,7 +30,7 @@ func (s *Service) Routes() []rest.Route {
 }
 
 func (s *Service) getPartitionStates(w http.ResponseWriter, r *http.Request) {
-	states, err := s.PartitionStates(r.Context(), rest.NoForward(r))
+	states, err := s.states(r.Context(), rest.NoForward(r), access.From(r.Context()).CheckPrefix)
 	rest.Respond(w, states, err)
 }
 

@@ -12,27 +12,54 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/refusals"
 )
 
-var statesEndpoint = route.Forwarding(peer.Endpoint[peer.None, api.PartitionStates]{
+// statesAnswer is the answer on [api.PathPartitionStates].
+type statesAnswer struct {
+	api.PartitionStates
+	// Refusals are set if a node reports only on itself. The node that collects the reports makes warnings
+	// of those whose keys its user may read. They travel apart from the other warnings, because a node of
+	// release 0.3.0 would show these to any user.
+	Refusals []refusals.Repeated `json:"refusals,omitempty"`
+}
+
+// keyCheck returns an error if a user may not use the keys with a prefix.
+type keyCheck func(role api.Role, database int, prefix []byte) error
+
+// readable returns the refusals whose keys pass the check.
+func (check keyCheck) readable(all []refusals.Repeated) []refusals.Repeated {
+	return slices.DeleteFunc(all, func(r refusals.Repeated) bool { return check(api.RoleReadOnly, r.Database, r.Key) != nil })
+}
+
+var statesEndpoint = route.Forwarding(peer.Endpoint[peer.None, statesAnswer]{
 	Method: http.MethodGet,
 	Path:   api.PathPartitionStates,
-	Answer: peer.JSON[api.PartitionStates](),
+	Answer: peer.JSON[statesAnswer](),
 })
 
 // PartitionStates reports the states of all partitions and nodes, and the warnings of the
 // cluster and the nodes. If noForward is set, it reports only on this node and the partitions
-// that it leads. The error is of package api.
+// that it leads. It does not know the user, and so names no keys. The error is of package api.
 func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error) {
+	noKeys := func(api.Role, int, []byte) error { return api.ErrForbidden }
+	answer, err := s.states(ctx, noForward, noKeys)
+	return answer.PartitionStates, err
+}
+
+// states is [Service.PartitionStates] with the refusals that repeat, as far as their keys pass the check.
+func (s *Service) states(ctx context.Context, noForward bool, check keyCheck) (statesAnswer, error) {
 	c := s.core
 	m, err := c.Map()
 	if err != nil {
-		return api.PartitionStates{}, err
+		return statesAnswer{}, err
 	}
 	if noForward {
-		return s.ownStates(ctx, m), nil
+		own := s.ownStates(ctx, m)
+		own.Refusals = check.readable(own.Refusals)
+		return own, nil
 	}
-	results := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (api.PartitionStates, error) {
+	results := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (statesAnswer, error) {
 		if n.ID == c.ID {
 			return s.ownStates(ctx, m), nil
 		}
@@ -45,6 +72,9 @@ func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.Part
 		node := api.NodeState{Node: result.Node.ID, Answers: result.Err == nil}
 		if node.Answers {
 			out.Warnings = append(out.Warnings, answer.Warnings...)
+			for _, r := range check.readable(answer.Refusals) {
+				out.Warnings = append(out.Warnings, api.Warning{Node: node.Node, Message: r.Warning()})
+			}
 			for _, s := range answer.Partitions {
 				// With another map, two nodes may report a partition.
 				if _, taken := byID[s.Partition]; !taken || s.Blocked == "" {
@@ -71,7 +101,7 @@ func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.Part
 		}
 		out.Partitions[i] = state
 	}
-	return out, nil
+	return statesAnswer{PartitionStates: out}, nil
 }
 
 // clusterWarnings returns the problems of the whole cluster. Only the node that collects the states
@@ -84,7 +114,7 @@ func (s *Service) clusterWarnings() (warnings []api.Warning) {
 }
 
 // ownStates reports on this node, and on the partitions that it leads according to the map.
-func (s *Service) ownStates(ctx context.Context, m *clusterkit.Map) api.PartitionStates {
+func (s *Service) ownStates(ctx context.Context, m *clusterkit.Map) statesAnswer {
 	report := s.report(ctx, m)
 	own := api.PartitionStates{Partitions: report.Partitions, Nodes: []api.NodeState{{Node: s.core.ID, Answers: true, Resources: &report.Resources}}}
 	messages := s.core.Engine.Warnings()
@@ -94,17 +124,17 @@ func (s *Service) ownStates(ctx context.Context, m *clusterkit.Map) api.Partitio
 	for _, message := range messages {
 		own.Warnings = append(own.Warnings, api.Warning{Node: s.core.ID, Message: message})
 	}
-	return own
+	return statesAnswer{PartitionStates: own, Refusals: s.refusals.Repeating()}
 }
 
 // statesOf asks another node for its own states.
-func (s *Service) statesOf(ctx context.Context, n *clusterkit.Node) (api.PartitionStates, error) {
+func (s *Service) statesOf(ctx context.Context, n *clusterkit.Node) (statesAnswer, error) {
 	answer, err := statesEndpoint.Call(ctx, s.core.Engine.Peers(), n.IP, peer.None{})
 	if errors.Is(err, api.ErrUnavailable) {
-		return api.PartitionStates{}, nil // it runs, but has no map yet
+		return statesAnswer{}, nil // it runs, but has no map yet
 	}
 	if len(answer.Nodes) > 0 && answer.Nodes[0].Node != n.ID {
-		return api.PartitionStates{}, peer.ErrDown // another node has its address now
+		return statesAnswer{}, peer.ErrDown // another node has its address now
 	}
 	return answer, err
 }

@@ -1,5 +1,6 @@
 // Package status tells operators how the cluster is doing: which partitions accept writes, how full
-// the nodes are, what happened in the last hour, and whether the copies of a partition agree.
+// the nodes are, what happened in the last hour, which refusals repeat, and whether the copies of a
+// partition agree.
 package status
 
 import (
@@ -17,16 +18,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/history"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/refusals"
 )
 
 // Service answers for one node, and asks the others. Its errors are of package api.
 type Service struct {
 	feature.Base
 
-	core    *core.Core
-	machine *capacity.Machine
-	meter   *capacity.Meter
-	history history.Recorder
+	core     *core.Core
+	machine  *capacity.Machine
+	meter    *capacity.Meter
+	history  history.Recorder
+	refusals refusals.Tally
 	// verifying has one slot, because a verification reads all data of a partition.
 	verifying chan struct{}
 
@@ -47,6 +50,7 @@ func New(c *core.Core) (*Service, error) {
 		return nil, err
 	}
 	c.Router.OnAnswer(s.history.Observe)
+	c.Router.OnRefusal(s.refusals.Add)
 
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
@@ -64,7 +68,7 @@ func (s *Service) registerMetrics() error {
 	}, func() float64 {
 		return float64(s.ClientRequests())
 	})
-	return errors.Join(s.core.Metrics.Register(figures), s.core.Metrics.Register(requests))
+	return errors.Join(s.core.Metrics.Register(figures), s.core.Metrics.Register(requests), s.core.Metrics.Register(&s.refusals))
 }
 
 // Close ends the recording.

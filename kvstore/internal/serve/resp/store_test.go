@@ -162,6 +162,8 @@ func (s *store) Do(by *route.Caller, m message.Request) ([]reply, error) {
 
 func (*store) EndPipeline(*route.Caller) {}
 
+func (*store) Refused(int, []message.Args, error) {}
+
 // Spread makes a request for each key.
 func (s *store) Spread(by *route.Caller, a args, hold func(int) error) (all reply, err error) {
 	for _, key := range a[1:] {
