@@ -116,10 +116,11 @@ func (c narrowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// The value needs almost three seconds to reach both replicas, and a replica is silent after one.
+// At 60 Mbit/s, the value needs over four seconds to reach both replicas. A primary that hears from
+// neither gives up its role after three.
 func TestLargestValueOnASlowLinkHarmsNoOtherPartition(t *testing.T) {
 	short.Heavy(t)
-	const bytesPerSecond = 100_000_000 / 8
+	const bytesPerSecond = 60_000_000 / 8
 	config := partitions(4)
 	config.Options = func(control *clusterkit.Options, _ *kvstore.Options) {
 		control.Network = narrowNetwork{control.Network, rate.NewLimiter(bytesPerSecond, 64<<10)}
