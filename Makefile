@@ -177,7 +177,7 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 
 # Measurements.
 
-.PHONY: bench compare failover-bench migration-bench copier-bench network-bench objects-bench watch-bench
+.PHONY: bench compare failover-bench migration-bench copier-bench network-bench objects-bench watch-bench large-bench
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -203,6 +203,9 @@ objects-bench: ## compare calls of objects with SETs, and the memory for a milli
 
 watch-bench: ## measure writes beside a thousand watches, and the delay of expiries among a million keys (three minutes)
 	$(SUITE) watch-bench $(MEASURE) -figures
+
+large-bench: ## measure large requests at two sizes, and the requests for other keys meanwhile (five minutes)
+	$(SUITE) large-bench $(MEASURE) -figures
 
 # Releases.
 
