@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -87,6 +88,10 @@ func New(opts Options) (*Router, error) {
 	}
 	if err := rt.registerMetrics(opts.Registerer); err != nil {
 		return nil, err
+	}
+	if rt.large.limits != limits.Large {
+		rt.log.Info("this node has little memory, and so lower limits for one request: raise MEMORY_BUDGET for the usual ones",
+			"data_bytes", opts.Large.DataBytes, "usual_data_bytes", limits.MaxData)
 	}
 	rt.conns.Dial = rt.engine.Peers().Dial
 	rt.conns.Header = http.Header{api.HeaderNoForward: {"1"}}
