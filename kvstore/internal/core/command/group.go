@@ -53,6 +53,7 @@ func NewGroup(members ...*Request) *Group {
 		g.Writes = g.Writes || m.Writes
 		g.Adds = g.Adds || m.Adds
 		g.Rewrites = g.Rewrites || m.Rewrites
+		g.Moves = g.Moves || m.Moves
 		g.Extends = g.Extends || m.Extends
 		g.Large = g.Large || m.Large
 	}

@@ -28,6 +28,9 @@ type Needs struct {
 	// same data again, as EXPIRE does. As a disk fills up, the node first refuses work that adds, then
 	// work that rewrites, and deletions last.
 	Adds, Rewrites bool
+	// Moves is set if the work may move an element to another key, as LMOVE does. That counts as a
+	// deletion if both keys are on the same disks, and otherwise as a rewrite.
+	Moves bool
 }
 
 // Work is what a plan does when it is evaluated. Each kind has its own file:

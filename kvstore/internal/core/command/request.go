@@ -244,14 +244,10 @@ func (r *Request) add(args message.Args, first bool, rights Rights) error {
 	case Serial:
 		r.serial = true
 	}
-	switch spec.Op {
-	case api.OpSet, api.OpIncrement, api.OpAppend, OpCall:
-		r.Adds = true
-	case api.OpExpire:
-		r.Rewrites = true
-	case api.OpReserve:
+	if spec.Op == api.OpReserve {
 		r.Reserves = true
 	}
+	r.addRoom(spec, r.Large)
 	return nil
 }
 

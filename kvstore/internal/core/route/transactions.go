@@ -100,6 +100,9 @@ func (c *call) transact() error {
 	}
 
 	requests := c.requests()
+	if err := c.router.checkRoom(&requests.Needs); err != nil {
+		return err
+	}
 	submission := &txn.Submission{
 		Home:     home.ID(),
 		Deadline: c.deadline.Add(-min(reportTime, time.Until(c.deadline)/8)),
