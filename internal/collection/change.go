@@ -22,10 +22,12 @@ func (t *tree) insert(position int, e entry) { t.write(place{position: position}
 func (t *tree) replace(position int, e entry) { t.write(place{position: position, replaces: true}, e) }
 
 func (t *tree) write(p place, e entry) (added bool) {
+	t.c.tidy()
 	if t.c.err != nil {
 		return false
 	}
 	t.c.changed = true
+	t.c.grow(itemMemory + len(e.key) + len(e.value))
 	added, item := t.writeBelow(t.root, p, e)
 	for t.outgrowsRoot() {
 		old := t.root
@@ -109,6 +111,7 @@ func split(parent *node, i, written int) int {
 		parent.children[i+1].page = parent.children[i].page
 		parent.children[i].page = 0
 		right.stored = left.stored
+		right.unsaved = left.unsaved
 		left.stored = nil
 	}
 
@@ -133,6 +136,7 @@ func (t *tree) delete(key []byte) (value []byte, found bool) {
 
 // remove removes the entries of a range.
 func (t *tree) remove(from, to int) {
+	t.c.tidy()
 	from = max(from, 0)
 	to = min(to, t.len())
 	if from >= to {
@@ -242,19 +246,24 @@ func (t *tree) dropPage(number uint64) {
 	}
 }
 
-// detach loads a subtree within a budget of bytes, and marks its pages as not stored.
-func (t *tree) detach(n *node, budget *int) {
-	n.dirty = true
-	n.stored = nil
-	*budget -= n.size()
-	if *budget < 0 {
-		t.c.fail(ErrLargeChange)
-	}
-	for i := range n.children {
-		child := t.load(n, i, forRange(n.countBefore(i), n.count()))
-		if child == nil {
+// detach reads all pages below a node, and marks them as not stored. It keeps the leaves packed.
+func (t *tree) detach(parent *node, copied *Meter) {
+	for i := range parent.children {
+		n := t.read(parent, i, forRange(parent.countBefore(i), parent.count()))
+		if n == nil {
 			return
 		}
-		t.detach(child, budget)
+		if !n.isLeaf() {
+			parent.children[i].node = n
+			n.unsaved = true
+			t.detach(n, copied)
+			continue
+		}
+		for _, e := range n.entries {
+			if !copied.Add(leastCost(len(e.key) + len(e.value))) {
+				t.c.fail(ErrLargeChange)
+			}
+		}
+		parent.children[i].node = packedLeaf(n.encode())
 	}
 }

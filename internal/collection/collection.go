@@ -24,21 +24,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 )
 
-const (
-	// MaxElementBytes limits an element, together with its field. A log entry holds it twice, as a sorted
-	// set and the remembered answer of a move need.
-	MaxElementBytes = 1_000_000
-	// maxCopiedBytes ends a copy early that no log entry could hold.
-	maxCopiedBytes = 2 << 20
-)
+// MaxElementBytes limits an element, together with its field: a value of 16 MiB leaves 8 KiB for that.
+// [Limits.Element] can be lower.
+const MaxElementBytes = 16<<20 + 8<<10
 
 var (
 	// ErrDamaged is returned for a head or a page that is invalid, missing, or does not fit its parent.
 	ErrDamaged = errors.New("the collection is damaged")
-	// ErrLargeElement is returned for an element above [MaxElementBytes].
+	// ErrLargeElement is returned for an element above [Limits.Element].
 	ErrLargeElement = errors.New("the element is too large")
-	// ErrLargeChange is returned for an operation that would rewrite or delete too many pages.
+	// ErrLargeChange is returned for an operation that would pass [Limits.Written].
 	ErrLargeChange = errors.New("the operation changes too much of the collection")
+	// ErrLargeRead is returned for an operation that would pass [Limits.Read].
+	ErrLargeRead = errors.New("the operation reads too much of the collection")
 )
 
 // PageID names a [Page] among all that one key has ever had. Generation is the random number that
@@ -86,6 +84,15 @@ type Collection struct {
 	replaced bool
 	changed  bool
 	err      error
+
+	// budget is nil if the collection has no limits. isUser is set while it is among the budget's users.
+	budget *Budget
+	isUser bool
+	// expected are the pages that the next lookups will read, in that order: see [tree.expect].
+	expected []uint64
+	// scoreChanges wait for the first tree of a sorted set while defersScores is set.
+	scoreChanges []scoreChange
+	defersScores bool
 }
 
 // shapes has the number of trees and counters of each type.
@@ -147,12 +154,13 @@ func (c *Collection) Err() error { return c.err }
 func (c *Collection) fail(err error) {
 	if c.err == nil {
 		c.err = err
+		c.grow(0) // so that the budget learns of the failure
 	}
 }
 
 // admit reports whether an element with this many bytes may be added.
 func (c *Collection) admit(bytes int) bool {
-	if bytes > MaxElementBytes {
+	if bytes > c.limits().Element {
 		c.fail(ErrLargeElement)
 	}
 	return c.err == nil
@@ -234,6 +242,9 @@ func (c *Collection) hasPages() bool {
 	return false
 }
 
+// hasStoredPages reports whether a lookup may have to read a page.
+func (c *Collection) hasStoredPages() bool { return c.generation != 0 && !c.replaced }
+
 // appendPages appends the changed pages below a node, and gives numbers to the new ones.
 func (c *Collection) appendPages(pages []Page, parent *node) []Page {
 	for i := range parent.children {
@@ -256,9 +267,13 @@ func (c *Collection) appendPages(pages []Page, parent *node) []Page {
 // Detach reads all pages, so that the next [Collection.Flush] writes them in a new generation. The
 // collection can then be stored under another key.
 func (c *Collection) Detach() {
-	budget := maxCopiedBytes
+	limits := c.limits()
+	copied := Meter{Limit: int64(limits.Written), Expected: c.Len() * len(c.trees), Guesses: limits.Guesses}
+	if copied.Expected > limits.Written/leastCost(0) {
+		c.fail(ErrLargeChange)
+	}
 	for i := range c.trees {
-		c.trees[i].detach(c.trees[i].root, &budget)
+		c.trees[i].detach(c.trees[i].root, &copied)
 	}
 	c.replaced = true
 	c.changed = true

@@ -301,6 +301,7 @@ func TestALargeElementIsWrittenOnce(t *testing.T) {
 		t.Errorf("a larger element: %v", c.Err())
 	}
 	c = s.openWith(s)
+	c.LimitTo(&Budget{Limits: Limits{Written: 2 * MaxElementBytes}})
 	c.Detach()
 	if !errors.Is(c.Err(), ErrLargeChange) {
 		t.Errorf("a copy: %v", c.Err())

@@ -60,7 +60,7 @@ func parseElement(kind valuetype.Type, e Element) (p parsed, err error) {
 	default:
 		return p, fmt.Errorf("an element of a %s cannot have %d parts", kind, len(e))
 	}
-	if ElementBytes(p.words) > MaxElementBytes {
+	if size, _ := recordBytes(p.words); size > MaxElementBytes {
 		return p, fmt.Errorf("an element has more than %d bytes", MaxElementBytes)
 	}
 	return p, nil

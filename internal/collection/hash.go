@@ -28,7 +28,21 @@ func (h Hash) Get(name []byte) (value []byte, found bool) {
 }
 
 // Set gives a field a value, and reports whether the field is new.
-func (h Hash) Set(name, value []byte) (added bool) {
+func (h Hash) Set(name, value []byte) (added bool) { return h.set(name, value, h.counters[0]) }
+
+// SetAll is like [Hash.Set] for names and values in turn. It returns the number of new fields.
+func (h Hash) SetAll(pairs [][]byte) (added int) {
+	firstSerial := h.counters[0]
+	for i := range h.InNameOrder(len(pairs)/2, func(i int) []byte { return pairs[2*i] }) {
+		if h.set(pairs[2*i], pairs[2*i+1], firstSerial+uint64(i)) {
+			added++
+		}
+	}
+	return added
+}
+
+// set gives a field a value, and also the serial if the field is new.
+func (h Hash) set(name, value []byte, serial uint64) (added bool) {
 	if !h.admit(len(name) + len(value)) {
 		return false
 	}
@@ -39,11 +53,10 @@ func (h Hash) Set(name, value []byte) (added bool) {
 		h.changed = true // Redis counts it as a write
 		return false
 	}
-	serial := old.Serial
-	if !found {
-		serial = h.counters[0]
-		h.counters[0]++
+	if found {
+		serial = old.Serial
 	}
+	h.counters[0] = max(h.counters[0], serial+1)
 	data := make([]byte, 0, binary.MaxVarintLen32+len(value))
 	data = binary.AppendUvarint(data, serial)
 	data = append(data, value...)

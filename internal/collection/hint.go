@@ -1,11 +1,19 @@
 package collection
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // Hint says what a reader of a page looks for: a key, or a range of positions in the page's parent. A
 // reader on another node sends it there, and gets all the pages that it will need in one answer.
 type Hint struct {
+	// The page is this child of the parent.
 	parent *node
+	child  int
+	// expected are the pages that a batch of lookups needs. If the page is among them, the hint names the
+	// later ones instead of a key or a range.
+	expected []uint64
 
 	byKey    bool
 	key      []byte
@@ -23,13 +31,29 @@ func forChild(parent *node, i int) Hint {
 	return forRange(first, first+1)
 }
 
-// WithSiblings returns a hint that names all children of the parent, if they are leaves and the reader
-// looks for a key.
+// forPages names some pages of any parents, and nothing below them. It lists them as the children of a
+// made-up parent of leaves.
+func forPages(numbers []uint64) *Hint {
+	parent := &node{height: 1, children: make([]child, len(numbers))}
+	for i, number := range numbers {
+		parent.children[i] = child{page: number, count: 1}
+	}
+	return &Hint{parent: parent, to: len(numbers)}
+}
+
+// WithSiblings returns a hint for a reader that will probably need the neighbors of the page too. For a leaf,
+// it names all children of the parent. For a parent of leaves, it names the page and its later siblings,
+// with their leaves. The hint of a walk stays as it is.
 func (h *Hint) WithSiblings() Hint {
-	if !h.byKey || h.parent.height != 1 {
+	isWalk := h.to-h.from > 1
+	if isWalk || h.parent.height > 2 {
 		return *h
 	}
-	return Hint{parent: h.parent, to: h.parent.count()}
+	wider := Hint{parent: h.parent, child: h.child, expected: h.expected, to: h.parent.count()}
+	if h.parent.height == 2 {
+		wider.from = h.parent.countBefore(h.child)
+	}
+	return wider
 }
 
 // The flags of an encoded hint.
@@ -42,6 +66,9 @@ const (
 //
 //	hint = flags | key | from | to | parent
 func (h *Hint) Append(dst []byte) []byte {
+	if i := slices.Index(h.expected, h.parent.children[h.child].page); i >= 0 {
+		h = forPages(h.expected[i:])
+	}
 	var flags uint64
 	if h.byKey {
 		flags |= hintByKey
@@ -93,8 +120,12 @@ func (h Hint) follow(read func(number uint64) []byte) {
 		if h.reverse {
 			i = last - step
 		}
+		data := read(h.parent.children[i].page)
+		if h.parent.height == 1 {
+			continue
+		}
 		below := h
-		below.parent = decodePage(read(h.parent.children[i].page))
+		below.parent = decodePage(data)
 		if below.parent == nil || below.parent.height >= h.parent.height {
 			continue
 		}

@@ -26,6 +26,24 @@ func (l List) Replace(position int, element []byte) {
 // Remove removes a range.
 func (l List) Remove(from, to int) { l.trees[0].remove(from, to) }
 
+// Span is a range of positions.
+type Span struct{ From, To int }
+
+// RemoveSpans removes ranges, which must be in falling order, so that no removal moves the next range.
+func (l List) RemoveSpans(spans []Span) {
+	if l.areFew(len(spans)) {
+		for _, span := range spans {
+			l.Remove(span.From, span.To)
+		}
+		return
+	}
+	path := func(k int) path { return path{position: spans[k].From} }
+	l.trees[0].visitBatches(len(spans), path, func(k int) bool {
+		l.Remove(spans[k].From, spans[k].To)
+		return true
+	})
+}
+
 // Keep removes all but a range, which must be within the list.
 func (l List) Keep(from, to int) {
 	l.changed = true // Redis counts it as a write

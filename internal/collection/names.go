@@ -20,6 +20,11 @@ func nameKey(name []byte) []byte {
 	return append(key[:hashBytes], name...)
 }
 
+// hashPrefix returns the beginning of a [nameKey], which is nearly always enough to find its leaf.
+func hashPrefix(name []byte) []byte {
+	return binary.BigEndian.AppendUint64(nil, xxhash.Sum64(name))[:hashBytes]
+}
+
 // nameOf is the inverse of nameKey.
 func nameOf(key []byte) []byte { return key[min(hashBytes, len(key)):] }
 

@@ -36,7 +36,7 @@ type entry struct{ key, value []byte }
 //
 // Invariants:
 //   - A leaf has the height 0 and entries. Another node has children, whose height is one less.
-//   - Only a root is ever empty, and it is a leaf then.
+//   - Only a root is ever empty, and it is a leaf then. A [packedLeaf] only appears so.
 type node struct {
 	height   int
 	entries  []entry
@@ -44,7 +44,15 @@ type node struct {
 	// stored are the data of the page, or nil for a new one. dirty is set if they may be outdated.
 	stored []byte
 	dirty  bool
+	// unsaved is set if the store does not have these data yet.
+	unsaved bool
 }
+
+// packedLeaf returns a changed leaf that has only its encoding, which takes a fraction of the memory.
+// [tree.read] decodes it again.
+func packedLeaf(data []byte) *node { return &node{stored: data, unsaved: true} }
+
+func (n *node) isPacked() bool { return n.unsaved && n.items() == 0 }
 
 // child is a subtree.
 type child struct {
@@ -91,7 +99,8 @@ func (n *node) size() int {
 // fill returns how full the node is, in percent of its limits.
 func (n *node) fill() int {
 	byItems := max(100*len(n.entries)/maxEntries, 100*len(n.children)/maxChildren)
-	return max(byItems, 100*n.size()/maxNodeBytes)
+	size := min(n.size(), maxRootBytes) // huge entries would overflow an int of 32 bits
+	return max(byItems, 100*size/maxNodeBytes)
 }
 
 // needsSplit reports whether the node is above its limits, and can be divided.
@@ -119,10 +128,10 @@ func (n *node) cut(at int) (right *node, low []byte) {
 // separator returns the shortest prefix of a key that is above a lower key, or its first maxLowBytes.
 func separator(lower, key []byte) []byte {
 	common := 0
-	for common < len(lower) && common < len(key) && lower[common] == key[common] {
+	for common < min(len(lower), len(key), maxLowBytes) && lower[common] == key[common] {
 		common++
 	}
-	return key[:min(common+1, len(key), maxLowBytes)]
+	return bytes.Clone(key[:min(common+1, len(key), maxLowBytes)]) // a slice would keep a huge key in memory
 }
 
 // absorb appends the items of the next node, from which low separates it.
@@ -161,11 +170,16 @@ func (n *node) childAt(position int) (child, within int) {
 
 // encodeIfChanged returns the data of a page, unless it has them already.
 func (n *node) encodeIfChanged() (data []byte, changed bool) {
+	data = n.encode()
+	return data, n.unsaved || n.dirty && !bytes.Equal(data, n.stored)
+}
+
+// encode returns the data of a page.
+func (n *node) encode() []byte {
 	if !n.dirty {
-		return nil, false
+		return n.stored
 	}
-	data = n.append(make([]byte, 0, n.size()))
-	return data, !bytes.Equal(data, n.stored)
+	return n.append(make([]byte, 0, n.size()))
 }
 
 func (n *node) append(dst []byte) []byte {

@@ -7,6 +7,9 @@ type Set struct{ *Collection }
 
 func memberOf(e entry) []byte { return nameOf(e.key) }
 
+// LeastCost returns a lower bound for what a new member adds to the pages that are written.
+func (Set) LeastCost(member []byte) int { return leastCost(hashBytes + len(member)) }
+
 // Has reports whether the set has a member.
 func (s Set) Has(member []byte) bool {
 	_, _, found := s.trees[0].find(nameKey(member))

@@ -1,6 +1,8 @@
 package collection
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"math"
@@ -17,6 +19,18 @@ type SortedSet struct{ *Collection }
 type Scored struct {
 	Member []byte
 	Score  float64
+}
+
+// Compare returns -1, 0 or 1, by the order of a sorted set.
+func (s Scored) Compare(other Scored) int {
+	switch {
+	case s.Score < other.Score:
+		return -1
+	case s.Score > other.Score:
+		return 1
+	default:
+		return bytes.Compare(s.Member, other.Member)
+	}
 }
 
 const (
@@ -79,68 +93,88 @@ func (z SortedSet) Score(member []byte) (score float64, found bool) {
 	return decodeScore(value), found
 }
 
+// LeastCost is like [Set.LeastCost].
+func (SortedSet) LeastCost(member []byte) int {
+	return leastCost(scoreBytes+len(member)) + leastCost(hashBytes+len(member)+scoreBytes)
+}
+
 // Put gives a member a score, and reports whether the member is new.
 func (z SortedSet) Put(member []byte, score float64) (added bool) {
 	if !z.admit(len(member)) {
 		return false
 	}
-	old, found := z.Score(member)
+	key := nameKey(member)
+	_, value, found := z.byName().find(key)
+	old := decodeScore(value)
 	if found && old == score {
 		return false
 	}
+	added = z.byName().put(entry{key: key, value: binary.BigEndian.AppendUint64(nil, math.Float64bits(score))})
 	if found {
-		z.byScore().delete(scoreKey(old, member))
+		z.changeScores(scoreChange{Scored: Scored{Member: member, Score: old}, removes: true})
 	}
-	z.byScore().put(scoreEntry(score, member))
-	value := binary.BigEndian.AppendUint64(nil, math.Float64bits(score))
-	return z.byName().put(entry{key: nameKey(member), value: value})
+	z.changeScores(scoreChange{Scored: Scored{Member: member, Score: score}})
+	return added
+}
+
+// PutAll is like [SortedSet.Put] for many elements.
+func (z SortedSet) PutAll(all []Scored) {
+	for i := range z.InNameOrder(len(all), func(i int) []byte { return all[i].Member }) {
+		z.Put(all[i].Member, all[i].Score)
+	}
 }
 
 // Remove removes a member, and reports whether it was there.
 func (z SortedSet) Remove(member []byte) bool {
 	value, found := z.byName().delete(nameKey(member))
 	if found {
-		z.byScore().delete(scoreKey(decodeScore(value), member))
+		z.changeScores(scoreChange{Scored: Scored{Member: member, Score: decodeScore(value)}, removes: true})
 	}
 	return found
 }
 
-// RemoveRanks removes a range, which must be within the set. If little remains, it may have any length.
-func (z SortedSet) RemoveRanks(from, to int) {
-	if removed := to - from; removed >= manyMembers && z.Len()-removed < removed/2 {
-		z.rebuildWithout(from, to)
-		return
-	}
-	if to-from > maxChangedMembers {
-		z.fail(ErrLargeChange)
-	}
-	for element := range z.Range(from, to, false) {
-		z.byName().delete(nameKey(element.Member))
-	}
-	z.byScore().remove(from, to)
+// scoreChange adds an element to the tree by score, or removes one. The two trees have different orders. So
+// while [Collection.InNameOrder] goes through the tree by name, these changes wait to be sorted.
+type scoreChange struct {
+	Scored
+	// turn keeps the changes of one element in their order.
+	turn    int32
+	removes bool
 }
 
-const (
-	// manyMembers is the number from which a removal may copy the rest instead.
-	manyMembers = 1024
-	// maxChangedMembers is more than the members that one log entry can remove or copy.
-	maxChangedMembers = 1 << 16
-)
+func (z SortedSet) changeScores(change scoreChange) {
+	switch {
+	case z.defersScores:
+		change.turn = int32(len(z.scoreChanges))
+		z.scoreChanges = append(z.scoreChanges, change)
+	case change.removes:
+		z.byScore().delete(scoreKey(change.Score, change.Member))
+	default:
+		z.byScore().put(scoreEntry(change.Score, change.Member))
+	}
+}
 
-// rebuildWithout begins new trees with the elements outside a range.
-func (z SortedSet) rebuildWithout(from, to int) {
-	if z.Len()-(to-from) > maxChangedMembers {
-		z.fail(ErrLargeChange)
+// applyScoreChanges makes the changes that have waited. Other types have none.
+func (z SortedSet) applyScoreChanges() {
+	changes := z.scoreChanges
+	z.scoreChanges = nil
+	if z.err != nil {
+		return
 	}
-	kept := slices.Collect(z.Range(0, from, false))
-	kept = slices.AppendSeq(kept, z.Range(to, z.Len(), false))
-	z.replaced = true
-	z.changed = true
-	z.byScore().root = new(node)
-	z.byName().root = new(node)
-	for _, element := range kept {
-		z.Put(element.Member, element.Score)
+	slices.SortFunc(changes, func(a, b scoreChange) int {
+		if order := a.Compare(b.Scored); order != 0 {
+			return order
+		}
+		return cmp.Compare(a.turn, b.turn)
+	})
+	path := func(k int) path {
+		member := changes[k].Member
+		return path{key: scoreKey(changes[k].Score, member[:min(len(member), maxLowBytes)])}
 	}
+	z.byScore().visitBatches(len(changes), path, func(k int) bool {
+		z.changeScores(changes[k])
+		return true
+	})
 }
 
 // Rank returns the rank of a member.
@@ -184,6 +218,11 @@ func (z SortedSet) At(rank int) Scored { return fromScoreEntry(z.byScore().at(ra
 // Range yields the elements of a range. The caller must not change the set meanwhile.
 func (z SortedSet) Range(from, to int, reverse bool) iter.Seq[Scored] {
 	return elements(z.byScore().walk(from, to, reverse), fromScoreEntry)
+}
+
+// All yields the elements in the order of [Set.All], in which lookups in other sets are fastest.
+func (z SortedSet) All() iter.Seq[Scored] {
+	return elements(z.byName().walk(0, z.Len(), false), fromNameEntry)
 }
 
 // Scan is like [Hash.Scan].

@@ -82,16 +82,28 @@ func (s Stream) SetState(state StreamState) {
 	s.counters[addedRecords] = state.Added
 }
 
+// freeLengthBytes is how much the lengths of a record's fields may take before they count towards its size.
+// Without that bound, a million fields would make a page much larger than the largest element.
+const freeLengthBytes = 512 << 10
+
+// recordBytes returns the size of a record for [Limits.Element], and the length of its encoding.
+func recordBytes(fields [][]byte) (size, encoded int) {
+	for _, field := range fields {
+		size += len(field)
+		encoded += encodedLen(field)
+	}
+	return max(size, encoded-freeLengthBytes), encoded
+}
+
 // Append adds a record, whose ID must be above the last one.
 func (s Stream) Append(r Record) {
-	var value []byte
-	size := 0
-	for _, field := range r.Fields {
-		value = appendBytes(value, field)
-		size += len(field)
-	}
+	size, encoded := recordBytes(r.Fields)
 	if !s.admit(size) {
 		return
+	}
+	value := make([]byte, 0, encoded)
+	for _, field := range r.Fields {
+		value = appendBytes(value, field)
 	}
 	s.trees[0].put(entry{key: r.ID.key(), value: value})
 	state := s.State()

@@ -28,11 +28,18 @@ func (t *tree) read(parent *node, i int, wanted Hint) *node {
 		return nil
 	}
 	child := &parent.children[i]
+	if child.node != nil && child.node.isPacked() {
+		n := decodePage(child.node.stored)
+		n.unsaved = true
+		return n
+	}
 	if child.node != nil {
 		return child.node
 	}
 	hint := wanted
 	hint.parent = parent
+	hint.child = i
+	hint.expected = t.c.expected
 	data, err := t.c.pages.Page(PageID{Generation: t.c.generation, Number: child.page}, &hint)
 	if err != nil {
 		t.c.fail(err)
@@ -46,11 +53,19 @@ func (t *tree) read(parent *node, i int, wanted Hint) *node {
 	return n
 }
 
-// load is like read, and keeps the node in memory. Only such a node may be changed.
+// load is like read, and keeps the node in memory until the next [Collection.tidy]. Only such a node may
+// be changed.
 func (t *tree) load(parent *node, i int, wanted Hint) *node {
 	n := t.read(parent, i, wanted)
-	if n != nil {
+	if n == nil {
+		return nil
+	}
+	if n != parent.children[i].node {
 		parent.children[i].node = n
+		t.c.grow(len(n.stored) + (n.items()+1)*itemMemory)
+	}
+	if t.c.budget != nil {
+		t.c.budget.recent = n
 	}
 	return n
 }
@@ -81,6 +96,7 @@ func (t *tree) firstKey(parent *node, i int) []byte {
 
 // find returns the number of entries below a key, and the value of the key if it has one.
 func (t *tree) find(key []byte) (position int, value []byte, found bool) {
+	t.c.tidy()
 	n := t.root
 	for n != nil && !n.isLeaf() {
 		i := t.childFor(n, key)
@@ -99,6 +115,7 @@ func (t *tree) find(key []byte) (position int, value []byte, found bool) {
 
 // at returns the entry at a position, which must exist. It is empty after a failure.
 func (t *tree) at(position int) entry {
+	t.c.tidy()
 	n := t.root
 	for n != nil && !n.isLeaf() {
 		i, within := n.childAt(position)

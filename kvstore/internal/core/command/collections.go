@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -17,11 +18,8 @@ import (
 // has further nodes, its pages, under keys that clients do not see. Every change writes the head, so
 // locks, versions and expiry need only deal with the collection's key, as with a string.
 
-var (
-	errLargeElement = api.Errorf(api.CodeTooLarge, "element: it has more than %d bytes with its field: store it in parts", collection.MaxElementBytes)
-	errDamaged      = api.Errorf(api.CodeUnavailable, "a page of the collection is missing or damaged: "+
-		"kvctl partition verify names the key, and counts its lost elements")
-)
+var errDamaged = api.Errorf(api.CodeUnavailable, "a page of the collection is missing or damaged: "+
+	"kvctl partition verify names the key, and counts its lost elements")
 
 // Open implements [datatype.Tx]. It returns the collection of a key, or an empty one if the key is
 // absent.
@@ -45,32 +43,51 @@ func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, err
 	return tx.track(c), nil
 }
 
-// track records that the current command has opened a collection, for [Tx.closeCollections].
+// NewCollection implements [datatype.Tx]. It returns an empty collection for [Tx.Replace].
+func (tx *Tx) NewCollection(kind valuetype.Type) *collection.Collection {
+	return tx.track(collection.New(kind))
+}
+
+// MayGrow implements [datatype.Tx]. It reports whether the request is repeated as a large one if it passes
+// a limit.
+func (tx *Tx) MayGrow() bool { return tx.request != nil && tx.willGrow(api.ErrTooLarge) }
+
+// track holds a collection of the current command to the limits of the request.
 func (tx *Tx) track(c *collection.Collection) *collection.Collection {
-	tx.pages.opened = append(tx.pages.opened, c)
+	if !tx.pages.opened {
+		tx.pages.opened = true
+		tx.pages.budget.Limits = collection.Limits{
+			Element: tx.limits.Element,
+			Written: tx.limits.Written,
+			Read:    tx.limits.Pages,
+			Cached:  tx.limits.Cached,
+			Guesses: tx.MayGrow(),
+		}
+	}
+	c.LimitTo(&tx.pages.budget)
 	return c
 }
 
 // closeCollections runs after a command. A collection keeps its first error instead of returning it
 // from each method, so closeCollections passes the errors of those that the command has opened to tx.
 func (tx *Tx) closeCollections() {
-	for _, c := range tx.pages.opened {
-		tx.noteFailure(c.Err())
-	}
-	tx.pages.opened = nil
+	tx.noteFailure(tx.pages.budget.End())
+	tx.pages.opened = false
 }
 
 // noteFailure ends the request if err says that a collection is damaged or has passed a size limit.
 // Other errors come from reading a page, and [Tx.readPage] has recorded those already.
 func (tx *Tx) noteFailure(err error) {
 	switch {
+	case err == nil:
 	case errors.Is(err, collection.ErrDamaged):
 		tx.fail(errDamaged)
 	case errors.Is(err, collection.ErrLargeElement):
-		tx.refusal = errLargeElement
+		tx.refusal = api.Errorf(api.CodeTooLarge, "element: it has more than %d bytes with its field: store it in parts", tx.limits.Element)
 	case errors.Is(err, collection.ErrLargeChange):
-		tx.refusal = api.Errorf(api.CodeTooLarge, "commands: the command would copy or remove more of a collection than fits into %d bytes: "+
-			"do it in parts", tx.limits.Written)
+		tx.refusal = datatype.ErrLargeChange(tx)
+	case errors.Is(err, collection.ErrLargeRead):
+		tx.refusal = datatype.ErrLargeRead(tx)
 	}
 }
 
@@ -110,10 +127,18 @@ func (tx *Tx) storeCollection(e *entry, c *collection.Collection, expires uint64
 	}
 	exists := c.Len() > 0 || c.Type() == valuetype.Stream
 	changes := c.Flush(tx.newGeneration)
+	written := 0
 	for _, page := range changes.Pages {
 		write := effect.Effect{Kind: effect.Set, Key: pagekey.Page(e.key, page.ID), Value: page.Data}
 		if page.Data == nil {
 			write.Kind = effect.Delete
+		}
+		// The key of each page contains that of the collection. A long one makes the writes many times
+		// larger than the pages, so the check after the command would come too late.
+		written += pageCost(write)
+		if written > tx.limits.Written {
+			tx.refusal = datatype.ErrLargeChange(tx)
+			return
 		}
 		tx.writePage(write)
 	}

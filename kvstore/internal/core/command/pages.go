@@ -2,7 +2,7 @@ package command
 
 import (
 	"github.com/skshohagmiah/clusterkit/internal/collection"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -19,8 +19,9 @@ type usedPages struct {
 	effects map[string]int
 	// bytes is the size of the pages that were read.
 	bytes int64
-	// opened are the collections that the current command has opened.
-	opened []*collection.Collection
+	// opened is set if the current command has opened a collection. All that it opens share the budget.
+	opened bool
+	budget collection.Budget
 	// generations has the sets of pages that collections have used at some point in this Tx. At its
 	// end, [Tx.markAbandoned] checks which of them are no longer in use.
 	generations []usedGeneration
@@ -50,8 +51,7 @@ func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.
 	}
 	tx.pages.bytes += int64(len(data) + pageOverhead)
 	if err == nil && tx.pages.bytes > tx.limits.Pages {
-		tx.refusal = api.Errorf(api.CodeTooLarge, "commands: the request would read more than %d bytes of collections: "+
-			"read them in parts, by ranges or with a scan", tx.limits.Pages)
+		tx.refusal = datatype.ErrLargeRead(tx)
 		return data, tx.refusal
 	}
 	switch {

@@ -76,7 +76,7 @@ func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
 		tx.dayOffset = tx.dayOffsetOf(spec.FirstKey(a))
 	}
 	r, err := spec.Run(tx, a)
-	if len(tx.pages.opened) > 0 {
+	if tx.pages.opened {
 		tx.closeCollections()
 	}
 	return r, err

@@ -7,6 +7,8 @@
 // cluster still uses a protocol before 4. kvstore/DESIGN.md has the rules, under "Large requests".
 package limits
 
+import "github.com/skshohagmiah/clusterkit/internal/collection"
+
 // Request is a set of limits for one request. Sizes are in bytes.
 type Request struct {
 	// Items limits the commands and their arguments together. It also limits the items of the replies.
@@ -15,6 +17,8 @@ type Request struct {
 	Arguments int
 	// Value limits one string.
 	Value int
+	// Element limits one element of a collection, together with its field.
+	Element int
 	// Keys limits the different keys of a transaction, and KeyNames the total size of their names.
 	Keys, KeyNames int
 	// Undeclared limits the keys that a script uses although it has not declared them in KEYS.
@@ -24,6 +28,11 @@ type Request struct {
 	// Pages limits the total size of the pages of collections that it reads. A page that is read twice
 	// counts twice.
 	Pages int64
+	// Cached is about how much of these pages one command keeps in memory. More are read again when needed.
+	Cached int
+	// MatchSteps limits the work of the option MATCH in one HSCAN, SSCAN or ZSCAN. Each element counts as the
+	// length of its name times the length of the pattern, which is the worst case.
+	MatchSteps int64
 	// Written limits the writes as they are stored. That is more than the client has sent: each key has
 	// some overhead, and a sorted set keeps each member in two trees.
 	Written int
@@ -49,11 +58,14 @@ var Small = Request{
 	Items:      1 << 15,
 	Arguments:  3 << 20,
 	Value:      1<<20 - 1,
+	Element:    1_000_000,
 	Keys:       10_000,
 	KeyNames:   1<<20 + 4<<10,
 	Undeclared: 1024,
 	Loaded:     16 << 20,
 	Pages:      32 << 20,
+	Cached:     8 << 20,
+	MatchSteps: 1 << 29,
 	Written:    2 << 20,
 	Answer:     16 << 20,
 	Batch:      Batch{Commands: 1024, Bytes: 1<<20 + 4<<10, Answer: 4 << 20},
@@ -81,11 +93,14 @@ func ForData(data int) Request {
 		Items:      MaxItems,
 		Arguments:  data + data/8,
 		Value:      MaxValue,
+		Element:    collection.MaxElementBytes,
 		Keys:       1 << 17,
 		KeyNames:   min(data/2, MaxValue),
 		Undeclared: 1 << 17,
 		Loaded:     max(data+data/8, largestRead),
 		Pages:      4 << 30,
+		Cached:     max(data/2, Small.Cached),
+		MatchSteps: 1 << 32,
 		Written:    2*data + data/4,
 		Piece:      1 << 20,
 		Answer:     max(2*data+data/2, largestRead),

@@ -39,6 +39,8 @@ type Tx interface {
 	// Save stores a collection from Open, if it has changed, and keeps the expiry. It deletes the key of
 	// an empty one, except for a stream. The collection cannot be used afterwards.
 	Save(key []byte, c *collection.Collection)
+	// NewCollection returns an empty collection for Replace.
+	NewCollection(kind valuetype.Type) *collection.Collection
 	// Replace stores a new collection, as SUNIONSTORE does with its result. Unlike Save, it
 	// replaces a value of any type, and removes the expiry.
 	Replace(key []byte, c *collection.Collection)
@@ -57,9 +59,23 @@ type Tx interface {
 	Random(n int) int
 	// Limits returns the limits of the request.
 	Limits() *limits.Request
+	// MayGrow reports whether the request is repeated with higher limits if it passes one. A command may then
+	// give up as soon as that is probable.
+	MayGrow() bool
 }
 
 // ErrManyItems returns the error for a reply with more items than the request may have.
 func ErrManyItems(tx Tx) error {
 	return api.Errorf(api.CodeTooLarge, "the reply would have more than %d items: read the collection in parts, by ranges or with a scan", tx.Limits().Items)
+}
+
+// ErrLargeChange returns the error for a command that would write more pages than the request may.
+func ErrLargeChange(tx Tx) *api.Error {
+	return api.Errorf(api.CodeTooLarge, "commands: the command would write more than %d bytes of a collection: do it in parts", tx.Limits().Written)
+}
+
+// ErrLargeRead returns the error for a request that would read more pages than it may.
+func ErrLargeRead(tx Tx) *api.Error {
+	return api.Errorf(api.CodeTooLarge, "commands: the request would read more than %d bytes of collections: "+
+		"read them in parts, by ranges or with a scan", tx.Limits().Pages)
 }

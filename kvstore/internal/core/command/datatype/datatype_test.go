@@ -104,7 +104,7 @@ func TestLargeCollectionsAreReadOnlyInPart(t *testing.T) {
 		"SRANDMEMBER small -2000000000", "HRANDFIELD hash -9223372036854775807", "ZRANDMEMBER zset -20000 WITHSCORES",
 	} {
 		outcome := s.evaluate(text)
-		if outcome.Refused == nil || outcome.Refused.Message != "more than 32768 items" || len(outcome.Effects) > 0 || s.reads > 1 {
+		if outcome.Refused == nil || !strings.Contains(outcome.Refused.Message, "more than 32768 items") || len(outcome.Effects) > 0 || s.reads > 1 {
 			t.Errorf("%s: %d reads, %d effects and the error %v; want a refusal after the head", text, s.reads, len(outcome.Effects), outcome.Refused)
 		}
 	}
