@@ -90,3 +90,16 @@ tests:
           - exp_labels: {instance: a, type: account, method: withdraw, severity: ticket}
             exp_annotations: {summary: "The method withdraw of account has panicked on a"}
       - {alertname: MethodsPanic, eval_time: 80m}
+  # A script is refused from minute 10 on. A burst of refused SETs has a series for five minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'kvstore_repeated_refusals{instance="a",command="EVALSHA",script="5d41",db="0",key="jobs",limit="too slow"}', values: _x10 3+60x10 stale}
+      - {series: 'kvstore_repeated_refusals{instance="a",command="SET",db="0",key="page",limit="too long"}', values: _x10 3x4 stale}
+    alert_rule_test:
+      - {alertname: RefusalRepeats, eval_time: 14m}
+      - alertname: RefusalRepeats
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {instance: a, command: EVALSHA, script: 5d41, db: "0", key: jobs, limit: too slow, severity: page}
+            exp_annotations: {summary: 'a keeps refusing EVALSHA of the script 5d41 on the key "jobs" in database 0: too slow'}
+      - {alertname: RefusalRepeats, eval_time: 25m}

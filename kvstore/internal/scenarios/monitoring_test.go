@@ -19,7 +19,10 @@ func TestAlertsAndDashboard(t *testing.T) {
 	app := objects.NewApp() // only a node with methods has their metrics
 	objects.Method(objects.Define[int](app, "number"), "read", func(_ *objects.Call, n *int, _ objects.None) (int, error) { return *n, nil })
 	config := kvtest.Config{Nodes: 1, Open: app.Open, Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 1}}
-	run(t, config, func(_ *testing.T, w *world) { series = strings.Split(w.get("node-1", "/metrics"), "\n") })
+	run(t, config, func(_ *testing.T, w *world) {
+		w.refuseRepeatedly("node-1", "SETRANGE", "key", beyondValues, "x") // only then is there a series
+		series = strings.Split(w.get("node-1", "/metrics"), "\n")
+	})
 	read := func(file string) string {
 		text, err := os.ReadFile("../../../" + file)
 		must(t, "read", err)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -130,4 +132,20 @@ func redisCommands(t *testing.T, cl *redis.ClusterClient) {
 	if nodes, err := cl.ClusterNodes(ctx).Result(); err != nil || strings.Count(nodes, "\n") != 3 {
 		t.Errorf("cluster nodes: %v, %v", nodes, err)
 	}
+}
+
+func TestBitOperationsOnTheLargestValues(t *testing.T) {
+	short.Skip(t)
+	run(t, partitions(4), func(t *testing.T, w *world) {
+		const lastBit = 8*api.MaxValueBytes - 1
+		ctx := t.Context()
+		r := w.Redis("node-1")
+		other := w.keyBeside("a")
+		must(t, "SETBIT", r.SetBit(ctx, "a", lastBit, 1).Err())
+		must(t, "SETBIT", r.SetBit(ctx, other, 7, 1).Err())
+		wantResult(t, "BITOP", int64(api.MaxValueBytes))(r.BitOpXor(ctx, other, "a", other).Result())
+		wantResult(t, "BITCOUNT", int64(2))(r.BitCount(ctx, other, nil).Result())
+		wantResult(t, "BITPOS", int64(lastBit))(r.BitPos(ctx, other, 1, 1).Result())
+		wantResult(t, "MEMORY USAGE", int64(1+api.MaxValueBytes))(r.MemoryUsage(ctx, "a").Result())
+	})
 }
