@@ -208,6 +208,10 @@ func (d *jsonDecoder) quoted() sandbox.Value {
 func (d *jsonDecoder) escaped() string {
 	const longest = len(`\u0000\u0000`)
 	d.machine.Step(8)
+	if rest := d.text[d.at+1:]; rest != "" && strings.IndexByte(`"\/`, rest[0]) >= 0 { // the most frequent ones
+		d.at += 2
+		return rest[:1]
+	}
 	end := min(len(d.text), d.at+longest)
 	escape := jsonEscape.FindString(d.text[d.at:end])
 	if escape == "" {

@@ -30,6 +30,9 @@ func (f *Frame) Push(values ...Value) int {
 	return len(values)
 }
 
+// DropsResults reports whether the caller certainly ignores the results, because the call is a statement.
+func (f *Frame) DropsResults() bool { return f.calledAs.isStatement }
+
 // Pop drops the value that the function has pushed last.
 func (f *Frame) Pop() { f.machine.setTop(len(f.machine.stack) - 1) }
 

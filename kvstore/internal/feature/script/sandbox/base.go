@@ -240,8 +240,10 @@ func (m *Machine) convertToString(f *Frame) int {
 	if method := m.metamethod(v, String("__tostring")); method != nil {
 		return f.Push(m.call(method, v))
 	}
-	m.Charge(stringBytes)
-	return f.Push(String(Describe(v)))
+	if _, isString := v.(String); isString {
+		return f.Push(v)
+	}
+	return f.Push(m.String([]byte(Describe(v))))
 }
 
 // selectArguments implements select. Its results are the last of its arguments.

@@ -2,20 +2,24 @@ package sandbox
 
 import "unsafe"
 
-// MaxString limits a string that a program builds. Go cannot interrupt the copy of a string.
+// MaxString is the usual limit of a string that a program builds. Go cannot interrupt the copy of a string.
 const MaxString = 8 << 20
 
 // String returns a copy of the bytes.
 func (m *Machine) String(b []byte) Value {
-	m.Charge(stringBytes + len(b))
-	return String(b)
+	m.chargeText(stringBytes + len(b))
+	s := string(b)
+	if len(s) > 1 { // Go allocates no memory for a shorter one
+		m.attribute(unsafe.Pointer(unsafe.StringData(s)), stringBytes+len(s))
+	}
+	return String(s)
 }
 
 func (m *Machine) chargeString(size int) {
-	if size > MaxString {
+	if size > m.limits.String {
 		m.Abort(ErrMemory)
 	}
-	m.Charge(size)
+	m.chargeText(size)
 }
 
 // Buffer builds a string, and charges its memory. Bytes that were added never change.
@@ -31,9 +35,10 @@ func (m *Machine) Buffer() Buffer { return Buffer{machine: m} }
 // Grow makes room for n more bytes.
 func (b *Buffer) Grow(n int) {
 	if need := len(b.Bytes) + n; need > cap(b.Bytes) {
-		size := max(need, min(2*cap(b.Bytes), MaxString), stringBytes)
+		size := max(need, min(2*cap(b.Bytes), b.machine.limits.String), stringBytes)
 		b.machine.chargeString(size)
 		b.Bytes = append(make([]byte, 0, size), b.Bytes...)
+		b.machine.attribute(unsafe.Pointer(unsafe.SliceData(b.Bytes)), size)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 func TestDeadlineHoldsAfterEachStepOnLongStrings(t *testing.T) {
 	m, reached := New(), false
 	err := m.Run(Limits{Steps: math.MaxInt, Memory: MaxString, Deadline: time.Now().Add(time.Hour)}, 1, func() {
-		m.Charge(MaxString)
+		m.chargeString(MaxString)
 		m.left.Deadline = time.Now()
 		m.Step(1)
 		reached = true

@@ -50,7 +50,11 @@ func (m *Machine) failType(operation string, v Value, from origin) {
 }
 
 // origin is the variable or field from which a value came, for errors. It is zero for other values.
-type origin struct{ kind, name string }
+type origin struct {
+	kind, name string
+	// isStatement is set for a function whose call is a statement, which drops the results.
+	isStatement bool
+}
 
 // where returns the position in the running function for level 0, in its caller for level 1, and so
 // on. Native functions have none, and neither have those that a tail call has replaced.

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"math"
+	"unsafe"
 
 	"github.com/yuin/gopher-lua/ast"
 
@@ -157,23 +158,23 @@ func (c *compiler) name(e *ast.IdentExpr) *expression {
 	if v == nil {
 		key := Value(String(e.Value))
 		line := e.Line()
-		return &expression{origin: origin{"global", e.Value}, value: func(f *Frame) Value {
+		return &expression{origin: origin{kind: "global", name: e.Value}, value: func(f *Frame) Value {
 			f.step(line)
 			return f.machine.get(f.machine.globals, key, origin{})
 		}}
 	}
 	s := c.resolve(e, c.function, v)
 	if s.isLocal {
-		return &expression{origin: origin{"local", e.Value}, value: func(f *Frame) Value { return f.local(s.index) }}
+		return &expression{origin: origin{kind: "local", name: e.Value}, value: func(f *Frame) Value { return f.local(s.index) }}
 	}
-	return &expression{origin: origin{"upvalue", e.Value}, value: func(f *Frame) Value { return f.function.upvalues[s.index].value }}
+	return &expression{origin: origin{kind: "upvalue", name: e.Value}, value: func(f *Frame) Value { return f.function.upvalues[s.index].value }}
 }
 
 func (c *compiler) field(e *ast.AttrGetExpr) *expression {
 	object := c.expression(e.Object)
 	key := c.expression(e.Key)
 	line := e.Key.Line()
-	from := origin{"field", "?"}
+	from := origin{kind: "field", name: "?"}
 	if name, ok := e.Key.(*ast.StringExpr); ok {
 		from.name = name.Value
 	}
@@ -199,7 +200,7 @@ func (c *compiler) callSite(e *ast.FuncCallExpr) *callSite {
 	if e.Receiver != nil {
 		site.target = c.expression(e.Receiver)
 		site.method = String(e.Method)
-		site.origin = origin{"method", e.Method}
+		site.origin = origin{kind: "method", name: e.Method}
 	} else {
 		site.target = c.expression(e.Func)
 		site.origin = site.target.origin
@@ -239,8 +240,10 @@ func (c *compiler) callExpression(e *ast.FuncCallExpr) *expression {
 func (c *compiler) closure(e *ast.FunctionExpr) *expression {
 	p := c.prototype(e)
 	return &expression{value: func(f *Frame) Value {
-		f.machine.Charge(closureBytes + len(p.captures)*upvalueBytes)
+		bytes := closureBytes + len(p.captures)*upvalueBytes
+		f.machine.Charge(bytes)
 		function := &Function{prototype: p, upvalues: make([]*cell, len(p.captures))}
+		f.machine.attribute(unsafe.Pointer(function), bytes)
 		for i, s := range p.captures {
 			function.upvalues[i] = f.capture(s)
 		}

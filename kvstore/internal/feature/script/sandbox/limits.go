@@ -9,8 +9,12 @@ import (
 type Limits struct {
 	// Steps counts statements and operations, and similar work in the libraries.
 	Steps int
-	// Memory is the sum of all allocations in bytes. Garbage is not subtracted.
+	// Memory is the sum of all allocations in bytes. Garbage is subtracted only if Collects is set, which
+	// may cost collections of Go's whole heap. The run may then end with seven eighths of Memory in use.
 	Memory   int
+	Collects bool
+	// String limits a string that the program builds. The default is [MaxString].
+	String   int
 	Deadline time.Time
 }
 
@@ -57,15 +61,24 @@ func (m *Machine) Abort(err error) {
 
 // Charge counts memory that the caller is about to allocate, or aborts the run.
 func (m *Machine) Charge(bytes int) {
-	if bytes > m.left.Memory {
+	if bytes > m.left.Memory && !m.collect(bytes) {
 		m.Abort(ErrMemory)
 	}
 	m.left.Memory -= bytes
-	if bytes > bytesPerClock/stepsPerClock { // one operation can compare or hash all of this value
-		m.interval = min(m.interval, bytesPerClock/bytes)
-	}
 	m.Step(bytes / BytesPerStep / 8)
 }
+
+// chargeText is [Machine.Charge] for a string. One step can compare or hash all of it, so the run looks
+// at the clock more often once it has a long one.
+func (m *Machine) chargeText(bytes int) {
+	if bytes > bytesPerClock/stepsPerClock {
+		m.interval = min(m.interval, bytesPerClock/bytes)
+	}
+	m.Charge(bytes)
+}
+
+// SetDeadline replaces [Limits.Deadline] during a run.
+func (m *Machine) SetDeadline(deadline time.Time) { m.left.Deadline = deadline }
 
 // chargeStack charges the stack of the goroutine if it has not yet had this size in the run.
 func (m *Machine) chargeStack(bytes int) {

@@ -14,6 +14,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -37,7 +38,8 @@ type Machine struct {
 	allocated int
 
 	// The other fields belong to the current run.
-	left Limits
+	limits, left Limits
+	samples      samples
 	// unclocked counts the steps since the last look at the clock, up to interval.
 	unclocked, interval int
 	paidStack           int
@@ -95,6 +97,8 @@ func (m *Machine) Worn() bool { return m.allocated > wornAfter }
 // Run calls work, which may use the other methods. seed decides the random numbers. The error is a
 // [*Failure], [ErrTime], [ErrMemory], or what was passed to [Machine.Abort].
 func (m *Machine) Run(limits Limits, seed uint64, work func()) (err error) {
+	limits.String = cmp.Or(limits.String, MaxString)
+	m.limits = limits
 	m.left = limits
 	m.unclocked = 0
 	m.interval = stepsPerClock
@@ -103,6 +107,7 @@ func (m *Machine) Run(limits Limits, seed uint64, work func()) (err error) {
 	m.random.reset(seed)
 	defer func() {
 		m.allocated += limits.Memory - m.left.Memory
+		m.samples = samples{}
 		m.joined = nil
 		m.stack = m.stack[:0]
 		m.depth = 0

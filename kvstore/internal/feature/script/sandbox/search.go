@@ -1,6 +1,9 @@
 package sandbox
 
-import "strings"
+import (
+	"strings"
+	"unsafe"
+)
 
 // These are the functions of the library string that take a pattern.
 
@@ -41,14 +44,16 @@ func (m *Machine) matchAll(f *Frame) int {
 	x.pattern = f.Text(2)
 	x.anchored = false
 	from := 0
-	return f.Push(&Function{native: func(f *Frame) int {
+	iterator := &Function{native: func(f *Frame) int {
 		x.frame = f
 		if !x.search(from) {
 			return 0
 		}
 		from = x.after()
 		return x.push(1)
-	}})
+	}}
+	m.attribute(unsafe.Pointer(iterator), matcherBytes)
+	return f.Push(iterator)
 }
 
 // substitute implements gsub.

@@ -63,11 +63,7 @@ func (c *compiler) statement(node ast.Stmt) statement {
 	case *ast.FuncDefStmt:
 		return c.definition(s)
 	case *ast.FuncCallStmt:
-		call := c.expression(s.Expr)
-		return func(f *Frame) flow {
-			call.value(f)
-			return proceed
-		}
+		return c.callStatement(s)
 	case *ast.DoBlockStmt:
 		return c.block(s.Stmts)
 	case *ast.IfStmt:
@@ -90,6 +86,20 @@ func (c *compiler) statement(node ast.Stmt) statement {
 	}
 	c.fail(node, "Lua 5.1 has no goto")
 	return nil
+}
+
+func (c *compiler) callStatement(s *ast.FuncCallStmt) statement {
+	call, _ := s.Expr.(*ast.FuncCallExpr) // the grammar has no other kind
+	c.enter(call)
+	defer c.leave()
+	site := c.callSite(call)
+	site.origin.isStatement = true
+	return func(f *Frame) flow {
+		at := site.push(f)
+		f.machine.invoke(at, site.origin)
+		f.machine.setTop(at)
+		return proceed
+	}
 }
 
 func (c *compiler) declaration(s *ast.LocalAssignStmt) statement {

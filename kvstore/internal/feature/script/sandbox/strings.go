@@ -3,7 +3,6 @@ package sandbox
 import (
 	"math"
 	"slices"
-	"strings"
 )
 
 // strings returns the library string.
@@ -89,6 +88,12 @@ func (m *Machine) characters(f *Frame) int {
 func (m *Machine) repeat(f *Frame) int {
 	s := f.Text(1)
 	count := max(0, f.Integer(2))
-	m.chargeString(max(stringBytes, int(min(float64(len(s))*float64(count), MaxString+1))))
-	return f.Push(String(strings.Repeat(s, count)))
+	size := int(min(float64(len(s))*float64(count), float64(m.limits.String+1)))
+	b := m.Buffer()
+	b.Grow(size)
+	b.Add(s[:min(len(s), size)])
+	for len(b.Bytes) < size {
+		b.Bytes = append(b.Bytes, b.Bytes[:min(len(b.Bytes), size-len(b.Bytes))]...)
+	}
+	return f.Push(b.Value())
 }

@@ -32,8 +32,8 @@ const (
 
 // Table returns a new table, with room for a list of this length and for other keys.
 func (m *Machine) Table(length, others int) *Table {
-	m.Charge(tableBytes)
 	t := &Table{}
+	m.chargeTable(t, tableBytes)
 	m.resize(t, length, others)
 	return t
 }
@@ -109,7 +109,7 @@ func (t *Table) length() int {
 // Set sets t[key] without metamethods, also in a table that programs cannot change.
 func (m *Machine) Set(t *Table, key, value Value) {
 	if slot := t.slot(key); slot != nil {
-		m.fill(slot, value)
+		m.fill(t, slot, value)
 		return
 	}
 	m.checkKey(key)
@@ -119,22 +119,22 @@ func (m *Machine) Set(t *Table, key, value Value) {
 	if len(t.entries) == cap(t.entries) {
 		m.makeRoom(t, key)
 	}
-	m.Charge(2 * boxBytes)
+	m.chargeTable(t, 2*boxBytes)
 	t.place(key, value)
 }
 
 // SetItem is [Machine.Set] for t[i].
 func (m *Machine) SetItem(t *Table, i int, value Value) {
 	if i > 0 && i <= len(t.list) {
-		m.fill(&t.list[i-1], value)
+		m.fill(t, &t.list[i-1], value)
 	} else {
 		m.Set(t, Number(i), value)
 	}
 }
 
-func (m *Machine) fill(slot *Value, value Value) {
+func (m *Machine) fill(t *Table, slot *Value, value Value) {
 	if *slot == nil && value != nil {
-		m.Charge(boxBytes)
+		m.chargeTable(t, boxBytes)
 	}
 	*slot = value
 }
@@ -204,7 +204,7 @@ func (m *Machine) resize(t *Table, length, room int) {
 	if room > 0 {
 		room = 1 << bits.Len(uint(room-1))
 	}
-	m.Charge(max(0, length-len(t.list))*slotBytes + max(0, room-cap(t.entries))*entryBytes)
+	m.chargeTable(t, max(0, length-len(t.list))*slotBytes+max(0, room-cap(t.entries))*entryBytes)
 	m.Step(len(t.entries))
 	old := *t
 	if length != len(old.list) {
