@@ -53,7 +53,7 @@ func TestCommandsOverHTTP(t *testing.T) {
 			commandCase{`{"id":{"client":"c","seq":2},"commands":[["EVAL","return 1",0]]}`, 400, "a script or a call cannot have one"},
 			commandCase{`{"commands":[["EVAL","return 1",0],["GET"]]}`, 400, "wrong number of arguments for 'get'"},
 
-			commandCase{`{"commands":[["EVAL","redis.call('PUBLISH','news','x')",0]]}`, 400, "only the scripts of Redis clients can publish"},
+			commandCase{`{"commands":[["EVAL","return redis.call('PUBLISH','news','x')",0]]}`, 200, `[0]`},
 			commandCase{`{"commands":[["db.select","1"]]}`, 400, "unknown command"},
 			commandCase{`{"commands":[["FLUSHALL"]]}`, 400, "need the Redis port"},
 			commandCase{`{"commands":[[]]}`, 400, "one is empty"},

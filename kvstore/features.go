@@ -39,8 +39,6 @@ type features struct {
 // open starts all features. One that uses another comes after it. The caller closes them before the
 // core, even after an error. A feature with settings takes them from the options.
 func (f *features) open(c *core.Core, o Options) error {
-	f.add(script.New(c))
-
 	scans, err := scan.New(c)
 	if err != nil {
 		return err
@@ -74,6 +72,8 @@ func (f *features) open(c *core.Core, o Options) error {
 		return err
 	}
 	f.add(f.broker)
+
+	f.add(script.New(c, f.broker))
 
 	f.locks = lock.New(c)
 	f.add(f.locks)

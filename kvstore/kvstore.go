@@ -290,7 +290,8 @@ func (n *Node) openFeatures(o Options) error {
 	if err != nil {
 		return err
 	}
-	routes := slices.Concat(httpapi.KeyRoutes(n.core.Batches), httpapi.CommandRoutes(n.core.Router), httpapi.UserRoutes(n.users))
+	commands := httpapi.CommandRoutes(n.core.Router, n.features.keys, n.features.broker)
+	routes := slices.Concat(httpapi.KeyRoutes(n.core.Batches), commands, httpapi.UserRoutes(n.users))
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}

@@ -105,14 +105,15 @@ func TestScriptsPublishOnce(t *testing.T) {
 			}
 			publisher.Want("EVAL redis.call('publish','news',1)error('undone') 1 "+key, "ERR")
 			publisher.Want("MULTI;EVAL redis.call('publish','news',1) 1 "+key+";INCRBY k x;EXEC", "OK QUEUED QUEUED ERR")
-			publisher.Want("EVAL for\ti=1,11000\tdo\tredis.call('publish','news',i)end 1 "+key, "LIMIT")
+			publisher.Want("EVAL redis.call('publish','news',1)redis.call('publish','news',('x'):rep(2^24+1)) 1 "+key, "LIMIT")
 			subscriber.Want("", "")
 		}
 
-		body := strings.NewReader(`{"commands":[["EVAL","redis.call('publish','news',1)","0"]]}`)
-		if _, answer := nodes[0].Send(identity.Login{}, "POST "+api.PathCommands, body); !strings.Contains(answer, "only the scripts of Redis clients can publish") {
+		body := strings.NewReader(`{"commands":[["EVAL","return redis.call('publish','news',1)","0"]]}`)
+		if _, answer := nodes[0].Send(identity.Login{}, "POST "+api.PathCommands, body); !strings.Contains(answer, `{"replies":[1]}`) {
 			t.Errorf("a script over HTTP: %s", answer)
 		}
+		subscriber.Want("", "[message news 1]")
 
 		// The scripts of a pipeline run as a group, which is evaluated again for their undeclared keys.
 		var commands, messages []string

@@ -72,14 +72,14 @@ func wantError(t *testing.T, err error, prefix string) {
 func testFailedScripts(t *testing.T, plain []*redis.Client) {
 	c, ctx := plain[0], t.Context()
 	for rest, want := range map[string]string{
-		`redis.call("move", KEYS[1], 1)`:                                 "UNSUPPORTED This Redis command is not allowed",
-		`error("no")`:                                                    "ERR user_script:1: no",
-		`local s = "x" while true do s = s .. s end`:                     "LIMIT the script needs more than 32 MiB",
-		`redis.pcall("set", KEYS[1], ("x"):rep(2^20))`:                   "LIMIT value: 1048576 bytes",
-		`return ("x"):rep(5e6)`:                                          "LIMIT the reply of the script is too large",
-		`local t = {} t[1] = t return t`:                                 "LIMIT the reply of the script is too large",
-		`local t = {("x"):rep(7000):byte(1, -1)} return {t, t, t, t, t}`: "LIMIT the reply of the script is too large",
-		`for i = 1, 2000 do redis.call("get", "{k}" .. i) end`:           "LIMIT the script uses more than 1024 keys",
+		`redis.call("move", KEYS[1], 1)`:                                     "UNSUPPORTED This Redis command is not allowed",
+		`error("no")`:                                                        "ERR user_script:1: no",
+		`local s = "x" while true do s = s .. s end`:                         "LIMIT the script needs more than 216 MiB",
+		`redis.pcall("set", KEYS[1], ("x"):rep(2^24 + 1))`:                   "LIMIT value: 16777217 bytes",
+		`local s = ("x"):rep(2^24) return {s, s, s, s, s, s, s, s, s, s, s}`: "LIMIT the reply of the script is too large",
+		`local t = {} t[1] = t return t`:                                     "LIMIT the reply of the script is too large",
+		`local t = {("x"):rep(7000):byte(1, -1)} t = {t, t, t, t, t, t} t = {t, t, t, t, t} return {t, t, t, t, t}`: "LIMIT the reply of the script is too large",
+		`for i = 1, 2e5 do redis.call("get", "{k}" .. i) end`:                                                       "LIMIT the script uses more than 131072 keys",
 	} {
 		_, err := c.TxPipelined(ctx, func(p redis.Pipeliner) error {
 			p.Set(ctx, "{k}before", 1, 0)
@@ -178,6 +178,8 @@ func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
 			return w.Cluster.RedisWith(redis.Options{Addr: w.RedisAddr, Password: token, Dialer: transport.DialTLSContext})
 		}
 		writer, reader := login(api.RoleReadWrite), login(api.RoleReadOnly)
+		_, err := w.Store.Client().Set(ctx, "{k}other", []byte("secret"))
+		must(t, err)
 		for _, tc := range []struct {
 			by            *redis.Client
 			source, key   string
@@ -187,6 +189,11 @@ func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
 			{by: reader, source: `return redis.call("get", KEYS[1]) .. redis.call("get", "{k}own2")`, key: "{k}own", want: "ab"},
 			// Only the run that lacks {k}own2 asks for the other key.
 			{by: reader, source: `return redis.call("get", "{k}own2") or redis.call("get", "{k}other")`, key: "{k}own", want: "b"},
+			// KEYS lists only the keys of the user, and no run may see the value of another key.
+			{by: reader, source: `return table.concat(redis.call("keys", "*"), " ")`, key: "{k}own", want: "{k}own {k}own2"},
+			{by: writer, source: `for i = 1, 9 do redis.call("set", "{k}own-" .. i, 1) end return "done"`, key: "{k}own", want: "done"},
+			{by: reader, source: `for i = 1, 9 do assert(redis.call("get", "{k}own-" .. i)) end
+				redis.log(redis.LOG_WARNING, redis.call("get", "{k}other") or "")`, key: "{k}own", refusal: "NOPERM"},
 			{by: reader, source: `redis.call("del", KEYS[1])`, key: "{k}own", refusal: "NOPERM"},
 			{by: reader, source: `redis.call("del", "{k}own2")`, key: "{k}own", refusal: "NOPERM"},
 			{by: writer, source: `return 1`, key: "{k}other", refusal: "NOPERM"},
@@ -204,6 +211,9 @@ func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
 					t.Errorf("%s returns %q, %v", tc.source, got, err)
 				}
 			}
+		}
+		if strings.Contains(w.Logged(), "secret") {
+			t.Error("a script has seen the value of another user")
 		}
 		wantNumber(t, reader.Exists(ctx, "{k}own", "{k}own2"), 2)
 		wantError(t, reader.ScriptFlush(ctx).Err(), "NOPERM")

@@ -99,6 +99,8 @@ func (waitingScript) Admit(api.Op, []byte) error { return nil }
 
 func (waitingScript) Overdue() bool { return false }
 
+func (waitingScript) Replicas() int { return 0 }
+
 // Throttle sets the copy rate of all nodes, in bytes per second.
 func (p *Node) Throttle(rate int64) {
 	p.T.Helper()

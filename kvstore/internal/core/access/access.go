@@ -163,8 +163,11 @@ func digest(token string) string {
 
 func (s *Session) account() *account { return s.users.current().byDigest[s.digest] }
 
-// User returns the user, or a user without a role if it was deleted.
+// User returns the user, or a user without a role if it was deleted. A nil session is that of an admin.
 func (s *Session) User() api.User {
+	if s == nil {
+		return api.User{Role: api.RoleAdmin}
+	}
 	if a := s.account(); a != nil {
 		return a.User
 	}

@@ -24,6 +24,8 @@ type Group struct {
 	Extends bool
 	// Large is set if the only member is a large request: see package limits.
 	Large bool
+	// Guesses, if set, gives scripts the state of their undeclared keys, which otherwise appear absent.
+	Guesses Guesses
 
 	// remote has the keys that were fetched from their primaries, by name. It is set only in the copy
 	// of the group that [Group.Plan] puts into a plan.
@@ -105,6 +107,7 @@ func (g *Group) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	tx.limits = g.Limits()
 	tx.remote = g.remote
 	tx.firstRun = g.firstRun
+	tx.scripts.guesses = g.Guesses
 	if !g.Lone() {
 		return tx.runMembers(g.Members)
 	}

@@ -81,8 +81,8 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 			return Outcome{}, errGroupSize
 		}
 	}
-	if len(g.incomplete) > 0 {
-		return Outcome{}, &Incomplete{scripts: g.incomplete, clock: tx.now.Clock}
+	if len(g.incomplete) > 0 || tx.scripts.guessed {
+		return Outcome{}, &Incomplete{scripts: g.incomplete, MayGuess: !tx.host.BeforeLarge, clock: tx.now.Clock}
 	}
 
 	tx.markAbandoned()

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file adds keys to a [Group] whose scripts use keys that they have not declared in KEYS. Such a
@@ -24,16 +26,13 @@ import (
 // If another transaction has locked job:7 in step 2, waiting for it could deadlock. The coordinator
 // then releases all locks, and begins a new attempt with [Group.Restart].
 
-// maxIncompleteScripts limits how many scripts of one request may report undeclared keys in one
-// evaluation. The request's further commands do not run until the next evaluation. The limit bounds
-// the work of [Group.Extend], which parses the whole request again for each such script.
-const maxIncompleteScripts = 256
-
 // Incomplete is the error of evaluating a [Group] whose scripts have used keys that they have not
 // declared, and that the group has therefore not locked. Nothing was executed. The caller passes the
 // error to [Group.Extend], locks the added keys, and evaluates the group again.
 type Incomplete struct {
 	scripts []incompleteScript
+	// MayGuess is set if all nodes can provide [Guesses] for the next evaluation. That needs protocol 4.
+	MayGuess bool
 	// clock is the cluster's clock at the failed evaluation.
 	clock uint64
 }
@@ -50,35 +49,41 @@ func (*Incomplete) Error() string { return "the scripts keep using keys that the
 // Extend returns the group for the next evaluation, after one that has failed with incomplete. Each
 // script that has used undeclared keys gets them as further keys of its command.
 //
-// That can fail, for example if the client has no right to such a key. For the first script, its
-// member is then [Refused]. A later script only stays as it is. It has run after a script that saw
-// wrong data, so it may not really need the key.
-func (g *Group) Extend(incomplete *Incomplete) *Group {
-	members := slices.Clone(g.Members)
+// If the client has no right to a key that the first script certainly needs, its member is [Refused]. The
+// error says that a member has become too large.
+func (g *Group) Extend(incomplete *Incomplete) (*Group, error) {
+	// A member may have 10,000 such scripts, so it gets all their keys before it is parsed again.
+	changed := make([]*message.Request, len(g.Members))
 	for i, script := range incomplete.scripts {
-		member := members[script.member]
-		repeated, err := member.repeated(script.err)
-		switch {
-		case err == nil:
-			members[script.member] = repeated
-		case i == 0: // only the first script has certainly seen correct data
-			members[script.member] = Refused(member.Label, err)
+		member := g.Members[script.member]
+		if changed[script.member] == nil {
+			changed[script.member] = new(member.Request)
+			changed[script.member].Commands = slices.Clone(member.Commands)
+		}
+		found, _ := undeclaredIn(script.err, member.Commands) // this process has made the error
+		if err := found.addTo(changed[script.member], member.rights, i == 0); err != nil {
+			return nil, err
+		}
+	}
+
+	members := slices.Clone(g.Members)
+	for i, member := range g.Members {
+		if changed[i] == nil {
+			continue
+		}
+		var err error
+		members[i], err = member.withCommands(changed[i].Commands)
+		if Outgrown(err) {
+			return nil, err
+		}
+		if err != nil {
+			members[i] = Refused(member.Label, err)
 		}
 	}
 	extended := NewGroup(members...)
 	extended.firstRun = cmp.Or(g.firstRun, incomplete.clock)
 	extended.foundBefore = g.foundBefore
-	return extended
-}
-
-// repeated returns a copy of the request in which one script has further keys. undeclared is the error
-// that names the script and these keys: see [Repeat].
-func (r *Request) repeated(undeclared error) (*Request, error) {
-	commands, err := Repeat(r.Commands, undeclared, r.rights)
-	if err != nil {
-		return nil, err
-	}
-	return r.withCommands(commands)
+	return extended, nil
 }
 
 // withCommands returns a request that is like r but has other commands, and that may gain further keys

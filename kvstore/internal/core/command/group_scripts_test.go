@@ -11,7 +11,11 @@ import (
 func finding(t *testing.T, group *Group, keys string) *Group {
 	t.Helper()
 	s := Script{Keys: args{[]byte("declared")}, Seed: 7, keys: keyUse{missing: bytes.Fields([]byte(keys))}}
-	return group.Extend(&Incomplete{scripts: []incompleteScript{{member: 0, err: s.errUndeclared(0)}}, clock: 42})
+	extended, err := group.Extend(&Incomplete{scripts: []incompleteScript{{member: 0, err: s.errUndeclared(0)}}, clock: 42})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return extended
 }
 
 func TestARestartKeepsOnlyTheKeysThatWereFoundTwice(t *testing.T) {

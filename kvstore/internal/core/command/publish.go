@@ -39,9 +39,34 @@ func CheckMessage(channel, payload []byte, limit int) error {
 	}
 }
 
+// Channel is the channel of a PUBLISH, or with Sharded that of an SPUBLISH.
+type Channel struct {
+	Name    string
+	Sharded bool
+}
+
+// ChannelOf returns the channel of a command. ok is false unless it is a valid PUBLISH or SPUBLISH.
+func ChannelOf(a args) (c Channel, ok bool) {
+	if len(a) != 3 || !publishes(a) {
+		return Channel{}, false
+	}
+	return Channel{Name: string(a[1]), Sharded: Is(a[0], "SPUBLISH")}, true
+}
+
+func publishes(a args) bool { return Is(a[0], "PUBLISH") || Is(a[0], "SPUBLISH") }
+
+// Receivers returns the map in which the interpreter keeps the number of subscribers of each channel that
+// it has counted. The scripts of one evaluation of a request share it.
+func (s *Script) Receivers() map[Channel]int {
+	if s.outer.scripts.receivers == nil {
+		s.outer.scripts.receivers = map[Channel]int{}
+	}
+	return s.outer.scripts.receivers
+}
+
 // publish implements PUBLISH and SPUBLISH for a script. It only records the message, which the
-// client's node sends after the commit. It replies with 0, because the number of receivers is not
-// known yet.
+// client's node sends after the commit. It replies with 0, which the interpreter replaces with the
+// number of subscribers if the script looks at it: see [Script.Receivers].
 func (s *Script) publish(a args) (reply, error) {
 	prefixes := s.outer.request.Channels
 	covers := func(prefix string) bool { return bytes.HasPrefix(a[1], []byte(prefix)) }

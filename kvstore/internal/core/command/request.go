@@ -141,7 +141,7 @@ func (r *Request) checkItems() error {
 
 // checkSize returns an error if the request has too many operations or bytes.
 func (r *Request) checkSize() error {
-	size := 0
+	size := len(r.Listings)
 	for _, args := range r.Commands {
 		if isOperation(args) {
 			args = args[1:3] // of an operation, only the key and the value count

@@ -41,14 +41,13 @@ func (tx *Tx) begin(r *Request) {
 // the whole request. It checks the size limits after each command, so that a request which copies a
 // large value many times is stopped before it has used much memory.
 //
-// The outcome is empty if tx has failed, or if [maxIncompleteScripts] is reached. The caller checks
-// both.
+// The outcome is empty if tx has failed, which the caller checks.
 func (tx *Tx) run(replies []message.Reply) Outcome {
 	commands := tx.request.Commands
 	answerBytes, items := 0, 0
 	for i, args := range commands {
 		reply, err := tx.runCommand(Lookup(args[0]), args)
-		if tx.failure != nil || len(tx.scripts.undeclared) == maxIncompleteScripts {
+		if tx.failure != nil {
 			return Outcome{}
 		}
 		if tx.refusal != nil {

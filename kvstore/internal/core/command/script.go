@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -29,6 +29,8 @@ type Scripts interface {
 	// further script. The group then fails, and its members run in smaller groups, so that fast ones
 	// need not wait for slow ones.
 	Overdue() bool
+	// Replicas returns how many replicas beside the primary have each acknowledged write, at least.
+	Replicas() int
 }
 
 // scriptRuns is what a [Tx] records about the scripts that have run in it.
@@ -38,10 +40,24 @@ type scriptRuns struct {
 	// next script may return the difference. It is 0 before the first script.
 	replyItems int
 	// undeclared has an error for each script that has used keys which its command does not name.
-	// These keys have wrongly appeared absent, so the effects of the Tx must not be committed. It is
+	// These keys were not locked, so the effects of the Tx must not be committed. It is
 	// only filled if the request has [Request.Extends]. Any other request fails at the first such
 	// script.
 	undeclared []error
+	// missingBytes is the memory of the keys in these errors. nextCommand is the index in the request
+	// after the last of these scripts.
+	missingBytes, nextCommand int
+	// work is that of the scripts that have ended.
+	work scriptWork
+	// listings has the decoded [message.Request.Listings], once a script has called KEYS.
+	listings map[listingName]args
+	// receivers is the result of [Script.Receivers].
+	receivers map[Channel]int
+
+	// Only the Tx of a [Group] has the other fields. guesses is [Group.Guesses]. guessed is set once a
+	// script has used it, so that the effects of the Tx must not be committed.
+	guesses Guesses
+	guessed bool
 }
 
 // Script is one Lua script that a request runs, as the interpreter sees it. The interpreter calls
@@ -66,6 +82,9 @@ type Script struct {
 	outer *Tx
 	inner Tx
 	keys  keyUse
+	// unlisted has the patterns of KEYS for which the request has no listing: see listing.go.
+	unlisted map[string]bool
+	work     scriptWork
 	// published has the name, the channel and the message of each PUBLISH or SPUBLISH in this run.
 	// publishedBytes is their size.
 	published      []reply
@@ -116,13 +135,12 @@ func eval(tx *Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	s := &Script{
-		Source:   a[1],
+		Source:   tx.request.sourceOf(a),
 		Keys:     keys,
 		Args:     a[3+len(keys):],
 		ReadOnly: !spec.Writes(),
 		Alone:    len(tx.request.Commands) == 1,
 		outer:    tx,
-		keys:     keyUse{given: keys, maxMissing: tx.limits.Undeclared},
 	}
 	if isRepetition(spec) {
 		valid := s.takeRepetition()
@@ -130,15 +148,16 @@ func eval(tx *Tx, a args) (reply, error) {
 			return reply{}, ErrSyntax
 		}
 	}
+	s.keys = keyUse{
+		given:     keys,
+		keysLeft:  tx.limits.Undeclared - (len(keys) - len(s.Keys)),
+		bytesLeft: tx.limits.Arguments - tx.scripts.missingBytes,
+	}
 	if tx.host.Scripts == nil {
 		return reply{}, refuse("this node runs no scripts")
 	}
-	// All replies to the request together may have only so many items, so the script must leave
-	// room for those of the other commands. Estimate one item for each argument, as MGET needs.
 	if tx.scripts.replyItems == 0 {
-		for _, other := range tx.request.Commands {
-			tx.scripts.replyItems += len(other)
-		}
+		tx.scripts.replyItems = estimateItems(tx.request.Commands)
 	}
 	s.MaxItems = tx.limits.Items - tx.scripts.replyItems
 	// Make the script see writes that are not committed yet, even if it only reads one key: see
@@ -146,18 +165,12 @@ func eval(tx *Tx, a args) (reply, error) {
 	// committed writes, a commit between the two reads could show it two different states.
 	tx.latest = true
 	r, err := tx.host.Scripts.Run(s)
-	if tx.failure == nil && len(s.keys.missing) > 0 {
-		isThis := func(other args) bool { return &other[0] == &a[0] }
-		undeclared := s.errUndeclared(slices.IndexFunc(tx.request.Commands, isThis))
-		// If the request's [Group] can add the missing keys, it will run the request again with them.
-		// Still keep this script's writes and go on, so that the later scripts reveal now which
-		// undeclared keys they need.
-		if tx.request.Extends {
-			tx.scripts.undeclared = append(tx.scripts.undeclared, undeclared)
-			s.keep()
-			return reply{}, nil
-		}
-		tx.failure = undeclared
+	if len(s.keys.missing) > 0 && errors.Is(tx.failure, errBadGuess) {
+		tx.fail(nil)
+	}
+	if tx.failure == nil && s.Incomplete() {
+		s.drop(a, err)
+		return reply{}, nil
 	}
 	if tx.failure != nil || err != nil {
 		return reply{}, err
@@ -168,17 +181,75 @@ func eval(tx *Tx, a args) (reply, error) {
 	return r, nil
 }
 
+// estimateItems returns how many items the replies to some commands may need, without the lists of scripts.
+// All replies to a request together may have only so many, so a script must leave room for the others.
+// The estimate is one item for each argument, as MGET needs.
+func estimateItems(commands []args) (items int) {
+	for _, a := range commands {
+		if lookup(a[0]).Keys.Counted {
+			items++
+		} else {
+			items += len(a)
+		}
+	}
+	return items
+}
+
+// Incomplete reports whether the script has used a key that its command does not name, or called KEYS
+// without a listing. The request will then run again, so the reply of this run does not matter.
+func (s *Script) Incomplete() bool {
+	return len(s.keys.missing) > 0 || s.keys.overflow != nil || len(s.unlisted) > 0
+}
+
+// drop ends a run that is [Script.Incomplete], and makes sure that its writes are not committed. a is the
+// script's command, and err the error of the run, or nil.
+func (s *Script) drop(a args, err error) {
+	tx := s.outer
+	var failure error
+	switch {
+	case s.keys.overflow != nil:
+		failure = s.keys.overflow
+	case tx.willGrow(err):
+		failure = err
+	case len(s.keys.missing) == 0: // otherwise the patterns may come from wrong data
+		failure = s.errUnlisted()
+	case !tx.request.Extends:
+		failure = s.errUndeclared(tx.indexOf(a))
+	default:
+		// The request's [Group] will run it again with the missing keys. Still keep this script's writes
+		// and go on, so that the later scripts reveal now which undeclared keys they need.
+		tx.scripts.undeclared = append(tx.scripts.undeclared, s.errUndeclared(tx.indexOf(a)))
+		tx.scripts.missingBytes = tx.limits.Arguments - s.keys.bytesLeft
+		s.keep()
+		return
+	}
+	// A request that may gain keys can be part of a pipeline, whose later requests must not overtake its
+	// repetition. So its whole group fails.
+	if tx.request.Extends {
+		tx.fail(failure)
+	} else {
+		tx.failure = failure
+	}
+}
+
+// indexOf returns the index in the request of the command that is running.
+func (tx *Tx) indexOf(a args) int {
+	isThis := func(other args) bool { return &other[0] == &a[0] }
+	first := tx.scripts.nextCommand
+	i := first + slices.IndexFunc(tx.request.Commands[first:], isThis)
+	tx.scripts.nextCommand = i + 1
+	return i
+}
+
 // Begin starts a run of the script, and drops the writes and messages of any earlier one. The
 // interpreter may need several runs, for example a second one with higher limits.
 func (s *Script) Begin() {
 	s.published = nil
 	s.publishedBytes = 0
+	s.work = scriptWork{}
 	s.inner = s.outer.nested((*outerView)(s))
 	s.inner.random = rand.NewPCG(s.Seed, 0)
 }
-
-// Limits returns the limits of the script's request.
-func (s *Script) Limits() *limits.Request { return s.outer.limits }
 
 // Written returns about how many bytes the script's writes and published messages take so far. The
 // interpreter counts them against the script's memory limit.
@@ -187,6 +258,7 @@ func (s *Script) Written() int { return s.inner.written + s.publishedBytes }
 // keep passes the writes of the script to the [Tx] of its request. For each key, it passes only the
 // last state. So a script that increments a counter a thousand times logs one write.
 func (s *Script) keep() {
+	s.outer.scripts.work = s.outer.scripts.work.plus(s.work)
 	for _, e := range s.inner.effects {
 		if pagekey.Is(e.Key) {
 			s.outer.writePage(e)
@@ -198,9 +270,12 @@ func (s *Script) keep() {
 		if !last.known {
 			continue
 		}
-		if last.Found {
+		switch before := s.outer.storedEntry(e.Key); {
+		case last.Type.IsCollection() && before.Found && before.Type == last.Type:
+			s.outer.edit(before, last.Data, last.Expires) // the scripts of a MULTI log the head of a queue once
+		case last.Found:
 			s.outer.put(s.outer.storedEntry(e.Key), last.Type, last.Data, last.Expires)
-		} else {
+		default:
 			s.outer.delete(s.outer.storedEntry(e.Key))
 		}
 		last.known = false
@@ -214,7 +289,7 @@ type outerView Script
 func (s *outerView) Item(stored []byte, want Want) (item Item, err error) {
 	key := stored[1:]
 	switch {
-	case s.keys.isMissing(key):
+	case s.keys.isMissing(key) && !(*Script)(s).guess(stored, want):
 		item = Item{} // an undeclared key appears absent, and the script will run again with it
 	case want.Value:
 		item = s.outer.Get(key)
@@ -238,8 +313,10 @@ func failed(text string) reply { return reply{Kind: message.Error, Bytes: []byte
 func (s *Script) Call(a args) (reply, error) {
 	spec := lookup(a[0])
 	switch {
-	case spec == nil && (Is(a[0], "PUBLISH") || Is(a[0], "SPUBLISH")):
+	case spec == nil && publishes(a):
 		return s.publish(a)
+	case spec == nil && Is(a[0], "KEYS") && !s.outer.host.BeforeLarge:
+		return s.listKeys(a), nil
 	case spec == nil:
 		return s.callWithoutRow(a), nil
 	case spec.Internal():
@@ -259,8 +336,9 @@ func (s *Script) Call(a args) (reply, error) {
 		if err := CheckKey(key); err != nil {
 			return failed(Wording(err)), nil
 		}
-		if err := s.keys.use(key); err != nil {
-			return reply{}, err
+		s.keys.use(key, s.Limits())
+		if s.keys.overflow != nil {
+			return reply{}, s.keys.overflow
 		}
 	}
 	return s.run(spec, a)
@@ -272,7 +350,7 @@ const (
 )
 
 // callWithoutRow replies to a script's command that is not in the command [table]. It implements TIME,
-// PING and ECHO, which use no keys, and replies with an error to all others.
+// WAIT, PING and ECHO, which use no keys, and replies with an error to all others.
 func (s *Script) callWithoutRow(a args) reply {
 	name := a[0]
 	switch {
@@ -282,6 +360,8 @@ func (s *Script) callWithoutRow(a args) reply {
 		seconds := strconv.FormatInt(date/1000, 10)
 		micros := strconv.FormatInt(date%1000*1000, 10)
 		return message.List(message.Value(seconds), message.Value(micros))
+	case Is(name, "WAIT"):
+		return s.wait(a)
 	case len(a) == 1 && Is(name, "PING"):
 		return message.Word("PONG")
 	case len(a) == 2 && (Is(name, "ECHO") || Is(name, "PING")):
@@ -290,6 +370,25 @@ func (s *Script) callWithoutRow(a args) reply {
 		return failed(fmt.Sprintf(Unsupported+"Unknown Redis command called from script: scripts on this server have no '%s'", name))
 	default:
 		return failed(unknownText)
+	}
+}
+
+// wait implements WAIT numreplicas timeout. As in Redis since 7.2, it does not wait in a script. It need
+// not either, because the request is acknowledged only when all in-sync replicas have its writes.
+func (s *Script) wait(a args) reply {
+	if len(a) != 3 {
+		return failed(wrongArityText)
+	}
+	if _, err := Integer(a[1]); err != nil {
+		return failed(Wording(err))
+	}
+	switch timeout, err := Integer(a[2]); {
+	case err != nil:
+		return failed("ERR timeout is not an integer or out of range")
+	case timeout < 0:
+		return failed("ERR timeout is negative")
+	default:
+		return message.Number(s.outer.host.Scripts.Replicas())
 	}
 }
 
@@ -314,6 +413,8 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 		return reply{}, tx.refusal
 	case err != nil:
 		return s.refused(err)
+	case s.Incomplete(): // its writes will be dropped
+		return r, nil
 	}
 	for _, e := range tx.effects[earlier:] {
 		if e.Kind != effect.Set {

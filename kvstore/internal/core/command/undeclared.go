@@ -27,7 +27,8 @@ import (
 //     request again. The script still sees only current in KEYS.
 //
 // If the undeclared keys change with each run, the script runs in a [Group] that keeps its locks
-// between the runs: see group_scripts.go.
+// between the runs: see group_scripts.go. So does a script that stops at the first absent key, and would
+// find only one in each run: see guess.go.
 
 // These internal commands run a script again, with the undeclared keys that an earlier run has used.
 // They are like EVAL and EVAL_RO, with those keys after the declared ones, and with one more argument
@@ -38,8 +39,24 @@ const (
 	repeatReadOnly = "script.again_ro"
 )
 
-// reasonUndeclared is the detail "reason" in the error of a script that has used undeclared keys.
+// reasonUndeclared is the detail "reason" of [ErrUnsettled].
 const reasonUndeclared = "undeclared_keys"
+
+// ErrUnsettled is the error of a script that has used undeclared keys, or has called KEYS without a
+// listing. With further details, it tells the client's node what the next run needs. The client gets it
+// only if that node gives up.
+var ErrUnsettled = refuse("the script keeps using other keys than it has declared, so it was not executed: pass them in KEYS").
+	With("reason", reasonUndeclared)
+
+// unsettledDetail returns a decoder for a detail of [ErrUnsettled], which is in base64. The decoder is
+// empty for any other error.
+func unsettledDetail(err error, name string) message.Decoder {
+	var detail []byte
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == reasonUndeclared {
+		detail, _ = base64.StdEncoding.DecodeString(e.Details[name]) // after an error, the decoder fails
+	}
+	return message.NewDecoder(detail)
+}
 
 func errManyUndeclared(limit int) error {
 	return api.Errorf(api.CodeTooLarge, "the script uses more than %d keys that it has not declared: pass them in KEYS", limit)
@@ -77,16 +94,16 @@ type keyUse struct {
 	// missing are the keys that the script has used although its command does not name them, in the
 	// order of their first use.
 	missing args
-	// maxMissing limits the length of missing.
-	maxMissing int
+	// keysLeft and bytesLeft are the room for further missing keys. overflow is the error once there is none.
+	keysLeft, bytesLeft int
+	overflow            error
 }
 
-// use records that the script uses a key, and adds it to the missing ones unless it is given. It
-// returns an error if there are too many of those.
-func (u *keyUse) use(key []byte) error {
+// use records that the script uses a key, and adds it to the missing ones unless it is given.
+func (u *keyUse) use(key []byte, limit *limits.Request) {
 	const few = 8
 	if len(u.given) <= few && slices.ContainsFunc(u.given, func(k []byte) bool { return bytes.Equal(k, key) }) {
-		return nil
+		return
 	}
 	if u.known == nil {
 		u.known = make(map[string]bool, len(u.given))
@@ -94,14 +111,21 @@ func (u *keyUse) use(key []byte) error {
 			u.known[string(k)] = true
 		}
 	}
-	if _, seen := u.known[string(key)]; !seen {
-		if len(u.missing) > u.maxMissing {
-			return errManyUndeclared(u.maxMissing)
-		}
+	if _, seen := u.known[string(key)]; seen {
+		return
+	}
+	const sliceBytes = 24
+	u.keysLeft--
+	u.bytesLeft -= sliceBytes + len(key)
+	switch {
+	case u.keysLeft < 0:
+		u.overflow = errManyUndeclared(limit.Undeclared)
+	case u.bytesLeft < 0:
+		u.overflow = api.Errorf(api.CodeTooLarge, "the keys that the scripts have not declared take more than %d bytes: do less in one request", limit.Arguments)
+	default:
 		u.known[string(key)] = false
 		u.missing = append(u.missing, key)
 	}
-	return nil
 }
 
 // isMissing reports whether a key is one that the script's command does not name. The key must have
@@ -113,60 +137,64 @@ func (u *keyUse) isMissing(key []byte) bool { return len(u.missing) > 0 && !u.kn
 // client's node, so its detail "keys" has all that [Repeat] needs there, in base64:
 //
 //	index of the command | number of declared keys | seed | number of missing keys | these keys
-//
-// The client sees the error only if the node gives up repeating the script.
 func (s *Script) errUndeclared(command int) error {
 	b := binary.AppendUvarint(nil, uint64(command))
 	b = binary.AppendUvarint(b, uint64(len(s.Keys)))
 	b = binary.AppendUvarint(b, s.Seed)
-	b = binary.AppendUvarint(b, uint64(len(s.keys.missing)))
-	for _, key := range s.keys.missing {
-		b = message.AppendBytes(b, key)
-	}
-	return refuse("the script keeps using other keys than it has declared, so it was not executed: pass them in KEYS").
-		With("reason", reasonUndeclared).With("keys", base64.StdEncoding.EncodeToString(b))
-}
-
-func isUndeclared(err error) bool {
-	e, ok := errors.AsType[*api.Error](err)
-	return ok && e.Details["reason"] == reasonUndeclared
+	b = appendList(b, s.keys.missing)
+	return ErrUnsettled.With("keys", base64.StdEncoding.EncodeToString(b))
 }
 
 // Repeat returns the commands to send next, after a request has failed with err because one of its
 // scripts has used undeclared keys. In the result, the command of that script names these keys too.
 // For any other err, and if the script uses too many keys, Repeat returns the error for the client.
 // rights are those of the client, or nil for all rights.
-func Repeat(commands []args, err error, rights Rights) ([]args, error) {
-	if !isUndeclared(err) {
+func Repeat(r message.Request, err error, rights Rights) ([]args, error) {
+	found, ok := undeclaredIn(err, r.Commands)
+	if !ok {
 		return nil, err
 	}
-	e, _ := errors.AsType[*api.Error](err)
-	b, _ := base64.StdEncoding.DecodeString(e.Details["keys"]) // after an error, d.End fails below
-	d := message.NewDecoder(b)
-	i := d.Unsigned()
-	declared := d.Unsigned()
-	seed := d.Unsigned()
-	var added args
-	for range d.Count() {
-		key := d.Bytes()
-		// The script has seen correct data up to its first undeclared key, so it certainly needs that
-		// one. It is always added, and if the client may not use it, the next request is refused. That
-		// key has wrongly appeared absent, so the script may not really need the later ones. One of
-		// those that the client may not use is therefore just left out.
-		if added == nil || rights == nil || rights.CheckKey(api.RoleReadOnly, key) == nil {
-			added = append(added, key)
+	r.Commands = slices.Clone(r.Commands)
+	if err := found.addTo(&r, rights, true); err != nil {
+		return nil, err
+	}
+	return r.Commands, nil
+}
+
+// undeclaredKeys is the content of an error from [Script.errUndeclared].
+type undeclaredKeys struct {
+	command, declared, seed uint64
+	keys                    args
+}
+
+// undeclaredIn decodes the error of a request with some commands. ok is false for any other error.
+func undeclaredIn(err error, commands []args) (u undeclaredKeys, ok bool) {
+	d := unsettledDetail(err, "keys")
+	u = undeclaredKeys{command: d.Unsigned(), declared: d.Unsigned(), seed: d.Unsigned(), keys: readList(&d)}
+	return u, d.End() == nil && u.command < uint64(len(commands)) && Lookup(commands[u.command][0]).Keys.Counted
+}
+
+// addTo replaces the script's command in a request with one that names the keys too. It leaves out those
+// that the client may not use: the script has seen wrong data, so it may not really need them.
+//
+// isFirst says that no earlier script has used undeclared keys. This one has then seen correct data up
+// to its first such key, and certainly needs that. It is added in any case, and if the client may not
+// use it, the next request is refused.
+func (u undeclaredKeys) addTo(r *message.Request, rights Rights, isFirst bool) error {
+	a := r.Commands[u.command]
+	keys, _ := countedKeys(a) // cannot fail: the script has run with these arguments
+	keys = slices.Clip(keys)
+	for i, key := range u.keys {
+		if isFirst && i == 0 || rights == nil || rights.CheckKey(api.RoleReadOnly, key) == nil {
+			keys = append(keys, key)
 		}
 	}
-	if d.End() != nil || i >= uint64(len(commands)) || !Lookup(commands[i][0]).Keys.Counted {
-		return nil, err
+	// A primary of release 0.3.0 leaves this check to the client's node.
+	if limit := r.Limits().Undeclared; len(keys)-int(u.declared) > limit {
+		return errManyUndeclared(limit)
 	}
-	keys, _ := countedKeys(commands[i]) // cannot fail: the script has run with these arguments
-	if len(keys)+len(added)-int(declared) > limits.Large.Undeclared {
-		return nil, errManyUndeclared(limits.Large.Undeclared)
-	}
-	commands = slices.Clone(commands)
-	commands[i] = repetition(commands[i], slices.Concat(keys, added), declared, seed)
-	return commands, nil
+	r.Commands[u.command] = repetition(a, keys, u.declared, u.seed)
+	return nil
 }
 
 // repetition returns the internal command that runs the script of the command a again, with keys in

@@ -59,6 +59,9 @@ type Caller struct {
 	// Grown is set by the router if the last request has run as a large one. A caller that sends the
 	// request again can then mark it as [message.Request.Large] at once.
 	Grown bool
+	// Delayed is set by the router if a request has got more time, because it has waited for the keys of a
+	// large one. The router never clears it.
+	Delayed bool
 
 	// call is the memory for [Router.Do].
 	call call

@@ -2,12 +2,14 @@ package route
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -49,6 +51,10 @@ func (c *call) methods() command.Methods {
 // call's task and deadline.
 type scripts call
 
+// largeScriptTime limits the scripts of one evaluation together. It leaves a large request the other half
+// of its time to wait for its turn, and to write.
+const largeScriptTime = txn.LargeTimeout / 2
+
 func (c *scripts) Run(script *command.Script) (message.Reply, error) {
 	run := c.router.interpreters.scripts.Load()
 	if run == nil {
@@ -57,7 +63,11 @@ func (c *scripts) Run(script *command.Script) (message.Reply, error) {
 	if !script.Alone {
 		c.caller.Task.Yield() // a MULTI with many short scripts must not delay other clients
 	}
-	return (*run)(c.caller.Task, c.deadline, script)
+	deadline := c.deadline
+	if latest := c.start.Add(largeScriptTime); latest.Before(deadline) {
+		deadline = latest
+	}
+	return (*run)(c.caller.Task, deadline, script)
 }
 
 // Admit implements [command.Scripts]. A script asks for disk space at each write, and not once before it
@@ -81,6 +91,16 @@ func (c *scripts) Admit(op api.Op, key []byte) error {
 	return nil
 }
 
+// Replicas implements [command.Scripts].
+func (c *scripts) Replicas() int {
+	fewest := math.MaxInt
+	partitions := c.router.cluster.Map().Partitions
+	for i := range partitions {
+		fewest = min(fewest, len(partitions[i].InSync))
+	}
+	return max(0, fewest-1)
+}
+
 // groupScriptTime is how long a [command.Group] of requests may have run before it begins no further
 // script. It then fails, and its requests run in smaller groups, so that fast ones need not wait for
 // slow ones.
@@ -88,3 +108,16 @@ const groupScriptTime = 100 * time.Millisecond
 
 // Overdue implements [command.Scripts].
 func (c *scripts) Overdue() bool { return time.Since(c.start) > groupScriptTime }
+
+// ReadCopy implements [txn.Copies], from which scripts guess the state of their undeclared keys.
+func (s *stepSender) ReadCopy(partition uint32, stored []byte, withValue bool) (command.Item, bool) {
+	rt := s.router
+	local := rt.replicas.Replica(int(partition))
+	p := &rt.cluster.Map().Partitions[partition]
+	member, _ := p.MemberOf(rt.id)
+	if local == nil || !p.IsInSync(member) {
+		return command.Item{}, false
+	}
+	item, err := local.Item(s.caller.Task, stored, command.Want{Value: withValue, Latest: true})
+	return item, err == nil
+}

@@ -42,10 +42,18 @@ func (rt *Router) LargeLimits() *limits.Request { return &rt.large.limits }
 var (
 	errNoTurn = api.Errorf(api.CodeUnavailable,
 		"the request is large, and has waited too long for other large requests of this node, so it was not executed: retry")
-	errBeforeLarge = api.Errorf(api.CodeTooLarge, "commands: the request is too large%s", needsUpgrade)
+	errBeforeLarge = api.Errorf(api.CodeTooLarge, "commands: the request is too large%s", needsUpgrade).With("limited_by", "protocol")
 )
 
 var needsUpgrade = fmt.Sprintf("; the limits rise when the cluster uses protocol %d: upgrade all nodes", protocol.LargeRequests)
+
+// IsBeforeLarge reports whether a request has failed with err because the cluster has no large requests yet.
+func IsBeforeLarge(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Details["limited_by"] == "protocol"
+}
+
+func (c *call) isLarge() bool { return c.request.Large || c.group != nil && c.group.Large }
 
 // mayGrow reports whether the last attempt has exceeded the small limits, and this node should repeat the
 // request as a large one.
@@ -100,6 +108,7 @@ func (c *call) outlastLarge() bool {
 		c.deadline = renewed
 	}
 	c.setRoute(c.deadline)
+	c.caller.Delayed = true
 	c.err = nil
 	return true
 }
@@ -145,7 +154,7 @@ func (c *call) explainLimit(err error) error {
 	case c.couldGrow() && m.Protocol < protocol.LargeRequests:
 		e = e.With("limited_by", "protocol")
 		hint = needsUpgrade
-	case c.request.Large && c.router.large.limits != limits.Large:
+	case c.isLarge() && c.router.large.limits != limits.Large:
 		e = e.With("limited_by", "memory")
 		hint = fmt.Sprintf("; %s has lower limits than usual because it has little memory: raise its MEMORY_BUDGET", c.router.id)
 	default:

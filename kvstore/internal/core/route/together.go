@@ -55,6 +55,9 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 		c.answers = slices.Repeat([]command.Answer{{Err: c.err}}, len(members))
 		c.err = nil
 	}
+	if c.isLarge() {
+		c.explainLargeGroup()
+	}
 	p.Requests = waiting[len(c.answers):]
 
 	c.caller.Answered = time.Now()
@@ -69,6 +72,19 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 		dst = append(dst, Ended(answer))
 	}
 	return dst
+}
+
+// explainLargeGroup gives the only member of a large group the refusal that it would get outside a group,
+// if it has passed a limit.
+func (c *call) explainLargeGroup() {
+	err := c.err
+	if err == nil {
+		err = c.answers[0].Err
+	}
+	if command.Outgrown(err) {
+		c.answers = []command.Answer{{Err: c.explainLimit(err)}}
+		c.err = nil
+	}
 }
 
 // setGroup prepares the call for a group, and chooses its [txn.Home]. It leaves any error in c.err.

@@ -47,6 +47,8 @@ type coordinator struct {
 	locksHome bool
 	// evaluations counts the [Decide] steps of all attempts, for [maxEvaluations].
 	evaluations int
+	// guesses is set if scripts get the state of their undeclared keys: see [blindEvaluations].
+	guesses bool
 }
 
 // Coordinate executes a group as one transaction. The table is that of the group's [Home].
@@ -144,6 +146,9 @@ func (c *coordinator) transact() error {
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	pages := &remotePages{cluster: c.cluster, errChanged: errUnlocked}
 	c.evaluations++
+	if c.guesses {
+		c.requests.Guesses = newGuesses(c.cluster, c.requests)
+	}
 	var s *Step
 	if c.requests.Large {
 		s = c.decideLarge(id, remoteKeys(locks, id.Home, pages))
@@ -181,7 +186,12 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 	if !ok || c.evaluations >= maxEvaluations {
 		return locks, refusal
 	}
-	if err := c.setRequests(c.requests.Extend(incomplete)); err != nil {
+	c.guesses = incomplete.MayGuess && c.evaluations >= blindEvaluations
+	extended, err := c.requests.Extend(incomplete)
+	if err != nil {
+		return locks, err
+	}
+	if err := c.setRequests(extended); err != nil {
 		return locks, err
 	}
 	return c.lockMore(id, locks)

@@ -14,7 +14,7 @@ type Kind uint8
 // as a client's request on the keys of one partition.
 const noStep Kind = 0
 
-// The kinds of steps. The numbers of those up to [Stage] are sent to other nodes, so they must not
+// The kinds of steps. The numbers of those up to [Peek] are sent to other nodes, so they must not
 // change. These steps are also safe to repeat, for example when an answer is lost.
 const (
 	// Read returns the state of some keys, as soon as no transaction has them locked. It locks
@@ -47,6 +47,9 @@ const (
 	Pages
 	// Stage stores one piece of the writes of a large request beside its intent: see [PieceSpace].
 	Stage
+	// Peek is like Read, but waits for no lock, and deletes no expired value. Its answer is only a guess:
+	// see [command.Guesses].
+	Peek
 
 	// The [Home] sends the next kinds only to itself, and never repeats them: see [Kind.Local].
 
@@ -76,7 +79,9 @@ func (k Kind) Waits() bool {
 // Optional reports whether the sender has another way to go on if a step of this kind fails. For
 // example, [Table.Recover] repeats a failed [Finish] later. If the partition has no primary, such a
 // step fails at once, and does not wait for the failover.
-func (k Kind) Optional() bool { return k == TryLock || k == Finish || k == Inquire || k == Resume }
+func (k Kind) Optional() bool {
+	return k == TryLock || k == Finish || k == Inquire || k == Resume || k == Peek
+}
 
 // ErrBusy is the answer to a step that may not wait, such as a [TryLock], if one of its keys is
 // locked or reserved, or an earlier request waits for it. The step has changed nothing.
@@ -188,6 +193,10 @@ func newStep(kind Kind, partitionID uint32, id ID, states []command.State, budge
 	s.Plan = s.fetch.Plan()
 	if kind == Finish {
 		s.Plan = s.piece.Plan()
+	}
+	if kind == Peek { // a plan without keys takes no latches, so it must not write
+		s.Plan.Keys = nil
+		s.fetch.KeepsExpired = true
 	}
 	if needs != nil {
 		s.Plan.Writes = true

@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -107,7 +108,7 @@ func TestRandomProgramsLikeRedis(t *testing.T) {
 			t.Fatalf("seed %d: Redis fails: %v", seed, err)
 		}
 		got := ours.result(prelude + program)
-		if got[0] == errMemory.Error() { // Redis has no such limit
+		if got[0] == errMemory(MaxMemory, sandbox.MaxString).Error() { // Redis has no such limit
 			t.Logf("seed %d: %s", seed, got[0])
 			continue
 		}

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -17,6 +17,7 @@ import (
 func (in *interpreter) list(items message.Args) sandbox.Value {
 	t := in.Table(len(items), 0)
 	for i, item := range items {
+		in.earnFor(message.Size(message.Value(item)))
 		in.SetItem(t, i+1, in.String(item))
 	}
 	return t
@@ -93,27 +94,41 @@ func (in *interpreter) items(r message.Reply) sandbox.Value {
 	}
 }
 
+// smallReply limits the strings in the reply of a script in a small request.
+const smallReply = 4 << 20
+
 // answer converts the result of a script.
 func (in *interpreter) answer(v sandbox.Value) message.Reply {
-	a := answer{interpreter: in, bytes: limits.Small.Batch.Answer, items: in.script.MaxItems}
+	a := answer{interpreter: in, maxBytes: smallReply}
+	if in.script.Large() {
+		a.maxBytes = in.script.Limits().Answer
+	}
 	return a.reply(v, message.MaxDepth)
 }
 
-// answer has the room that is left for a reply.
+// answer has the size of a reply so far.
 type answer struct {
 	*interpreter
-	bytes, items int
+	bytes, maxBytes, items int
 }
 
-var errAnswer = command.ScriptError("ERR the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items, in %d levels",
-	limits.Small.Batch.Answer, limits.Small.Items, message.MaxDepth)
+var errDepth = command.ScriptError("ERR the reply of the script is too large, so it has written nothing: return at most %d levels", message.MaxDepth)
+
+// grow makes room for more bytes of strings and more items, or ends the run.
+func (a *answer) grow(bytes, items int) {
+	a.bytes += bytes
+	a.items += items
+	if a.bytes > a.maxBytes || a.items > a.script.MaxItems {
+		a.Abort(api.Errorf(api.CodeTooLarge, "the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items",
+			a.maxBytes, a.script.Limits().Items))
+	}
+	memory := bytes + items*message.Size(message.Reply{})
+	a.earnFor(memory)
+	a.Charge(memory)
+}
 
 func (a *answer) text(kind message.Kind, text string) message.Reply {
-	a.bytes -= len(text)
-	if a.bytes < 0 {
-		a.Abort(errAnswer)
-	}
-	a.Charge(len(text))
+	a.grow(len(text), 0)
 	r := message.Reply{Kind: kind, Bytes: []byte(text)}
 	if kind != message.Bulk && kind != message.Text { // the others are single lines
 		for i, c := range r.Bytes {
@@ -161,29 +176,35 @@ func (a *answer) table(t *sandbox.Table, levels int) message.Reply {
 		return a.text(message.Text, text)
 	}
 	if levels == 0 {
-		a.Abort(errAnswer)
+		a.Abort(errDepth)
 	}
 	r := message.List()
-	add := func(v sandbox.Value) {
-		a.items--
-		if a.items < 0 {
-			a.Abort(errAnswer)
-		}
-		a.Charge(2 * message.Size(message.Reply{}))
-		r.Items = append(r.Items, a.reply(v, levels-1))
+	reserve := func(items int) {
+		a.grow(0, items)
+		r.Items = slices.Grow(r.Items, items)
 	}
+	add := func(v sandbox.Value) { r.Items = append(r.Items, a.reply(v, levels-1)) }
 	if fields, ok := t.Get(sandbox.String("map")).(*sandbox.Table); ok {
 		r.Kind = message.Map
+		count, _ := a.Shape(fields)
+		reserve(2 * count)
 		a.Each(fields, func(key, value sandbox.Value) {
 			add(key)
 			add(value)
 		})
 	} else if members, ok := t.Get(sandbox.String("set")).(*sandbox.Table); ok {
 		r.Kind = message.Set
+		count, _ := a.Shape(members)
+		reserve(count)
 		a.Each(members, func(key, _ sandbox.Value) { add(key) })
 	} else {
-		for i := 1; t.Item(i) != nil; i++ {
-			add(t.Item(i))
+		count := 0
+		for t.Item(count+1) != nil {
+			count++
+		}
+		reserve(count)
+		for i := range count {
+			add(t.Item(i + 1))
 		}
 	}
 	return r

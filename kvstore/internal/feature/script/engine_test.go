@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -21,6 +22,8 @@ type primary struct {
 	timeout time.Duration
 	// full is the error for writes that need room.
 	full error
+	// large makes the requests large ones, with these limits.
+	large *limits.Request
 }
 
 func newPrimary() *primary {
@@ -39,11 +42,18 @@ func (*primary) Item([]byte, command.Want) (command.Item, error) {
 
 func (*primary) Overdue() bool { return false }
 
+func (*primary) Replicas() int { return 0 }
+
 func (*primary) Absence([]byte) string { return "" }
 
 func (p *primary) eval(source string) (command.Outcome, error) {
 	var r command.Request
-	if err := r.Parse(message.Request{Commands: []message.Args{{[]byte("eval"), []byte(source), []byte("1"), []byte("k")}}}, nil); err != nil {
+	eval := message.Args{[]byte("eval"), []byte(source), []byte("1"), []byte("k")}
+	err := r.Parse(message.Request{Commands: []message.Args{eval}, Large: p.large != nil}, nil)
+	if err == nil && p.large != nil {
+		err = r.LimitTo(p.large)
+	}
+	if err != nil {
 		return command.Outcome{}, err
 	}
 	plan := r.Plan()

@@ -6,9 +6,11 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+	"unsafe"
 
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/extension"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
@@ -28,9 +30,14 @@ type interpreter struct {
 	*sandbox.Machine
 	log *slog.Logger
 
-	// script is the one that runs. version3 is set by redis.setresp.
+	// job and its script are those that run. version3 is set by redis.setresp.
+	job      *job
 	script   *command.Script
 	version3 bool
+	// charged is how much of the script's writes has been charged as memory.
+	charged   int
+	allowance allowance
+	progress  progress
 }
 
 // logged limits the lines that the scripts of this process write.
@@ -51,7 +58,7 @@ var constants = map[string]sandbox.Value{
 }
 
 func newInterpreter(log *slog.Logger) *interpreter {
-	in := &interpreter{Machine: sandbox.New(), log: log}
+	in := &interpreter{Machine: sandbox.New(), log: log, progress: newProgress()}
 	extension.Install(in.Machine)
 	redis := in.Install("redis", sandbox.Library{
 		"call":         in.call,
@@ -72,16 +79,26 @@ func newInterpreter(log *slog.Logger) *interpreter {
 	return in
 }
 
-// run runs a script. Its errors are the limits of the sandbox, or of package api.
-func (in *interpreter) run(limits sandbox.Limits, p *program, s *command.Script) (r message.Reply, err error) {
+// run runs a script. Its work may extend the deadline in limits until latest. Its errors are the limits
+// of the sandbox, or of package api.
+func (in *interpreter) run(limits sandbox.Limits, latest time.Time, j *job) (r message.Reply, err error) {
+	p, s := j.program, j.script
+	in.job = j
 	in.script = s
 	in.version3 = false
+	in.charged = 0
+	in.allowance = allowance{end: limits.Deadline, latest: latest}
+	in.progress.forget()
 	s.Begin()
 	err = in.Run(limits, s.Seed, func() {
 		in.SetGlobal("KEYS", in.list(s.Keys))
 		in.SetGlobal("ARGV", in.list(s.Args))
-		r = in.answer(in.Call(p.Program))
+		result := in.Call(p.Program)
+		if !s.Incomplete() {
+			r = in.answer(result)
+		}
 	})
+	in.job = nil
 	in.script = nil
 	if f, ok := errors.AsType[*sandbox.Failure](err); ok {
 		return r, uncaught(f, p)
@@ -145,17 +162,47 @@ func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
 		}
 		size += len(text)
 		if size > in.script.Limits().Arguments {
-			in.Abort(command.ScriptError("ERR the script calls a command with more than %d bytes, and has written nothing", in.script.Limits().Arguments))
+			in.Abort(api.Errorf(api.CodeTooLarge, "the script calls a command with more than %d bytes, and has written nothing", in.script.Limits().Arguments))
 		}
 		args[i] = []byte(text)
 	}
 	in.Step(callSteps + len(args) + size>>10)
+	r := in.send(args, size)
+	if r.Kind != message.Integer || f.DropsResults() {
+		return r
+	}
+	if channel, publishes := command.ChannelOf(args); publishes {
+		return in.receivers(channel)
+	}
+	return r
+}
+
+// send passes a command with arguments of some bytes to the store. It charges the memory of the writes,
+// and earns the time for the work.
+func (in *interpreter) send(args message.Args, bytes int) message.Reply {
 	before := in.script.Written()
+	start := time.Now()
 	r, err := in.script.Call(args)
 	if err != nil {
 		in.Abort(err)
 	}
-	in.Charge(max(0, in.script.Written()-before))
+
+	written := in.script.Written()
+	if written != before {
+		in.progress.forget()
+	}
+	if written != before || in.progress.isNew(args) {
+		work := callBytes + bytes + message.Size(r)
+		in.earn(time.Since(start))
+		in.earnFor(work)
+		if err := in.script.CountWork(work); err != nil {
+			in.Abort(err)
+		}
+	}
+	if written > in.charged {
+		in.Charge(written - in.charged)
+		in.charged = written
+	}
 	return r
 }
 
@@ -185,8 +232,8 @@ func (in *interpreter) digest(f *sandbox.Frame) int {
 		in.fail("ERR wrong number of arguments")
 	}
 	text, _ := sandbox.ToText(f.Get(1)) // other values count as empty
-	in.Charge(len(text))
-	return f.Push(in.String([]byte(digestOf([]byte(text)))))
+	in.Step(len(text) / sandbox.BytesPerStep)
+	return f.Push(in.String([]byte(digestOf(unsafe.Slice(unsafe.StringData(text), len(text))))))
 }
 
 func (in *interpreter) setVersion(f *sandbox.Frame) int {

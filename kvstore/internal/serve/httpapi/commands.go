@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -21,8 +22,11 @@ const commandsTimeout = 5 * time.Second
 
 // CommandRoutes returns the route of [api.PathCommands]. Every user may send the request, because the
 // store checks the rights for each key.
-func CommandRoutes(store route.Executor) []rest.Route {
-	s := commandServer{scripting.New(store)}
+func CommandRoutes(next route.Executor, keys scripting.Keyspace, broker *pubsub.Broker) []rest.Route {
+	store := scripting.New(next)
+	store.Keyspace = keys
+	store.Broker = broker
+	s := commandServer{store}
 	return []rest.Route{{
 		Path:    api.PathCommands,
 		Methods: []rest.Method{rest.Post(s.post, api.QueryDatabase)},
@@ -30,7 +34,7 @@ func CommandRoutes(store route.Executor) []rest.Route {
 	}}
 }
 
-type commandServer struct{ store route.Executor }
+type commandServer struct{ store *scripting.Store }
 
 func (s commandServer) post(w http.ResponseWriter, r *http.Request) {
 	request, err := readCommands(w, r)
@@ -55,7 +59,7 @@ func (s commandServer) execute(ctx context.Context, client route.Client, request
 	deadline, _ := ctx.Deadline()
 	caller.Timeout = time.Until(deadline) // the attempts of a script share it
 
-	replies, err := s.store.Do(caller, request)
+	replies, err := s.store.DoAndPublish(caller, request)
 	return publicReplies(replies), err
 }
 

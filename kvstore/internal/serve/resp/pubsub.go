@@ -8,7 +8,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/subscription"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -114,17 +113,6 @@ func (c *client) endRequests() {
 	if broker := c.server.opts.Broker; broker != nil {
 		broker.EndRequests(&c.caller)
 	}
-}
-
-// channelsOf implements [scripting.Store.Channels].
-func (s *Server) channelsOf(caller *route.Caller) ([]string, error) {
-	session, _ := caller.Rights.(Session) // nil stands for all rights
-	return s.opts.Broker.ChannelsOf(session)
-}
-
-// announceScript implements [scripting.Store.Announce]. The channels of a script are not known before it runs.
-func (s *Server) announceScript(caller *route.Caller) error {
-	return s.opts.Broker.Announce(caller, nil)
 }
 
 // publishFromScript starts to publish the messages in a reply of the store, and removes them from it.

@@ -202,10 +202,8 @@ func New(o Options) *Server {
 	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
 	s.scripts = scripting.New(o.Store)
-	if o.Broker != nil {
-		s.scripts.Channels = s.channelsOf
-		s.scripts.Announce = s.announceScript
-	}
+	s.scripts.Broker = o.Broker
+	s.scripts.Keyspace = o.Keyspace
 	s.opts.Store = s.scripts
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s

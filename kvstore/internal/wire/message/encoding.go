@@ -12,7 +12,7 @@ import (
 
 // Numbers are varints. Bytes and lists begin with their length.
 //
-//	request = flags [ | client | seq ] [ | database ] [ | channels ] | commands
+//	request = flags [ | client | seq ] [ | database ] [ | channels ] [ | permit ] [ | listings ] | commands
 //	command = list of bytes
 //	answer  = 0 | replies    or   1 | api.Error in JSON
 //	reply   = kind | the fields that the kind uses
@@ -35,6 +35,7 @@ const (
 	hasChannels
 	hasPermit
 	isLarge
+	hasListings
 )
 
 // AppendRequest appends the encoding of a request.
@@ -64,6 +65,10 @@ func AppendRequest(dst []byte, r Request) []byte {
 		dst[flagsAt] |= hasPermit
 		dst = appendPermit(dst, r.Permit)
 	}
+	if r.Listings != nil {
+		dst[flagsAt] |= hasListings
+		dst = AppendBytes(dst, r.Listings)
+	}
 	dst = appendCount(dst, len(r.Commands))
 	for _, args := range r.Commands {
 		dst = appendCount(dst, len(args))
@@ -82,6 +87,9 @@ func RequestBytes(r Request) int {
 	}
 	for _, prefix := range r.Channels {
 		n += len(prefix) + 6
+	}
+	if r.Listings != nil {
+		n += len(r.Listings) + 6
 	}
 	if r.Permit != nil {
 		n += r.Permit.size()
@@ -111,6 +119,9 @@ func DecodeRequest(b []byte) (r Request, err error) {
 	}
 	if flags&hasPermit != 0 {
 		r.Permit = d.permit()
+	}
+	if flags&hasListings != 0 {
+		r.Listings = d.Bytes()
 	}
 	r.Large = flags&isLarge != 0
 	d.itemsLeft = r.Limits().Items

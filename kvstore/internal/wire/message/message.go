@@ -23,6 +23,9 @@ type Request struct {
 	// Channels are the prefixes of the channels on which its scripts may publish. They never change.
 	// A sender that sets them publishes the messages in the replies. It needs protocol 3.
 	Channels []string
+	// Listings has the keys that KEYS returns in its scripts, as package command encodes them. It never
+	// changes. It needs protocol 4.
+	Listings []byte
 	// Permit, if set, must still be valid when the request enters a log. It never changes. It needs protocol 4.
 	Permit *Permit
 	// Large makes the request run within the larger of the two sets of limits: see package limits. The
@@ -60,6 +63,7 @@ func (r Request) Clone() Request {
 		}
 		clone.Commands[i] = slices.Clip(lists[first:])
 	}
+	clone.Listings = slices.Clone(r.Listings)
 	if r.ID != nil {
 		clone.ID = new(*r.ID)
 	}

@@ -1,12 +1,15 @@
 package scripting
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -17,14 +20,23 @@ const (
 	freeAttempts = 2
 )
 
-// attempts executes one request until its scripts have all their keys.
+// attempts executes one request until its scripts have all their keys, and their listings for KEYS.
 type attempts struct {
 	store  *Store
 	caller *route.Caller
 	send   sender
-	// request has the keys that the scripts have used so far.
+	// request has the commands of the client, and the listings so far. Once an attempt has been a large
+	// request, it is one. commands also have the keys that the scripts have used outside a group.
 	request  message.Request
-	deadline time.Time
+	commands []message.Args
+	// made counts the attempts so far, and listed the keys in the listings.
+	made, listed int
+	time         sharedTime
+
+	// groupFailure is the error of the last attempt as a group. groupIsFutile is set if the next one
+	// would have the same.
+	groupFailure  error
+	groupIsFutile bool
 }
 
 // sender makes one attempt of a request.
@@ -33,76 +45,196 @@ type sender func(message.Request) ([]message.Reply, error)
 // execute executes a request with scripts, and repeats it while they use keys that it lacks.
 // All attempts share the timeout. If the keys keep changing, the request runs as a group, which locks the
 // declared keys and adds the others to its locks.
-func (s *Store) execute(caller *route.Caller, r message.Request, timeout time.Duration, send sender) ([]message.Reply, error) {
+func (s *Store) execute(caller *route.Caller, original message.Request, timeout time.Duration, send sender) ([]message.Reply, error) {
 	// The attempts change these fields of the caller.
 	usualElsewhere := caller.Elsewhere
 	usualTimeout := caller.Timeout
+	usualPatient := caller.Patient
+	reportsRefusals := caller.ReportsRefusals
 	defer func() {
 		caller.Elsewhere = usualElsewhere
 		caller.Timeout = usualTimeout
+		caller.Patient = usualPatient
+		caller.ReportsRefusals = reportsRefusals
 	}()
 	caller.Timeout = timeout
+	caller.ReportsRefusals = true // only that of the last attempt reaches the client
 
-	r, err := s.prepare(caller, r)
+	r, err := s.prepare(caller, original)
 	if err != nil {
 		return nil, err
 	}
-	commands := r.Commands
-	if !slices.ContainsFunc(commands, hasKey) {
+	if !slices.ContainsFunc(r.Commands, hasKey) {
 		caller.Elsewhere = route.Forward // MOVED needs a key
 	}
-	a := attempts{store: s, caller: caller, send: send, request: r, deadline: time.Now().Add(timeout)}
+	a := attempts{store: s, caller: caller, send: send, request: r, commands: r.Commands, time: newSharedTime(caller)}
+	answer := a.run()
+	if answer.Err == nil {
+		return answer.Replies, nil
+	}
+	if !reportsRefusals {
+		s.Refused(cmp.Or(original.Database, caller.Database), original.Commands, answer.Err)
+	}
+	return nil, s.explain(caller, answer.Err)
+}
 
-	firstScript := commands[slices.IndexFunc(commands, isScript)]
-	hash := s.unstable.hash(firstScript[1])
-	if !s.unstable.skipsAttempts(hash) {
-		answer, final := a.try(freeAttempts)
-		if final {
-			s.unstable.remove(hash)
-			return answer.Replies, answer.Err
+func (a *attempts) run() command.Answer {
+	unstable := a.store.unstable
+	firstScript := a.commands[slices.IndexFunc(a.commands, isScript)]
+	hash := unstable.hash(firstScript[1])
+	if !unstable.skipsAttempts(hash) {
+		if answer, final := a.tryFreely(); final {
+			unstable.remove(hash)
+			return answer
 		}
-		s.unstable.add(hash)
+		unstable.add(hash)
+	}
+	if answer, final := a.tryGroup(); final {
+		return answer
 	}
 
-	group := route.Pipeline{Requests: []message.Request{r}, Grouped: true}
-	if placed := s.Executor.Place(caller, &group, nil); len(placed) > 0 {
-		replies, err := placed[0].Wait()
-		return replies, s.explain(caller, err)
+	// This node may be no primary, the cluster may have no groups yet, or a partition may have failed over.
+	endTurn := unstable.takeTurn(a.caller, hash, &a.time)
+	defer endTurn()
+	if a.time.left(a.request.Large) < a.time.timeout/8 { // the outcome of a write with so little time would be unknown
+		return command.Answer{Err: api.Errorf(api.CodeUnavailable, "the script was not executed: %v", a.groupFailure)}
 	}
-
-	// This node may be no primary, or the cluster may have no groups yet.
-	release := s.unstable.takeTurn(caller, hash, a.deadline)
-	defer release()
-	caller.Timeout = time.Until(a.deadline)
-	if caller.Timeout < timeout/8 { // the outcome of a write with so little time would be unknown
-		return nil, api.Errorf(api.CodeUnavailable, "the script was not executed: %v", group.Failure())
+	for {
+		if answer, final := a.tryFreely(); final {
+			return answer
+		}
+		if a.groupIsFutile {
+			continue
+		}
+		if answer, final := a.tryGroup(); final {
+			return answer
+		}
 	}
-	answer, _ := a.try(maxAttempts - freeAttempts)
-	return answer.Replies, answer.Err
 }
 
 var errNoTime = api.Errorf(api.CodeUnavailable,
 	"the script was not executed, because no time was left to run it again with the keys that it has not declared: retry, or pass them in KEYS")
 
-// try makes some attempts. final is false if the last one has still lacked keys, and time is left.
-func (a *attempts) try(count int) (answer command.Answer, final bool) {
-	for range count {
-		answer.Replies, answer.Err = a.send(a.request)
-		if answer.Err == nil {
-			return answer, true
+// begin prepares the caller for the next attempt, or returns why there is none.
+func (a *attempts) begin() error {
+	a.made++
+	a.caller.Delayed = false
+	switch {
+	case a.made == 1:
+		return nil
+	case a.made > maxAttempts:
+		return command.ErrUnsettled
+	}
+	a.caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
+	a.caller.Timeout = a.time.left(a.request.Large)
+	if a.request.Large {
+		a.caller.Patient = false // the router would give each attempt the whole time of a large request
+	}
+	if a.caller.Timeout <= 0 {
+		return errNoTime
+	}
+	return nil
+}
+
+// end records how the last attempt has run.
+func (a *attempts) end(large bool) {
+	a.request.Large = large
+	if large || a.caller.Delayed {
+		a.time.renew()
+	}
+}
+
+// tryFreely makes attempts that keep no locks between them, until [freeAttempts] of them have lacked
+// keys. final is false in that case.
+func (a *attempts) tryFreely() (answer command.Answer, final bool) {
+	for lacked := 0; lacked < freeAttempts; {
+		if err := a.begin(); err != nil {
+			return command.Answer{Err: err}, true
 		}
-		next, err := command.Repeat(a.request.Commands, answer.Err, a.caller.Rights)
+		r := a.request
+		r.Commands = a.commands
+		a.caller.Grown = false
+		replies, err := a.send(r)
+		a.end(r.Large || a.caller.Grown)
+		if err == nil {
+			return command.Answer{Replies: replies}, true
+		}
+
+		if database, patterns := command.Unlisted(err); len(patterns) > 0 {
+			err = a.list(database, patterns)
+		} else {
+			lacked++
+			err = a.addKeys(err)
+		}
 		if err != nil {
-			return command.Answer{Err: a.store.explain(a.caller, err)}, true
-		}
-		a.request.Commands = next
-		a.caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
-		a.caller.Timeout = time.Until(a.deadline)
-		if a.caller.Timeout <= 0 {
-			return command.Answer{Err: errNoTime}, true
+			return command.Answer{Err: err}, true
 		}
 	}
-	return answer, false
+	return command.Answer{}, false
+}
+
+// addKeys adds the undeclared keys that the error of an attempt names. It returns any other error.
+func (a *attempts) addKeys(failure error) (err error) {
+	r := a.request
+	r.Commands = a.commands
+	if r.Large {
+		a.caller.Task.Leave()
+		defer a.caller.Task.Return()
+	}
+	a.commands, err = command.Repeat(r, failure, a.caller.Rights)
+	return err
+}
+
+// tryGroup runs the request as a group, and again if it must be a large one or lacks a listing. final is
+// false if nothing was executed, and attempts outside a group may succeed.
+func (a *attempts) tryGroup() (answer command.Answer, final bool) {
+	for {
+		if err := a.begin(); err != nil {
+			return command.Answer{Err: err}, true
+		}
+		answer, answered := a.sendGroup()
+		if answered {
+			return answer, true
+		}
+
+		err := answer.Err
+		database, patterns := command.Unlisted(err)
+		switch {
+		case len(patterns) > 0:
+			if err := a.list(database, patterns); err != nil {
+				return command.Answer{Err: err}, true
+			}
+		case route.IsBeforeLarge(err): // outside a group, the refusal names the limit
+			a.request.Large = false
+			a.groupIsFutile = true
+			return command.Answer{}, false
+		case command.Outgrown(err) && !a.request.Large:
+			a.request.Large = true
+		case command.Outgrown(err), txn.IsBehindLarge(err):
+			return answer, true
+		default:
+			a.groupIsFutile = errors.As(err, new(*command.Incomplete))
+			return command.Answer{}, false
+		}
+	}
+}
+
+// sendGroup makes one attempt as a group. If that is not answered, nothing was executed, and the answer
+// has the reason.
+func (a *attempts) sendGroup() (answer command.Answer, answered bool) {
+	if a.request.Large {
+		a.caller.Task.Leave()
+		defer a.caller.Task.Return()
+	}
+	group := route.Pipeline{Requests: []message.Request{a.request}, Grouped: true}
+	placed := a.store.Executor.Place(a.caller, &group, nil)
+	a.end(a.request.Large)
+	if len(placed) == 0 {
+		a.groupFailure = group.Failure()
+		return command.Answer{Err: a.groupFailure}, false
+	}
+	answer.Replies, answer.Err = placed[0].Wait()
+	return answer, true
 }
 
 func hasKey(a message.Args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }

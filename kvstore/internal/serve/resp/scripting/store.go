@@ -11,7 +11,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -19,12 +21,11 @@ import (
 // script has used undeclared keys.
 type Store struct {
 	route.Executor
-	// Channels returns the [message.Request.Channels] for a client, or why its scripts cannot publish
-	// now. If it is nil, they never can. The owner that sets it publishes the messages in the replies.
-	Channels func(*route.Caller) ([]string, error)
-	// Announce is called before a script that may publish. After an error, the script runs without the
-	// right to publish. The owner that sets Channels must set Announce too.
-	Announce func(*route.Caller) error
+	// Broker is nil if scripts cannot publish. The owner that sets it publishes the messages in the
+	// replies, or calls [Store.DoAndPublish].
+	Broker *pubsub.Broker
+	// Keyspace is nil if scripts cannot call KEYS.
+	Keyspace Keyspace
 
 	sources  *script.Sources
 	unstable *unstableScripts
@@ -78,8 +79,8 @@ func (s *Store) placeGroup(caller *route.Caller, p *route.Pipeline, dst []route.
 	return dst
 }
 
-// prepareAll implements [route.Pipeline.Prepare]. It ends before a request whose script is unknown. That
-// request gets its error when it starts alone.
+// prepareAll implements [route.Pipeline.Prepare]. It ends before a request whose script is unknown, or
+// that is large. Such a request starts alone.
 func (s *Store) prepareAll(caller *route.Caller, requests []message.Request) []message.Request {
 	var prepared []message.Request // the requests up to the last one with scripts
 	for i, request := range requests {
@@ -87,7 +88,7 @@ func (s *Store) prepareAll(caller *route.Caller, requests []message.Request) []m
 			continue
 		}
 		request, err := s.prepare(caller, request)
-		if err != nil {
+		if err != nil || request.Large {
 			requests = requests[:i]
 			break
 		}
@@ -122,6 +123,10 @@ func (s *Store) placeScripts(caller *route.Caller, p *route.Pipeline) route.Plac
 // prepare returns a request in which each script has its source, so that a primary never answers
 // NOSCRIPT. The scripts of a client that may not write become read-only.
 func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Request, error) {
+	if len(r.Commands) > manyCommands {
+		caller.Task.Leave()
+		defer caller.Task.Return()
+	}
 	commands := slices.Clone(r.Commands)
 	publishes := false
 	for i, a := range commands {
@@ -150,23 +155,42 @@ func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Reques
 		commands[i] = a
 	}
 	r.Commands = commands
+	shareSources(&r)
 	if publishes {
 		r.Channels = s.announcedChannels(caller)
 	}
 	return r, nil
 }
 
-// announcedChannels announces a request whose scripts may publish, and returns the channels that they
-// may use. After an error there are none, which fails only a script that does publish.
-func (s *Store) announcedChannels(caller *route.Caller) []string {
-	if s.Channels == nil {
-		return nil
+// manyCommands is the number of commands above which a request is prepared outside of its round.
+const manyCommands = 64
+
+// shareSources makes a request a large one in which each source occurs once, if the sources of its scripts
+// alone exceed the limits of a small one. Equal sources are the same memory, because they come from
+// [script.Sources].
+func shareSources(r *message.Request) {
+	bytes := 0
+	for _, a := range r.Commands {
+		if isScript(a) {
+			bytes += len(a[1])
+		}
 	}
-	channels, err := s.Channels(caller)
-	if err != nil || s.Announce(caller) != nil {
-		return nil
+	if bytes <= limits.Small.Arguments {
+		return
 	}
-	return channels
+	r.Large = true
+	references := map[*byte][]byte{}
+	for i, a := range r.Commands {
+		if !isScript(a) || len(a[1]) == 0 {
+			continue
+		}
+		source := &a[1][0]
+		if reference, seen := references[source]; seen {
+			a[1] = reference
+		} else {
+			references[source] = command.SourceReference(i)
+		}
+	}
 }
 
 var (
@@ -179,8 +203,8 @@ var errCouldNotPublish = api.Errorf(api.CodeUnavailable, "the script was not exe
 // explain names the reasons that only the client's node knows: why a script was read-only, or could
 // not publish.
 func (s *Store) explain(caller *route.Caller, err error) error {
-	if s.Channels != nil && command.LacksChannels(err) {
-		if _, reason := s.Channels(caller); reason != nil {
+	if s.Broker != nil && command.LacksChannels(err) {
+		if _, reason := s.channels(caller); reason != nil {
 			return reason
 		}
 		return errCouldNotPublish

@@ -19,6 +19,8 @@ type unstableScripts struct {
 	slots [unstableSlots]atomic.Pointer[unstableScript]
 	// turns have room for one request each.
 	turns [unstableSlots]chan struct{}
+	// slowTurns counts the requests that have had a turn for longer than their timeout would have allowed.
+	slowTurns [unstableSlots]atomic.Uint64
 }
 
 const unstableSlots = 64
@@ -75,18 +77,32 @@ func (u *unstableScripts) skipsAttempts(hash uint64) bool {
 	return !isProbe
 }
 
-// takeTurn waits until no other request repeats the script, or until the deadline. Without locks,
+// takeTurn waits until no other request repeats the script, or until no time is left. Without locks,
 // their attempts would keep invalidating each other.
-func (u *unstableScripts) takeTurn(caller *route.Caller, hash uint64, deadline time.Time) (release func()) {
+//
+// The requests before this one end within their timeouts, unless they are large or wait for a large one.
+// So only they can make it wait longer than its own timeout, and that time is given back.
+func (u *unstableScripts) takeTurn(caller *route.Caller, hash uint64, shared *sharedTime) (endTurn func()) {
 	caller.Task.Leave()
 	defer caller.Task.Return()
-	ctx, cancel := context.WithDeadline(caller.Context, deadline)
+	ctx, cancel := context.WithDeadline(caller.Context, shared.latest)
 	defer cancel()
 	turn := u.turns[hash%unstableSlots]
+	slowTurns := &u.slowTurns[hash%unstableSlots]
+	before := slowTurns.Load()
 	select {
 	case turn <- struct{}{}:
-		return func() { <-turn }
 	case <-ctx.Done():
 		return func() {}
+	}
+	if slowTurns.Load() != before {
+		shared.renew()
+	}
+	renewals := shared.renewals
+	return func() {
+		if shared.renewals > renewals {
+			slowTurns.Add(1)
+		}
+		<-turn
 	}
 }

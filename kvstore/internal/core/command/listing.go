@@ -1,0 +1,135 @@
+package command
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/glob"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// This file implements KEYS for scripts. A script cannot list keys while it runs: a scan waits for the
+// locks of transactions, and the script holds latches or locks itself. Also, only the client's node knows
+// which keys the client may see. So KEYS takes two runs, as an undeclared key does:
+//
+//  1. The script calls KEYS job:*, and gets no keys. The request fails with an error that names the
+//     pattern, and its writes are dropped.
+//  2. The client's node lists the keys that match, and adds this listing to the request: see [Unlisted]
+//     and [AppendListing].
+//  3. The script runs again. KEYS returns the listing, corrected by what the request has read and written.
+
+// maxUnlisted limits the patterns that one run reports. Later runs report the others.
+const maxUnlisted = 4096
+
+// listingName identifies the listing for one pattern in the database with a key space.
+type listingName struct {
+	space   byte
+	pattern string
+}
+
+// AppendListing adds the keys of a database that match a pattern to a [message.Request.Listings].
+func AppendListing(listings []byte, database int, pattern []byte, keys [][]byte) []byte {
+	listings = append(listings, SpaceOf(database))
+	listings = message.AppendBytes(listings, pattern)
+	return appendList(listings, keys)
+}
+
+// listing returns the keys that the client's node has listed for a pattern in the selected database.
+func (tx *Tx) listing(pattern []byte) (keys args, listed bool) {
+	if tx.scripts.listings == nil {
+		tx.scripts.listings = map[listingName]args{}
+		d := message.NewDecoder(tx.request.Listings)
+		for d.More() {
+			name := listingName{space: d.Byte(), pattern: string(d.Bytes())}
+			tx.scripts.listings[name] = readList(&d)
+		}
+	}
+	keys, listed = tx.scripts.listings[listingName{space: tx.space, pattern: string(pattern)}]
+	return keys, listed
+}
+
+// listKeys implements KEYS pattern. The keys are sorted, so that each run sees them in the same order.
+func (s *Script) listKeys(a args) reply {
+	if len(a) != 2 {
+		return failed(wrongArityText)
+	}
+	pattern := a[1]
+	listed, ok := s.outer.listing(pattern)
+	if !ok && len(s.unlisted) < maxUnlisted {
+		if s.unlisted == nil {
+			s.unlisted = map[string]bool{}
+		}
+		s.unlisted[string(pattern)] = true
+	}
+
+	exists := make(map[string]bool, len(listed))
+	for _, key := range listed {
+		exists[string(key)] = true
+	}
+	// The Tx of a group is left out, because it has the keys of other clients.
+	s.outer.noteMatches(pattern, exists)
+	s.inner.noteMatches(pattern, exists)
+	keys := message.List()
+	for _, key := range slices.Sorted(maps.Keys(exists)) {
+		if exists[key] {
+			keys.Items = append(keys.Items, message.Value(key))
+		}
+	}
+	return keys
+}
+
+// noteMatches records for each key of the selected database that tx has read or written, and that matches
+// a pattern, whether it exists now.
+func (tx *Tx) noteMatches(pattern []byte, exists map[string]bool) {
+	note := func(e *entry) {
+		if e.known && e.key[0] == tx.space && glob.Match(pattern, e.key[1:]) {
+			exists[string(e.key[1:])] = e.Found
+		}
+	}
+	note(&tx.keys.first)
+	for _, e := range tx.keys.others {
+		note(e)
+	}
+}
+
+// errUnlisted returns the error of a run that has called KEYS with patterns for which the request has no
+// listing. Its detail "patterns" has the database and these patterns, in base64.
+func (s *Script) errUnlisted() error {
+	var patterns args
+	for _, pattern := range slices.Sorted(maps.Keys(s.unlisted)) {
+		patterns = append(patterns, []byte(pattern))
+	}
+	database, _, _ := SplitKey([]byte{s.outer.space, 0})
+	b := appendList(binary.AppendUvarint(nil, uint64(database)), patterns)
+	return ErrUnsettled.With("patterns", base64.StdEncoding.EncodeToString(b))
+}
+
+// Unlisted returns the sorted patterns for which a script needs listings, if its request has failed with
+// err for that reason. Otherwise it returns none.
+func Unlisted(err error) (database int, patterns [][]byte) {
+	d := unsettledDetail(err, "patterns")
+	database = int(d.Unsigned())
+	patterns = readList(&d)
+	if d.End() != nil {
+		return 0, nil
+	}
+	return database, patterns
+}
+
+func appendList(b []byte, items args) []byte {
+	b = binary.AppendUvarint(b, uint64(len(items)))
+	for _, item := range items {
+		b = message.AppendBytes(b, item)
+	}
+	return b
+}
+
+func readList(d *message.Decoder) args {
+	items := make(args, d.Count())
+	for i := range items {
+		items[i] = d.Bytes()
+	}
+	return items
+}
