@@ -142,3 +142,51 @@ func TestAMoveToAnotherDiskEndsBeforeDeletionsDo(t *testing.T) {
 		must(t, "RPOPLPUSH within a partition", r.RPopLPush(ctx, queue, "{queue}:working").Err())
 	})
 }
+
+// These scripts have the shapes of those in queue libraries. KEYS[1] is the queue.
+const (
+	reserveJob = `
+local job = redis.call('lpop', KEYS[1])
+if job then redis.call('zadd', KEYS[2], 60, job .. ' attempt 1') end
+return job`
+	leaseJob = `
+redis.call('zadd', 'heartbeats', 1, 'worker')
+local job = redis.call('rpoplpush', KEYS[1], KEYS[2])
+local id = job:sub(1, 6)
+redis.call('hset', 'task:' .. id, 'state', 'active')
+redis.call('zadd', 'leases', 60, id)
+return job`
+	moveJob = `return redis.call('lmove', KEYS[1], KEYS[2], 'left', 'right')`
+)
+
+func TestScriptsDrainAQueueOnFullDisks(t *testing.T) {
+	run(t, partitions(4), func(t *testing.T, w *world) {
+		const queue = "queue"
+		r := w.redisWithoutRetries(w.WaitPrimary(queue))
+		eval := func(script, other string, args ...any) error {
+			return r.Eval(t.Context(), script, []string{queue, other}, args...).Err()
+		}
+		w.pushJobs(r, queue, 10)
+		w.delayJobs(r, "delayed", 50)
+
+		w.fillDisks(freeForRewrites)
+		must(t, "reserve", eval(reserveJob, "{queue}:reserved"))
+		must(t, "reserve in another partition", eval(reserveJob, w.keyBeside(queue)))
+		must(t, "lease", eval(leaseJob, "active"))
+		must(t, "move the due jobs", r.Eval(t.Context(), moveDue, []string{"delayed", queue}, 100).Err())
+		for what, script := range map[string]string{
+			"a push":                `return redis.call('rpush', KEYS[1], 'job')`,
+			"a push after a read":   `redis.call('lrange', KEYS[1], 0, 5) return redis.call('rpush', KEYS[1], 'job')`,
+			"a push after no pop":   `redis.call('lpop', KEYS[2]) return redis.call('rpush', KEYS[1], 'job')`,
+			"a pop that adds much":  `return redis.call('set', KEYS[2], redis.call('lpop', KEYS[1]):rep(5))`,
+			"a pop that adds zeros": `redis.call('lpop', KEYS[1]) return redis.call('setrange', KEYS[2], 100000, 'x')`,
+		} {
+			wantDiskFull(t, what, eval(script, "{queue}:none"))
+		}
+
+		w.fillDisks(freeForDeletions)
+		wantDiskFull(t, "reserve", eval(reserveJob, "{queue}:reserved"))
+		must(t, "move", eval(moveJob, "active"))
+		wantResult(t, "LLEN", int64(10+50-4))(r.LLen(t.Context(), queue).Result())
+	})
+}

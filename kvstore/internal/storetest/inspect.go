@@ -97,6 +97,8 @@ func (s waitingScript) Run(*command.Script) (message.Reply, error) {
 
 func (waitingScript) Admit(api.Op, []byte) error { return nil }
 
+func (waitingScript) SameDisks([][]byte) bool { return true }
+
 func (waitingScript) Overdue() bool { return false }
 
 func (waitingScript) Replicas() int { return 0 }

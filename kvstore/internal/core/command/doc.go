@@ -26,7 +26,7 @@
 //	key_positions.go, reads.go, proof.go   the columns Keys, Reads and Proof
 //	key.go                                 how the keys of all databases are stored
 //	rights.go                              what a client may do
-//	room.go                                how much free disk space a command needs
+//	room.go, room_scripts.go               how much free disk space a command needs
 //	arg.go, random.go                      arguments and random numbers
 //	wording.go, unsupported.go             the errors that Redis clients get
 //	refusal.go                             what an operator is told of a request that passes a limit

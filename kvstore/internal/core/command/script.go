@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -25,6 +24,8 @@ type Scripts interface {
 	// Admit returns an error if the disks of a key's partition are too full for a write of the kind
 	// op. A script asks for each value that it stores, because its writes are not known beforehand.
 	Admit(op api.Op, key []byte) error
+	// SameDisks reports whether the same nodes store all these keys.
+	SameDisks(keys [][]byte) bool
 	// Overdue reports whether the evaluation has run for so long that a [Group] should start no
 	// further script. The group then fails, and its members run in smaller groups, so that fast ones
 	// need not wait for slow ones.
@@ -85,6 +86,7 @@ type Script struct {
 	// unlisted has the patterns of KEYS for which the request has no listing: see listing.go.
 	unlisted map[string]bool
 	work     scriptWork
+	room     scriptRoom
 	// published has the name, the channel and the message of each PUBLISH or SPUBLISH in this run.
 	// publishedBytes is their size.
 	published      []reply
@@ -175,6 +177,9 @@ func eval(tx *Tx, a args) (reply, error) {
 	if tx.failure != nil || err != nil {
 		return reply{}, err
 	}
+	if tx.failure = s.checkRoom(); tx.failure != nil {
+		return reply{}, nil
+	}
 	r = s.withMessages(r)
 	tx.scripts.replyItems += countItems(r)
 	s.keep()
@@ -247,6 +252,7 @@ func (s *Script) Begin() {
 	s.published = nil
 	s.publishedBytes = 0
 	s.work = scriptWork{}
+	s.room = scriptRoom{}
 	s.inner = s.outer.nested((*outerView)(s))
 	s.inner.random = rand.NewPCG(s.Seed, 0)
 }
@@ -416,14 +422,9 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 	case s.Incomplete(): // its writes will be dropped
 		return r, nil
 	}
-	for _, e := range tx.effects[earlier:] {
-		if e.Kind != effect.Set {
-			continue
-		}
-		s.outer.failure = s.outer.host.Scripts.Admit(spec.Op, NameOf(e.Key))
-		if s.outer.failure != nil {
-			return reply{}, s.outer.failure
-		}
+	if err := s.admit(spec, a, r, tx.effects[earlier:]); err != nil {
+		s.outer.failure = err
+		return reply{}, err
 	}
 	return r, nil
 }

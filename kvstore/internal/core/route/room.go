@@ -47,3 +47,6 @@ func (rt *Router) sameDisks(keys [][]byte) bool {
 	}
 	return true
 }
+
+// SameDisks implements [command.Scripts].
+func (c *scripts) SameDisks(keys [][]byte) bool { return c.router.sameDisks(keys) }

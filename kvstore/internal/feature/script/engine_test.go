@@ -36,6 +36,8 @@ func (p *primary) Run(s *command.Script) (message.Reply, error) {
 
 func (p *primary) Admit(api.Op, []byte) error { return p.full }
 
+func (*primary) SameDisks([][]byte) bool { return true }
+
 func (*primary) Item([]byte, command.Want) (command.Item, error) {
 	return command.Item{Found: true, Data: []byte("1")}, nil
 }
