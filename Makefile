@@ -115,7 +115,7 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 
 # Longer searches for faults.
 
-.PHONY: sim campaigns copier-campaigns combinations documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
+.PHONY: backlogs sim campaigns copier-campaigns combinations documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
 SEEDS ?= 100000
 sim: ## run many random schedules of the control plane, replication and transactions (SEEDS=100000 SEED=1)
 	$(SUITE) sim $(MEASURE) -seeds $(SEEDS) -seed $(SEED)
@@ -131,6 +131,10 @@ copier-campaigns: ## run seeded campaigns of an application on CopyPartitions (h
 PROGRAMS ?= 100000
 combinations: ## compare random programs with Redis 7.0, and restore their backups (PROGRAMS=100000 SEED=1; needs redis-server)
 	$(SUITE) combinations $(MEASURE) -programs $(PROGRAMS) -seed $(SEED)
+
+TIMES ?= 10
+backlogs: ## run job queues through large backlogs while a primary is killed, and bulk operations of libraries (TIMES=10; needs Debian's libraries)
+	$(SUITE) backlogs $(ARGS) $(MEASURE) -all -times $(TIMES)
 
 SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
