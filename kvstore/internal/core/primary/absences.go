@@ -8,9 +8,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// maxAbsences is the size of each of the two maps in [Absences]. So a node remembers at least this
-// many absent keys, and at most twice as many.
-const maxAbsences = 1 << 16
+// A node remembers at least this many absent keys of each kind, and at most twice as many.
+const (
+	// maxWatched is for the keys of WATCH. It leaves room for other clients beside the largest WATCH.
+	maxWatched = 1 << 18
+	// maxFetched is for the keys that transactions fetch. It is enough for the largest read without locks,
+	// which compares the numbers of two fetches.
+	maxFetched = 1 << 17
+)
 
 var absenceSeed = maphash.MakeSeed()
 
@@ -30,26 +35,46 @@ type Absences struct {
 	last atomic.Uint64
 
 	mu sync.Mutex
-	// young and old map the hashes of absent keys to their numbers. Numbers are added to young.
-	// When that is full, it replaces old, whose keys are forgotten. This bounds the memory.
-	young, old map[uint64]uint64
+	// The kinds are apart so that reads of absent keys, such as the misses of MGET, cannot make the node
+	// forget watched ones. A key that is in both has the same number there.
+	watched, fetched recentKeys
+}
+
+// recentKeys maps the hashes of absent keys to their numbers. Numbers are added to young. When that is
+// full, it replaces old, whose keys are forgotten. This bounds the memory.
+type recentKeys struct{ young, old map[uint64]uint64 }
+
+// number returns 0 for a key that is not remembered.
+func (r *recentKeys) number(hash uint64) uint64 { return max(r.young[hash], r.old[hash]) }
+
+func (r *recentKeys) add(hash, number uint64, limit int) {
+	if r.young == nil || len(r.young) >= limit {
+		r.old = r.young
+		r.young = map[uint64]uint64{}
+	}
+	r.young[hash] = number
+}
+
+func (r *recentKeys) remove(hash uint64) {
+	delete(r.young, hash)
+	delete(r.old, hash)
 }
 
 // of returns the number that stands in for the version of a key that is absent now: see [Absences]. It
-// gives the key a new one if it has none.
-func (a *Absences) of(key []byte) uint64 {
+// gives the key a new one if it has none. isWatch is set if a client's WATCH may be asking.
+func (a *Absences) of(key []byte, isWatch bool) uint64 {
 	hash := maphash.Bytes(absenceSeed, key)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	number := max(a.young[hash], a.old[hash])
+	number := max(a.watched.number(hash), a.fetched.number(hash))
 	if number == 0 {
 		number = a.last.Add(1)
 	}
-	if a.young == nil || len(a.young) >= maxAbsences {
-		a.old = a.young
-		a.young = map[uint64]uint64{}
+	if isWatch {
+		a.watched.add(hash, number, maxWatched)
+	} else {
+		a.fetched.add(hash, number, maxFetched)
 	}
-	a.young[hash] = number
 	return number
 }
 
@@ -64,8 +89,8 @@ func (a *Absences) end(effects []effect.Effect) {
 	for i := range effects {
 		if effects[i].Kind == effect.Set {
 			hash := maphash.Bytes(absenceSeed, effects[i].Key)
-			delete(a.young, hash)
-			delete(a.old, hash)
+			a.watched.remove(hash)
+			a.fetched.remove(hash)
 		}
 	}
 }

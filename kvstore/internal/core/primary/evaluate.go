@@ -48,6 +48,7 @@ func (e *evaluator) Item(key []byte, want command.Want) (command.Item, error) {
 // and deleted.
 func (e *evaluator) Absence(key []byte) string {
 	a := e.attempt
-	number := a.Partition.absences.of(key)
+	isWatch := a.Step == nil // a step of a transaction fetches the key, or checks an earlier stamp
+	number := a.Partition.absences.of(key, isWatch)
 	return strconv.FormatUint(a.epoch, 10) + "-" + strconv.FormatUint(number, 10)
 }
