@@ -99,6 +99,10 @@ func (c *call) setRequest(request message.Request) {
 		defer c.caller.Task.Return()
 	}
 	c.err = c.parse(request)
+	if request.Large && c.err == nil && c.caller.BeforeLarge != nil {
+		c.err = c.caller.BeforeLarge()
+		c.deadline = c.caller.longDeadline(time.Now())
+	}
 	c.plan.Host.Scripts = (*scripts)(c)
 	c.setRoute(c.deadline)
 }

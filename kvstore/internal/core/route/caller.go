@@ -49,6 +49,9 @@ type Caller struct {
 	// ReportsRefusals is set if not every refusal reaches the client, because the caller repeats some
 	// requests in another form. It then calls [Router.Refused] itself, and the router does not.
 	ReportsRefusals bool
+	// BeforeLarge, if set, is called before a request runs as a large one, and may wait. The caller can make
+	// room for a large answer. An error ends the request, and the wait does not count towards its time.
+	BeforeLarge func() error
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
 	// Database is the database of the requests that name none.

@@ -39,6 +39,9 @@ func newLargeRequests(affordable memory.Large) largeRequests {
 // LargeLimits returns the limits of a large request on this node. The caller must not change them.
 func (rt *Router) LargeLimits() *limits.Request { return &rt.large.limits }
 
+// LargeAtOnce returns how many large requests this node executes at a time.
+func (rt *Router) LargeAtOnce() int { return cap(rt.large.executing) }
+
 var (
 	errNoTurn = api.Errorf(api.CodeUnavailable,
 		"the request is large, and has waited too long for other large requests of this node, so it was not executed: retry")

@@ -48,6 +48,8 @@ func (c *call) parseCommands(request message.Request) error {
 		if err := c.limitLarge(m, &c.request); err != nil {
 			return err
 		}
+	} else if m.Protocol >= protocol.LargeRequests {
+		c.request.GrowForLongAnswer()
 	}
 	highest := 0
 	several := false

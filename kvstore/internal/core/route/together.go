@@ -114,6 +114,11 @@ func (c *call) setGroup(group *command.Group) {
 			return
 		}
 	}
+	if m.Protocol >= protocol.LargeRequests {
+		for _, member := range group.Members {
+			member.GrowForLongAnswer()
+		}
+	}
 	c.err = nil
 	c.group = group
 	c.plan = group.Plan(group.Keys, nil)
