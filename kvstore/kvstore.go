@@ -330,6 +330,8 @@ func (n *Node) prepareRedis(o Options) {
 		Logger:      n.log,
 		Recovered:   n.core.Router.Recovered,
 		Store:       n.core.Router,
+		Limits:      n.core.Router.LargeLimits(),
+		LargeAtOnce: n.core.Router.LargeAtOnce(),
 		Parts:       n.core.Batches,
 		Keyspace:    n.features.keys,
 		Broker:      n.features.broker,

@@ -176,7 +176,7 @@ func (s *Service) execute(ctx context.Context, request message.Request) (message
 
 // newCaller returns a caller with all rights. Its task must be closed.
 func newCaller(ctx context.Context, database int) *route.Caller {
-	return &route.Caller{Context: ctx, Task: task.New(), Timeout: requestTime, Database: database}
+	return &route.Caller{Context: ctx, Task: task.New(), Timeout: requestTime, Database: database, ReportsRefusals: true}
 }
 
 // isNothing reports whether a reply says that there was no element.

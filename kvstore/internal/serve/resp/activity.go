@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -26,8 +27,8 @@ type activity struct {
 	state       atomic.Pointer[connectionState]
 }
 
-// commandStart is what the slow log needs to know about a command when its answer is ready. The zero
-// value stands for a command that was not executed.
+// commandStart is what the slow log needs to know about a command when its answer is ready. A count
+// of 0 stands for a command that was not executed.
 type commandStart struct {
 	at time.Duration
 	// args are the first of count arguments. Their bytes are valid until the next read.
@@ -66,6 +67,11 @@ func (c *client) noteStart(cmd *row, a args) {
 	first := len(activity.arguments)
 	activity.arguments = append(activity.arguments, a[:min(len(a), slowlog.MaxArgs)]...)
 	activity.current = commandStart{at: activity.now, args: activity.arguments[first:], count: len(a)}
+}
+
+// noteRefused records a command that is refused before its start, for [client.reportRefusal].
+func (c *client) noteRefused(a args) {
+	c.activity.current = commandStart{args: slices.Clone(a[:min(len(a), slowlog.MaxArgs)])}
 }
 
 // fullName returns the name of a command with that of its subcommand, as in "client|list".

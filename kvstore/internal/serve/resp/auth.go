@@ -7,7 +7,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -77,7 +76,8 @@ func (c *client) logIn(name, token string) error {
 	if err != nil {
 		return refusal("WRONGPASS " + err.Error())
 	}
-	c.session, c.caller.Rights, c.in.Limit = session, session, input.MaxCommand
+	c.session = session
+	c.caller.Rights = session
 	if c.tracking != nil {
 		c.tracking.SetRights(session)
 	}
@@ -90,9 +90,6 @@ func (c *client) logIn(name, token string) error {
 func (c *client) logOut() {
 	c.session = nil
 	c.caller.Rights = nil
-	if c.needsLogin() {
-		c.in.Limit = input.ReadBuffer
-	}
 	c.chooseIdleTimeout()
 }
 

@@ -39,7 +39,11 @@ const (
 const errOverflow = refusal(command.Limit + "not executed: the pipeline does not fit into the memory for clients: send fewer commands before you read")
 
 // backlog is input that the server has read ahead, and not parsed yet.
-type backlog struct{ chunks [][]byte }
+type backlog struct {
+	chunks [][]byte
+	// received counts the bytes that were ever added.
+	received int64
+}
 
 func (b *backlog) empty() bool { return len(b.chunks) == 0 }
 
@@ -62,6 +66,7 @@ func (b *backlog) fill(src io.Reader) (int, error) {
 	if n > 0 {
 		*last = (*last)[:len(*last)+n]
 		b.chunks = chunks
+		b.received += int64(n)
 	}
 	return n, err
 }
@@ -82,7 +87,9 @@ func (b *backlog) Read(dst []byte) (int, error) {
 	return n, nil
 }
 
-// sendUnsent waits until the client has read the answers in the outbox. Meanwhile it reads ahead.
+// sendUnsent waits until the client has read the answers in the outbox. Meanwhile it reads ahead. It
+// returns early if the client should rather go on with its transaction, and must be called again before
+// the server waits for input.
 func (c *client) sendUnsent() error {
 	s := c.conn
 	timeout := c.server.opts.WriteTimeout
@@ -90,7 +97,7 @@ func (c *client) sendUnsent() error {
 	lastRead := time.Now()
 	lastActive := lastRead
 	turn := minWriteTurn
-	for !s.outbox.Empty() {
+	for !s.outbox.Empty() && !c.queuesOn() {
 		s.account(lastActive)
 		progress, err := s.outbox.Retry(turn)
 		if err != nil {
@@ -119,6 +126,13 @@ func (c *client) sendUnsent() error {
 	return nil
 }
 
+// queuesOn reports whether a client that does not read has sent further commands of a transaction. Their
+// answers are short, and a large transaction must wait for its share of the pool, not fill the backlog.
+func (c *client) queuesOn() bool {
+	const maxUnsent = 8 << 20 // more than QUEUED for each command of the largest transaction
+	return c.transaction != nil && !c.conn.backlog.empty() && c.conn.outbox.Memory() < maxUnsent && !c.overflowed && !c.quit
+}
+
 // readAhead reads for one turn, and reports whether data have arrived. The client has read no answer
 // since lastRead.
 func (c *client) readAhead(lastRead time.Time) (arrived bool) {
@@ -144,6 +158,9 @@ func (c *client) readAhead(lastRead time.Time) (arrived bool) {
 			c.skipBacklog()
 		}
 		s.account(time.Now())
+		if c.queuesOn() && s.backlog.memory() >= input.KeptBuffer {
+			break
+		}
 	}
 	return arrived
 }
@@ -158,6 +175,7 @@ func (c *client) overflow() {
 		"pipeline_bytes", c.conn.backlog.memory(), "limit_bytes", c.server.opts.MaxMemory)
 	c.overflowed = true
 	c.in.Detach()
+	c.in.Limit = input.Limit{} // the commands are only counted
 }
 
 // skipBacklog drops the backlog. After an overflow, it counts the commands that need an answer.
@@ -176,7 +194,7 @@ func (c *client) skipBacklog() {
 			_ = c.in.FillFrom(&c.conn.backlog) // the backlog has data
 		}
 	}
-	c.conn.backlog = backlog{}
+	c.conn.backlog.chunks = nil
 }
 
 // skipRest reads until the client has sent everything. A connection that closes with unread input is

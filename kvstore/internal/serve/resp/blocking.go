@@ -15,7 +15,7 @@ import (
 
 // block executes a command that may wait, outside a transaction.
 func (c *client) block(cmd *row, a args) (reply, error) {
-	waiting := blocking.Parse(clone(a))
+	waiting := blocking.Parse(c.keep(a))
 	if waiting == nil {
 		return reply{}, c.submitAlone(cmd, a)
 	}
@@ -31,6 +31,7 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 		return reply{}, errBroken
 	}
 	c.publishState()
+	c.share.Set(0) // the wait may take hours
 
 	// The number of waiters has a limit of its own, so their buffers take no memory from other clients.
 	c.server.memory.Add(-input.ReadBuffer)
@@ -51,6 +52,9 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 	if abandoned || result.err == blocking.ErrStopping { //nolint:errorlint // errors.Is would only compare the codes
 		c.quit = true // a client that is still there connects to another node
 		return reply{}, errSubmitted
+	}
+	if size := message.Size(result.reply); size > input.LargeCommand {
+		c.share.Set(size) // the elements are taken, so the client must not be closed to make room for them
 	}
 	return result.reply, result.err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/pool"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/subscription"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -45,6 +46,10 @@ type client struct {
 	answers []answer
 	held    int
 	out     []byte
+	// share is the memory for a large command, transaction or reply. executesLarge is set during
+	// [client.executeLarge].
+	share         pool.Share
+	executesLarge bool
 	// quit ends the connection after the answers. broken is set when none can be sent.
 	quit, broken bool
 	// malformed is set after a input.ProtocolError.
@@ -55,8 +60,7 @@ type client struct {
 	skipped    int
 
 	transaction *transaction
-	// watched has pairs of a key and its stamp.
-	watched args
+	watched     watchedKeys
 	// conflicts counts the transactions in a row that a change of such a key has aborted.
 	// reservation is the name under which the client has then reserved its keys, or empty.
 	conflicts   int
@@ -138,6 +142,9 @@ func (c *client) serve() {
 			c.answers = nil
 		}
 		c.in.Release()
+		if !c.awaitRoomForInput() {
+			return
+		}
 		if !c.mayStaySilent() { // else it must not make room for a new client
 			c.counted.SetIdle(time.Now())
 		}
@@ -167,18 +174,24 @@ func (c *client) takeCommands() {
 
 // next executes the next command. It returns false if none has arrived completely.
 func (c *client) next() bool {
+	c.in.Limit = c.inputLimit()
 	a, err := c.in.Next()
 	switch {
 	case a != nil:
-		c.executeWithMap(a)
+		if memory := c.largeMemory(a); memory > 0 {
+			c.executeLarge(a, memory)
+		} else {
+			c.executeWithMap(a)
+		}
 	case err == nil:
 		return false
 	case errors.As(err, new(input.ProtocolError)):
 		c.quit = true
 		c.malformed = true
 		c.queue(answer{err: refusalOfInput(err)})
-	default: // input.ErrTooLarge
-		c.reject(errTooLarge)
+	default:
+		c.noteRefused(c.in.Skipped())
+		c.reject(c.errSkipped(err))
 	}
 	return true
 }
@@ -191,13 +204,13 @@ func (c *client) queue(a answer) {
 	}
 	if len(c.answers) == 0 && a.commands == nil && a.outgoing == nil {
 		c.send(a)
-		c.held = 0
+		c.dropHeld()
 		return
 	}
 	c.answers = append(c.answers, a)
 	c.held += message.Size(a.reply)
 	if a.exec != nil {
-		c.held += a.exec.bytes
+		c.held += a.exec.memory
 	}
 	if len(c.answers) >= maxAnswers || c.held >= maxHeld {
 		c.settle()
@@ -224,10 +237,14 @@ func (c *client) send(a answer) {
 	}
 	if redisWouldExecute(a.reply) {
 		c.logRefusal(a.reply)
+		c.reportRefusal(a)
 		a.reply = c.noticeable(a)
 	}
-	if a.reply.Items != nil { // the client may not read them for a while
+	if a.reply.Items != nil || len(a.reply.Bytes) > longValue { // the client may not read them for a while
 		c.held = max(c.held, message.Size(a.reply))
+	}
+	if c.share.Bytes() > 0 && c.transaction == nil {
+		c.share.Set(c.memory())
 	}
 	c.encode(&a.reply)
 }
@@ -268,27 +285,41 @@ func (c *client) complete(a answer, replies []reply, err error) answer {
 	return a
 }
 
-// flush sends the encoded answers.
+// flush sends the encoded answers, and frees a large buffer.
 func (c *client) flush() {
-	if len(c.out) > 0 && !c.broken {
-		if err := c.write(c.out); err != nil {
-			c.broken = true
-			c.conn.raw.Close() // TLS would wait to send its last message
-		}
-	}
-	if c.out = c.out[:0]; cap(c.out) > writeAt {
+	c.writeOut()
+	if cap(c.out) > writeAt {
 		c.out = nil
 	}
 }
 
-// write returns when the connection has taken all of b.
-func (c *client) write(b []byte) error {
+// writeOut sends the encoded answers, and keeps their buffer for the next ones.
+func (c *client) writeOut() {
+	if len(c.out) > 0 || !c.conn.outbox.Empty() {
+		c.write(c.out)
+	}
+	c.out = c.out[:0]
+}
+
+// write returns when the connection has taken all of b, or is broken. See [client.sendUnsent] for an
+// exception.
+func (c *client) write(b []byte) {
+	if c.broken {
+		return
+	}
 	c.conn.account(time.Now())
 	defer c.conn.endWait()
-	if _, err := c.conn.Write(b); err != nil {
-		return err
+	c.share.BeginTransfer()
+	received := c.conn.backlog.received
+	_, err := c.conn.Write(b)
+	if err == nil {
+		err = c.sendUnsent()
 	}
-	return c.sendUnsent()
+	c.share.EndTransfer(len(b) + int(c.conn.backlog.received-received))
+	if err != nil {
+		c.broken = true
+		c.conn.raw.Close() // TLS would wait to send its last message
+	}
 }
 
 // warn logs a problem with this client.

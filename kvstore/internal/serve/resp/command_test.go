@@ -396,21 +396,24 @@ func TestErrorsOfTheStore(t *testing.T) {
 
 // What a client queues or watches before EXEC is limited, and counts as its memory.
 func TestMemoryOfTransactions(t *testing.T) {
-	server, addr := serve(t, polledConns, newStore(), nil)
+	server, addr := serve(t, polledConns, newStore(), withLittleMemory)
 	c := dial(t, addr)
-	const size, tooLarge = limits.Small.Arguments / 3, "-" + string(errTransactionSize)
+	size := littleMemory.Arguments/3 - len("ECHO")
 	c.want("MULTI", "+OK")
 	for range 3 {
 		c.want("ECHO "+strings.Repeat("x", size), "+QUEUED")
 	}
-	await.True(t, "the queued answer counts as memory", func() bool { return server.memory.Load() >= size })
-	c.want("ECHO x", tooLarge)
+	await.True(t, "the queued answer counts as memory", func() bool { return server.pool.Bytes() >= 3*size })
+	c.want("ECHO x", "-LIMIT the transaction is too large: its arguments may have at most 2359296 bytes in total: "+
+		"split it, or use a pipeline without MULTI"+littleMemoryHint)
+	c.want("ECHO x", "+QUEUED")
+	await.True(t, "the commands are freed", func() bool { return server.pool.Bytes() == 0 })
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
 	c.want("MULTI", "+OK")
-	c.want("DEL"+strings.Repeat(" k", limits.Small.Items-4), "+QUEUED")
+	c.want("DEL"+strings.Repeat(" k", limits.MaxItems-4), "+QUEUED")
 	c.want("PING", "+QUEUED")
-	c.want("PING", tooLarge)
+	c.want("PING", "-"+string(errTransactionItems))
 	c.want("DISCARD", "+OK")
 
 	key := strings.Repeat("k", api.MaxKeyBytes)

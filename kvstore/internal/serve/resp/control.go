@@ -159,7 +159,7 @@ func (c *client) describe(a args) (reply, error) {
 	case command.Is(a[1], "GETKEYS"):
 		return c.keysOf(a[2:])
 	case len(a) > maxAnswers:
-		return all, errTooLarge
+		return all, errManyArgs(maxAnswers)
 	default:
 		all.Items = make([]reply, len(a)-2)
 		for i, name := range a[2:] {

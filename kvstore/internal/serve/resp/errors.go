@@ -19,8 +19,9 @@ func (r refusal) Error() string { return string(r) }
 
 const errCrossSlot = refusal("CROSSSLOT Keys in request don't hash to the same slot")
 
-// errTooLarge is the answer to a command that is too large.
-const errTooLarge = refusal(command.Limit + "the command is too large")
+func errManyArgs(limit int) refusal {
+	return refusal(fmt.Sprintf(command.Limit+"the command is too large: it may have at most %d arguments", limit))
+}
 
 // refusalOfInput returns the last answer to a client that has sent a [input.ProtocolError].
 func refusalOfInput(err error) refusal {

@@ -47,7 +47,8 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 	switch {
 	case c.transaction != nil && cmd.traits&immediate == 0:
 		if err := c.enqueue(cmd, a); err != nil {
-			c.transaction.broken = true
+			c.transaction.abort()
+			c.noteRefused(a)
 			return reply{}, err
 		}
 		return queued, nil
@@ -74,7 +75,7 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 // eachKey executes a command whose keys are [command.Keys.Apart]: atomically if it can, and
 // otherwise in parts.
 func (c *client) eachKey(a args) (reply, error) {
-	if !batch.IsLarge(a) && !c.needsOneSlot() {
+	if c.mayFitOneRequest(a) {
 		replies, err := c.server.opts.Store.Do(&c.caller, message.Request{Commands: []args{a}})
 		if !errors.Is(err, api.ErrTooLarge) {
 			done := c.complete(answer{}, replies, err)
@@ -82,6 +83,20 @@ func (c *client) eachKey(a args) (reply, error) {
 		}
 	}
 	return c.spread(a)
+}
+
+// mayFitOneRequest reports whether such a command is worth an attempt as a whole.
+func (c *client) mayFitOneRequest(a args) bool {
+	if c.hasLargeRequests() {
+		return len(a)-1 <= c.server.opts.Limits.Keys
+	}
+	return !batch.IsLarge(a) && !c.needsOneSlot()
+}
+
+// hasLargeRequests reports whether all nodes of the cluster know large requests.
+func (c *client) hasLargeRequests() bool {
+	m := c.server.opts.Map()
+	return m != nil && m.Protocol >= protocol.LargeRequests
 }
 
 // spread executes such a command in parts, each of which has keys of one partition.
@@ -98,7 +113,7 @@ func (c *client) needsOneSlot() bool {
 // reject answers a command that was refused before it started.
 func (c *client) reject(err error) {
 	if c.transaction != nil {
-		c.transaction.broken = true
+		c.transaction.abort()
 	}
 	c.queue(answer{err: err})
 }
@@ -116,8 +131,9 @@ func (c *client) submitAlone(cmd *row, a args) error {
 	return c.submit(c.single[:], pending)
 }
 
-// inPipeline reports whether other commands have arrived with the current one.
-func (c *client) inPipeline() bool { return c.in.More() || len(c.answers) > 0 }
+// inPipeline reports whether other commands have arrived with the current one, and it may run
+// together with them.
+func (c *client) inPipeline() bool { return !c.executesLarge && (c.in.More() || len(c.answers) > 0) }
 
 // submit passes commands to the store, and queues their answer. In a pipeline, they start later.
 func (c *client) submit(commands []args, a answer) error {

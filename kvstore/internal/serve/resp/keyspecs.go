@@ -52,7 +52,7 @@ func (c *client) keysOf(a args) (reply, error) {
 	case !cmd.Takes(len(a)):
 		return reply{}, refusal("ERR Invalid number of arguments specified for command")
 	case len(a) > limits.Small.Items:
-		return reply{}, errTooLarge
+		return reply{}, errManyArgs(limits.Small.Items)
 	}
 	return message.List(valuesOf(slices.Collect(cmd.KeysOf(a)))...), nil
 }

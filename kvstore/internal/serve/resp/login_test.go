@@ -64,8 +64,9 @@ func TestLimitsBeforeLogin(t *testing.T) {
 	each(t, func(t *testing.T, listen listener) {
 		server, addr := serve(t, listen, newStore(), func(o *Options) { o.Authenticate = admitAll })
 		c, set := dial(t, addr), "SET k "+strings.Repeat("v", 500_000)
-		c.want(set, "-"+string(errTooLarge))
-		c.want("AUTH"+strings.Repeat(" ", 50_000), "-"+string(errTooLarge))
+		const tooLarge = "-LIMIT the command is too large: send AUTH first"
+		c.want(set, tooLarge)
+		c.want("AUTH"+strings.Repeat(" ", 50_000), tooLarge)
 		c.want("MULTI", "-"+string(errNoAuth))
 		c.want("HELLO 3", "-"+string(errNoAuth))
 		if used := server.memory.Load(); used > 4*input.KeptBuffer {

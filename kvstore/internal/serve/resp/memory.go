@@ -4,17 +4,22 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
 const errNoMemory = refusal(command.Limit + "the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN")
 
+// collectedAnswers limits an answer that is collected in parts, as that of KEYS is, on a node with little
+// memory. It may be this many times as large as the answer to one request.
+const collectedAnswers = 4
+
 // memory returns the memory that the client uses, in bytes.
 func (c *client) memory() int {
-	n := c.in.Memory() + c.held + len(c.name) + sizeOf(c.watched)
+	n := c.in.Memory() + c.held + len(c.name) + c.watched.memory()
 	n += c.conn.backlog.memory() + c.outputMemory()
 	if c.transaction != nil {
-		n += c.transaction.bytes + c.transaction.args*input.ArgBytes
+		n += c.transaction.memory
 	}
 	return n
 }
@@ -36,22 +41,30 @@ func sizeOf(a args) (n int) {
 	return n
 }
 
-// hold counts a part of an answer that is being collected. It returns an error if all clients
-// together then use too much memory.
+// hold counts a part of an answer that is being collected. If the answer becomes large, it waits for a
+// share of the pool. It returns an error if the answer does not fit.
 func (c *client) hold(bytes int) error {
 	c.held += bytes
-	c.conn.account(time.Time{})
-	if c.held > maxHeld && c.server.overLimit() {
-		return errNoMemory
+	if c.held > maxHeld {
+		most := min(c.server.opts.MaxMemory, collectedAnswers*int64(c.server.opts.Limits.Answer))
+		if int64(c.held) > most {
+			return errNoMemory
+		}
+		if !c.awaitShare(c.memory(), txn.LargeTimeout) {
+			return errNoRoom
+		}
 	}
+	c.conn.account(time.Time{})
 	return nil
 }
 
 // account records the memory of the client, and since when the server waits for it.
 func (s *socket) account(since time.Time) {
 	server := s.client.server
-	bytes := s.client.memory()
+	total := s.client.memory()
+	bytes := max(0, total-s.client.share.Bytes())
 	s.mu.Lock()
+	s.total = total
 	if !s.released && bytes != s.bytes {
 		server.memory.Add(int64(bytes - s.bytes))
 		s.bytes = bytes
@@ -80,7 +93,7 @@ func (s *socket) stalled() (since time.Time, ok bool) {
 func (s *socket) accounted() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.bytes
+	return s.total
 }
 
 // release stops counting the client.

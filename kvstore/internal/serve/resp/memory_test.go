@@ -21,7 +21,7 @@ func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
 	for name, input := range map[string]string{
 		"unread answers":     strings.Repeat(encode(mget), 20),
 		"incomplete command": set[:len(set)-1],
-		"many arguments":     "*1000000\r\n" + strings.Repeat(bulk(""), 10_000),
+		"many arguments":     "*20000\r\n" + strings.Repeat(bulk(""), 10_000),
 		"open transaction":   encode("MULTI") + set,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -142,7 +142,7 @@ func (c *client) sendAll(answers []answer) {
 		answers[i] = answer{}
 		c.send(a)
 	}
-	c.held = 0
+	c.dropHeld()
 }
 
 // start starts the request of the first answer, and those of further answers if they run as a group with

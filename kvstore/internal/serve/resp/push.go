@@ -81,8 +81,7 @@ func encodeInPieces[T string | []byte](c *client, value T) {
 			return
 		}
 		c.subscriptions.NoteProgress()
-		c.caller.Task.Yield()
-		c.readClock() // the next command is not slow because the client reads slowly
+		c.pause()
 	}
 	c.out = append(c.out, value...)
 	c.out = append(c.out, '\r', '\n')

@@ -1,9 +1,17 @@
 package resp
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+const (
+	// longValue is the length above which a value is not copied into the buffer of the answers. It is sent
+	// from where it is, in pieces of valuePiece.
+	longValue  = 1 << 20
+	valuePiece = 256 << 10
 )
 
 // encode appends a reply in the client's version of the protocol. It sends a large one in parts.
@@ -30,10 +38,11 @@ func (c *client) encode(r *reply) {
 		c.header(':', r.Int)
 	case k == message.Text && c.version3:
 		c.header('=', int64(len("txt:")+len(r.Bytes)))
-		c.out = append(append(append(c.out, "txt:"...), r.Bytes...), '\r', '\n')
+		c.out = append(c.out, "txt:"...)
+		c.encodeValue(r.Bytes)
 	case k == message.Bulk, k == message.Text, k == message.Double, k == message.BigNumber:
 		c.header('$', int64(len(r.Bytes)))
-		c.out = append(append(c.out, r.Bytes...), '\r', '\n')
+		c.encodeValue(r.Bytes)
 	case (k == message.Nil || k == message.NilArray) && c.version3:
 		c.out = append(c.out, "_\r\n"...)
 	case k == message.Nil:
@@ -51,25 +60,45 @@ func (c *client) encode(r *reply) {
 		c.header('*', int64(len(r.Items)))
 	}
 	if len(c.out) >= writeAt {
-		c.flush()
-		c.caller.Task.Yield()
-		c.readClock() // the next command is not slow because the client reads slowly
+		c.writeOut()
+		c.pause()
 	}
 	for i := range r.Items {
 		c.encode(&r.Items[i])
 	}
 }
 
-// encodePairs appends a reply whose items are grouped differently in the two versions.
-func (c *client) encodePairs(r *reply) {
-	plain := r.InVersion(c.version3)
-	if plain.Kind == message.Map {
-		c.header('%', int64(len(plain.Items)/2))
+// encodeValue appends a value and the end of its line.
+func (c *client) encodeValue(value []byte) {
+	if len(value) <= longValue {
+		c.out = append(c.out, value...)
 	} else {
-		c.header('*', int64(len(plain.Items)))
+		c.writeOut()
+		for piece := range slices.Chunk(value, valuePiece) {
+			c.write(piece)
+			c.pause()
+		}
 	}
-	for i := range plain.Items {
-		c.encode(&plain.Items[i])
+	c.out = append(c.out, '\r', '\n')
+}
+
+// pause lets the other clients run, after a part of a reply was sent.
+func (c *client) pause() {
+	c.caller.Task.Yield()
+	c.readClock() // the next command is not slow because the client reads slowly
+}
+
+// encodePairs appends a reply whose items are grouped differently in the two versions. It has the effect
+// of [message.Reply.InVersion], which would make a list for each of up to half a million pairs.
+func (c *client) encodePairs(r *reply) {
+	isFlat := r.Kind == message.Pairs && !c.version3 || r.Kind == message.PairMap && c.version3
+	if isFlat {
+		c.encode(new(r.InVersion(c.version3)))
+		return
+	}
+	c.header('*', int64((len(r.Items)+1)/2))
+	for pair := range slices.Chunk(r.Items, 2) {
+		c.encode(&reply{Kind: message.Array, Items: pair})
 	}
 }
 

@@ -35,8 +35,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/pool"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -123,10 +125,15 @@ type Options struct {
 	// Default [connlimit.PerPort].
 	MaxClients int
 	// MaxMemory is the maximum memory for the commands and answers of all clients,
-	// in bytes. Above it, the server closes clients that do not read their answers
-	// or do not complete a large command. Pipelines that wait for their client to
+	// in bytes, except the large ones. Above it, the server closes clients that do not read
+	// their answers or do not complete a command. Pipelines that wait for their client to
 	// read may fill seven eighths of it. Default 256 MiB.
 	MaxMemory int64
+	// Limits are those of a large request on this node. Default [limits.Large].
+	Limits *limits.Request
+	// LargeAtOnce is how many large requests the node executes at a time. The pool of memory for large
+	// commands and replies has room for the arguments of one more.
+	LargeAtOnce int
 	// IdleTimeout is how long a client may stay connected without sending anything, unless
 	// it has subscribed. Default 15 minutes.
 	IdleTimeout time.Duration
@@ -147,8 +154,9 @@ type Server struct {
 	scripts  *scripting.Store
 	conns    *connlimit.Limit
 	tracker  *tracking.Tracker
-	// memory is the memory that clients use, in bytes.
+	// memory is the memory that clients use beside their shares of the pool, in bytes.
 	memory atomic.Int64
+	pool   *pool.Pool
 	// refusalLog limits the lines about commands that Redis would have executed.
 	refusalLog rate.Sometimes
 	slowLog    slowlog.Log
@@ -188,6 +196,9 @@ func New(o Options) *Server {
 	if o.MaxMemory == 0 {
 		o.MaxMemory = 256 << 20
 	}
+	if o.Limits == nil {
+		o.Limits = &limits.Large
+	}
 	if o.IdleTimeout == 0 {
 		o.IdleTimeout = 15 * time.Minute
 	}
@@ -198,6 +209,7 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(o.Broker != nil), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
+	s.pool = pool.New((o.LargeAtOnce + 1) * o.Limits.Arguments)
 	s.started = time.Now()
 	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
@@ -268,8 +280,15 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	}
 	raw, start := s.loops.Take(conn)
 	c.conn = newSocket(c, raw, port.Secure)
-	c.in = input.NewReader(c.conn, input.MaxCommand)
-	c.caller = route.Caller{Context: s.ctx, Timeout: s.opts.Timeout, Patient: true}
+	c.in = input.NewReader(c.conn, c.inputLimit())
+	c.share = s.pool.NewShare(c)
+	c.caller = route.Caller{
+		Context:         s.ctx,
+		Timeout:         s.opts.Timeout,
+		Patient:         true,
+		BeforeLarge:     c.awaitRoomForReply,
+		ReportsRefusals: true,
+	}
 	c.redirected.Wake = c.conn.interrupt
 	c.logOut()
 	if s.conns.MakeRoom() {
@@ -307,6 +326,7 @@ func (s *Server) forget(c *client) {
 	c.subscriptions.Clear()
 	c.counted.Remove()
 	c.conn.release()
+	c.share.Set(0)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.clients, c)

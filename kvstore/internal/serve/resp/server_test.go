@@ -227,7 +227,7 @@ func TestAnswersThatFillNoBuffer(t *testing.T) {
 			c.expect("*3\r\n" + strings.Repeat(bulk(value), 3))
 		}
 		c.want("SET k "+value+"v", "-LIMIT value: 1048576 bytes, at most 1048575 are allowed")
-		c.want("SET k "+value+value, "-LIMIT the command is too large")
+		c.want("SET k "+value+value, "-LIMIT value: 2097150 bytes, at most 1048575 are allowed")
 		c.want("PING", "+PONG")
 	})
 }
@@ -586,7 +586,7 @@ func TestVisits(t *testing.T) {
 		conn := &recording{in: strings.NewReader(strings.Repeat(encode(tc.command), tc.count))}
 		c := &client{server: New(Options{Store: s, Map: testMap})}
 		c.conn = newSocket(c, conn, nil)
-		c.in, c.counted = input.NewReader(c.conn, input.MaxCommand), c.server.conns.Add(conn)
+		c.in, c.counted = input.NewReader(c.conn, c.inputLimit()), c.server.conns.Add(conn)
 		tasks, rounds := task.NewScheduler(func() {}), 0
 		tasks.Go(func(t *task.Task) {
 			c.caller.Task = t

@@ -37,8 +37,8 @@ type socket struct {
 	preempted int
 
 	mu sync.Mutex
-	// bytes is the client's share of Server.memory.
-	bytes int
+	// bytes is the client's part of Server.memory. total also has its memory from the pool.
+	bytes, total int
 	// since is when the server began to wait for the client, and zero while it does not wait.
 	since    time.Time
 	released bool
@@ -57,10 +57,12 @@ func newSocket(c *client, raw net.Conn, secure func(net.Conn) net.Conn) *socket 
 }
 
 // Read returns the backlog first, and then what the client sends.
-func (s *socket) Read(b []byte) (int, error) {
+func (s *socket) Read(b []byte) (n int, err error) {
 	now := time.Now()
 	s.account(now)
 	defer s.endWait()
+	s.client.share.BeginTransfer()
+	defer func() { s.client.share.EndTransfer(n) }()
 	if now.Sub(s.readDeadline) > s.idleTimeout/8 {
 		s.readDeadline = now
 		if err := s.raw.SetReadDeadline(now.Add(s.idleTimeout)); err != nil {
@@ -82,7 +84,7 @@ func (s *socket) Read(b []byte) (int, error) {
 		}
 		return 0, errInterrupted
 	}
-	n, err := s.Conn.Read(b)
+	n, err = s.Conn.Read(b)
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && s.interrupted.Load() {
 		s.resume()
 		return 0, errInterrupted

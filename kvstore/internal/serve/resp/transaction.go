@@ -7,11 +7,17 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-const errTransactionSize = refusal(command.Limit + "the transaction is too large: split it, or use a pipeline without MULTI")
+const splitTransaction = "split it, or use a pipeline without MULTI"
+
+const errTransactionReplies = refusal(command.Limit + "the replies to the transaction are too large: " + splitTransaction)
+
+var errTransactionItems = refusal(fmt.Sprintf(
+	command.Limit+"the transaction is too large: it may have at most %d commands and arguments together: "+splitTransaction, limits.MaxItems))
 
 var queued = message.Word("QUEUED")
 
@@ -21,9 +27,9 @@ type transaction struct {
 	commands []args
 	// key is the first key, and decides the slot.
 	key []byte
-	// args and bytes are the size of the commands.
-	args, bytes int
-	// broken: a command was refused, so EXEC will fail.
+	// args and bytes are the number and the total length of their arguments. memory is what they take.
+	args, bytes, memory int
+	// broken: a command was refused, so EXEC will fail. The transaction then keeps no commands.
 	broken bool
 	// messages is the number of its commands that are PUBLISH or SPUBLISH. hasScripts is set if a script
 	// may publish more.
@@ -33,6 +39,12 @@ type transaction struct {
 	sent    execCommands
 	watches bool
 }
+
+// isLarge reports whether the transaction needs a share of the pool. It may be nil.
+func (t *transaction) isLarge() bool { return t != nil && t.memory > input.LargeCommand }
+
+// abort makes EXEC fail, and frees the commands.
+func (t *transaction) abort() { *t = transaction{key: t.key, broken: true} }
 
 func (c *client) multi(args) (reply, error) {
 	if c.transaction != nil {
@@ -53,11 +65,14 @@ func (c *client) discard(a args) (reply, error) {
 // enqueue adds a command to the transaction.
 func (c *client) enqueue(cmd *row, a args) error {
 	t := c.transaction
+	size := sizeOf(a)
 	switch {
 	case cmd.lists(), cmd.traits&subscribes != 0:
 		return refusal(fmt.Sprintf(command.Unsupported+"'%s' is not supported in a transaction", cmd.Name))
-	case t.bytes+sizeOf(a[1:]) > limits.Large.Arguments || len(t.commands)+t.args+len(a) >= limits.Large.Items:
-		return errTransactionSize
+	case t.bytes+size > c.server.opts.Limits.Arguments:
+		return c.server.errTransactionBytes()
+	case len(t.commands)+t.args+len(a) >= limits.MaxItems:
+		return errTransactionItems
 	}
 	if cmd.traits&publishes != 0 {
 		if err := c.checkMessage(a); err != nil {
@@ -69,7 +84,7 @@ func (c *client) enqueue(cmd *row, a args) error {
 		t.hasScripts = true
 	}
 	c.loadEarly(cmd, a)
-	if a = clone(a); cmd.run == nil && cmd.FirstKey(a) != nil {
+	if a = c.keep(a); cmd.run == nil && cmd.FirstKey(a) != nil {
 		if t.key == nil {
 			t.key = cmd.FirstKey(a)
 		}
@@ -80,7 +95,13 @@ func (c *client) enqueue(cmd *row, a args) error {
 			return err
 		}
 	}
-	t.commands, t.args, t.bytes = append(t.commands, a), t.args+len(a), t.bytes+sizeOf(a[1:])
+	if t.broken {
+		return nil
+	}
+	t.commands = append(t.commands, a)
+	t.args += len(a)
+	t.bytes += size
+	t.memory += max(c.in.Owned(), size+len(a)*input.ArgBytes)
 	return nil
 }
 
@@ -92,9 +113,11 @@ func (c *client) loadEarly(cmd *row, a args) {
 	}
 }
 
-// clone copies the arguments, because the originals are only valid until the next
-// read.
-func clone(a args) args {
+// keep returns the arguments of the current command in a form that stays valid after the next read.
+func (c *client) keep(a args) args {
+	if c.in.Owned() > 0 {
+		return a
+	}
 	memory, own := make([]byte, 0, sizeOf(a)), make(args, len(a))
 	for i, arg := range a {
 		begin := len(memory)
@@ -105,7 +128,7 @@ func clone(a args) args {
 }
 
 func (c *client) exec(args) (reply, error) {
-	t, watched := c.transaction, c.watched
+	t, watched := c.transaction, c.watched.pairs
 	if t == nil {
 		return reply{}, refusal("ERR EXEC without MULTI")
 	}
@@ -126,7 +149,7 @@ func (c *client) exec(args) (reply, error) {
 	if reserved {
 		commands = append(commands, c.ownerCommand())
 	}
-	c.watched = nil
+	c.watched = watchedKeys{}
 	c.reservation = ""
 	if t.watches {
 		if t.key == nil {
@@ -184,7 +207,7 @@ func (c *client) executed(t *transaction, replies []reply, err error) (reply, er
 		case cmd.traits&publishes != 0:
 			c.startPublishing(messageOf(a), &all[i], nil)
 		case size > maxHeld:
-			all[i] = c.failure(errTransactionSize, nil)
+			all[i] = c.failure(errTransactionReplies, nil)
 		default:
 			if all[i], err = cmd.run(c, a); err != nil {
 				all[i] = c.failure(err, nil)

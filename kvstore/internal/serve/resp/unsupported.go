@@ -56,6 +56,18 @@ func (c *client) logRefusal(refused reply) {
 	})
 }
 
+// reportRefusal counts an answer that refuses a command for a limit, so that the status can name it.
+func (c *client) reportRefusal(a answer) {
+	if c.needsLogin() {
+		return
+	}
+	commands := []args{a.start.args}
+	if a.exec != nil {
+		commands = a.exec.sent.commands
+	}
+	c.server.opts.Store.Refused(c.caller.Database, commands, a.err)
+}
+
 // checkRead returns an error for a read of one key that cannot exist. It has the code ERR, because the
 // false that phpredis makes of it is the right answer.
 func checkRead(cmd *row, a args) error {

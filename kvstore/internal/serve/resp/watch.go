@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -16,26 +17,54 @@ import (
 // would otherwise never commit on keys that others write all the time.
 const reserveAfter = 4
 
+// watchedKeys are the keys of WATCH.
+type watchedKeys struct {
+	// pairs has each key, and then its stamp.
+	pairs args
+	// names is the total length of the keys.
+	names int
+}
+
+func (w *watchedKeys) memory() int { return w.names + len(w.pairs)*input.ArgBytes }
+
 // watch implements WATCH. It remembers the stamps of the keys, which EXEC has checked.
 func (c *client) watch(a args) (reply, error) {
 	if c.transaction != nil {
 		return reply{}, refusal("ERR WATCH inside MULTI is not allowed")
 	}
-	if len(c.watched)/2+len(a)-1 > limits.Small.Batch.Commands {
-		return reply{}, refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed, and these were not added", limits.Small.Batch.Commands))
+	if err := c.checkWatched(a[1:]); err != nil {
+		return reply{}, err
 	}
-	a = clone(append(args{[]byte(command.Stamp)}, a[1:]...))
+	keys := c.keep(a)[1:]
 	if c.conflicts >= reserveAfter || c.reservation != "" {
-		c.reserve(a[1:])
+		c.reserve(keys)
 	}
-	stamps, err := c.spread(a)
+	stamps, err := c.spread(append(args{[]byte(command.Stamp)}, keys...))
 	if err != nil {
 		return reply{}, err
 	}
 	for i, stamp := range stamps.Items {
-		c.watched = append(c.watched, a[1+i], stampIn(c.caller.Database, stamp.Bytes))
+		c.watched.pairs = append(c.watched.pairs, keys[i], stampIn(c.caller.Database, stamp.Bytes))
 	}
+	c.watched.names += sizeOf(keys)
 	return message.OK, nil
+}
+
+// checkWatched returns an error if EXEC could not check the watched keys together with some more.
+func (c *client) checkWatched(more args) error {
+	const notAdded = ", and these were not added"
+	maxKeys := limits.Small.Batch.Commands
+	if c.hasLargeRequests() {
+		maxKeys = c.server.opts.Limits.Keys
+	}
+	if len(c.watched.pairs)/2+len(more) > maxKeys {
+		return refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed"+notAdded, maxKeys))
+	}
+	maxNames := max(c.server.opts.Limits.KeyNames, limits.Small.Batch.Commands*api.MaxKeyBytes)
+	if c.watched.names+sizeOf(more) > maxNames {
+		return c.server.errLimit("the watched keys are too long: they may have at most %d bytes in total"+notAdded, maxNames)
+	}
+	return nil
 }
 
 func (c *client) unwatch(args) (reply, error) {
@@ -43,9 +72,10 @@ func (c *client) unwatch(args) (reply, error) {
 	return message.OK, nil
 }
 
-// reserve makes other writers of the keys wait for the next EXEC, for about a second at most.
+// reserve makes other writers of the keys wait for the next EXEC, for about a second at most. It
+// does nothing for more keys than a batch takes.
 func (c *client) reserve(keys args) {
-	if m := c.server.opts.Map(); m == nil || m.Protocol < protocol.Groups {
+	if m := c.server.opts.Map(); m == nil || m.Protocol < protocol.Groups || len(keys) > limits.Small.Batch.Commands {
 		return
 	}
 	c.conflicts = 0
@@ -64,14 +94,14 @@ func (c *client) ownerCommand() args { return args{[]byte(command.Owner), []byte
 
 // dropWatches forgets the watched keys, and ends their reservation.
 func (c *client) dropWatches() {
-	if c.reservation != "" && len(c.watched) > 0 {
+	if c.reservation != "" && len(c.watched.pairs) > 0 {
 		read := args{[]byte(command.Stamp)}
-		for pair := range slices.Chunk(c.watched, 2) {
+		for pair := range slices.Chunk(c.watched.pairs, 2) {
 			read = append(read, pair[0])
 		}
 		request := message.Request{Commands: []args{read, c.ownerCommand()}}
 		_, _ = c.server.opts.Store.Do(&c.caller, request) // else the reservation expires
 	}
 	c.reservation = ""
-	c.watched = nil
+	c.watched = watchedKeys{}
 }

@@ -8,8 +8,9 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 const (
@@ -17,12 +18,11 @@ const (
 	// keeps a larger one only up to KeptBuffer.
 	ReadBuffer = 16 << 10
 	KeptBuffer = 64 << 10
-	// MaxCommand limits the memory for one command, and maxArg that for one argument. A larger
-	// command is read and discarded, so that the client gets an error and can continue.
-	MaxCommand = 16 << 20
-	maxArg     = 1<<20 + api.MaxKeyBytes
+	// maxArg limits one argument. It is a little more than a value may have, so that the command itself
+	// can refuse most values that are too long, and name the field.
+	maxArg = limits.MaxValue + 64<<10
 	// Beyond these limits, the connection ends.
-	MaxArgs      = 1 << 20
+	MaxArgs      = limits.MaxItems
 	maxRedisBulk = 512 << 20
 	// MaxLine limits the length of a header.
 	MaxLine = 1 << 10
@@ -30,9 +30,17 @@ const (
 	ArgBytes = 48
 )
 
-// ErrTooLarge is the error for a command that is too large. The reader has skipped
-// the command.
-var ErrTooLarge = errors.New("the command is too large")
+// Limit is the maximum size of a command: the total length of its arguments, and their number.
+type Limit struct{ Bytes, Args int }
+
+// These errors are for a command that the reader has read and discarded, so that the client can get an
+// error and continue.
+var (
+	// ErrTooLarge is returned if the command exceeds the [Limit].
+	ErrTooLarge = errors.New("the command is too large")
+	// ErrLongArgument is returned if one argument is longer than any command accepts.
+	ErrLongArgument = errors.New("an argument is too long")
+)
 
 // ProtocolError is the error for invalid input. The connection must be closed,
 // because the start of the next command is unknown.
@@ -48,12 +56,12 @@ type TooManyArgs struct{ ProtocolError }
 func (e TooManyArgs) Unwrap() error { return e.ProtocolError }
 
 // Reader splits the input from a client into commands. It allocates memory only for
-// data that have arrived, and not for sizes that a header announces.
+// data that have arrived, and not for sizes that a header announces, unless [Reader.Large] says so.
 type Reader struct {
 	src io.Reader
 	buf []byte
-	// Limit is the maximum size of a command. The caller may change it between commands.
-	Limit int
+	// Limit may be changed by the caller at any time.
+	Limit Limit
 	// buf[start:end] has been read from the connection and is not yet returned as a
 	// command.
 	start, end int
@@ -68,40 +76,57 @@ type Reader struct {
 	// its header.
 	missing int
 	bulk    int
-	// dropping: the command is too large, and its data are discarded as they
-	// arrive.
-	dropping bool
+	// count is the number of all its arguments, and size the total length of the parsed ones.
+	count, size int
+	// dropped is set if the command is too large. Its data are then discarded as they arrive.
+	dropped error
+	// skipped are copies of its first arguments from before that.
+	skipped [][]byte
+	// earlier has those of its arguments that are no longer in buf.
+	earlier chunks
 
-	args [][]byte
+	args  [][]byte
+	owned int
 }
 
-// NewReader returns a reader for commands of at most limit bytes.
-func NewReader(src io.Reader, limit int) *Reader {
+// NewReader returns a reader for commands within a limit.
+func NewReader(src io.Reader, limit Limit) *Reader {
 	return &Reader{src: src, buf: make([]byte, ReadBuffer), Limit: limit, bulk: -1}
 }
 
 // Next returns the next command that has arrived completely, or nil if more data
 // have to be read first. The arguments are valid until the next call of Fill. The
-// error is ErrTooLarge or a ProtocolError.
+// error is ErrTooLarge, ErrLongArgument or a ProtocolError.
 func (r *Reader) Next() (args [][]byte, err error) {
+	r.owned = 0
 	for r.missing > 0 || r.More() {
 		if ok, err := r.parse(); !ok || err != nil {
 			return nil, err
 		}
-		if r.dropping {
+		if err := r.dropped; err != nil {
 			r.take()
-			return nil, ErrTooLarge
+			return nil, err
 		}
-		r.args = r.args[:0]
-		for i := 0; i < len(r.marks); i += 2 {
-			r.args = append(r.args, r.buf[r.start+r.marks[i]:r.start+r.marks[i+1]:r.start+r.marks[i+1]])
+		if r.earlier.bytes > 0 {
+			return r.takeLarge(), nil
 		}
+		r.args = r.appendMarked(r.args[:0])
 		r.take()
 		if len(r.args) > 0 {
 			return r.args, nil
 		}
 	}
 	return nil, nil
+}
+
+// appendMarked appends the parsed arguments that are in the buffer.
+func (r *Reader) appendMarked(args [][]byte) [][]byte {
+	command := r.buf[r.start:]
+	for i := 0; i < len(r.marks); i += 2 {
+		begin, end := r.marks[i], r.marks[i+1]
+		args = append(args, command[begin:end:end])
+	}
+	return args
 }
 
 // parse parses the command at start, which may have no arguments. ok is false if it has not
@@ -124,7 +149,11 @@ func (r *Reader) parse() (ok bool, err error) {
 	if n > MaxArgs {
 		return false, TooManyArgs{errArgCount}
 	}
-	r.missing = int(max(n, 0))
+	r.count = int(max(n, 0))
+	r.missing = r.count
+	if r.count > r.Limit.Args {
+		r.skip(ErrTooLarge)
+	}
 	return r.arguments()
 }
 
@@ -134,7 +163,12 @@ func (r *Reader) More() bool { return r.start < r.end }
 // take moves start behind the current command.
 func (r *Reader) take() {
 	r.start += r.pos
-	r.pos, r.marks, r.missing, r.bulk, r.dropping = 0, r.marks[:0], 0, -1, false
+	r.pos = 0
+	r.marks = r.marks[:0]
+	r.missing = 0
+	r.bulk = -1
+	r.size = 0
+	r.dropped = nil
 }
 
 // arguments parses the missing arguments. ok is false if some have not arrived.
@@ -153,9 +187,9 @@ func (r *Reader) arguments() (ok bool, err error) {
 				return false, ProtocolError("invalid bulk length")
 			}
 			r.bulk = int(n)
-			r.dropping = r.dropping || r.bulk > maxArg || r.pos+r.bulk > r.Limit
+			r.checkSize()
 		}
-		if r.dropping {
+		if r.dropped != nil {
 			r.drop()
 		}
 		rest := r.buf[r.start+r.pos : r.end]
@@ -165,14 +199,44 @@ func (r *Reader) arguments() (ok bool, err error) {
 		if rest[r.bulk] != '\r' || rest[r.bulk+1] != '\n' {
 			return false, ProtocolError("an argument is longer than its header says")
 		}
-		if !r.dropping {
+		if r.dropped == nil {
 			r.marks = append(r.marks, r.pos, r.pos+r.bulk)
+			r.size += r.bulk
 		}
 		r.pos += r.bulk + 2
 		r.missing, r.bulk = r.missing-1, -1
 	}
 	return true, nil
 }
+
+// checkSize begins to skip the command if its next argument does not fit.
+func (r *Reader) checkSize() {
+	switch {
+	case r.dropped != nil:
+	case r.bulk > maxArg:
+		r.skip(ErrLongArgument)
+	case r.size+r.bulk > r.Limit.Bytes:
+		r.skip(ErrTooLarge)
+	}
+}
+
+// skip makes the reader discard the command, and return err for it.
+func (r *Reader) skip(err error) {
+	const enough = 4 // for the first key of EVAL
+	r.dropped = err
+	r.skipped = nil
+	parsed := r.appendMarked(slices.Clip(r.earlier.args[:min(len(r.earlier.args), enough)]))
+	for _, arg := range parsed[:min(len(parsed), enough)] {
+		r.skipped = append(r.skipped, bytes.Clone(arg[:min(len(arg), MaxLine)]))
+	}
+	if r.earlier.bytes > 0 {
+		r.leaveChunks()
+	}
+}
+
+// Skipped returns the beginnings of the first arguments of the last command that was too large, as far
+// as they had arrived when that became clear.
+func (r *Reader) Skipped() [][]byte { return r.skipped }
 
 // drop discards the parsed data, and the part of the next argument that has
 // arrived.
@@ -220,7 +284,7 @@ func number(b []byte) (n int64, ok bool) {
 }
 
 // Memory returns about how many bytes the reader holds.
-func (r *Reader) Memory() int { return len(r.buf) + cap(r.marks)*ArgBytes/2 }
+func (r *Reader) Memory() int { return len(r.buf) + cap(r.marks)*ArgBytes/2 + r.earlier.bytes }
 
 // Release frees an unusually large buffer if it is empty. All arguments become
 // invalid.
@@ -235,6 +299,9 @@ func (r *Reader) Fill() error { return r.FillFrom(r.src) }
 
 // MayExtend reports whether more input is probably on its way, and [Reader.Extend] has room for it.
 func (r *Reader) MayExtend() bool {
+	if r.Large() {
+		return false
+	}
 	if r.end == len(r.buf) {
 		return len(r.buf) < KeptBuffer
 	}
@@ -263,6 +330,8 @@ func (r *Reader) Detach() {
 // FillFrom is like Fill, for data that were read from the connection earlier.
 func (r *Reader) FillFrom(src io.Reader) error {
 	switch {
+	case r.needsChunk():
+		r.nextChunk()
 	case r.start == r.end:
 		r.start, r.end = 0, 0
 	case r.end == len(r.buf):

@@ -11,15 +11,19 @@ import (
 	"testing/iotest"
 )
 
+var limit = Limit{Bytes: 3 << 20, Args: 100_000}
+
 // all reads every command from src. It returns the arguments of each, or the
 // error.
 func all(src io.Reader) (commands []string) {
-	r := NewReader(src, MaxCommand)
+	r := NewReader(src, limit)
 	for {
 		args, err := r.Next()
 		switch {
 		case errors.Is(err, ErrTooLarge):
 			commands = append(commands, "too large")
+		case errors.Is(err, ErrLongArgument):
+			commands = append(commands, fmt.Sprintf("too long in %q", r.Skipped()))
 		case err != nil:
 			return append(commands, err.Error())
 		case args != nil:
@@ -46,8 +50,9 @@ func TestReader(t *testing.T) {
 		{"by hand", "  GET   k\r\n\r\nPING\n", []string{`["GET" "k"]`, `["PING"]`}},
 		{"nothing", "*0\r\n*-1\r\n*1\r\n$1\r\na\r\n", []string{`["a"]`}},
 		{"longer than the buffer", "*2\r\n" + bulk("SET") + bulk(big) + "*1\r\n$1\r\na\r\n", []string{fmt.Sprintf("%q", []string{"SET", big}), `["a"]`}},
-		{"too long a value", "*3\r\n" + bulk("SET") + bulk(huge) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
-		{"values too long together", "*17\r\n" + strings.Repeat(bulk(huge[:MaxCommand/16]), 16) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
+		{"too long a value", "*3\r\n" + bulk("SET") + bulk(huge) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{`too long in ["SET"]`, `["a"]`}},
+		{"values too long together", "*17\r\n" + strings.Repeat(bulk(huge[:limit.Bytes/16]), 16) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
+		{"too many arguments", "*100001\r\n" + strings.Repeat(bulk(""), 100_001) + "a\n", []string{"too large", `["a"]`}},
 		{"many arguments", "*20000\r\n" + strings.Repeat(bulk("k"), 20000), []string{fmt.Sprintf("%q", slices.Repeat([]string{"k"}, 20000))}},
 
 		{"number of arguments", "*x\r\n", []string{"Protocol error: invalid multibulk length"}},
@@ -76,7 +81,7 @@ func TestReader(t *testing.T) {
 // A header does not make the reader allocate memory before the announced data
 // arrive.
 func TestReaderAllocatesWhatHasArrived(t *testing.T) {
-	r := NewReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", MaxArgs, maxRedisBulk)), MaxCommand)
+	r := NewReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", MaxArgs, maxRedisBulk)), limit)
 	for {
 		if args, err := r.Next(); args != nil || err != nil {
 			t.Fatalf("%q, %v", args, err)
@@ -91,7 +96,7 @@ func TestReaderAllocatesWhatHasArrived(t *testing.T) {
 }
 
 func TestReaderReturnsLargeBuffers(t *testing.T) {
-	r := NewReader(strings.NewReader("*1\r\n"+bulk(strings.Repeat("x", maxArg))+"*1\r\n$1\r\na\r\n"), MaxCommand)
+	r := NewReader(strings.NewReader("*1\r\n"+bulk(strings.Repeat("x", 1<<20))+"*1\r\n$1\r\na\r\n"), limit)
 	for n := 0; n < 2; {
 		if args, _ := r.Next(); args != nil {
 			n++
@@ -102,6 +107,45 @@ func TestReaderReturnsLargeBuffers(t *testing.T) {
 	r.Release()
 	if len(r.buf) > KeptBuffer {
 		t.Errorf("the reader keeps a buffer of %d bytes", len(r.buf))
+	}
+}
+
+// Large commands are read in chunks, which take little more memory than the commands, and outlast later reads.
+func TestLargeCommandsOwnTheirMemory(t *testing.T) {
+	for _, lengths := range [][]int{{2 << 20}, {300}, {0, 7}, {longArg - 1, longArg}, {10, 600_000, 10}} {
+		var want [][]byte
+		var sent strings.Builder
+		size := 0
+		for i := 0; size < 2<<20; i++ {
+			arg := bytes.Repeat([]byte{byte(i)}, lengths[i%len(lengths)])
+			want = append(want, arg)
+			sent.WriteString(bulk(string(arg)))
+			size += len(arg) + ArgBytes
+		}
+		command := fmt.Sprintf("*%d\r\n%s", len(want), &sent)
+		r := NewReader(&packets{[]byte(command + command + "PING\n"), 50_001}, limit)
+
+		var got [][][]byte
+		for len(got) < 3 {
+			args, err := r.Next()
+			if args != nil {
+				got = append(got, args)
+				if isLarge := len(got) < 3; isLarge != (r.Owned() > 0) || r.Owned() > 2*size {
+					t.Errorf("lengths %v: command %d of %d bytes owns %d", lengths, len(got), size, r.Owned())
+				}
+				continue
+			}
+			isLarge, needs := r.Large(), r.Needs()
+			if err = errors.Join(err, r.Fill()); err != nil {
+				t.Fatal(err)
+			}
+			if isLarge && r.Memory() > needs {
+				t.Fatalf("lengths %v: the reader holds %d bytes, and has announced %d", lengths, r.Memory(), needs)
+			}
+		}
+		if !slices.EqualFunc(got[0], want, bytes.Equal) || !slices.EqualFunc(got[1], want, bytes.Equal) {
+			t.Errorf("lengths %v: the arguments differ", lengths)
+		}
 	}
 }
 
