@@ -86,7 +86,7 @@ func printBusyKeys(w io.Writer, keys []api.BusyKey, all api.Rates) {
 	}
 	fmt.Fprintln(w, "\nPARTITION\tDB\t"+rateTitles+"\tKEY")
 	for _, key := range keys {
-		fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", key.Partition, key.Database, rateCells(key.Rates, all), keyCell(key))
+		fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", key.Partition, key.Database, rateCells(key.Rates, all), keyCell(string(key.Key), key.Truncated))
 	}
 }
 
@@ -104,11 +104,10 @@ func perSecond(rate float64) string {
 }
 
 // keyCell quotes a key that is not one printable word, also for a pipe: it could forge a row there.
-func keyCell(key api.BusyKey) string {
-	name := string(key.Key)
+func keyCell(name string, truncated bool) string {
 	quoted := strconv.Quote(name)
 	switch {
-	case key.Truncated:
+	case truncated:
 		return quoted + "..."
 	case quoted != `"`+name+`"` || strings.Contains(name, " "):
 		return quoted

@@ -15,7 +15,7 @@ func TestBusyKeysStayText(t *testing.T) {
 		"\x1b[2J\xff": `"\x1b[2J\xff"`,
 		"\u202egpj":   `"\u202egpj"`,
 	} {
-		if got := keyCell(api.BusyKey{Key: []byte(key)}); got != want {
+		if got := keyCell(key, false); got != want {
 			t.Errorf("%q is shown as %s, want %s", key, got, want)
 		}
 	}

@@ -1,5 +1,5 @@
 // Package admin has the commands of kvctl that show and change the cluster itself: its status, its
-// nodes, its partitions and their migrations, and its users.
+// nodes, its partitions and their migrations, its busiest and its largest keys, and its users.
 package admin
 
 import (
@@ -22,6 +22,7 @@ func Commands(s *session.Session) session.Commands {
 	k := &kvctl{s}
 	reports := k.NeedStore(noRequests, k.busyCommand())
 	return session.Commands{
+		Keys:    k.NeedStore(session.NoKeys, k.WithDatabase(k.largestCommand())...),
 		Cluster: append(reports, k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand()),
 		Users:   k.NeedStore(session.NoUsers, k.userCommand()),
 	}

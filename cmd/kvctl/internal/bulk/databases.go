@@ -19,6 +19,19 @@ func ParseDatabase(text string) (int, error) {
 	return n, nil
 }
 
+// Databases returns the numbers of the databases that may have selected keys. Of all databases, it leaves
+// out those that the user may not read.
+func (c *Cluster) Databases(ctx context.Context, keys Selection) (databases []int, err error) {
+	if keys.Database != api.AllDatabases {
+		return []int{keys.Database}, nil
+	}
+	first, err := c.FirstKeys(ctx, keys.Prefix)
+	for _, r := range first {
+		databases = append(databases, r.Database)
+	}
+	return databases, err
+}
+
 // FirstKeys returns one key with the prefix from each database that has some. It leaves out the
 // databases that the user may not read, and returns [api.ErrForbidden] if these are all.
 func (c *Cluster) FirstKeys(ctx context.Context, prefix string) (first []Record, err error) {

@@ -67,16 +67,8 @@ type directScan struct {
 
 // newDirectScan leaves out the databases that the user may not read, unless keys names one.
 func newDirectScan(ctx context.Context, cluster *bulk.Cluster, keys bulk.Selection) (directScan, error) {
-	s := directScan{cluster: cluster, prefix: keys.Prefix}
-	if keys.Database != api.AllDatabases {
-		s.databases = []int{keys.Database}
-		return s, nil
-	}
-	first, err := cluster.FirstKeys(ctx, keys.Prefix)
-	for _, r := range first {
-		s.databases = append(s.databases, r.Database)
-	}
-	return s, err
+	databases, err := cluster.Databases(ctx, keys)
+	return directScan{cluster: cluster, prefix: keys.Prefix, databases: databases}, err
 }
 
 func (s directScan) HasDatabases() bool {

@@ -1,0 +1,208 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+const (
+	defaultLargestKeys = 20
+	maxLargestKeys     = 1000
+	// keysPerRequest is how many keys one request measures. Writes of these keys wait for it.
+	keysPerRequest = 256
+)
+
+// lengthCommands has the command that counts the elements of each type of collection.
+var lengthCommands = map[string]string{
+	api.TypeHash: "HLEN", api.TypeList: "LLEN", api.TypeSet: "SCARD", api.TypeSortedSet: "ZCARD", api.TypeStream: "XLEN",
+}
+
+func (k *kvctl) largestCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "largest [PREFIX]",
+		Short: "Show the largest keys of all databases, or of those with a prefix",
+		Long: `Show the largest keys of all databases, or of those with a prefix.
+
+The size is that of MEMORY USAGE: the bytes of one copy, which is an estimate for a large collection.
+The command asks for the size of each key, and transfers no values. --timeout limits each request.`,
+		Example: "  kvctl largest\n  kvctl largest queue: --db 1 --limit 5 -o json",
+		Args:    session.Optional("PREFIX"),
+	}
+	o := session.OutputOf(cmd)
+	limit := cmd.Flags().Int("limit", defaultLargestKeys, "number of keys to show")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *limit < 1 || *limit > maxLargestKeys {
+			return fmt.Errorf("%w: --limit is %d: use 1 to %d", session.ErrUsage, *limit, maxLargestKeys)
+		}
+		c, err := k.NewClient(k.Timeout)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		keys := bulk.Selection{Database: api.AllDatabases, Prefix: cmp.Or(args...)}
+		if k.Database.Given {
+			keys.Database = k.Database.Number
+		}
+		top := &ranking{client: c, limit: *limit, Keys: []sizedKey{}}
+		err = top.fill(cmd.Context(), keys)
+		if errors.Is(err, api.ErrForbidden) {
+			return fmt.Errorf("%w: choose such keys with PREFIX and --db", err)
+		}
+		if err != nil {
+			return err
+		}
+		return k.Print(o, top, func() error { return top.print(k.Stdout) })
+	}
+	return cmd
+}
+
+// ranking has the largest of the keys that were measured so far. Its exported fields are the output in JSON.
+type ranking struct {
+	client *client.Client
+	limit  int
+
+	// Keys has at most limit keys, the largest first.
+	Keys []sizedKey `json:"keys"`
+	// TotalKeys and TotalBytes count all keys that were measured.
+	TotalKeys  int   `json:"total_keys"`
+	TotalBytes int64 `json:"total_bytes"`
+}
+
+// sizedKey is a key with its size. In JSON, its name is in Key if it is text, and otherwise in KeyBase64.
+type sizedKey struct {
+	name      string
+	Key       *string `json:"key,omitempty"`
+	KeyBase64 []byte  `json:"key_base64,omitempty"`
+	Database  int     `json:"db"`
+	Type      string  `json:"type"`
+	// Elements is nil for a string, and for a key that has changed its type since it was measured.
+	Elements *int64 `json:"elements,omitempty"`
+	Bytes    int64  `json:"bytes"`
+}
+
+// fill measures the selected keys. Of all databases, it leaves out those that the user may not read.
+func (r *ranking) fill(ctx context.Context, keys bulk.Selection) error {
+	cluster, err := bulk.Connect(ctx, r.client)
+	if err != nil {
+		return err
+	}
+	databases, err := cluster.Databases(ctx, keys)
+	if err != nil {
+		return err
+	}
+	for _, database := range databases {
+		for partition := range cluster.Partitions {
+			if err := r.addPartition(ctx, database, partition, keys.Prefix); err != nil {
+				return err
+			}
+		}
+	}
+	return r.countElements(ctx)
+}
+
+// addPartition measures the keys of one partition. A request with keys of several would be a transaction.
+func (r *ranking) addPartition(ctx context.Context, database, partition int, prefix string) error {
+	c := r.client.Database(database)
+	var items []client.Item
+	for item, err := range c.Scan(ctx, prefix, client.ScanOptions{Partition: &partition, KeysOnly: true, Newer: true}) {
+		if err != nil {
+			return err
+		}
+		items = append(items, item)
+		if len(items) < keysPerRequest {
+			continue
+		}
+		if err := r.add(ctx, database, items); err != nil {
+			return err
+		}
+		items = items[:0]
+	}
+	return r.add(ctx, database, items)
+}
+
+// add measures some keys, and keeps those that are among the largest so far.
+func (r *ranking) add(ctx context.Context, database int, items []client.Item) error {
+	if len(items) == 0 {
+		return nil
+	}
+	commands := make([][]string, len(items))
+	for i, item := range items {
+		commands[i] = []string{"MEMORY", "USAGE", item.Key}
+	}
+	replies, err := r.client.Database(database).Commands(ctx, commands...)
+	if err != nil {
+		return fmt.Errorf("measure the keys: %w", err)
+	}
+	for i, item := range items {
+		if replies[i].IsNil() {
+			continue // the key was deleted since the scan
+		}
+		bytes, err := replies[i].Int()
+		if err != nil {
+			return err
+		}
+		key := sizedKey{name: item.Key, Database: database, Type: cmp.Or(item.Type, api.TypeString), Bytes: bytes}
+		key.Key, key.KeyBase64 = api.Text([]byte(item.Key))
+		r.Keys = append(r.Keys, key)
+		r.TotalKeys++
+		r.TotalBytes += bytes
+	}
+	slices.SortFunc(r.Keys, func(a, b sizedKey) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Database, b.Database), cmp.Compare(a.name, b.name))
+	})
+	r.Keys = r.Keys[:min(len(r.Keys), r.limit)]
+	return nil
+}
+
+// countElements asks for the length of each collection in the ranking.
+func (r *ranking) countElements(ctx context.Context) error {
+	for i := range r.Keys {
+		key := &r.Keys[i]
+		command, isCollection := lengthCommands[key.Type]
+		if !isCollection {
+			continue
+		}
+		reply, err := r.client.Database(key.Database).Command(ctx, command, key.name)
+		if api.IsWrongType(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		length, err := reply.Int()
+		if err != nil {
+			return err
+		}
+		key.Elements = &length
+	}
+	return nil
+}
+
+func (r *ranking) print(w io.Writer) error {
+	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
+	fmt.Fprintf(tw, "%s with about %s\n", session.CountOf(r.TotalKeys, "key"), size(float64(r.TotalBytes)))
+	if len(r.Keys) > 0 {
+		fmt.Fprintln(tw, "\nSIZE\tTYPE\tELEMENTS\tDB\tKEY")
+	}
+	for _, key := range r.Keys {
+		elements := "-"
+		if key.Elements != nil {
+			elements = strconv.FormatInt(*key.Elements, 10)
+		}
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\t%s\n", size(float64(key.Bytes)), key.Type, elements, key.Database, keyCell(key.name, false))
+	}
+	return tw.Flush()
+}
