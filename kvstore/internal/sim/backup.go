@@ -27,6 +27,9 @@ func (c *cluster) takeBackups(t *task) {
 func (c *cluster) backUp(t *task, name string) {
 	lsns := make([]uint64, len(c.parts))
 	opened := false
+	if c.trouble.large > 0 {
+		c.holdLarge(t)
+	}
 	mark, err := txn.Between(&sender{task: t, deadline: c.now + c.trouble.timeout}, len(c.parts), name, func() error {
 		for _, part := range c.rng.Perm(len(c.parts)) {
 			t.delay(c.between(0, pick(c.world, time.Millisecond, time.Millisecond, 50*time.Millisecond)))
@@ -47,6 +50,16 @@ func (c *cluster) backUp(t *task, name string) {
 		c.violate(Progress, "without faults, a backup ends with: %v", err)
 	case opened:
 		c.count(brokenPauses)
+	}
+}
+
+// holdLarge waits for the large requests that are running. After a fault it gives up, and the backup goes
+// on without a hold, because the pause alone must keep transactions whole.
+func (c *cluster) holdLarge(t *task) {
+	for deadline := c.now + c.trouble.timeout; c.now < deadline; {
+		if !txn.IsBehindLarge(txn.HoldLarge(&sender{task: t, deadline: deadline}, len(c.parts))) {
+			return
+		}
 	}
 }
 

@@ -3,6 +3,8 @@ package primary
 import (
 	"bytes"
 	"errors"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
 // Settle prepares a read of many keys, such as a scan. Such a reader takes no latches, and sees
@@ -50,6 +52,9 @@ func (p *Partition) awaitTransactions(env *Env, epoch uint64, prefix []byte) err
 	defer barrier.Close()
 	for !barrier.Passed() {
 		if !env.Task.Sleep() {
+			if barrier.BehindLarge() {
+				return txn.ErrBehindLarge
+			}
 			return errLocked(p.id)
 		}
 		if env.Log.Serving() != epoch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -56,6 +57,17 @@ func (r *Replica) Settle(ctx context.Context, prefix []byte) (View, error) {
 		return View{}, err
 	}
 	return View{replica: r, epoch: epoch, clock: clock, prefix: prefix}, nil
+}
+
+// ConfirmedHead returns the position of the last committed entry, after it has checked that this node is
+// still the primary. Unlike [Replica.Settle], it waits for no transaction.
+func (r *Replica) ConfirmedHead(ctx context.Context) (partition.Position, error) {
+	epoch := r.Serving()
+	if epoch == 0 {
+		return partition.Position{}, engine.ErrNotServing
+	}
+	head := r.Head()
+	return head, r.confirmPrimary(ctx, epoch)
 }
 
 // Partition returns the ID of the partition.

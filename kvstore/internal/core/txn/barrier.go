@@ -38,5 +38,12 @@ func (b *Barrier) Passed() bool {
 	return !slices.ContainsFunc(b.intents, func(i *intent) bool { return slices.Contains(b.table.intents, i) })
 }
 
+// BehindLarge reports whether the barrier still waits for the intent of a large request.
+func (b *Barrier) BehindLarge() bool {
+	b.table.mu.Lock()
+	defer b.table.mu.Unlock()
+	return slices.ContainsFunc(b.intents, func(i *intent) bool { return i.Large && slices.Contains(b.table.intents, i) })
+}
+
 // Close removes the barrier from the table, which then no longer calls its wake function.
 func (b *Barrier) Close() { b.table.Leave(&b.waiter) }

@@ -113,11 +113,12 @@ func (c *coordinator) setRequests(requests *command.Group) (err error) {
 // exception: if [Decide] has failed after it has appended its entry, the transaction may still
 // commit.
 func (c *coordinator) transact() error {
-	id, err := c.table.begin(c.cluster)
+	large := c.requests.Large
+	id, err := c.table.begin(c.cluster, large)
 	if err != nil {
 		return err
 	}
-	defer c.table.end(id)
+	defer c.table.end(id, large)
 
 	locks, err := c.lock(id)
 	for err == nil {
@@ -221,14 +222,16 @@ func (c *coordinator) finish(id ID, locks []*Step, writeSets []writeSet, lazy bo
 }
 
 // begin registers a new attempt of a transaction as running, and returns its ID. If a backup has
-// paused the partition, it first waits for the end of the [pause].
-func (t *Table) begin(cluster Cluster) (ID, error) {
+// paused the partition, it first waits for the end of the [pause]. A large request also waits for the end
+// of a [Hold].
+func (t *Table) begin(cluster Cluster, large bool) (ID, error) {
 	for {
-		id, ok := t.tryBegin()
+		id, ok := t.tryBegin(large)
 		if ok {
 			return id, nil
 		}
 		await := newStep(Await, t.partition, id, nil, 0, nil)
+		await.Large = large
 		cluster.Do(await)
 		if await.Err != nil {
 			return id, await.Err
@@ -236,14 +239,20 @@ func (t *Table) begin(cluster Cluster) (ID, error) {
 	}
 }
 
-// tryBegin registers a new attempt of a transaction as running. During a [pause] it returns false,
+// tryBegin registers a new attempt of a transaction as running. If that must wait, it returns false,
 // and an ID that has only the [Home] and the epoch.
-func (t *Table) tryBegin() (id ID, ok bool) {
+func (t *Table) tryBegin(large bool) (id ID, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	id = ID{Home: t.partition, Epoch: t.epoch}
 	if len(t.pauses) > 0 {
 		return id, false
+	}
+	if large && t.holdsLarge() {
+		return id, false
+	}
+	if large {
+		t.runningLarge++
 	}
 	t.seq++
 	id.Seq = t.seq
@@ -253,9 +262,12 @@ func (t *Table) tryBegin() (id ID, ok bool) {
 
 // end records that the coordinator of an attempt has stopped, and will append nothing more. From
 // now on, [Table.Recover] may finish or release the intents that it has left.
-func (t *Table) end(id ID) {
+func (t *Table) end(id ID, large bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.running, id.Seq)
+	if large {
+		t.runningLarge--
+	}
 	t.changed()
 }

@@ -31,18 +31,15 @@ const (
 	windowBytes = 2 << 20
 )
 
-// reasonBehindLarge is the detail "reason" of [ErrBehindLarge].
-const reasonBehindLarge = "behind_large_request"
-
 // ErrBehindLarge ends the wait for a key that a large request has locked. Nothing was executed. The node
 // of the client then repeats the request, and gives it more time than the usual timeout.
 var ErrBehindLarge = api.Errorf(api.CodeUnavailable, "a large request has locked the keys, and this one was not executed: retry").
-	With("reason", reasonBehindLarge)
+	With("reason", api.ReasonBehindLarge)
 
 // IsBehindLarge reports whether err is [ErrBehindLarge], or a copy that has come from another node.
 func IsBehindLarge(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
-	return ok && e.Details["reason"] == reasonBehindLarge
+	return ok && e.Details["reason"] == api.ReasonBehindLarge
 }
 
 var errLostLock = api.Errorf(api.CodeUnavailable, "the large request has lost a lock, and was not executed: retry")

@@ -13,7 +13,8 @@ import (
 // Between calls f between transactions: at a time when each has either been applied in all its
 // partitions, or has written nothing. A backup uses it to read log positions of all partitions that
 // fit together. It pauses all partitions, waits for their running transactions, calls f, and
-// resumes them. A pause ends by itself after two seconds, so f must be quick.
+// resumes them. A pause ends by itself after two seconds, so f must be quick. Between does not wait for
+// large requests, and fails if it meets one: call [HoldLarge] first.
 //
 // name identifies the pause, and must be unique. mark is a hash of the position of each partition's
 // newest [decision]. So two calls return the same mark only if no transaction has written outside
@@ -31,12 +32,16 @@ func Between(cluster Cluster, partitions int, name string, f func() error) (mark
 	var decided []byte
 	for _, s := range resumed {
 		if !s.confirmed {
-			return "", api.Errorf(api.CodeUnavailable, "partition-%d: its transactions did not stay paused: retry", s.Partition)
+			return "", errNotPaused(s.Partition)
 		}
 		decided = appendPosition(decided, s.position)
 	}
 	sum := sha256.Sum256(decided)
 	return hex.EncodeToString(sum[:16]), nil
+}
+
+func errNotPaused(partitionID uint32) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: its transactions did not stay paused: retry", partitionID)
 }
 
 // pauser sends the steps of one pause to all partitions.
@@ -53,8 +58,13 @@ func (p *pauser) pauseAndDrain() error {
 	if _, err := p.send(Pause); err != nil {
 		return err
 	}
-	_, err := p.send(Drain)
-	return err
+	if _, err := p.send(Drain); err != nil {
+		return err
+	}
+	if failed := slices.Index(p.positions, partition.Position{}); failed >= 0 {
+		return errNotPaused(uint32(failed))
+	}
+	return nil
 }
 
 // send executes a step of one kind in all partitions at once. It returns the steps with their
@@ -104,15 +114,15 @@ func (t *Table) pause(name string) {
 
 // drain reports whether a [Drain] for the named [pause] may stop waiting. It may when no coordinator of
 // this home is running, and all partitions have applied its decisions. drain then sets [pause.drained].
-// It also may if the pause no longer exists, for example because it has expired. The later [Resume] then
-// reports that, and [Between] fails.
+// It also may if the pause no longer exists, for example because it has expired. And it does not wait for
+// a large request, because all transactions would wait with it. In both cases, [Between] fails.
 func (t *Table) drain(name string) bool {
 	p := t.pauses[name]
 	if p == nil {
 		return true
 	}
 	p.drained = len(t.running) == 0 && !slices.ContainsFunc(t.decisions, (*decision).unfinished)
-	return p.drained
+	return p.drained || t.hasLarge()
 }
 
 // drainedPause returns the answer to a [Drain]. If the named [pause] is still in force, and all
@@ -125,8 +135,8 @@ func (t *Table) drainedPause(name string) partition.Position {
 	return partition.Position{}
 }
 
-// resume ends the named [pause]. It reports whether the partition has stayed paused from the [Drain]
-// until now, so that no transaction can have begun here in between.
+// resume ends the named [pause], and any [Hold]. It reports whether the partition has stayed paused from
+// the [Drain] until now, so that no transaction can have begun here in between.
 //
 // drained is the answer to that Drain: the number that identifies the pause it saw, its [pause.serial].
 // If that pause has expired since, or was lost in a failover, there is now none with this name, or one
@@ -134,19 +144,22 @@ func (t *Table) drainedPause(name string) partition.Position {
 func (t *Table) resume(name string, drained partition.Position) (lasted bool) {
 	p := t.pauses[name]
 	delete(t.pauses, name)
+	t.heldUntil = 0
 	t.changed()
 	return p != nil && p.serial == drained
 }
 
-// waitsForPause reports whether a step must wait because of a [pause]. An [Await] waits until all
-// pauses have ended. A [Drain] waits for the transactions that began before the pause with its
-// name.
-func (t *Table) waitsForPause(kind Kind, name string) bool {
+// waitsForPause reports whether a step must wait because of a [pause] or a hold. An [Await] waits until
+// its transaction may begin. A [Drain] waits for the transactions that began before the pause with its
+// name, and a [Hold] for large requests.
+func (t *Table) waitsForPause(w *Waiter, kind Kind, name string) bool {
 	switch kind {
 	case Await:
-		return len(t.pauses) > 0
+		return len(t.pauses) > 0 || w.Step.Large && t.holdsLarge()
 	case Drain:
 		return !t.drain(name)
+	case Hold:
+		return !t.hold(w)
 	default:
 		return false
 	}

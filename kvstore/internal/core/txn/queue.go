@@ -25,6 +25,8 @@ type Waiter struct {
 	queued bool
 	// behindLarge is set if the last [Table.Enter] has found a key that a large request has locked.
 	behindLarge bool
+	// until is the value of [Table.ticks] at which a [Hold] stops waiting.
+	until uint64
 }
 
 // BehindLarge reports whether the waiter waits for a key that a large request has locked.
@@ -51,7 +53,7 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	if err := t.check(kind, w.Step); err != nil {
 		return false, err
 	}
-	if t.waitsForPause(kind, owner) {
+	if t.waitsForPause(w, kind, owner) {
 		t.addEventWaiter(w)
 		return false, nil
 	}

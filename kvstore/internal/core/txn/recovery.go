@@ -36,6 +36,9 @@ func (t *Table) Tick() (due bool) {
 		maps.DeleteFunc(t.pauses, func(_ string, p *pause) bool { return p.until <= t.ticks })
 		t.unreserve(func(r reservation) bool { return r.until <= t.ticks })
 	}
+	if t.ticks <= t.heldUntil {
+		t.changed() // a hold or the wait of a [Hold] may have ended
+	}
 	return slices.ContainsFunc(t.intents, t.isOld) ||
 		slices.ContainsFunc(t.decisions, t.isAbandoned) ||
 		t.shouldForget()

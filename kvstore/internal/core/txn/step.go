@@ -14,7 +14,7 @@ type Kind uint8
 // as a client's request on the keys of one partition.
 const noStep Kind = 0
 
-// The kinds of steps. The numbers of those up to [Peek] are sent to other nodes, so they must not
+// The kinds of steps. The numbers of those up to [Hold] are sent to other nodes, so they must not
 // change. These steps are also safe to repeat, for example when an answer is lost.
 const (
 	// Read returns the state of some keys, as soon as no transaction has them locked. It locks
@@ -50,10 +50,14 @@ const (
 	// Peek is like Read, but waits for no lock, and deletes no expired value. Its answer is only a guess:
 	// see [command.Guesses].
 	Peek
+	// Hold keeps a partition from beginning large requests as their [Home], and waits a moment for those
+	// that are running. A backup sends it before Pause: see [HoldLarge].
+	Hold
 
 	// The [Home] sends the next kinds only to itself, and never repeats them: see [Kind.Local].
 
-	// Await waits until the partition is no longer paused, so that a new transaction can begin.
+	// Await waits until the partition is no longer paused, so that a new transaction can begin. For a
+	// large request, it also waits for the end of a [Hold].
 	Await
 	// Evaluate runs the commands of a large request, and appends nothing. Its writes are then staged,
 	// and its Decide only appends the decision.
@@ -73,7 +77,7 @@ func (k Kind) Local() bool { return k >= Await }
 // Waits reports whether a step of this kind may have to wait in a queue, or for the end of other
 // transactions. A slow answer to it is then no sign that its primary has failed.
 func (k Kind) Waits() bool {
-	return k == Lock || k == Reserve || k == Drain || k == Await || k == Decide
+	return k == Lock || k == Reserve || k == Drain || k == Hold || k == Await || k == Decide
 }
 
 // Optional reports whether the sender has another way to go on if a step of this kind fails. For
@@ -149,7 +153,7 @@ type Step struct {
 	pages *command.PageFetch
 	// confirmed is the answer to [Inquire]: the intent may be deleted. It is also the answer to [Resume]:
 	// the partition has stayed paused ever since the [Drain]. And it is the answer to [Stage]: the piece is
-	// stored.
+	// stored. In the answer to [Hold], it says that no large request runs.
 	confirmed bool
 
 	// slots are the numbers in the keys of the intents or decisions that the step writes or deletes:

@@ -62,6 +62,8 @@ type Table struct {
 	seq uint64
 	// running has the Seq of each attempt whose coordinator is still at work.
 	running map[uint64]bool
+	// runningLarge counts those of them that belong to large requests.
+	runningLarge int
 	// decisions are indexed by their slot, the number in the key of the record: see [DecisionSpace].
 	decisions []*decision
 	// lastDecision is the log position of the newest decision, even if that has been deleted since. A
@@ -74,6 +76,8 @@ type Table struct {
 	// pauseCount counts the pauses that have begun in this epoch, which gives each its
 	// [pause.serial].
 	pauseCount uint64
+	// heldUntil is the value of ticks before which no large request begins: see [HoldLarge].
+	heldUntil uint64
 }
 
 // intent is an [Intent] that is in the log, with its position there.
@@ -195,6 +199,8 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 		// intent on keys that it has only read has no [writeSet], and so is confirmed here. But these keys
 		// must stay locked until the commit, or they could change before the transaction takes effect.
 		x.After = t.lastStepLSN // the answer must wait for that commit
+	case Hold:
+		s.confirmed = !t.hasLarge()
 	case Drain:
 		s.position = t.drainedPause(s.owner)
 	case Resume:

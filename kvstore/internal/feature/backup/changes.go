@@ -7,10 +7,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
-// maxPrimaries limits the primaries that contribute to one answer, and so its size.
-const maxPrimaries = 4
+const (
+	// maxPrimaries limits the primaries that contribute to one answer.
+	maxPrimaries = 4
+	// maxAnswerBytes limits the changes in an answer that has those of several primaries. Each of them may
+	// send a large value, and kvctl reads at most 64 MiB of JSON.
+	maxAnswerBytes = limits.MaxEntry
+)
 
 // Changes returns the first changes in some of the ranges.
 func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer api.ChangesAnswer, err error) {
@@ -29,9 +35,7 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 		shares := byPrimary(s.core.Cluster.Map(), req.Logs)
 		for some := range slices.Chunk(shares, maxPrimaries) {
 			answers, err := s.readShares(ctx, bulkLogs, some)
-			for _, a := range answers {
-				answer.Logs = append(answer.Logs, a.Logs...)
-			}
+			answer.Logs = logsThatFit(answers)
 			if len(answer.Logs) > 0 && !req.Pieces {
 				return withoutPieces(answer)
 			}
@@ -45,6 +49,20 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 		retries.Again(&peer.NotExecuted{Cause: reason})
 	}
 	return answer, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
+}
+
+// logsThatFit returns the logs of the first reading, and of the others for which an answer has room. The
+// client asks again for the rest.
+func logsThatFit(readings []reading) (logs []api.LogChanges) {
+	total := 0
+	for _, r := range readings {
+		size := r.size()
+		if total == 0 || total+size <= maxAnswerBytes {
+			logs = append(logs, r.Logs...)
+			total += size
+		}
+	}
+	return logs
 }
 
 // withoutPieces returns the answer for a client that knows only strings. Pages alone are no loss to

@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
 
@@ -33,10 +34,18 @@ func New(c *core.Core) *Service {
 	return &Service{core: c, pacer: newPacer()}
 }
 
-// cutTimeout is how long a request waits for a cut.
-const cutTimeout = 5 * time.Second
+const (
+	// cutTimeout is how long a request waits for a cut.
+	cutTimeout = 5 * time.Second
+	// largeTimeout is how long it waits for large requests. That ends earlier, so that the client learns
+	// the reason, and asks again.
+	largeTimeout = 3 * time.Second
+)
 
 var errNoMap = api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+
+var errLargeRuns = api.Errorf(api.CodeUnavailable, "no cut between transactions was taken, because a large request is running: retry at once").
+	With("reason", api.ReasonBehindLarge)
 
 func errNoPrimary(m *clusterkit.Map, partition int) error {
 	return fmt.Errorf("%s has no primary that serves", m.Partitions[partition].ID)
@@ -54,6 +63,7 @@ func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 	if m.Protocol < protocol.Transactions {
 		return c, s.confirmOldProtocol(ctx)
 	}
+	began := time.Now()
 	route := s.core.Engine.Route(ctx, 0)
 	for route.Next() {
 		if route.Replica != nil {
@@ -63,6 +73,9 @@ func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 		}
 		if err == nil {
 			return c, nil
+		}
+		if txn.IsBehindLarge(err) && time.Since(began) >= largeTimeout {
+			return api.Cut{}, errLargeRuns
 		}
 		route.Again(&peer.NotExecuted{Cause: err})
 	}

@@ -3,6 +3,7 @@ package backup
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -121,5 +122,20 @@ func TestBadRangesAreRefused(t *testing.T) {
 		if err := checkRanges(ranges, 2); !errors.Is(err, api.ErrBadRequest) {
 			t.Errorf("%v: %v", ranges, err)
 		}
+	}
+}
+
+func TestAnAnswerTakesOnlyOneOfSeveralLargestValues(t *testing.T) {
+	value := make([]byte, api.MaxValueBytes)
+	var readings []reading
+	for partition, size := range []int{1, len(value), len(value), 1} {
+		readings = append(readings, reading{Logs: []api.LogChanges{{Partition: partition, Changes: []api.Change{{Value: value[:size]}}}}})
+	}
+	var partitions []int
+	for _, log := range logsThatFit(readings) {
+		partitions = append(partitions, log.Partition)
+	}
+	if want := []int{0, 1, 3}; !slices.Equal(partitions, want) {
+		t.Errorf("the answer has the partitions %v, want %v", partitions, want)
 	}
 }

@@ -18,7 +18,8 @@ import (
 // This file reads the logs of the partitions that this node leads.
 
 const (
-	// maxReadBytes is the size at which a primary stops adding log entries to its answer.
+	// maxReadBytes is the size at which a primary stops adding log entries to its answer. The last one may
+	// have a large value.
 	maxReadBytes = 1 << 20
 	// changeOverhead is about the size of a change in an answer, beyond key and value.
 	changeOverhead = 128
@@ -29,6 +30,19 @@ type reading struct {
 	Logs []api.LogChanges
 	// Protocol is that of the node's map, after it has read the logs.
 	Protocol int
+}
+
+// size returns about how many bytes the changes take. In JSON, they take up to twice as many.
+func (r reading) size() (size int) {
+	for _, log := range r.Logs {
+		for _, c := range log.Changes {
+			size += len(c.Key) + len(c.Value) + changeOverhead
+			if c.Piece != nil {
+				size += len(c.Piece.Data)
+			}
+		}
+	}
+	return size
 }
 
 // readLocal reads the logs of this node. It leaves out the partitions that the node does not serve,
@@ -58,14 +72,11 @@ func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading
 	return reading{Logs: logs, Protocol: s.core.Cluster.Map().Protocol}, nil
 }
 
-// logEnd returns the position that a snapshot would have, or zero if the replica is not the primary.
+// logEnd returns the position of the last committed entry, or zero if the replica is not the primary. It
+// waits for no transaction: during a pause none is half done, and before a scan any position will do.
 func logEnd(ctx context.Context, r *replica.Replica) api.LogPosition {
-	view, err := r.Settle(ctx, nil)
+	at, err := r.ConfirmedHead(ctx)
 	if err != nil {
-		return api.LogPosition{}
-	}
-	at := r.Head()
-	if err := view.Confirm(ctx); err != nil {
 		return api.LogPosition{}
 	}
 	return api.LogPosition(at)

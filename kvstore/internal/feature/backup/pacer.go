@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
 // After a cut, transactions run restFactor times as long as it took, within these bounds.
@@ -49,6 +50,9 @@ func (p *pacer) do(ctx context.Context, take func() (api.Cut, error)) (api.Cut, 
 	}
 	begun := time.Now()
 	c, err := take()
+	if txn.IsBehindLarge(err) {
+		return c, err // nothing was paused, and a rest would let the next large request begin
+	}
 	rest := min(max(minRest, restFactor*time.Since(begun)), maxRest)
 	p.next = time.Now().Add(rest)
 	if err == nil {

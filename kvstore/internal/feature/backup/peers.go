@@ -11,13 +11,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 const (
 	// readTimeout is how long a node waits for the logs of one primary.
 	readTimeout = 1500 * time.Millisecond
-	// maxBody is more than any question or answer between nodes takes.
-	maxBody = 32 << 20
+	// maxBody is more than any question or answer between nodes takes. The largest is a [reading] that
+	// ends with the largest log entry.
+	maxBody = limits.MaxEntry + 8<<20
 )
 
 // cutEndpoint asks the primary of the first partition for a cut. The question is always true. The
@@ -81,14 +84,21 @@ func (s *Service) serveLogs(ctx context.Context, ranges []api.LogRange) (reading
 	return s.readLocal(ctx, ranges)
 }
 
-// refuse answers every error with the status 503.
+// refuse answers with the status 423 for [txn.ErrBehindLarge], and with 503 for every other error.
 func refuse(w http.ResponseWriter, err error) {
-	http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	status := http.StatusServiceUnavailable
+	if txn.IsBehindLarge(err) {
+		status = http.StatusLocked
+	}
+	http.Error(w, err.Error(), status)
 }
 
 // remoteCut asks another node for a cut.
 func (s *Service) remoteCut(ctx context.Context, primary *clusterkit.Node) (api.Cut, error) {
 	cut, err := cutEndpoint.Call(ctx, s.core.Engine.Peers(), primary.IP, true)
+	if peer.StatusOf(err) == http.StatusLocked {
+		return cut, txn.ErrBehindLarge
+	}
 	return cut, nameNode(primary, err)
 }
 
