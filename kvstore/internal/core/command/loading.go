@@ -11,7 +11,7 @@ import (
 )
 
 // The internal commands with which a restore or an import handles collections. Each takes a key, and
-// one argument in JSON. Package load implements them.
+// one more argument. Package load implements them.
 const (
 	// Load writes a collection, or a part of a large one: see [load.Write].
 	Load = "collection.load"
@@ -62,7 +62,10 @@ func (k loadKey) Describe() (result api.Result, data []byte) {
 }
 
 func (k loadKey) Marker(generation uint64) ([]byte, error) {
-	if len(k.tx.request.Commands) > 1 || k.tx.remote != nil {
+	// Only its own partition can read a marker. A large request is a transaction, but with a single
+	// command it runs there.
+	inTransaction := k.tx.remote != nil && !k.tx.request.Large
+	if len(k.tx.request.Commands) > 1 || inTransaction {
 		return nil, refuse("parts: one with a step must be the only one")
 	}
 	return k.tx.readPage(k.head, pagekey.Marker(k.head, generation), collection.PageID{}, nil)

@@ -1,13 +1,17 @@
 package backup
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/load"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -15,6 +19,10 @@ import (
 
 // This file serves the routes that write and compare collections. They only translate, to the
 // commands [command.Load] and [command.Digest].
+
+// maxLoadItems limits the words and the other fields in a body. One entry of a stream may have as many words
+// as a request has arguments.
+const maxLoadItems = limits.MaxItems + 8*api.MaxLoadParts
 
 func (s *Service) postLoad(w http.ResponseWriter, r *http.Request) {
 	rest.Respond(w, struct{}{}, s.load(w, r))
@@ -31,10 +39,18 @@ func (s *Service) load(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := message.Request{ID: access.From(r.Context()).Scope(id)}
 	for _, part := range body.Parts {
-		request.Commands = append(request.Commands, commandOf(command.Load, part.Key, part))
+		request.Commands = append(request.Commands, s.loadCommand(part))
 	}
 	_, err = s.execute(r, request)
 	return err
+}
+
+// loadCommand returns the command that writes a part, in a form that every primary of the cluster reads.
+func (s *Service) loadCommand(part api.LoadPart) message.Args {
+	if m := s.core.Cluster.Map(); m == nil || m.Protocol < protocol.LargeRequests {
+		return commandOf(command.Load, part.Key, part)
+	}
+	return message.Args{[]byte(command.Load), part.Key, load.Argument(part)}
 }
 
 func (s *Service) postDigests(w http.ResponseWriter, r *http.Request) {
@@ -68,6 +84,10 @@ func readJSON(w http.ResponseWriter, r *http.Request, body any) error {
 	text, err := rest.ReadBody(w, r, api.MaxLoadJSON)
 	if err != nil {
 		return err
+	}
+	// An empty word takes three bytes here, and 24 when it is decoded. Base64 has no commas.
+	if bytes.Count(text, []byte(",")) > maxLoadItems {
+		return api.Errorf(api.CodeTooLarge, "body: it has more than %d words: split the request", limits.MaxItems)
 	}
 	if err := api.Unmarshal(text, body); err != nil {
 		return api.Errorf(api.CodeBadRequest, "body: %v", err)

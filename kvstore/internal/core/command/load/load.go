@@ -16,7 +16,6 @@ package load
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
@@ -59,7 +58,7 @@ type Key interface {
 var errNotStaged = api.Errorf(api.CodeConflict,
 	"generation: nothing is staged in it, or it has waited more than %d minutes: write the collection again from its beginning", protectedFor/60/1000)
 
-// Write adds one part of an imported collection to the key. argument is an [api.LoadPart] in JSON.
+// Write adds one part of an imported collection to the key. argument is the result of [Argument].
 // The part is either the whole collection, or one step of staging it: see the package comment.
 func Write(key Key, argument []byte) error {
 	part, kind, err := parsePart(argument)
@@ -90,7 +89,8 @@ func Write(key Key, argument []byte) error {
 }
 
 func parsePart(argument []byte) (part api.LoadPart, kind valuetype.Type, err error) {
-	if err := json.Unmarshal(argument, &part); err != nil {
+	part, err = decodeArgument(argument)
+	if err != nil {
 		return part, kind, arg.Refuse("parts: %v", err)
 	}
 	kind, _ = valuetype.Parse(part.Type)

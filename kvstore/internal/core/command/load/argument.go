@@ -1,0 +1,52 @@
+package load
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Argument returns the argument of [Write] for a part:
+//
+//	argument = the part in JSON, without its elements | newline | number of elements | element ...
+//	element  = number of words | word ...
+//
+// The elements are not in the JSON, because base64 would make them a third larger. A node with little
+// memory could then not restore the largest element that it accepts from a client.
+//
+// A primary of release 0.3.0 reads only the whole part in JSON. Write accepts that too.
+func Argument(part api.LoadPart) []byte {
+	elements := part.Elements
+	part.Elements = nil
+	b, _ := api.Marshal(part) // plain data can always be encoded
+	b = append(b, '\n')
+	b = binary.AppendUvarint(b, uint64(len(elements)))
+	for _, words := range elements {
+		b = binary.AppendUvarint(b, uint64(len(words)))
+		for _, word := range words {
+			b = message.AppendBytes(b, word)
+		}
+	}
+	return b
+}
+
+// decodeArgument is the inverse of [Argument]. The elements point into the argument.
+func decodeArgument(argument []byte) (part api.LoadPart, err error) {
+	text, elements, found := bytes.Cut(argument, []byte("\n"))
+	if err := json.Unmarshal(text, &part); err != nil || !found {
+		return part, err
+	}
+	d := message.NewDecoder(elements)
+	part.Elements = make([][][]byte, d.Count())
+	for i := range part.Elements {
+		words := make([][]byte, d.Count())
+		for k := range words {
+			words[k] = d.Bytes()
+		}
+		part.Elements[i] = words
+	}
+	return part, d.End()
+}
