@@ -20,6 +20,8 @@ type Cluster struct {
 	HasDatabases bool
 	// HasCollections is false if the cluster's protocol has only strings.
 	HasCollections bool
+	// HasLargeValues is false if it has only small ones: see [Record.HasLargeValue].
+	HasLargeValues bool
 
 	client *client.Client
 	// The cluster's clock showed remote when this machine's clock showed local.
@@ -39,6 +41,7 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 	return &Cluster{
 		UUID: status.ClusterUUID, Partitions: status.PartitionCount, HasDatabases: status.Protocol >= protocol.Databases,
 		HasCollections: status.Protocol >= protocol.Collections,
+		HasLargeValues: status.Protocol >= protocol.LargeRequests,
 		client:         c.Database(0), remote: cmp.Or(status.Time, now), local: now,
 	}, nil
 }

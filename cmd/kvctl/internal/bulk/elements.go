@@ -18,6 +18,13 @@ import (
 // This file has the elements of a part in JSON. If one of them is not text, all their strings are
 // base64, except for scores and IDs.
 
+// MaxRowWords limits the words in the elements of one row. A word may take two bytes in the row, and takes
+// about fifty in memory.
+const MaxRowWords = 1 << 22
+
+// ErrManyWords is returned for a row with more than [MaxRowWords].
+var ErrManyWords = fmt.Errorf("the row has more than %d elements, fields and values: spread them over several rows, each with its offset", MaxRowWords)
+
 // elementExamples show the form of each type.
 var elementExamples = map[valuetype.Type]string{
 	valuetype.Hash:      `{"name":"Ann"}`,
@@ -129,6 +136,9 @@ func DecodeElements(kind valuetype.Type, text []byte, inBase64 bool) (elements [
 	} else {
 		d.enclosed('{', '}', func() { elements = append(elements, d.member(kind)) })
 	}
+	if errors.Is(d.err, ErrManyWords) {
+		return nil, d.err
+	}
 	if d.err != nil {
 		return nil, fmt.Errorf("%w: write those of a %s like %s", d.err, kind, elementExamples[kind])
 	}
@@ -139,7 +149,9 @@ func DecodeElements(kind valuetype.Type, text []byte, inBase64 bool) (elements [
 type elementDecoder struct {
 	in       *jsontext.Decoder
 	inBase64 bool
-	err      error
+	// count is the number of words so far.
+	count int
+	err   error
 }
 
 func newElementDecoder(text []byte, inBase64 bool) *elementDecoder {
@@ -201,10 +213,13 @@ func (d *elementDecoder) text() (text []byte) {
 	if d.err != nil {
 		return nil
 	}
+	d.count++
 	value, err := d.in.ReadValue()
 	switch {
 	case err != nil:
 		d.err = err
+	case d.count > MaxRowWords:
+		d.err = ErrManyWords
 	case value.Kind() == 'n':
 		d.err = errors.New("an element is null")
 	case value.Kind() == '"':

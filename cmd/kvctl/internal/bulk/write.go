@@ -22,7 +22,7 @@ const (
 	windowBytes = 4 << 20
 	// batchBytes keeps a batch within api.MaxLoadParts. A larger record is sent alone.
 	batchBytes = 128 << 10
-	// inFlightBytes allows 24 batches at a time, or two of the largest values.
+	// inFlightBytes allows 24 batches at a time. A value of this size or more is in flight alone.
 	inFlightBytes = 3 << 20
 )
 
@@ -159,8 +159,11 @@ func (w *writer) write(ctx context.Context, records []Record) (err error) {
 	// A program that embeds the store may have chosen another hash. The keys of a batch are then
 	// not in one partition, which a cluster with a node of release 0.1.0 refuses. And the pages of
 	// collections may take much more room than their elements.
-	tooLarge := records[0].Part != nil && errors.Is(err, api.ErrTooLarge)
+	tooLarge := errors.Is(err, api.ErrTooLarge)
 	if tooLarge && len(records) == 1 {
+		if records[0].Part == nil {
+			return fmt.Errorf("key %v: %w", records[0], err)
+		}
 		s := stager{writer: w}
 		return s.add(ctx, records[0])
 	}

@@ -3,7 +3,9 @@ package session
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -13,6 +15,9 @@ import (
 // shouldRetry decides on the failed requests of all commands. It says why kvctl waits, and
 // ends the retries after --timeout, however long the command itself may take.
 func (k *Session) shouldRetry(r client.Retry) bool {
+	if e, ok := errors.AsType[*api.Error](r.Cause); ok && e.Details["reason"] == api.ReasonBehindLarge {
+		k.behindLarge.Add(1)
+	}
 	if r.Stalled >= k.Timeout || WrongToken(r) {
 		return false
 	}
@@ -20,6 +25,25 @@ func (k *Session) shouldRetry(r client.Retry) bool {
 		k.Notices.Printf("still waiting, for up to %v, for the cluster at %s: %v", k.Timeout, strings.Join(k.Endpoints, ", "), r.Cause)
 	}
 	return true
+}
+
+// largePatience is how long [Session.OutlastLarge] waits. A large request commits within a minute, and
+// then applies its writes.
+const largePatience = 2 * time.Minute
+
+// OutlastLarge calls do again if its --timeout has ended while it waited for the large request of another
+// client. The cluster is healthy then, and a long command should not lose its work.
+func (k *Session) OutlastLarge(ctx context.Context, do func() error) error {
+	began := time.Now()
+	for {
+		before := k.behindLarge.Load()
+		err := do()
+		hasWaited := errors.Is(err, api.ErrUnavailable) && k.behindLarge.Load() > before
+		if !hasWaited || ctx.Err() != nil || time.Since(began) >= largePatience {
+			return err
+		}
+		k.Notices.Printf("still waiting, for up to %v, for the large request of another client", largePatience)
+	}
 }
 
 // WrongToken reports whether the only nodes that have answered belong to another cluster than

@@ -16,6 +16,7 @@ package session
 import (
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,6 +46,9 @@ type Session struct {
 	Endpoints []string
 	Timeout   time.Duration
 	Database  DatabaseFlag
+
+	// behindLarge counts the attempts that have failed with [api.ReasonBehindLarge].
+	behindLarge atomic.Int64
 }
 
 // New returns a session whose flags are not parsed yet.

@@ -23,12 +23,13 @@ func (k *kvctl) withCluster(ctx context.Context, do func(backup.Cluster) error) 
 		if err != nil {
 			return err
 		}
-		return do(backup.Cluster{Client: c, Authority: authority, Call: func(ctx context.Context, method, path string, body, answer any) error {
+		call := func(ctx context.Context, method, path string, body, answer any) error {
 			return k.InTime(ctx, func(ctx context.Context) error {
 				_, err := a.Call(ctx, method, path, body, answer)
 				return err
 			})
-		}})
+		}
+		return do(backup.Cluster{Client: c, Authority: authority, Call: call, OutlastLarge: k.OutlastLarge})
 	})
 }
 

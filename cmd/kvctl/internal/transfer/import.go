@@ -20,8 +20,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// importMemory makes the garbage collector work harder when large values pass through.
-const importMemory = 56 << 20
+// These limits make the garbage collector work harder when large values pass through. The higher one
+// applies from the first value above a megabyte: the buffer of its row stays, and under the lower limit
+// the collector might never rest.
+const (
+	importMemory      = 56 << 20
+	largeImportMemory = 256 << 20
+)
 
 // urlStart also matches a mistyped URL, whose password must not be printed as a file name.
 var urlStart = regexp.MustCompile(`(?i)^([a-z][a-z0-9+]+:/|rediss?(:|//))`)
@@ -85,6 +90,8 @@ type importer struct {
 	rows, skipped, repeated, altered int
 	// toWrite is the number of rows, in which all those of one collection count once.
 	toWrite int
+	// firstLarge names the first record with [bulk.Record.HasLargeValue], if there is one.
+	firstLarge string
 }
 
 func (im *importer) run(ctx context.Context, source string) error {
@@ -94,9 +101,8 @@ func (im *importer) run(ctx context.Context, source string) error {
 	}
 	defer c.Close()
 	defer im.spool.Close()
-	if im.Getenv("GOMEMLIMIT") == "" {
-		defer debug.SetMemoryLimit(debug.SetMemoryLimit(importMemory))
-	}
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // -1 only reads the limit
+	im.limitMemory(importMemory)
 	im.interrupted = ctx.Err
 	im.connect = sync.OnceValues(func() (*bulk.Cluster, error) { return im.connectBulk(ctx, c) })
 
@@ -121,6 +127,13 @@ func (im *importer) run(ctx context.Context, source string) error {
 	return nil
 }
 
+// limitMemory sets the limit of the garbage collector, unless the user has chosen one.
+func (im *importer) limitMemory(bytes int64) {
+	if im.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(bytes)
+	}
+}
+
 // prepare fills the spool, and makes all checks that precede the first write.
 func (im *importer) prepare(ctx context.Context, source string) (*bulk.Cluster, error) {
 	read := im.readFile
@@ -138,6 +151,9 @@ func (im *importer) prepare(ctx context.Context, source string) (*bulk.Cluster, 
 	cluster, err := im.connect()
 	if err == nil && im.spool.HasCollections() && !cluster.HasCollections {
 		err = errors.New("the input has hashes, lists, sets, sorted sets or streams, and the cluster has only strings: upgrade all nodes first")
+	}
+	if err == nil && im.firstLarge != "" && !cluster.HasLargeValues {
+		err = fmt.Errorf("key %s: %w", im.firstLarge, bulk.ErrBeforeLarge)
 	}
 	if err != nil || im.dryRun {
 		return cluster, err
@@ -246,6 +262,10 @@ func (im *importer) Add(r bulk.Record) error {
 	case r.Database >= api.Databases:
 		im.Skip(r, fmt.Sprintf("the cluster has no database %d: end the URL with /%[1]d, and choose another with --db", r.Database))
 		return nil
+	}
+	if im.firstLarge == "" && r.HasLargeValue() {
+		im.firstLarge = r.String()
+		im.limitMemory(largeImportMemory)
 	}
 	im.rows++
 	im.report.advance()

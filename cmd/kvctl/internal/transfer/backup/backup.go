@@ -29,7 +29,10 @@ const (
 	formatWithCollections = 3
 	// formatWithDamage replaces all three if the backup lacks damaged keys, which releases would not report.
 	formatWithDamage = 4
-	manifestName     = "manifest.json"
+	// formatWithLargeValues replaces all four if a file has [File.LargeValues]. Releases would begin to restore
+	// the backup, and fail at the first such value.
+	formatWithLargeValues = 5
+	manifestName          = "manifest.json"
 	// maxManifestBytes is enough for the files of many days of changes.
 	maxManifestBytes = 64 << 20
 	// MinRate is the minimum of bytes per second. With less, the nodes would end a snapshot
@@ -100,6 +103,8 @@ type Cluster struct {
 	// Call sends a request to the cluster's API, and repeats it until a node answers. It encodes
 	// body and decodes into answer, unless they are nil.
 	Call func(ctx context.Context, method, path string, body, answer any) error
+	// OutlastLarge calls do, and repeats it if it fails because a large request of another client takes long.
+	OutlastLarge func(ctx context.Context, do func() error) error
 	// Authority is the fingerprint of the cluster's authority, or "" without TLS.
 	Authority string
 }
@@ -146,8 +151,8 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 	if err := json.NewDecoder(setting.Decode(bytes.NewReader(text))).Decode(&m); err != nil {
 		return m, fmt.Errorf("%s in %s is damaged: %w", manifestName, from, err)
 	}
-	if m.Format < format || m.Format > formatWithDamage {
-		return m, fmt.Errorf("%s has format %d, and this program reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithDamage)
+	if m.Format < format || m.Format > formatWithLargeValues {
+		return m, fmt.Errorf("%s has format %d, and this program reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithLargeValues)
 	}
 	if m.Partitions < 1 || len(m.Files) > m.Partitions {
 		return m, fmt.Errorf("%s in %s is damaged: it has %d files for %d partitions", manifestName, from, len(m.Files), m.Partitions)

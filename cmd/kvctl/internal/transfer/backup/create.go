@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"time"
@@ -29,6 +30,13 @@ type Options struct {
 	// Warn receives the reason why a partition is copied again, and what is left to the operator.
 	Warn func(message string)
 }
+
+const (
+	// minBurst is how many bytes pass at once at any rate: one page of a scan.
+	minBurst = api.MaxScanBytes
+	// maxRestSeconds is how long such a page takes at [MinRate].
+	maxRestSeconds = minBurst / MinRate
+)
 
 // run is one call of [Create] or [TakeCopy].
 type run struct {
@@ -100,7 +108,7 @@ func newRun(c Cluster, source *bulk.Cluster, to Place, o Options) *run {
 		copying: -1, copies: make([]int, source.Partitions),
 	}
 	if o.BytesPerSecond > 0 {
-		r.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), int(max(o.BytesPerSecond, api.MaxKeyBytes+api.MaxValueBytes)))
+		r.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), int(max(o.BytesPerSecond, minBurst)))
 	}
 	r.reset()
 	return r
@@ -182,7 +190,7 @@ func (r *run) takeCut(ctx context.Context) (cut api.Cut, err error) {
 	if r.SplitTransactions {
 		return cut, nil
 	}
-	err = r.cluster.Call(ctx, http.MethodGet, api.PathCut, nil, &cut)
+	err = r.cluster.OutlastLarge(ctx, func() error { return r.cluster.Call(ctx, http.MethodGet, api.PathCut, nil, &cut) })
 	switch {
 	case errors.Is(err, api.ErrUnavailable) && ctx.Err() == nil:
 		return cut, fmt.Errorf("%w: %w", errNoCut, err)
@@ -260,22 +268,52 @@ func (r *run) writeAndKeepUp(ctx context.Context, p int, tick <-chan time.Time) 
 // writePartition writes a snapshot of a partition to a new file. It uses only fields that never change.
 func (r *run) writePartition(ctx context.Context, source *bulk.Cluster, partition int) (f File, err error) {
 	for range bulk.SnapshotAttempts {
-		f, err = writeLines(ctx, r.to, partitionName(partition), source.Now(), func(yield func(bulk.JSON, error) bool) {
-			for record, err := range source.Snapshot(ctx, partition, r.keys) {
-				if err == nil {
-					r.advance()
-					err = r.limit.WaitN(ctx, min(record.Bytes(), r.limit.Burst()))
-				}
-				if !yield(record.JSON(), err) {
-					return
-				}
-			}
+		err = r.cluster.OutlastLarge(ctx, func() error {
+			f, err = writeLines(ctx, r.to, partitionName(partition), source.Now(), r.snapshotLines(ctx, source, partition))
+			return err
 		})
 		if !errors.Is(err, api.ErrSnapshotGone) {
 			return f, err
 		}
 	}
 	return f, fmt.Errorf("partition %d was read %d times, and each time its snapshot ended too early: nodes restart, partitions move, or a disk is nearly full; repeat the command later, or allow a higher rate: %w", partition, bulk.SnapshotAttempts, err)
+}
+
+// snapshotLines returns the lines of a new snapshot of a partition, at the rate of the run.
+//
+// A node ends a snapshot that is not read for some time. So the run waits at most [maxRestSeconds] for one
+// large value, and for the rest of its bytes after the last line.
+func (r *run) snapshotLines(ctx context.Context, source *bulk.Cluster, partition int) iter.Seq2[bulk.JSON, error] {
+	return func(yield func(bulk.JSON, error) bool) {
+		var postponed int64
+		for record, err := range source.Snapshot(ctx, partition, r.keys) {
+			if err == nil {
+				r.advance()
+				bytes := int64(record.Bytes())
+				if bytes/maxRestSeconds > r.BytesPerSecond {
+					postponed += bytes - maxRestSeconds*r.BytesPerSecond
+					bytes = maxRestSeconds * r.BytesPerSecond
+				}
+				err = r.throttle(ctx, bytes)
+			}
+			if !yield(record.JSON(), err) {
+				return
+			}
+		}
+		if err := r.throttle(ctx, postponed); err != nil {
+			yield(bulk.JSON{}, err)
+		}
+	}
+}
+
+// throttle waits until the rate allows some more bytes, which may be several bursts.
+func (r *run) throttle(ctx context.Context, bytes int64) error {
+	for left := bytes; left > 0; left -= minBurst {
+		if err := r.limit.WaitN(ctx, int(min(left, minBurst))); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // reachCut takes a cut, and reads the changes up to it. It sets AtCut unless a log lacks some.

@@ -181,7 +181,7 @@ func (m *model) cluster() Cluster {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	return Cluster{Client: c, Call: m.call}
+	return Cluster{Client: c, Call: m.call, OutlastLarge: func(_ context.Context, do func() error) error { return do() }}
 }
 
 // backup runs Create for at most the given time, and returns its warnings.

@@ -32,24 +32,31 @@ type File struct {
 	// Collections is set if some keys are collections. Pieces is set while some are not assembled.
 	Collections bool `json:"collections,omitempty"`
 	Pieces      bool `json:"pieces,omitempty"`
+	// LargeValues is set if some strings or elements need protocol 4: see [bulk.Record.HasLargeValue].
+	LargeValues bool `json:"large_values,omitempty"`
 	// Damage is what the file lacks.
 	Damage Damage `json:"damage,omitzero"`
 }
 
 // count adds a line to the description.
-func (f *File) count(r bulk.Record) {
+func (f *File) count(line fileLine) {
+	r := line.Record()
 	if r.BeginsKey() {
 		f.Keys++
 	}
 	f.Databases = f.Databases || r.Database != 0
 	f.Collections = f.Collections || r.Part != nil || r.Piece != nil
 	f.Pieces = f.Pieces || r.Piece != nil
+	f.LargeValues = f.LargeValues || line.HasLargeValue()
 }
 
 func hasCollections(f File) bool { return f.Collections }
 
 // fileLine is a line of a file: a [bulk.JSON] or a [change].
-type fileLine interface{ Record() bulk.Record }
+type fileLine interface {
+	Record() bulk.Record
+	HasLargeValue() bool
+}
 
 const fileEnding = ".ndjson.zst"
 
@@ -78,7 +85,7 @@ func writeLines[Line fileLine](ctx context.Context, to Place, stem string, now t
 			if err := encoder.Encode(line); err != nil {
 				return err
 			}
-			f.count(line.Record())
+			f.count(line)
 		}
 		return nil
 	})

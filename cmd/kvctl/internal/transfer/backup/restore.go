@@ -68,6 +68,9 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 
 // checkTarget returns an error if the cluster cannot take the backup.
 func checkTarget(ctx context.Context, cluster *bulk.Cluster, m Manifest, o RestoreOptions) error {
+	if m.Format >= formatWithLargeValues && !cluster.HasLargeValues {
+		return fmt.Errorf("the backup has large values, and %w", bulk.ErrBeforeLarge)
+	}
 	if m.Format >= formatWithCollections && !cluster.HasCollections {
 		return errors.New("the backup has hashes, lists, sets, sorted sets or streams, and the cluster has only strings: upgrade all nodes first")
 	}

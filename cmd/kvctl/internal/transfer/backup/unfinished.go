@@ -99,6 +99,8 @@ func (r *run) write(ctx context.Context, m Manifest) error {
 // formatOf returns the lowest format that a manifest of the run can have, so that the most releases read it.
 func (r *run) formatOf(m Manifest) int {
 	switch {
+	case slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.LargeValues }):
+		return formatWithLargeValues
 	case r.manifest.Damage().Count > 0:
 		return formatWithDamage
 	case slices.ContainsFunc(r.manifest.Files, hasCollections), m.Unfinished != nil && slices.ContainsFunc(m.Unfinished.Changes, hasCollections):

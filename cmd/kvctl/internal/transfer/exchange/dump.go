@@ -54,6 +54,9 @@ func (raw *rawRow) toExportedForm(l layout) error {
 	}
 	r[elementsText] = value
 	if kind != valuetype.List && kind != valuetype.Set && jsonContainer(value) == '[' {
+		if bytes.Count(value, []byte(",")) > bulk.MaxRowWords {
+			return bulk.ErrManyWords
+		}
 		r[elementsText] = pairsAsObject(value)
 	}
 	return nil

@@ -35,6 +35,8 @@ func (r *reader) readObject(d jsonDecoder) error {
 			hasFound = true
 		case f == ignored && name == "version":
 			hasVersion = true
+		case len(raw.extras) == maxCells:
+			bad = fmt.Errorf("the object has more than %d fields: put each key into its own object", maxCells)
 		case f == ignored && r.extraNamed(name) != ignored:
 			raw.extras = append(raw.extras, extra{name: name, field: r.extraNamed(name), value: value})
 		case f == ignored:

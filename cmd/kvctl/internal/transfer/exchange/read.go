@@ -21,7 +21,7 @@ import (
 
 const (
 	// maxRowBytes has room for the largest key and value, even if JSON escapes each byte with six.
-	maxRowBytes = 7 << 20
+	maxRowBytes = 6*api.MaxValueBytes + 1<<20
 	// maxBadRows is the number of bad rows after which reading stops.
 	maxBadRows = 10
 	// maxIgnoredNames is the number of columns that are named as not imported.

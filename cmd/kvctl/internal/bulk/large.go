@@ -1,0 +1,48 @@
+package bulk
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+)
+
+// These are the largest string and the largest element before [protocol.LargeRequests]. They are also the
+// largest that the kvctl of release 0.3.0 can write.
+const (
+	maxSmallValue   = 1<<20 - 1
+	maxSmallElement = 1_000_000
+)
+
+// ErrBeforeLarge says why a cluster without [Cluster.HasLargeValues] cannot take a large value.
+var ErrBeforeLarge = fmt.Errorf("the cluster stores a value above %d bytes or an element above %d only when it uses protocol %d: upgrade all nodes first",
+	maxSmallValue, maxSmallElement, protocol.LargeRequests)
+
+// HasLargeValue reports whether the record has a string or an element that only a cluster with
+// [Cluster.HasLargeValues] can store.
+func (r Record) HasLargeValue() bool {
+	if r.Part == nil {
+		return len(r.Value) > maxSmallValue
+	}
+	return slices.ContainsFunc(r.Part.Elements, func(e collection.Element) bool {
+		return contentBytes(r.Part.Type, e) > maxSmallElement
+	})
+}
+
+// HasLargeValue is [Record.HasLargeValue] for the result of [Record.JSON]. It is false for a line that was
+// read from a file.
+func (j JSON) HasLargeValue() bool { return j.hasLargeValue }
+
+// contentBytes returns the size of an element without its score or its ID, which its limit does not count.
+func contentBytes(kind valuetype.Type, e collection.Element) int {
+	switch kind {
+	case valuetype.SortedSet:
+		return len(e[0])
+	case valuetype.Stream:
+		return collection.ElementBytes(e[1:])
+	default:
+		return collection.ElementBytes(e)
+	}
+}
