@@ -77,11 +77,11 @@ func TestImportAndExport(t *testing.T) {
 		expect(session.ExitOK, "\"lock/job\"\n0 keys exported", "", "export", "--prefix", "lock/")
 		expect(session.ExitOK, "0 keys imported, 1 skipped", header+"lock/job,1\n", "import", "-", "--overwrite")
 
-		// The stored values of this batch do not fit into one answer.
+		// The stored values of this batch fit only into the answer of a large request.
 		var small strings.Builder
 		for i := range 5 {
 			key := fmt.Sprintf("app/{large}%d", i)
-			_, err := c.Set(ctx, key, make([]byte, api.MaxValueBytes))
+			_, err := c.Set(ctx, key, make([]byte, 1<<20-1))
 			must(t, "set", err)
 			fmt.Fprintln(&small, key+",small")
 		}

@@ -35,6 +35,8 @@ const protectedFor = 10 * 60 * 1000
 // most methods return no error.
 type Key interface {
 	collection.Pages
+	// Limit holds a collection to the limits of the request. If it passes one, the request is refused.
+	Limit(c *collection.Collection)
 	// Clock returns the cluster's clock.
 	Clock() uint64
 	// Describe returns whether the key exists, with its type, version and expiry. If the key holds a
@@ -69,6 +71,7 @@ func Write(key Key, argument []byte) error {
 	if err != nil {
 		return err
 	}
+	key.Limit(c)
 	if part.Step == api.LoadDiscard {
 		key.SetMarker(part.Generation, []byte(pagekey.Abandoned))
 		return nil

@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+// nodeForLargeRequests starts a cluster of one node, whose large requests may write dataMiB.
+func nodeForLargeRequests(t *testing.T, dataMiB int64) *kvtest.Cluster {
+	config := singleNode(2)
+	config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.MemoryBudget = (192 + 8*dataMiB) << 20 }
+	return kvtest.New(t, config)
+}
+
+func TestLargeValuesOfEachTypeSurviveEachFormat(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := nodeForLargeRequests(t, 16)
+		c, o := cluster.Client(), operatorOf(t, cluster)
+		large := strings.Repeat("v", 1<<20)
+		for _, command := range [][]string{
+			{"SET", "string", large},
+			{"RPUSH", "list", "first", large, "last"},
+			{"HSET", "hash", "small", "1", "large", large + "\xff"},
+			{"SADD", "set", large},
+			{"ZADD", "zset", "1", "low", "2", large, "3", "high"},
+			{"XADD", "stream", "1-1", "large", large},
+		} {
+			runCommands(t, c, command)
+		}
+		want := contentOf(t, c)
+
+		t.Chdir(t.TempDir())
+		for name, commands := range map[string][2]string{"monday": {"backup", "restore"}, "all.jsonl": {"export", "import"}, "all.csv": {"export", "import"}} {
+			o.run(commands[0], name)
+			runCommands(t, c, strings.Fields("DEL string list hash set zset stream"))
+			o.run(commands[1], name)
+			if !maps.Equal(contentOf(t, c), want) {
+				t.Fatalf("the keys from %s differ", name)
+			}
+		}
+		o.says("import all.jsonl", "0 keys imported, 6 unchanged")
+
+		old := "--endpoints=" + serve(t, containers(t))
+		o.refused("only when it uses protocol 4: upgrade all nodes", "restore", "monday", old)
+	})
+}
+
+func TestANodeRestoresTheLargestElementThatItAccepts(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := nodeForLargeRequests(t, 16)
+		c, o := cluster.Client(), operatorOf(t, cluster)
+		r := cluster.Redis("node-1")
+		largest := strings.Repeat("e", api.MaxValueBytes)
+		runCommands(t, c, []string{"RPUSH", "list", largest, "last"})
+
+		// At this rate the element takes longer than a node keeps a snapshot that is not read.
+		dir := filepath.Join(t.TempDir(), "monday")
+		began := time.Now()
+		o.run("backup", dir, "--rate", "100KiB")
+		if took := time.Since(began); took < 150*time.Second {
+			t.Errorf("the backup has ignored its rate, and took %v of virtual time", took)
+		}
+		manifest, err := os.ReadFile(filepath.Join(dir, "manifest.json"))
+		if err != nil || !strings.Contains(string(manifest), `"format": 5`) {
+			t.Errorf("an earlier kvctl would begin to restore this: %s, %v", manifest, err)
+		}
+
+		runCommands(t, c, []string{"DEL", "list"})
+		o.run("restore", dir)
+		if got := r.LRange(t.Context(), "list", 0, -1).Val(); !slices.Equal(got, []string{largest, "last"}) {
+			t.Errorf("the list differs, and has %d elements", len(got))
+		}
+	})
+}
+
+func TestAnImportSaysWhyTheClusterRefusesALargeValue(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		o := operatorOf(t, nodeForLargeRequests(t, 4))
+		old := "--endpoints=" + serve(t, containers(t))
+		row := "key,value\nphoto," + strings.Repeat("v", 5<<20) + "\n"
+		for why, args := range map[string][]string{
+			"raise its MEMORY_BUDGET":                         {"import", "-"},
+			"only when it uses protocol 4: upgrade all nodes": {"import", "-", old},
+		} {
+			got := o.try(t.Context(), row, args...)
+			if got.code == session.ExitOK || !strings.Contains(got.stderr, `key "photo" (line 2)`) || !strings.Contains(got.stderr, why) {
+				t.Errorf("%+v, want the key and %q", got, why)
+			}
+		}
+	})
+}
+
+func TestAnImportComparesValuesThatDoNotFitIntoOneAnswer(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := nodeForLargeRequests(t, 4) // its answers have at most 17 MiB
+		rows := []string{"key,value"}
+		for i := range 5 {
+			key := "{large}" + strconv.Itoa(i)
+			runCommands(t, cluster.Client(), []string{"SETRANGE", key, "3600000", "x"})
+			rows = append(rows, key+",small")
+		}
+		got := operatorOf(t, cluster).try(t.Context(), strings.Join(rows, "\n"), "import", "-", "--overwrite")
+		if !strings.Contains(got.stdout, "(5 overwritten)") {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
+// Each request gives four keys of one partition the same value. On a slow disk, that takes longer than --timeout.
+func TestAnExportOutlastsLargeRequestsAndHasEachWhole(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := nodeForLargeRequests(t, 16)
+		cluster.Disk("node-1").SetDelay(600 * time.Millisecond)
+		delayClients(cluster)
+		r := cluster.Redis("node-1").WithTimeout(time.Minute)
+
+		load, stop := context.WithCancel(t.Context())
+		var writing sync.WaitGroup
+		defer writing.Wait()
+		defer stop()
+		var rounds atomic.Int32
+		writing.Go(func() {
+			for round := 0; load.Err() == nil; round++ {
+				value := strconv.Itoa(round) + strings.Repeat(" ", 1<<20)
+				if err := r.MSet(t.Context(), "{k}1", value, "{k}2", value, "{k}3", value, "{k}4", value).Err(); err != nil {
+					t.Errorf("round %d: %v", round, err)
+					return
+				}
+				rounds.Add(1)
+			}
+		})
+		await.True(t, "the keys exist", func() bool { return rounds.Load() > 0 })
+
+		file := filepath.Join(t.TempDir(), "all.jsonl")
+		said := operatorOf(t, cluster).run("export", file, "--timeout", "4s")
+		values := exportedValues(t, file)
+		if len(values) != 4 || len(slices.Compact(values)) != 1 || strings.Contains(said, "half a transaction") {
+			t.Errorf("the export has %d values, which are not from one request:\n%s", len(values), said)
+		}
+	})
+}
