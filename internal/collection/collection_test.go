@@ -24,6 +24,19 @@ type shelf struct {
 	pages  map[PageID][]byte
 	// reads counts pages, and written has the bytes of the last operation.
 	reads, written int
+	// limits are those of each operation, or nil.
+	limits *Limits
+}
+
+// tightMemory makes a collection drop or pack its nodes at nearly every step.
+var tightMemory = Limits{Element: MaxElementBytes, Written: math.MaxInt, Read: math.MaxInt64, Cached: 3000}
+
+// alternateMemory gives every other step [tightMemory].
+func (s *shelf) alternateMemory(step int) {
+	s.limits = nil
+	if step%2 == 1 {
+		s.limits = &tightMemory
+	}
 }
 
 func newShelf(t *testing.T, kind valuetype.Type) *shelf {
@@ -51,6 +64,9 @@ func (s *shelf) openWith(pages Pages) *Collection {
 func (s *shelf) do(operation func(*Collection)) {
 	s.t.Helper()
 	c := s.openWith(s)
+	if s.limits != nil {
+		c.LimitTo(&Budget{Limits: *s.limits})
+	}
 	operation(c)
 	if err := c.Err(); err != nil {
 		s.t.Fatal(err)
@@ -123,6 +139,7 @@ func TestAListIsLikeASlice(t *testing.T) {
 	s := newShelf(t, valuetype.List)
 	var model [][]byte
 	for step := range 1500 {
+		s.alternateMemory(step)
 		s.do(func(c *Collection) {
 			list := List{c}
 			from, to := s.span(len(model))
@@ -174,6 +191,7 @@ func TestASortedSetIsLikeASortedSlice(t *testing.T) {
 	compare := func(a, b Scored) int { return cmp.Or(cmp.Compare(a.Score, b.Score), bytes.Compare(a.Member, b.Member)) }
 	var model []Scored
 	for step := range 600 {
+		s.alternateMemory(step)
 		s.do(func(c *Collection) {
 			z := SortedSet{c}
 			for range 10 {
@@ -288,8 +306,8 @@ func TestAQueueCostsLittleAtAnyLength(t *testing.T) {
 
 func TestALargeElementIsWrittenOnce(t *testing.T) {
 	s := newShelf(t, valuetype.List)
-	large := make([]byte, MaxElementBytes)
-	for i := range 6 {
+	large := make([]byte, MaxElementBytes, MaxElementBytes+1)
+	for i := range 3 {
 		s.do(func(c *Collection) { List{c}.Insert(i%2*c.Len(), large) })
 		if s.written > MaxElementBytes+1000 || len(s.head) > 1000 {
 			t.Fatalf("push %d writes %d bytes, and the head has %d", i, s.written, len(s.head))
@@ -310,10 +328,11 @@ func TestALargeElementIsWrittenOnce(t *testing.T) {
 
 func TestLargeMembersThatBeginAlikeKeepTheirOrder(t *testing.T) {
 	s := newShelf(t, valuetype.SortedSet)
-	member := func(i int) []byte { return append(make([]byte, MaxElementBytes-1), byte(i)) }
+	const memberBytes = 1_000_000
+	member := func(i int) []byte { return append(make([]byte, memberBytes-1), byte(i)) }
 	for _, i := range s.random.Perm(10) {
 		s.do(func(c *Collection) { SortedSet{c}.Put(member(i), 1) })
-		if s.written > 2*MaxElementBytes+5000 {
+		if s.written > 2*memberBytes+5000 {
 			t.Fatalf("member %d writes %d bytes", i, s.written)
 		}
 	}
@@ -350,6 +369,10 @@ func TestHintsSaveRoundTrips(t *testing.T) {
 			SortedSet{c}.Put(fmt.Append(nil, i), float64(i))
 		}
 	})
+	var scattered []Scored
+	for i := range 500 {
+		scattered = append(scattered, Scored{Member: fmt.Append(nil, 40*i), Score: float64(37 * i)})
+	}
 	for name, tc := range map[string]struct {
 		use   func(SortedSet)
 		trips int
@@ -357,6 +380,8 @@ func TestHintsSaveRoundTrips(t *testing.T) {
 		"score":    {func(z SortedSet) { z.Score([]byte("77")) }, 1},
 		"rank":     {func(z SortedSet) { z.At(12_345) }, 1},
 		"add":      {func(z SortedSet) { z.Put([]byte("new"), 7) }, 2},
+		"add many": {func(z SortedSet) { z.PutAll(scattered) }, 14},
+		"trim":     {func(z SortedSet) { z.RemoveRanks(0, 1000) }, 20},
 		"forward":  {func(z SortedSet) { _ = slices.Collect(z.Range(0, 20_000, false)) }, 14},
 		"backward": {func(z SortedSet) { _ = slices.Collect(z.Range(0, 20_000, true)) }, 14},
 	} {

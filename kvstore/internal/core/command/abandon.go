@@ -46,10 +46,12 @@ func (tx *Tx) noteGeneration(head *entry, number uint64) {
 // [Purge] deletes them soon.
 //
 // This is only a shortcut: the primary also searches for unused pages from time to time, see
-// [Abandon]. So markAbandoned adds nothing to a request that has written half of what it may.
+// [Abandon]. So markAbandoned adds nothing to a small request that has written half of what its log
+// entry may hold. A large request just gets another piece.
 func (tx *Tx) markAbandoned() {
+	isOneEntry := tx.limits.Piece == 0
 	for _, g := range tx.pages.generations {
-		if g.head.isHeadOf(g.number) || tx.written > tx.limits.Written/2 {
+		if g.head.isHeadOf(g.number) || isOneEntry && tx.written > tx.limits.Written/2 {
 			continue
 		}
 		marker := pagekey.Marker(g.head.key, g.number)

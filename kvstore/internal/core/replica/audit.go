@@ -48,7 +48,7 @@ type audit struct {
 	began time.Time
 	// orphans are the [markers] that the running [audit] has found whose pages no collection uses.
 	// They are marked as abandoned when it ends.
-	orphans [][]byte
+	orphans markerQueue
 }
 
 // continueAudit begins an [audit] if one is due, or continues the running one. It reads up to
@@ -72,7 +72,7 @@ func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 
 	read, err := r.auditMarkers(ctx, budget)
 	if err == nil && a.next == nil {
-		err = r.abandon(ctx, a.orphans)
+		err = r.abandon(ctx, a.orphans.keys)
 	}
 	if err != nil {
 		r.node.log.Debug("the markers of collections were not compared with their heads", "partition", r.ID(), "error", err)
@@ -80,7 +80,7 @@ func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 		a.needed = true
 	}
 	if a.next == nil {
-		a.orphans = nil
+		a.orphans = markerQueue{}
 		a.due = time.Now().Add(max(auditRest, restFactor*time.Since(a.began)))
 	}
 	return read
@@ -141,8 +141,8 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 	if err != nil {
 		return err
 	}
-	if command.IsOrphan(value, id.Generation, head, clock) && len(m.audit.orphans) < maxAbandoned {
-		m.audit.orphans = append(m.audit.orphans, marker)
+	if command.IsOrphan(value, id.Generation, head, clock) {
+		m.audit.orphans.add(marker)
 	}
 	return nil
 }

@@ -28,10 +28,24 @@ const (
 	// purgeKeys and purgeBytes limit the deletions in one log entry.
 	purgeKeys  = 2048
 	purgeBytes = 256 << 10
-	// maxAbandoned limits how many abandoned [markers] a replica queues for the purge. It drops any
-	// more, and the next [audit] finds them again in the storage.
-	maxAbandoned = 8192
+	// maxQueuedBytes limits a [markerQueue]. It is enough for one DEL of 100,000 large collections.
+	maxQueuedBytes = 16 << 20
 )
+
+// markerQueue has the keys of [markers] that wait for their turn. It drops those that do not fit, and the
+// next [audit] finds them again in the storage.
+type markerQueue struct {
+	keys  [][]byte
+	bytes int
+}
+
+func (q *markerQueue) add(key []byte) {
+	const overhead = 32
+	if q.bytes < maxQueuedBytes {
+		q.keys = append(q.keys, key)
+		q.bytes += len(key) + overhead
+	}
+}
 
 // markers is what a replica remembers about the markers in its partition, so that it need not
 // search the storage for unused pages all the time. A marker is a key that says that a collection
@@ -52,7 +66,7 @@ type markers struct {
 
 	mu sync.Mutex
 	// abandoned are the keys of the [markers] whose pages wait for the purge.
-	abandoned [][]byte
+	abandoned markerQueue
 
 	// audit is used only by the goroutine of [Node.purgePages], and needs no lock.
 	audit audit
@@ -82,15 +96,16 @@ func (m *markers) committed(effects []effect.Effect) {
 func (m *markers) add(abandoned ...[]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	room := maxAbandoned - len(m.abandoned)
-	m.abandoned = append(m.abandoned, abandoned[:min(room, len(abandoned))]...)
+	for _, key := range abandoned {
+		m.abandoned.add(key)
+	}
 }
 
 func (m *markers) take() [][]byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	abandoned := m.abandoned
-	m.abandoned = nil
+	abandoned := m.abandoned.keys
+	m.abandoned = markerQueue{}
 	return abandoned
 }
 

@@ -145,7 +145,7 @@ func (c *coordinator) transact() error {
 // decide sends the [Decide] step, which runs the requests in the [Home] on the keys that the locks
 // have fetched. It returns the step with its outcome.
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
-	pages := &remotePages{cluster: c.cluster, errChanged: errUnlocked}
+	pages := newRemotePages(c.cluster, c.requests, errUnlocked)
 	c.evaluations++
 	if c.guesses {
 		c.requests.Guesses = newGuesses(c.cluster, c.requests)

@@ -19,42 +19,40 @@ import (
 // transaction must have lost its lock, so it gives up.
 var errUnlocked = api.Errorf(api.CodeUnavailable, "a collection has changed under its lock, and the transaction was not executed: retry")
 
-// remotePages fetches the pages of collections in other partitions for one [Decide], and keeps them
-// until that ends. It implements [command.RemotePages].
+// remotePages fetches the pages of collections in other partitions for one evaluation, and keeps the latest
+// ones until that ends. It implements [command.RemotePages].
 type remotePages struct {
 	cluster Cluster
 	// errChanged is the error to return if a collection has been written since its head was fetched.
 	// Its pages then no longer fit that head.
 	errChanged error
-	fetched    map[remotePage][]byte
-	// steps counts the [Pages] steps that were sent, and bytes the size of the pages in their
-	// answers.
-	steps, bytes int
+	cache      pageCache
+	// steps counts the [Pages] steps that were sent.
+	steps int
 	// failure is the error of the last [Pages] step that has failed, or nil.
 	failure *lockError
 }
 
-// Commands that have needed more than manySteps round trips for pages probably look up many single
-// elements, as SINTER does. The pages of a collection form a tree. From then on, a step for a leaf
-// also asks for the other leaves of the same parent, until maxReadAheadBytes have been fetched in
-// all.
-const (
-	manySteps         = 32
-	maxReadAheadBytes = 16 << 20
-)
-
-type remotePage struct {
-	head *command.State
-	id   collection.PageID
+func newRemotePages(cluster Cluster, requests *command.Group, errChanged error) *remotePages {
+	return &remotePages{cluster: cluster, errChanged: errChanged, cache: pageCache{limit: requests.Limits().Cached}}
 }
+
+// Commands that have needed more than manySteps round trips for pages probably use many single
+// elements, as a script does that pops a thousand jobs. From then on, a step also asks for the
+// neighbors of its page. That may fill the cache once. Beyond that, it goes on only while the commands
+// use one in fetchedPerUsed of the fetched bytes.
+const (
+	manySteps      = 32
+	fetchedPerUsed = 4
+)
 
 func (r *remotePages) Page(partitionID uint32, head *command.State, id collection.PageID, hint *collection.Hint) ([]byte, error) {
 	wanted := remotePage{head: head, id: id}
-	if data, found := r.fetched[wanted]; found {
+	if data, found := r.cache.get(wanted); found {
 		return data, nil
 	}
 	r.steps++
-	if r.steps > manySteps && r.bytes < maxReadAheadBytes {
+	if r.steps > manySteps && r.cache.fetched < 2*int64(r.cache.limit)+fetchedPerUsed*r.cache.used {
 		hint = new(hint.WithSiblings())
 	}
 	s := pagesStep(partitionID, &command.PageFetch{Head: head.Key, Version: head.Version, ID: id, Hint: hint.Append(nil)})
@@ -66,14 +64,9 @@ func (r *remotePages) Page(partitionID uint32, head *command.State, id collectio
 	if s.pages.Changed {
 		return nil, r.errChanged
 	}
-	if r.fetched == nil {
-		r.fetched = map[remotePage][]byte{}
-	}
-	for _, page := range s.pages.Pages {
-		r.fetched[remotePage{head: head, id: page.ID}] = page.Data
-		r.bytes += len(page.Data)
-	}
-	return r.fetched[wanted], nil
+	r.cache.add(head, s.pages.Pages)
+	data, _ := r.cache.get(wanted)
+	return data, nil
 }
 
 func pagesStep(partitionID uint32, fetch *command.PageFetch) *Step {

@@ -29,7 +29,7 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	if err != nil {
 		return nil, err
 	}
-	pages := &remotePages{cluster: cluster, errChanged: ErrChanged}
+	pages := newRemotePages(cluster, requests, ErrChanged)
 	decide := decideStep(pages, ID{Home: t.partition, Epoch: t.epoch}, requests, local, reads)
 	decide.setLarge(requests.Large)
 	cluster.Do(decide)

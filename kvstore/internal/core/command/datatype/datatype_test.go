@@ -4,6 +4,8 @@ package datatype_test
 // judge: the limits, how much a command reads, and chance.
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,14 +24,16 @@ import (
 
 // store runs commands on keys in memory.
 type store struct {
-	t     *testing.T
+	t     testing.TB
 	items map[string]command.Item
 	now   command.Time
 	// reads counts the heads and pages that the last command has read.
 	reads int
+	// large are the limits of a large request, if they are not the usual ones.
+	large *limits.Request
 }
 
-func newStore(t *testing.T) *store { return &store{t: t, items: map[string]command.Item{}} }
+func newStore(t testing.TB) *store { return &store{t: t, items: map[string]command.Item{}} }
 
 func (s *store) Item(key []byte, _ command.Want) (command.Item, error) {
 	s.reads++
@@ -38,27 +42,48 @@ func (s *store) Item(key []byte, _ command.Want) (command.Item, error) {
 
 func (*store) Absence([]byte) string { return "" }
 
-// evaluate runs a command, whose arguments are separated by spaces, and applies its effects.
-func (s *store) evaluate(text string) command.Outcome {
-	s.t.Helper()
-	var args message.Args
-	for word := range strings.FieldsSeq(text) {
-		args = append(args, []byte(word))
+// parse returns some commands, which are separated by semicolons, and their arguments by spaces.
+func parse(text string) (commands []message.Args) {
+	for one := range strings.SplitSeq(text, ";") {
+		commands = append(commands, bytes.Fields([]byte(one)))
 	}
+	return commands
+}
+
+// try evaluates a request, and changes no key.
+func (s *store) try(m message.Request) command.Outcome {
+	s.t.Helper()
+	s.reads = 0
 	var request command.Request
-	if err := request.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
-		s.t.Fatalf("%.60s: %v", text, err)
+	if err := request.Parse(m, nil); err != nil {
+		refusal, _ := errors.AsType[*api.Error](err)
+		return command.Outcome{Refused: refusal}
+	}
+	if m.Large && s.large != nil {
+		if err := request.LimitTo(s.large); err != nil {
+			s.t.Fatal(err)
+		}
 	}
 	plan := request.Plan()
-	s.reads = 0
 	s.now.Seed++
 	outcome, err := new(command.Tx).Evaluate(&plan, s.now, s, nil)
 	if err != nil {
-		s.t.Fatalf("%.60s: %v", text, err)
+		s.t.Fatalf("%.20q: %v", m.Commands[0][:2], err)
 	}
+	return outcome
+}
+
+func (s *store) apply(outcome command.Outcome) {
 	for _, e := range outcome.Effects {
 		s.items[string(e.Key)] = command.ItemOf(e, partition.Position{})
 	}
+}
+
+// evaluate runs some commands as a small request, and applies their effects.
+func (s *store) evaluate(text string) command.Outcome {
+	s.t.Helper()
+	outcome := s.try(message.Request{Commands: parse(text)})
+	s.apply(outcome)
 	return outcome
 }
 

@@ -1,6 +1,7 @@
 package datatype
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -27,12 +29,7 @@ func HSet(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	added := 0
-	for pair := range slices.Chunk(a[2:], 2) {
-		if h.Set(pair[0], pair[1]) {
-			added++
-		}
-	}
+	added := h.SetAll(a[2:])
 	tx.Save(a[1], h.Collection)
 	return message.Number(added), nil
 }
@@ -66,7 +63,7 @@ func HDel(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	deleted := countIf(a[2:], h.Delete)
+	deleted := countIf(h.Collection, a[2:], h.Delete)
 	tx.Save(a[1], h.Collection)
 	return deleted, nil
 }
@@ -105,9 +102,15 @@ func HMGet(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	values := make([]reply, len(a)-2)
-	for i, name := range a[2:] {
-		values[i] = valueOrNil(h.Get(name))
+	names := a[2:]
+	values := make([]reply, len(names))
+	size := newAnswerSize(tx, len(names), 1)
+	for i := range inOrder(h.Collection, names) {
+		value, found := h.Get(names[i])
+		if err := size.add(len(value)); err != nil {
+			return reply{}, err
+		}
+		values[i] = valueOrNil(unshared(value, len(names)), found)
 	}
 	return message.List(values...), nil
 }
@@ -168,57 +171,87 @@ func numberIn(h collection.Hash, name []byte) []byte {
 	return []byte("0")
 }
 
-func fieldName(f collection.Field) []reply { return []reply{message.Value(f.Name)} }
+// fieldParts says what a reply has of each field.
+type fieldParts struct{ name, value bool }
 
-func fieldValue(f collection.Field) []reply { return []reply{message.Value(f.Value)} }
+var (
+	onlyNames  = fieldParts{name: true}
+	onlyValues = fieldParts{value: true}
+	bothParts  = fieldParts{name: true, value: true}
+)
 
-func fieldPair(f collection.Field) []reply {
-	return []reply{message.Value(f.Name), message.Value(f.Value)}
+func (p fieldParts) items() int { return itemsPerElement(p == bothParts) }
+
+// of returns a field without the part that is not wanted.
+func (p fieldParts) of(f collection.Field) collection.Field {
+	switch p {
+	case onlyNames:
+		return collection.Field{Name: apartFrom(f.Value, f.Name), Serial: f.Serial}
+	case onlyValues:
+		return collection.Field{Value: apartFrom(f.Name, f.Value), Serial: f.Serial}
+	default:
+		return f
+	}
 }
 
-func fieldsReply(kind message.Kind, fields []collection.Field, items func(collection.Field) []reply) reply {
-	r := reply{Kind: kind}
+// apartFrom returns the wanted part of a field. It makes a copy if the other part is larger, because both
+// share their memory. So HKEYS does not hold on to gigabytes of values.
+func apartFrom(other, wanted []byte) []byte {
+	if len(other) > len(wanted)+itemBytes {
+		return bytes.Clone(wanted)
+	}
+	return wanted
+}
+
+func (p fieldParts) reply(kind message.Kind, fields []collection.Field) reply {
+	r := reply{Kind: kind, Items: slices.Grow([]reply(nil), len(fields)*p.items())}
 	for _, field := range fields {
-		r.Items = append(r.Items, items(field)...)
+		if p.name {
+			r.Items = append(r.Items, message.Value(field.Name))
+		}
+		if p.value {
+			r.Items = append(r.Items, message.Value(field.Value))
+		}
 	}
 	return r
 }
 
-// sortFields gives fields the order in which they were added.
+func fieldBytes(f collection.Field) int { return len(f.Name) + len(f.Value) }
+
+// sortFields gives fields the order in which they were added, unless they are more than a small request
+// can return. Redis keeps that order only for a few hundred.
 func sortFields(fields []collection.Field) {
-	slices.SortFunc(fields, func(a, b collection.Field) int { return cmp.Compare(a.Serial, b.Serial) })
+	if len(fields) <= limits.Small.Items {
+		slices.SortFunc(fields, func(a, b collection.Field) int { return cmp.Compare(a.Serial, b.Serial) })
+	}
 }
 
-func allFields(tx Tx, key []byte, itemsEach int) ([]collection.Field, error) {
+// allFields replies with some parts of all fields of a hash.
+func allFields(tx Tx, key []byte, kind message.Kind, parts fieldParts) (reply, error) {
 	h, err := openHash(tx, key)
 	if err != nil {
-		return nil, err
+		return reply{}, err
 	}
-	if err := checkItems(tx, h.Len(), itemsEach); err != nil {
-		return nil, err
+	wanted := func(yield func(collection.Field) bool) {
+		for field := range h.All() {
+			if !yield(parts.of(field)) {
+				return
+			}
+		}
 	}
-	fields := slices.Collect(h.All())
+	fields, err := gather(tx, wanted, h.Len(), parts.items(), fieldBytes)
 	sortFields(fields)
-	return fields, nil
+	return parts.reply(kind, fields), err
 }
 
 // HGetAll implements HGETALL key.
-func HGetAll(tx Tx, a args) (reply, error) {
-	fields, err := allFields(tx, a[1], 2)
-	return fieldsReply(message.Map, fields, fieldPair), err
-}
+func HGetAll(tx Tx, a args) (reply, error) { return allFields(tx, a[1], message.Map, bothParts) }
 
 // HKeys implements HKEYS key.
-func HKeys(tx Tx, a args) (reply, error) {
-	fields, err := allFields(tx, a[1], 1)
-	return fieldsReply(message.Array, fields, fieldName), err
-}
+func HKeys(tx Tx, a args) (reply, error) { return allFields(tx, a[1], message.Array, onlyNames) }
 
 // HVals implements HVALS key.
-func HVals(tx Tx, a args) (reply, error) {
-	fields, err := allFields(tx, a[1], 1)
-	return fieldsReply(message.Array, fields, fieldValue), err
-}
+func HVals(tx Tx, a args) (reply, error) { return allFields(tx, a[1], message.Array, onlyValues) }
 
 // HRandField implements HRANDFIELD key [count [WITHVALUES]].
 func HRandField(tx Tx, a args) (reply, error) {
@@ -237,14 +270,20 @@ func HRandField(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	fields, err := draw(tx, wanted, h.Len(), h.At)
+	kind, parts := message.Array, onlyNames
+	if wanted.withValues {
+		kind, parts = message.Pairs, bothParts
+	}
+	fields, err := draw(tx, wanted, h.Collection, func(position, count int) (collection.Field, int) {
+		field := parts.of(h.At(position))
+		field.Name = unshared(field.Name, count)
+		field.Value = unshared(field.Value, count)
+		return field, fieldBytes(field)
+	})
 	if wanted.count >= h.Len() {
 		sortFields(fields)
 	}
-	if wanted.withValues {
-		return fieldsReply(message.Pairs, fields, fieldPair), err
-	}
-	return fieldsReply(message.Array, fields, fieldName), err
+	return parts.reply(kind, fields), err
 }
 
 // HScan implements HSCAN.
@@ -254,5 +293,5 @@ var HScan = scanner[collection.Field]{
 		return collection.Hash{Collection: c}.Scan(cursor, count)
 	},
 	sort:  sortFields,
-	items: fieldPair,
+	items: func(f collection.Field) []reply { return []reply{message.Value(f.Name), message.Value(f.Value)} },
 }.scan

@@ -2,8 +2,6 @@ package datatype
 
 import (
 	"bytes"
-	"cmp"
-	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
@@ -52,7 +50,11 @@ func elementsOf(tx Tx, l collection.List, from, to int, reverse bool) ([]reply, 
 		return nil, err
 	}
 	elements := make([]reply, 0, to-from)
+	size := newAnswerSize(tx, to-from, 1)
 	for _, element := range l.Range(from, to, reverse) {
+		if err := size.add(len(element)); err != nil {
+			return nil, err
+		}
 		elements = append(elements, message.Value(element))
 	}
 	return elements, nil
@@ -220,152 +222,4 @@ func LSet(tx Tx, a args) (reply, error) {
 	l.Replace(position, a[3])
 	tx.Save(a[1], l.Collection)
 	return message.OK, nil
-}
-
-// search has the options for finding an element in a list by its value, as LPOS, LREM and LINSERT
-// do.
-type search struct {
-	element []byte
-	// start is the end of the list at which the search begins, and skip the number of matches that
-	// it ignores at first.
-	start End
-	skip  int
-	// count limits the matches, and maxLen the elements that are compared. 0 stands for no limit.
-	count, maxLen int
-}
-
-// positions returns the positions of the matches, in the order of the search.
-func (s search) positions(l collection.List) (positions []int) {
-	from, to := s.start.span(cmp.Or(s.maxLen, l.Len()), l.Len())
-	for position, element := range l.Range(from, to, s.start == Back) {
-		if !bytes.Equal(element, s.element) {
-			continue
-		}
-		if s.skip > 0 {
-			s.skip--
-			continue
-		}
-		positions = append(positions, position)
-		if len(positions) == s.count {
-			break
-		}
-	}
-	return positions
-}
-
-// LInsert implements LINSERT key BEFORE|AFTER pivot element.
-func LInsert(tx Tx, a args) (reply, error) {
-	side, err := endNames{"BEFORE", "AFTER"}.parse(a[2])
-	if err != nil {
-		return reply{}, err
-	}
-	l, err := openList(tx, a[1])
-	if err != nil || l.Len() == 0 {
-		return message.Number(0), err
-	}
-	pivots := search{element: a[3], count: 1}.positions(l)
-	if len(pivots) == 0 {
-		return message.Number(-1), nil
-	}
-	position := pivots[0]
-	if side == Back {
-		position++
-	}
-	l.Insert(position, a[4])
-	length := l.Len()
-	tx.Save(a[1], l.Collection)
-	return message.Number(length), nil
-}
-
-// LRem implements LREM key count element.
-func LRem(tx Tx, a args) (reply, error) {
-	count, err := arg.Int(a[2])
-	if err != nil {
-		return reply{}, err
-	}
-	l, err := openList(tx, a[1])
-	if err != nil {
-		return reply{}, err
-	}
-	s := search{element: a[3], count: count}
-	if count < 0 {
-		s.start = Back
-		s.count = -count
-	}
-	positions := s.positions(l)
-	slices.Sort(positions)
-	// Neighboring matches are removed in one call. The last ones go first, so that the positions of
-	// the others stay valid.
-	for last := len(positions) - 1; last >= 0; {
-		first := last
-		for first > 0 && positions[first-1] == positions[first]-1 {
-			first--
-		}
-		l.Remove(positions[first], positions[last]+1)
-		last = first - 1
-	}
-	tx.Save(a[1], l.Collection)
-	return message.Number(len(positions)), nil
-}
-
-// LPos implements LPOS key element [RANK rank] [COUNT count] [MAXLEN length].
-func LPos(tx Tx, a args) (reply, error) {
-	s, hasCount, err := parseSearch(a[2], a[3:])
-	if err != nil {
-		return reply{}, err
-	}
-	l, err := openList(tx, a[1])
-	if err != nil {
-		return reply{}, err
-	}
-	if s.count == 0 || s.count > tx.Limits().Items {
-		s.count = tx.Limits().Items // enough to know that the reply is too long
-	}
-	var positions []reply
-	for _, position := range s.positions(l) {
-		positions = append(positions, message.Number(position))
-	}
-	switch {
-	case hasCount:
-		return message.List(positions...), checkItems(tx, len(positions), 1)
-	case len(positions) == 0:
-		return reply{}, nil
-	default:
-		return positions[0], nil
-	}
-}
-
-var errZeroRank = arg.Refuse("RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
-	"or use negative to start from the end of the list")
-
-func parseSearch(element []byte, options args) (s search, hasCount bool, err error) {
-	s = search{element: element, count: 1}
-	rank := 1
-	for option := range slices.Chunk(options, 2) {
-		switch {
-		case len(option) < 2:
-			err = arg.ErrSyntax
-		case arg.Is(option[0], "RANK"):
-			rank, err = arg.Negatable(option[1])
-			if err == nil && rank == 0 {
-				err = errZeroRank
-			}
-		case arg.Is(option[0], "COUNT"):
-			hasCount = true
-			s.count, err = arg.AtLeast(option[1], 0, "COUNT can't be negative")
-		case arg.Is(option[0], "MAXLEN"):
-			s.maxLen, err = arg.AtLeast(option[1], 0, "MAXLEN can't be negative")
-		default:
-			err = arg.ErrSyntax
-		}
-		if err != nil {
-			return s, false, err
-		}
-	}
-	if rank < 0 {
-		s.start = Back
-		rank = -rank
-	}
-	s.skip = rank - 1
-	return s, hasCount, nil
 }

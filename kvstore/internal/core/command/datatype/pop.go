@@ -36,6 +36,8 @@ func (e End) span(count, length int) (from, to int) {
 	return length - count, length
 }
 
+func (e End) opposite() End { return Back - e }
+
 // endNames are the keywords by which a command names [Front] and [Back], such as LEFT and RIGHT.
 type endNames [2]string
 

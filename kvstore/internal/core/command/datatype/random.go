@@ -3,6 +3,7 @@ package datatype
 import (
 	"math"
 
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 )
 
@@ -34,32 +35,58 @@ func parseSample(a args, option string) (s sample, err error) {
 	}
 }
 
-// draw returns random elements of a collection, as s asks for them. length is the number of its
-// elements, and at returns the one at a position.
-func draw[T any](tx Tx, s sample, length int, at func(position int) T) ([]T, error) {
-	count := min(s.count, length)
-	if s.count < 0 && length > 0 {
+// draw returns random elements of a collection, as s asks for them. at returns the one at a position, and its
+// size in the reply. It also gets the number of all that are drawn, for [unshared].
+func draw[T any](tx Tx, s sample, c *collection.Collection, at func(position, count int) (element T, bytes int)) ([]T, error) {
+	count := min(s.count, c.Len())
+	if s.count < 0 && c.Len() > 0 {
 		count = -s.count
 	}
-	if err := checkItems(tx, count, itemsPerElement(s.withValues)); err != nil {
+	count = max(count, 0)
+	itemsEach := itemsPerElement(s.withValues)
+	if err := checkItems(tx, count, itemsEach); err != nil {
 		return nil, err
 	}
-	var elements []T
-	// To draw different elements, this makes the first count steps of a Fisher-Yates shuffle of all
-	// positions. The collection may be huge, so the shuffled array is not built. moved has only the
-	// places that a swap has changed, each as the difference between its content and its index.
-	moved := map[int]int{}
-	positionAt := func(i int) int { return i + moved[i] }
-	for i := range count {
-		if s.count < 0 {
-			elements = append(elements, at(tx.Random(length)))
-			continue
+	positions := drawPositions(tx, count, c.Len(), s.count < 0)
+	elements := make([]T, count)
+	size := newAnswerSize(tx, count, itemsEach)
+	for i := range c.InPositionOrder(positions) {
+		element, bytes := at(positions[i], count)
+		if err := size.add(bytes); err != nil {
+			return nil, err
 		}
-		other := i + tx.Random(length-i)
-		elements = append(elements, at(positionAt(other)))
-		moved[other] = positionAt(i) - other
+		elements[i] = element
 	}
 	return elements, nil
+}
+
+// drawPositions returns count random numbers below length. They are different, unless repeats is set.
+func drawPositions(tx Tx, count, length int, repeats bool) []int {
+	positions := make([]int, count)
+	if repeats {
+		for i := range positions {
+			positions[i] = tx.Random(length)
+		}
+		return positions
+	}
+	// This makes the first count steps of a Fisher-Yates shuffle of all positions. The collection may be
+	// huge, so only the beginning of the shuffled array is built. Of the rest, moved has the places that a
+	// swap has changed, each as the difference between its content and its index.
+	for i := range positions {
+		positions[i] = i
+	}
+	moved := map[int]int{}
+	for i := range positions {
+		other := i + tx.Random(length-i)
+		if other < count {
+			positions[i], positions[other] = positions[other], positions[i]
+			continue
+		}
+		drawn := other + moved[other]
+		moved[other] = positions[i] - other
+		positions[i] = drawn
+	}
+	return positions
 }
 
 func itemsPerElement(withValues bool) int {

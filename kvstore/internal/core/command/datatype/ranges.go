@@ -3,7 +3,6 @@ package datatype
 import (
 	"bytes"
 	"math"
-	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
@@ -181,11 +180,8 @@ func (q *rangeQuery) reply(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := checkItems(tx, selected.len(), itemsPerElement(q.withScores)); err != nil {
-		return reply{}, err
-	}
-	elements := slices.Collect(selected.elements(q.start))
-	return scoredReply(elements, q.withScores), nil
+	elements, err := gather(tx, selected.elements(q.start), selected.len(), itemsPerElement(q.withScores), memberBytes)
+	return scoredReply(elements, q.withScores), err
 }
 
 // ZRange implements ZRANGE key start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES].
@@ -206,13 +202,14 @@ func ZRangeStore(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	var elements []scored
-	limit := resultLimit{tx: tx}
+	r := storedResult(tx, collection.SortedSet{}.LeastCost)
+	if err := r.expect(selected.len()); err != nil {
+		return reply{}, err
+	}
 	for element := range selected.elements(Front) {
-		if err := limit.take(element.Member); err != nil {
+		if err := r.add(element); err != nil {
 			return reply{}, err
 		}
-		elements = append(elements, element)
 	}
-	return storeScored(tx, a[1], elements), nil
+	return storeScored(tx, a[1], r.elements), nil
 }

@@ -1,23 +1,15 @@
 package datatype
 
 import (
+	"iter"
+
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file has what the replies of several types share.
-
-// checkItems returns [ErrManyItems] if a reply with this many elements would exceed
-// the limit. itemsEach is the number of items that one element takes: for HGETALL it is 2,
-// a field and its value.
-func checkItems(tx Tx, elements, itemsEach int) error {
-	const envelope = 4 // the list itself, and a key or a cursor around it
-	if elements > (tx.Limits().Items-envelope)/itemsEach {
-		return ErrManyItems(tx)
-	}
-	return nil
-}
 
 var nilArray = reply{Kind: message.NilArray}
 
@@ -47,16 +39,22 @@ func Length(kind valuetype.Type) Command {
 	}
 }
 
-// countIf calls f for each argument, and replies with the number of calls that have returned true.
-// For example, SADD passes the function that adds a member and reports whether it was new.
-func countIf(arguments args, f func([]byte) bool) reply {
+// countIf calls f for each of some fields or members of a collection, and replies with the number of calls
+// that have returned true. For example, SADD passes the function that adds a member and reports whether it
+// was new.
+func countIf(c *collection.Collection, names args, f func([]byte) bool) reply {
 	count := 0
-	for _, argument := range arguments {
-		if f(argument) {
+	for i := range inOrder(c, names) {
+		if f(names[i]) {
 			count++
 		}
 	}
 	return message.Number(count)
+}
+
+// inOrder yields the indexes of some fields or members: see [collection.Collection.InNameOrder].
+func inOrder(c *collection.Collection, names args) iter.Seq[int] {
+	return c.InNameOrder(len(names), func(i int) []byte { return names[i] })
 }
 
 // indexes is a range as LRANGE takes it. Both ends are included, and negative numbers count from

@@ -15,7 +15,7 @@ import (
 
 const (
 	defaultScanCount = 10
-	// maxScanCount caps the option COUNT, so that the reply stays below [message.MaxItems]. An
+	// maxScanCount caps the option COUNT, so that a scan stays a small request. An
 	// element can take two items, and a call can return more elements than COUNT: the cursor is a
 	// hash, so elements with the same hash must come in the same call.
 	maxScanCount = 8192
@@ -23,9 +23,6 @@ const (
 	// collections in a compact form, which a scan returns in one call and in a predictable order.
 	// Programs rely on that, so this store does the same.
 	smallLength = 512
-	// maxMatchSteps limits the work of matching the option MATCH in one call. Each element counts
-	// as the length of its name times the length of the pattern, which is the worst case.
-	maxMatchSteps = 1 << 29
 )
 
 var errLongPattern = api.Errorf(api.CodeTooLarge, "pattern: it is too long for elements of this size: use a shorter one")
@@ -61,15 +58,15 @@ func (s scanner[T]) scan(tx Tx, a args) (reply, error) {
 
 	batch, next := s.read(c, cursor, count)
 	var matches []reply
-	steps := 0
+	var steps int64
 	for _, element := range batch {
 		items := s.items(element)
 		name := items[0].Bytes
-		steps += len(pattern) * len(name)
-		if steps > maxMatchSteps {
+		steps += int64(len(pattern)) * int64(len(name))
+		if steps > tx.Limits().MatchSteps {
 			return reply{}, errLongPattern
 		}
-		if glob.Match(pattern, name) {
+		if string(pattern) == "*" || glob.Match(pattern, name) {
 			matches = append(matches, items...)
 		}
 	}

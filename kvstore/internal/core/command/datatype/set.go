@@ -22,7 +22,7 @@ func SAdd(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	added := countIf(a[2:], s.Add)
+	added := countIf(s.Collection, a[2:], s.Add)
 	tx.Save(a[1], s.Collection)
 	return added, nil
 }
@@ -33,7 +33,7 @@ func SRem(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	removed := countIf(a[2:], s.Remove)
+	removed := countIf(s.Collection, a[2:], s.Remove)
 	tx.Save(a[1], s.Collection)
 	return removed, nil
 }
@@ -53,9 +53,10 @@ func SMIsMember(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	flags := make([]reply, len(a)-2)
-	for i, member := range a[2:] {
-		flags[i] = message.Flag(s.Has(member))
+	members := a[2:]
+	flags := make([]reply, len(members))
+	for i := range inOrder(s.Collection, members) {
+		flags[i] = message.Flag(s.Has(members[i]))
 	}
 	return message.List(flags...), nil
 }
@@ -86,12 +87,17 @@ func SMembers(tx Tx, a args) (reply, error) {
 }
 
 func allMembers(tx Tx, s collection.Set) (reply, error) {
-	if err := checkItems(tx, s.Len(), 1); err != nil {
-		return reply{}, err
-	}
-	members := slices.Collect(s.All())
+	members, err := gather(tx, s.All(), s.Len(), 1, func(member []byte) int { return len(member) })
 	sortIntegers(members)
-	return valuesOf(message.Set, members), nil
+	return valuesOf(message.Set, members), err
+}
+
+// drawMembers returns random members. count is as in [sample].
+func drawMembers(tx Tx, s collection.Set, count int) ([][]byte, error) {
+	return draw(tx, sample{count: count}, s.Collection, func(position, count int) ([]byte, int) {
+		member := s.At(position)
+		return unshared(member, count), len(member)
+	})
 }
 
 // SMove implements SMOVE source destination member.
@@ -127,17 +133,15 @@ func SPop(tx Tx, a args) (reply, error) {
 	if len(a) == 3 && count >= s.Len() {
 		members, err := allMembers(tx, s)
 		if err == nil {
-			tx.Replace(a[1], collection.New(valuetype.Set))
+			tx.Replace(a[1], tx.NewCollection(valuetype.Set))
 		}
 		return members, err
 	}
-	members, err := draw(tx, sample{count: count}, s.Len(), s.At)
+	members, err := drawMembers(tx, s, count)
 	if err != nil {
 		return reply{}, err
 	}
-	for _, member := range members {
-		s.Remove(member)
-	}
+	countIf(s.Collection, members, s.Remove)
 	tx.Save(a[1], s.Collection)
 	switch {
 	case len(a) == 3:
@@ -169,7 +173,7 @@ func SRandMember(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	members, err := draw(tx, sample{count: count}, s.Len(), s.At)
+	members, err := drawMembers(tx, s, count)
 	if count >= s.Len() {
 		sortIntegers(members)
 	}

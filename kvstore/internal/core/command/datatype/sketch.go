@@ -45,8 +45,12 @@ func PFAdd(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	raised := countIf(a[2:], sketch.Add)
-	changed := !exists || raised.Int > 0
+	changed := !exists
+	for _, element := range a[2:] {
+		if sketch.Add(element) {
+			changed = true
+		}
+	}
 	if changed {
 		tx.SaveString(a[1], sketch.Encode())
 	}

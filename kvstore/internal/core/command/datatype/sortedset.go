@@ -1,8 +1,6 @@
 package datatype
 
 import (
-	"bytes"
-	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -49,28 +47,25 @@ func scoredReply(elements []scored, withScores bool) reply {
 	return r
 }
 
-func sortByScore(elements []scored) {
-	slices.SortFunc(elements, func(a, b scored) int {
-		return cmp.Or(cmp.Compare(a.Score, b.Score), bytes.Compare(a.Member, b.Member))
-	})
-}
+func sortByScore(elements []scored) { slices.SortFunc(elements, scored.Compare) }
 
-// putScore gives a member a score. It stores -0 as 0, as Redis does in a small sorted set.
-func putScore(z collection.SortedSet, member []byte, score float64) {
+func memberBytes(element scored) int { return len(element.Member) }
+
+// storedScore returns the score that a sorted set keeps. It turns -0 into 0, as Redis does in a small one.
+func storedScore(score float64) float64 {
 	if score == 0 {
-		score = 0
+		return 0
 	}
-	z.Put(member, score)
+	return score
 }
 
 // storeScored replaces the value of a key with a sorted set, and replies with its length.
 func storeScored(tx Tx, key []byte, elements []scored) reply {
-	// Adding the elements in order leaves the nodes of the tree full, so the set takes less space.
-	sortByScore(elements)
-	z := collection.SortedSet{Collection: collection.New(valuetype.SortedSet)}
-	for _, element := range elements {
-		putScore(z, element.Member, element.Score)
+	for i := range elements {
+		elements[i].Score = storedScore(elements[i].Score)
 	}
+	z := collection.SortedSet{Collection: tx.NewCollection(valuetype.SortedSet)}
+	z.PutAll(elements)
 	tx.Replace(key, z.Collection)
 	return message.Number(len(elements))
 }
@@ -155,7 +150,8 @@ func addScored(tx Tx, a args, o addOptions) (reply, error) {
 	}
 	count := 0
 	var sum reply
-	for _, element := range elements {
+	for i := range z.InNameOrder(len(elements), func(i int) []byte { return elements[i].Member }) {
+		element := elements[i]
 		score := element.Score
 		old, found := z.Score(element.Member)
 		if o.incr && found {
@@ -167,7 +163,7 @@ func addScored(tx Tx, a args, o addOptions) (reply, error) {
 		if math.IsNaN(score) {
 			return reply{}, arg.Refuse("resulting score is not a number (NaN)")
 		}
-		putScore(z, element.Member, score)
+		z.Put(element.Member, storedScore(score))
 		if !found || o.ch && score != old {
 			count++
 		}
@@ -188,7 +184,7 @@ func ZRem(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	removed := countIf(a[2:], z.Remove)
+	removed := countIf(z.Collection, a[2:], z.Remove)
 	tx.Save(a[1], z.Collection)
 	return removed, nil
 }
@@ -208,9 +204,10 @@ func ZMScore(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	scores := make([]reply, len(a)-2)
-	for i, member := range a[2:] {
-		scores[i] = scoreOrNil(z.Score(member))
+	members := a[2:]
+	scores := make([]reply, len(members))
+	for i := range inOrder(z.Collection, members) {
+		scores[i] = scoreOrNil(z.Score(members[i]))
 	}
 	return message.List(scores...), nil
 }
@@ -252,10 +249,10 @@ func ZRank(start End) Command {
 // long, popScored removes nothing and returns an error.
 func popScored(tx Tx, key []byte, z collection.SortedSet, end End, count, itemsEach int) ([]scored, error) {
 	from, to := end.span(count, z.Len())
-	if err := checkItems(tx, to-from, itemsEach); err != nil {
+	elements, err := gather(tx, z.Range(from, to, end == Back), to-from, itemsEach, memberBytes)
+	if err != nil {
 		return nil, err
 	}
-	elements := slices.Collect(z.Range(from, to, end == Back))
 	z.RemoveRanks(from, to)
 	tx.Save(key, z.Collection)
 	return elements, nil
@@ -309,7 +306,11 @@ func ZRandMember(tx Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	elements, err := draw(tx, wanted, z.Len(), z.At)
+	elements, err := draw(tx, wanted, z.Collection, func(rank, count int) (scored, int) {
+		element := z.At(rank)
+		element.Member = unshared(element.Member, count)
+		return element, len(element.Member)
+	})
 	return scoredReply(elements, wanted.withValues), err
 }
 

@@ -14,14 +14,17 @@ import (
 
 // This file has the commands that read a stream.
 
-// recordReader turns the records of streams into replies. It counts the items in all of them, so
-// that a command that reads several streams stays below the limit in total.
+// recordReader turns the records of streams into replies. It counts the items and bytes in all of them, so
+// that a command that reads several streams stays below the limits in total.
 type recordReader struct {
 	tx    Tx
 	items int
+	size  answerSize
 }
 
-func newRecordReader(tx Tx) *recordReader { return &recordReader{tx: tx} }
+func newRecordReader(tx Tx) *recordReader {
+	return &recordReader{tx: tx, size: newAnswerSize(tx, 0, 0)}
+}
 
 // read returns up to count of the records at the positions from to below to. It begins with the
 // oldest if start is [Front], and with the newest if it is [Back]. A count of 0 stands for all.
@@ -32,13 +35,18 @@ func (r *recordReader) read(s collection.Stream, from, to int, start End, count 
 	if err := checkItems(r.tx, r.items+(end-first)*(overhead+2), 1); err != nil {
 		return nil, err
 	}
-	var records []reply
+	r.size.meter.Expected += end - first
+	records := make([]reply, 0, end-first)
 	for record := range s.Range(from+first, from+end, start == Back) {
 		r.items += overhead + len(record.Fields)
 		if err := checkItems(r.tx, r.items, 1); err != nil {
 			return nil, err
 		}
-		records = append(records, message.List(idReply(record.ID), valuesOf(message.Array, record.Fields)))
+		next := message.List(idReply(record.ID), valuesOf(message.Array, record.Fields))
+		if err := r.size.add(message.Size(next)); err != nil {
+			return nil, err
+		}
+		records = append(records, next)
 	}
 	return records, nil
 }
