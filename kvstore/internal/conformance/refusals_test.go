@@ -1,11 +1,13 @@
 package conformance_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -16,9 +18,8 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		c := w.RawRedis()
-		largest := strings.Repeat("v", limits.Small.Value)
 		longKey := strings.Repeat("k", api.MaxKeyBytes+1)
-		c.Do(rawredis.Steps("HELLO 2;SET full " + largest))
+		c.Do(rawredis.Steps("HELLO 2;SET kept v"))
 		eval := func(source string) []string { return []string{"EVAL", source, "1", "k"} }
 		for _, tc := range []struct {
 			want string
@@ -31,29 +32,21 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 			{"UNSUPPORTED syntax error", []string{"SET", "k", "new", "IFEQ", "old"}},
 			{"UNSUPPORTED key", []string{"SET", "", "v"}},
 			{"UNSUPPORTED Unknown Redis command", eval(`redis.call("sort", KEYS[1])`)},
-			{"UNSUPPORTED Unknown Redis command", eval(`return redis.pcall("keys", "*")`)},
+			{"UNSUPPORTED Unknown Redis command", eval(`return redis.pcall("scan", 0)`)},
 			{"UNSUPPORTED This Redis command", eval(`redis.call("move", KEYS[1], 1)`)},
 			{"UNSUPPORTED ", eval(`return coroutine.wrap(function() end)`)},
 			{"UNSUPPORTED ", eval(`return cmsgpack.unpack_one("")`)},
 			{"UNSUPPORTED ", eval(`cjson.encode_sparse_array(true)`)},
 
 			{"LIMIT key", []string{"SET", longKey, "v"}},
-			{"LIMIT value", []string{"SET", "k", largest + "v"}},
-			{"LIMIT value", []string{"APPEND", "full", "v"}},
-			{"LIMIT value", []string{"SETBIT", "k", "100000000", "1"}},
-			{"LIMIT the command", []string{"SET", "k", largest + largest}},
-			{"LIMIT commands", []string{"MSET", "{a}1", largest, "{a}2", largest, "{a}3", "v"}},
-			{"LIMIT commands", []string{"MSET", "a", largest, "b", largest, "c", "v"}},
-			{"LIMIT too many keys", strings.Fields("WATCH" + strings.Repeat(" k", limits.Small.Batch.Commands+1))},
-			{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^20))`)},
-			{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^22))`)},
-			{"LIMIT ", eval(`return ("x"):rep(5e6)`)},
-			{"LIMIT ", eval(`return ("x"):rep(1e8)`)},
-			{"LIMIT ", eval(`for i = 1, 2000 do redis.call("get", "{k}" .. i) end`)},
+			{"LIMIT value", []string{"SETBIT", "k", strconv.Itoa(8 * limits.MaxValue), "1"}},
+			{"LIMIT ", eval(`redis.call("setrange", KEYS[1], 2^24, "x")`)},
+			{"LIMIT ", eval(`return ("x"):rep(1e9)`)},
 			{"LIMIT ", eval("return 1 --" + strings.Repeat("x", 100_000))},
 
 			{"ERR unknown command 'NONSENSE'", []string{"NONSENSE"}},
 			{"ERR unknown command 'SENTINEL'", []string{"SENTINEL", "MASTERS"}},
+			{"ERR unknown command 'WAITAOF'", []string{"WAITAOF", "0", "0", "0"}},
 			{"ERR unknown command 'MODULE'", []string{"MODULE", "LIST"}},
 			{"ERR unknown subcommand", []string{"CLIENT", "MAINT_NOTIFICATIONS", "ON"}},
 			{"ERR syntax error", []string{"SET", "k", "v", "NX", "XX"}},
@@ -72,6 +65,38 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 		}
 		if lines := strings.Count(w.Logged(), "that Redis would execute"); lines == 0 || lines > 5 {
 			t.Errorf("the log has %d lines about the refusals", lines)
+		}
+	})
+}
+
+// These are the refusals of the test above that need many megabytes.
+func TestRefusalsOfLargeRequests(t *testing.T) {
+	short.Skip(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := testworld.Start(t).RawRedis()
+		largest := strings.Repeat("v", limits.MaxValue)
+		c.Do([]rawredis.Step{{Args: []string{"HELLO", "2"}}, {Args: []string{"SET", "full", largest}}})
+		eval := func(source string) []string { return []string{"EVAL", source, "1", "k"} }
+		for _, tc := range []struct {
+			want string
+			args []string
+		}{
+			{"LIMIT value", []string{"SET", "k", largest + "v"}},
+			{"LIMIT value", []string{"APPEND", "full", "v"}},
+			{"LIMIT the command", []string{"MSET", "a", largest, "b", largest, "c", largest, "d", largest, "e", largest}},
+			{"LIMIT too many keys", strings.Fields("WATCH" + strings.Repeat(" k", limits.Large.Keys+1))},
+			{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^24 + 1))`)},
+			{"LIMIT ", eval(`for i = 1, 10 do redis.call("copy", "full", "{k}" .. i) end`)},
+			{"LIMIT ", eval(`for i = 1, 10 do redis.call("copy", "full", "k" .. i) end`)},
+			{"LIMIT ", eval(`local s, all = ("x"):rep(2^24), {} for i = 1, 12 do all[i] = s end return all`)},
+			{"LIMIT ", eval(`for i = 1, 140000 do redis.call("get", "{k}" .. i) end`)},
+		} {
+			if got := c.Do([]rawredis.Step{{Args: tc.args}})[0].Raw; !strings.HasPrefix(got, "-"+tc.want) {
+				t.Errorf("%.60q: got %.200q, want %s", tc.args, got, tc.want)
+			}
+		}
+		if got := c.Do(rawredis.Steps("DBSIZE"))[0].Text; got != "1" {
+			t.Errorf("there are %s keys", got)
 		}
 	})
 }
@@ -103,7 +128,7 @@ func TestNoCommandOnDataIsMerelyUnknown(t *testing.T) {
 func TestRefusalsForClientsThatDoNotIntroduceThemselves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
-		const transaction = "MULTI;SET k v;SETRANGE k 2000000 v;EXEC"
+		const transaction = "MULTI;SET k v;SETRANGE k 20000000 v;EXEC"
 		for script, want := range map[string]string{
 			transaction:                                    "*2\r\n-LIMIT ",
 			"HELLO 2;" + transaction:                       "-LIMIT ",

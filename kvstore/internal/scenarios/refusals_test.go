@@ -54,6 +54,7 @@ func TestAnOperatorLearnsOfRefusalsThatRepeat(t *testing.T) {
 		// These requests are repeated inside the node, and their client gets no refusal.
 		for range 3 {
 			must(t, "a large request", r.SetRange(ctx, far, 1<<20, "x").Err())
+			must(t, "undeclared keys", r.Eval(ctx, `return redis.call('incr', 'undeclared')`, nil).Err())
 		}
 		if r.SetRange(ctx, "once", beyondValues, "x").Err() == nil {
 			t.Fatal("the value has no limit")

@@ -11,7 +11,7 @@ import (
 //
 // Some commands of Redis are left out on purpose, because clients expect that usual error for them.
 // These are the commands by which clients find out what kind of server they have, and reports that
-// hosted servers often lack: SENTINEL, ROLE, MODULE, LATENCY, LASTSAVE and DEBUG, and most
+// hosted servers often lack: SENTINEL, ROLE, MODULE, LATENCY, LASTSAVE, WAITAOF and DEBUG, and most
 // subcommands of MEMORY, CLIENT, CLUSTER and COMMAND.
 var redisCommands = setOf(
 	// Strings and keys
@@ -27,11 +27,12 @@ var redisCommands = setOf(
 	"vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
 	// Functions, and the control of the server
 	"fcall fcall_ro function script|debug",
-	"acl bgrewriteaof bgsave failover monitor psync replicaof save shutdown slaveof sync wait waitaof",
+	"acl bgrewriteaof bgsave failover monitor psync replicaof save shutdown slaveof sync",
 	"client|kill client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite",
 	"cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots",
 	"cluster|forget cluster|meet cluster|replicate cluster|reset cluster|setslot",
-	// Redis clients can send these to this server, but scripts cannot call them.
+	// Redis clients can send these to this server, but scripts cannot call them. They can call KEYS once
+	// the cluster uses protocol 4.
 	"cluster command dbsize flushall flushdb info keys randomkey scan select slowlog",
 	"psubscribe pubsub punsubscribe reset ssubscribe subscribe sunsubscribe unsubscribe",
 )
