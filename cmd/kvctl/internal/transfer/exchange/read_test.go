@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -145,6 +146,7 @@ func TestBadInputIsNamed(t *testing.T) {
 		{`{"key":"b","value":null}`, "value is missing or null"},
 		{`{"key":"a","KEY":"b","value":""}`, "twice"},
 		{`{"key":["a"],"value":""}`, "use a string"},
+		{`{"key":"a"` + strings.Repeat(`,"id":1`, maxCells+1) + "}", "more than 16384 fields"},
 		{`{"key":"a","value_base64":"!"}`, "value_base64"},
 		{etcdHeader + `,"kvs":[{"key":"YQ==","value":"MQ=="}],"more":true,"count":2}`, "only 1 of 2"},
 		{etcdHeader + `,"kvs":[{"key":"YQ=="}],"count":1}`, "--keys-only"},
@@ -177,10 +179,23 @@ type endless string
 func (e endless) Read(p []byte) (int, error) { return copy(p, strings.Repeat(string(e), len(p))), nil }
 
 func TestAnEndlessRowIsRefused(t *testing.T) {
+	short.Heavy(t)
 	for start, rest := range map[string]endless{"key,value\na,\"": "\n", "key,value\n": ",", "\n" + `{"key":"`: "x"} {
 		err := Read(io.MultiReader(strings.NewReader(start), rest), Options{}, new(collector))
 		if err == nil || !strings.Contains(err.Error(), "line 2: the row has more than") {
 			t.Errorf("%q: %v", start, err)
 		}
+	}
+}
+
+func TestARowHasRoomForTheLargestValueButNotForAnyNumberOfElements(t *testing.T) {
+	short.Heavy(t)
+	got, err := read(`{"key":"k","value":"`+strings.Repeat(`\u0001`, api.MaxValueBytes)+`"}`, Options{})
+	if err != nil || len(got.records[0].Value) != api.MaxValueBytes {
+		t.Errorf("the largest value, with six bytes for each: %v", err)
+	}
+	_, err = read(`{"key":"k","type":"list","elements":[`+strings.Repeat("1,", bulk.MaxRowWords)+"1]}", Options{})
+	if !errors.Is(err, bulk.ErrManyWords) {
+		t.Errorf("too many elements: %v", err)
 	}
 }

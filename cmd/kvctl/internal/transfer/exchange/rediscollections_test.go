@@ -57,7 +57,7 @@ func TestRedisGivesItsCollectionsInParts(t *testing.T) {
 		`call('xdel', 'stream', '1-0') call('xadd', 'stream', '9999-0', 'f', 'v') call('xgroup', 'create', 'stream', 'g', '$')`,
 		`call('xadd', 'emptied', '7-1', 'f', 'v') call('xdel', 'emptied', '7-1') call('expire', 'list', 3600)`,
 		`call('hset', 'small', 'z', '1', 'a', '\255') call('expire', 'small', 3600)`,
-		`for i = 1, n do call('rpush', 'huge', i) end call('rpush', 'huge', string.rep('x', 2^20 + 1))`,
+		`for i = 1, n do call('rpush', 'huge', i) end call('rpush', 'huge', string.rep('x', 2^24 + 2^13 + 1))`,
 	)
 	for _, rights := range []string{"+memory", "-memory"} {
 		if err := c.Do(t.Context(), "acl", "setuser", "default", rights).Err(); err != nil {
