@@ -1,6 +1,9 @@
 package collection
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // This file bounds the memory of a command. It may look up a million members in a collection of many
 // gigabytes, so it cannot keep all the nodes that it has read.
@@ -21,8 +24,9 @@ type Limits struct {
 	Guesses bool
 }
 
-// Budget holds the collections of one command to their common [Limits]. A collection without a budget keeps
-// all nodes that it has looked up or changed, and takes elements up to [MaxElementBytes].
+// Budget holds the collections of one command to their common [Limits], and then those of the next command.
+// A collection without a budget keeps all nodes that it has looked up or changed, and takes elements up to
+// [MaxElementBytes].
 type Budget struct {
 	Limits
 	// users are the collections that hold nodes or have failed.
@@ -32,24 +36,12 @@ type Budget struct {
 	// recent is the node that was loaded last. It stays in memory, because a write usually follows a
 	// lookup of the same leaf, which may be huge.
 	recent *node
+	// idle are the collections that [Budget.Open] may return again. They are among the users.
+	idle []*Collection
 }
 
 // LimitTo makes the collection share a budget. It comes before all other calls.
 func (c *Collection) LimitTo(b *Budget) { c.budget = b }
-
-// End ends a command, so that the budget can serve the next. It returns the first failure of a collection.
-func (b *Budget) End() (err error) {
-	for _, c := range b.users {
-		if err == nil {
-			err = c.err
-		}
-	}
-	clear(b.users)
-	b.users = b.users[:0]
-	b.grown = 0
-	b.recent = nil
-	return err
-}
 
 // limits returns the limits of the budget, or the widest ones if there is none.
 func (c *Collection) limits() *Limits {
@@ -111,7 +103,8 @@ func (b *Budget) sweep(keepsInner bool) sweep {
 			}
 		}
 		s.written += len(c.dropped) * pageOverhead
-		if c.isUser {
+		if c.isUser || slices.Contains(b.idle, c) {
+			c.isUser = true
 			users = append(users, c)
 		}
 	}
@@ -139,7 +132,7 @@ func (s *sweep) below(parent *node) (holds bool) {
 func (s *sweep) shrink(n *node) *node {
 	if !n.isLeaf() {
 		holds := s.below(n)
-		if !holds && !n.dirty && !n.unsaved && !s.keepsInner {
+		if !holds && !n.hasChanges() && !s.keepsInner {
 			return nil
 		}
 		if !holds {

@@ -67,10 +67,14 @@ func (t *tree) writeBelow(n *node, p place, e entry) (added bool, item int) {
 	if child == nil {
 		return false, 0
 	}
+	n.isAboveChange = true
 	added, item = t.writeBelow(child, p, e)
 	if added {
 		n.children[i].count++
 		n.dirty = true
+	}
+	if !child.dirty {
+		return added, i // it has not grown
 	}
 	return added, split(n, i, item)
 }

@@ -70,6 +70,8 @@ type Head = []byte
 type Collection struct {
 	kind  valuetype.Type
 	pages Pages
+	// head is the one that the collection was opened with, or that Flush has returned last.
+	head Head
 	// generation is 0 if no page is stored.
 	generation uint64
 	// lastPage is the highest number that a page has had.
@@ -88,6 +90,8 @@ type Collection struct {
 	// budget is nil if the collection has no limits. isUser is set while it is among the budget's users.
 	budget *Budget
 	isUser bool
+	// visits counts the pages that the command has needed, also those that were in memory.
+	visits int
 	// expected are the pages that the next lookups will read, in that order: see [tree.expect].
 	expected []uint64
 	// scoreChanges wait for the first tree of a sorted set while defersScores is set.
@@ -118,6 +122,7 @@ func New(kind valuetype.Type) *Collection {
 func Open(kind valuetype.Type, head Head, pages Pages) (*Collection, error) {
 	c := New(kind)
 	c.pages = pages
+	c.head = head
 	d := decoder{rest: head}
 	c.generation = d.number()
 	c.lastPage = d.number()
@@ -191,8 +196,8 @@ type Changes struct {
 	Created, Emptied uint64
 }
 
-// Flush returns the writes that store the collection, which must have no failure. It cannot be used
-// afterwards. random returns a number that no generation of the key has had.
+// Flush returns the writes that store the collection, which must have no failure. Afterwards it can be
+// used only if [Budget.Open] returns it again. random returns a number that no generation of the key has had.
 func (c *Collection) Flush(random func() uint64) Changes {
 	var changes Changes
 	if c.replaced {
@@ -230,6 +235,12 @@ func (c *Collection) Flush(random func() uint64) Changes {
 		head = c.trees[i].root.append(head)
 	}
 	changes.Head = head
+
+	c.head = head
+	c.dropped = nil
+	c.cut = nil
+	c.replaced = false
+	c.changed = false
 	return changes
 }
 
@@ -245,11 +256,12 @@ func (c *Collection) hasPages() bool {
 // hasStoredPages reports whether a lookup may have to read a page.
 func (c *Collection) hasStoredPages() bool { return c.generation != 0 && !c.replaced }
 
-// appendPages appends the changed pages below a node, and gives numbers to the new ones.
+// appendPages appends the changed pages below a node, and gives numbers to the new ones. Their nodes then
+// count as stored.
 func (c *Collection) appendPages(pages []Page, parent *node) []Page {
 	for i := range parent.children {
 		child := &parent.children[i]
-		if child.node == nil {
+		if child.node == nil || !child.node.hasChanges() {
 			continue
 		}
 		pages = c.appendPages(pages, child.node)
@@ -257,8 +269,14 @@ func (c *Collection) appendPages(pages []Page, parent *node) []Page {
 			c.lastPage++
 			child.page = c.lastPage
 		}
-		if data, changed := child.node.encodeIfChanged(); changed {
+		data, changed := child.node.encodeIfChanged()
+		if changed {
 			pages = append(pages, Page{ID: PageID{Generation: c.generation, Number: child.page}, Data: data})
+		}
+		if child.node.isPacked() {
+			child.node = nil
+		} else {
+			child.node.markStored(data)
 		}
 	}
 	return pages

@@ -24,18 +24,22 @@ type shelf struct {
 	pages  map[PageID][]byte
 	// reads counts pages, and written has the bytes of the last operation.
 	reads, written int
-	// limits are those of each operation, or nil.
-	limits *Limits
+	// budget is that of the next operation, or nil. Operations that share one reuse their nodes.
+	budget *Budget
 }
 
 // tightMemory makes a collection drop or pack its nodes at nearly every step.
 var tightMemory = Limits{Element: MaxElementBytes, Written: math.MaxInt, Read: math.MaxInt64, Cached: 3000}
 
-// alternateMemory gives every other step [tightMemory].
+// alternateMemory lets some steps share a budget with [tightMemory], some one with plenty, and gives others none.
 func (s *shelf) alternateMemory(step int) {
-	s.limits = nil
-	if step%2 == 1 {
-		s.limits = &tightMemory
+	switch step % 12 {
+	case 0:
+		s.budget = &Budget{Limits: tightMemory}
+	case 5:
+		s.budget = &Budget{Limits: unlimited}
+	case 10:
+		s.budget = nil
 	}
 }
 
@@ -64,8 +68,9 @@ func (s *shelf) openWith(pages Pages) *Collection {
 func (s *shelf) do(operation func(*Collection)) {
 	s.t.Helper()
 	c := s.openWith(s)
-	if s.limits != nil {
-		c.LimitTo(&Budget{Limits: *s.limits})
+	if s.budget != nil && s.head != nil {
+		c, _ = s.budget.Open(s.kind, s.head, s)
+		defer func() { _ = s.budget.End() }() // the failure is checked below
 	}
 	operation(c)
 	if err := c.Err(); err != nil {

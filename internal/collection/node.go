@@ -46,6 +46,19 @@ type node struct {
 	dirty  bool
 	// unsaved is set if the store does not have these data yet.
 	unsaved bool
+	// isAboveChange is set if a node below this one may be dirty or unsaved.
+	isAboveChange bool
+}
+
+// hasChanges reports whether the node, or one below it, may have to be written.
+func (n *node) hasChanges() bool { return n.dirty || n.unsaved || n.isAboveChange }
+
+// markStored records that the page has these data, and that all below it are stored too.
+func (n *node) markStored(data []byte) {
+	n.stored = data
+	n.dirty = false
+	n.unsaved = false
+	n.isAboveChange = false
 }
 
 // packedLeaf returns a changed leaf that has only its encoding, which takes a fraction of the memory.

@@ -146,6 +146,9 @@ func (z SortedSet) changeScores(change scoreChange) {
 	switch {
 	case z.defersScores:
 		change.turn = int32(len(z.scoreChanges))
+		if len(z.scoreChanges) == cap(z.scoreChanges) {
+			z.scoreChanges = slices.Grow(z.scoreChanges, len(z.scoreChanges)) // append would copy a million five times
+		}
 		z.scoreChanges = append(z.scoreChanges, change)
 	case change.removes:
 		z.byScore().delete(scoreKey(change.Score, change.Member))

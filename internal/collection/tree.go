@@ -27,6 +27,7 @@ func (t *tree) read(parent *node, i int, wanted Hint) *node {
 	if t.c.err != nil {
 		return nil
 	}
+	t.c.visits++
 	child := &parent.children[i]
 	if child.node != nil && child.node.isPacked() {
 		n := decodePage(child.node.stored)

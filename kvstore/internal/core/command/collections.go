@@ -33,27 +33,29 @@ func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, err
 		return nil, err
 	}
 	if !item.Found {
-		return tx.track(collection.New(kind)), nil
+		return tx.NewCollection(kind), nil
 	}
-	c, err := collection.Open(kind, item.Data, pagesOf{tx: tx, head: e.key})
+	c, err := tx.budget().Open(kind, item.Data, pagesOf{tx: tx, head: e.key})
 	if err != nil {
 		tx.fail(errDamaged)
-		c = collection.New(kind)
+		c = tx.NewCollection(kind)
 	}
-	return tx.track(c), nil
+	return c, nil
 }
 
 // NewCollection implements [datatype.Tx]. It returns an empty collection for [Tx.Replace].
 func (tx *Tx) NewCollection(kind valuetype.Type) *collection.Collection {
-	return tx.track(collection.New(kind))
+	c := collection.New(kind)
+	c.LimitTo(tx.budget())
+	return c
 }
 
 // MayGrow implements [datatype.Tx]. It reports whether the request is repeated as a large one if it passes
 // a limit.
 func (tx *Tx) MayGrow() bool { return tx.request != nil && tx.willGrow(api.ErrTooLarge) }
 
-// track holds a collection of the current command to the limits of the request.
-func (tx *Tx) track(c *collection.Collection) *collection.Collection {
+// budget returns what holds the collections of the current command to the limits of the request.
+func (tx *Tx) budget() *collection.Budget {
 	if !tx.pages.opened {
 		tx.pages.opened = true
 		tx.pages.budget.Limits = collection.Limits{
@@ -64,8 +66,7 @@ func (tx *Tx) track(c *collection.Collection) *collection.Collection {
 			Guesses: tx.MayGrow(),
 		}
 	}
-	c.LimitTo(&tx.pages.budget)
-	return c
+	return &tx.pages.budget
 }
 
 // closeCollections runs after a command. A collection keeps its first error instead of returning it

@@ -42,7 +42,7 @@ func (tx *Tx) loadKey(key []byte) loadKey {
 	return loadKey{pagesOf: pagesOf{tx: tx, head: e.key}, entry: e}
 }
 
-func (k loadKey) Limit(c *collection.Collection) { k.tx.track(c) }
+func (k loadKey) Limit(c *collection.Collection) { c.LimitTo(k.tx.budget()) }
 
 func (k loadKey) Clock() uint64 { return k.tx.now.Clock }
 

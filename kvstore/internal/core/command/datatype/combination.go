@@ -137,13 +137,13 @@ func (c combination) sortByLength() {
 
 func (c combination) union(r *result) error {
 	c.sortByLength()
-	largest := c.operands[len(c.operands)-1].Len()
-	if err := r.expect(largest); err != nil {
+	last := len(c.operands) - 1
+	if err := r.expect(c.operands[last].Len()); err != nil {
 		return err
 	}
-	places := make(map[string]int, largest)
+	// places has the index in the result of each member that a later operand may have too.
+	places := map[string]int{}
 	for i, o := range c.operands {
-		isLast := i == len(c.operands)-1
 		for element := range o.all() {
 			element.Score = zeroIfNaN(o.weigh(element.Score))
 			if place, seen := places[string(element.Member)]; seen {
@@ -153,7 +153,7 @@ func (c combination) union(r *result) error {
 			if err := r.add(element); err != nil {
 				return err
 			}
-			if !isLast {
+			if i < last {
 				places[string(element.Member)] = len(r.elements) - 1
 			}
 		}

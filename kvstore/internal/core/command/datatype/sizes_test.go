@@ -221,3 +221,26 @@ func TestHugeElementsLeaveTheirNeighborsSmall(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCommandsOfARequestShareWhatTheyHaveRead(t *testing.T) {
+	s := newStore(t)
+	const elements = 5000
+	s.doAnySize("HSET hash" + each(" %d old", 0, elements) + ";RPUSH list" + each(" %d", 0, elements))
+	pages := len(s.items)
+	last := s.doAnySize(each("HSET hash %[1]d new;HGET hash %[1]d;", 0, elements/2) + "HGET hash 0")
+	if s.reads > pages || string(last.Bytes) != "new" {
+		t.Errorf("the commands have read %d pages of %d, and the value %q", s.reads, pages, last.Bytes)
+	}
+	if got := s.doAnySize("HGET hash 1;COPY hash copy;HSET hash 1 newer;HGET copy 1").Bytes; string(got) != "new" {
+		t.Errorf("the copy has %q", got)
+	}
+	if got := s.doAnySize("HGET copy 1;DEL copy;RENAME hash copy;HGET copy 1").Bytes; string(got) != "newer" {
+		t.Errorf("the renamed hash has %q", got)
+	}
+
+	// A search counts against the limits each time, even if its pages are in memory.
+	searches := each("LINDEX list %d;", 0, elements) + strings.Repeat("LPOS list x;", 2000) + "LLEN list"
+	if outcome := s.evaluate(searches); outcome.Refused == nil || !strings.Contains(outcome.Refused.Message, "would read more") {
+		t.Errorf("2000 searches in a small request: %v", outcome.Refused)
+	}
+}
