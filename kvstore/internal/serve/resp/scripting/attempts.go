@@ -1,7 +1,6 @@
 package scripting
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -29,9 +28,12 @@ type attempts struct {
 	// request, it is one. commands also have the keys that the scripts have used outside a group.
 	request  message.Request
 	commands []message.Args
-	// made counts the attempts so far, and listed the keys in the listings.
-	made, listed int
-	time         sharedTime
+	// begun is set from the first attempt on. incomplete counts those that have lacked keys or a listing.
+	begun      bool
+	incomplete int
+	// listed is the number of keys in the listings.
+	listed int
+	time   sharedTime
 
 	// groupFailure is the error of the last attempt as a group. groupIsFutile is set if the next one
 	// would have the same.
@@ -45,22 +47,19 @@ type sender func(message.Request) ([]message.Reply, error)
 // execute executes a request with scripts, and repeats it while they use keys that it lacks.
 // All attempts share the timeout. If the keys keep changing, the request runs as a group, which locks the
 // declared keys and adds the others to its locks.
-func (s *Store) execute(caller *route.Caller, original message.Request, timeout time.Duration, send sender) ([]message.Reply, error) {
+func (s *Store) execute(caller *route.Caller, r message.Request, timeout time.Duration, send sender) ([]message.Reply, error) {
 	// The attempts change these fields of the caller.
 	usualElsewhere := caller.Elsewhere
 	usualTimeout := caller.Timeout
 	usualPatient := caller.Patient
-	reportsRefusals := caller.ReportsRefusals
 	defer func() {
 		caller.Elsewhere = usualElsewhere
 		caller.Timeout = usualTimeout
 		caller.Patient = usualPatient
-		caller.ReportsRefusals = reportsRefusals
 	}()
 	caller.Timeout = timeout
-	caller.ReportsRefusals = true // only that of the last attempt reaches the client
 
-	r, err := s.prepare(caller, original)
+	r, err := s.prepare(caller, r)
 	if err != nil {
 		return nil, err
 	}
@@ -69,13 +68,10 @@ func (s *Store) execute(caller *route.Caller, original message.Request, timeout 
 	}
 	a := attempts{store: s, caller: caller, send: send, request: r, commands: r.Commands, time: newSharedTime(caller)}
 	answer := a.run()
-	if answer.Err == nil {
-		return answer.Replies, nil
+	if answer.Err != nil {
+		return nil, s.explain(caller, answer.Err)
 	}
-	if !reportsRefusals {
-		s.Refused(cmp.Or(original.Database, caller.Database), original.Commands, answer.Err)
-	}
-	return nil, s.explain(caller, answer.Err)
+	return answer.Replies, nil
 }
 
 func (a *attempts) run() command.Answer {
@@ -117,12 +113,12 @@ var errNoTime = api.Errorf(api.CodeUnavailable,
 
 // begin prepares the caller for the next attempt, or returns why there is none.
 func (a *attempts) begin() error {
-	a.made++
 	a.caller.Delayed = false
-	switch {
-	case a.made == 1:
+	if !a.begun {
+		a.begun = true
 		return nil
-	case a.made > maxAttempts:
+	}
+	if a.incomplete == maxAttempts {
 		return command.ErrUnsettled
 	}
 	a.caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
@@ -160,6 +156,7 @@ func (a *attempts) tryFreely() (answer command.Answer, final bool) {
 			return command.Answer{Replies: replies}, true
 		}
 
+		a.incomplete++
 		if database, patterns := command.Unlisted(err); len(patterns) > 0 {
 			err = a.list(database, patterns)
 		} else {
@@ -201,6 +198,7 @@ func (a *attempts) tryGroup() (answer command.Answer, final bool) {
 		database, patterns := command.Unlisted(err)
 		switch {
 		case len(patterns) > 0:
+			a.incomplete++
 			if err := a.list(database, patterns); err != nil {
 				return command.Answer{Err: err}, true
 			}

@@ -22,8 +22,6 @@ func (slowPrimary) Do(caller *route.Caller, _ message.Request) ([]message.Reply,
 	return nil, api.ErrBadRequest.With("reason", "undeclared_keys").With("keys", base64.StdEncoding.EncodeToString(keys))
 }
 
-func (slowPrimary) Refused(int, []message.Args, error) {}
-
 // The script is not at fault, so the client must get an error after which it tries again.
 func TestAScriptWithoutTimeForItsNextAttemptIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

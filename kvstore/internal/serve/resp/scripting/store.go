@@ -1,4 +1,4 @@
-// Package scripting prepares the scripts of Redis clients on their node. Only that node knows the
+// Package scripting prepares the scripts of Redis and HTTP clients on their node. Only that node knows the
 // client's rights and the scripts that it has loaded.
 package scripting
 
