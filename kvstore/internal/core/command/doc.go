@@ -42,6 +42,7 @@
 //	operations.go                          the operations of the HTTP API and the Go client
 //	watch.go, reserve.go                   WATCH, and reservations of keys
 //	script.go, undeclared.go, publish.go   Lua scripts
+//	listing.go, script_size.go             KEYS in scripts, and what large ones need
 //	call.go                                the methods of an application's objects
 //	loading.go                             restores and imports of collections, from package load
 //
@@ -52,7 +53,7 @@
 //	fetch.go, fetch_pages.go               how other partitions read these keys for it
 //	remote.go                              how its commands use the fetched keys
 //	group_versions.go                      the versions of keys that several members write
-//	group_scripts.go                       further locks for keys that scripts have not declared
+//	group_scripts.go, guess.go             further locks for keys that scripts have not declared
 //
 // Requests that write more than fits into one log entry:
 //

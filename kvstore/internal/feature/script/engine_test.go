@@ -24,6 +24,8 @@ type primary struct {
 	full error
 	// large makes the requests large ones, with these limits.
 	large *limits.Request
+	// beforeLarge is set for a cluster that may have nodes of release 0.3.0.
+	beforeLarge bool
 }
 
 func newPrimary() *primary {
@@ -60,6 +62,7 @@ func (p *primary) eval(source string) (command.Outcome, error) {
 	}
 	plan := r.Plan()
 	plan.Host.Scripts = p
+	plan.Host.BeforeLarge = p.beforeLarge
 	return new(command.Tx).Evaluate(&plan, command.Time{Clock: 1}, p, nil)
 }
 

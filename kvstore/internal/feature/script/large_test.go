@@ -1,6 +1,7 @@
 package script
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -40,7 +41,7 @@ func TestALargeRequestLiftsTheLimitsOfAScript(t *testing.T) {
 		"work":    `for i = 1, 50000 do redis.call("incr", KEYS[1]) end`,
 		"pcall":   `pcall(redis.pcall, "echo", ("x"):rep(4e6))`,
 	} {
-		if err := small.refusal(source); !command.Outgrown(err) || command.Wording(err)[:len(command.Limit)] != command.Limit {
+		if err := small.refusal(source); !command.Outgrown(err) || !strings.HasPrefix(command.Wording(err), command.Limit) {
 			t.Errorf("%s, in a small request: %v", name, err)
 		}
 		if err := large.refusal(source); err != nil {
@@ -92,5 +93,17 @@ func TestAnEndlessLoopOfNewCallsEnds(t *testing.T) {
 	short.Heavy(t)
 	if err := newLargePrimary(limits.Large).refusal(`for i = 1, 1e18 do redis.call("echo", i) end`); !command.Outgrown(err) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// The client's node may be of release 0.3.0, which neither lists keys nor repeats a request as a large one.
+func TestBeforeProtocol4AScriptNeedsNothingNewFromItsClientsNode(t *testing.T) {
+	p := newPatientPrimary()
+	p.beforeLarge = true
+	if err := p.refusal(`redis.call("keys", "*")`); err == nil || !strings.HasPrefix(command.Wording(err), command.Unsupported) {
+		t.Errorf("KEYS ends with %v", err)
+	}
+	if err := p.refusal(`local s = ("x"):rep(1e6) for i = 1, 5 do redis.call("echo", s .. i) end`); err != nil {
+		t.Errorf("a script that moves 10 MB ends with %v", err)
 	}
 }
