@@ -96,26 +96,36 @@ func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, quest
 
 // sendHTTP sends the question as an HTTP request, which has a connection to itself until it ends.
 func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, lane *http.Client, cluster, addr string, question Q) (*Response, error) {
-	ctx, cancel := e.withTimeout(ctx)
-	// net/http does not replay a POST without an idempotency key, except when
-	// nothing of it was written.
-	var sent atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn:      func(string) { sent.Store(false) },
-		WroteHeaders: func() { sent.Store(true) },
-	})
-	req, err := e.newRequest(ctx, addr, cluster, question)
+	call, cancel := e.withTimeout(ctx)
+	req, err := e.newRequest(call, addr, cluster, question)
 	if err != nil {
 		cancel()
 		return nil, &NotExecuted{err}
 	}
-	resp, err := lane.Do(req) //nolint:bodyclose // Response.Close closes it
+	var silence *silenceTimer
+	if e.LongAnswer {
+		cancel() // the request has told the other node its deadline
+		call, silence = untilSilent(ctx, e.Timeout)
+		cancel = silence.stop
+	}
+
+	// net/http does not replay a POST without an idempotency key, except when
+	// nothing of it was written.
+	var sent atomic.Bool
+	call = httptrace.WithClientTrace(call, &httptrace.ClientTrace{
+		GetConn:      func(string) { sent.Store(false) },
+		WroteHeaders: func() { sent.Store(true) },
+	})
+	resp, err := lane.Do(req.WithContext(call)) //nolint:bodyclose // Response.Close closes it
 	if err != nil {
 		cancel()
 		if !sent.Load() {
 			return nil, &NotExecuted{err}
 		}
 		return nil, e.unanswered(err)
+	}
+	if silence != nil {
+		resp.Body = silence.watch(resp.Body)
 	}
 	return &Response{
 		Status: resp.StatusCode,

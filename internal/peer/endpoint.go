@@ -45,6 +45,9 @@ type Endpoint[Q, A any] struct {
 	MaxAnswerBytes   int64
 	// Timeout limits a call on both nodes, in addition to its context. Default: none.
 	Timeout time.Duration
+	// LongAnswer lets the answer take longer than Timeout, as long as more of it arrives within each
+	// Timeout. It is for answers of many megabytes. It has no effect on the lane [Shared].
+	LongAnswer bool
 	// Lane selects the connections. Default: [Short].
 	Lane Lane
 	// ReadOnly says that the route changes no data, so that a call without an answer is

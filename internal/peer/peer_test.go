@@ -144,6 +144,33 @@ func TestLimitsAreExact(t *testing.T) {
 	}
 }
 
+func TestALongAnswerMustOnlyKeepArriving(t *testing.T) {
+	for pause, want := range map[time.Duration]string{600 * time.Millisecond: "", 2 * time.Second: "unknown"} {
+		synctest.Test(t, func(t *testing.T) {
+			endpoint := peer.Endpoint[[]byte, []byte]{
+				Method:     http.MethodPost,
+				Path:       "/long",
+				Answer:     peer.Bytes(),
+				Timeout:    time.Second,
+				LongAnswer: true,
+			}
+			client, addr := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				for range 5 {
+					w.Write([]byte("part"))
+					_ = http.NewResponseController(w).Flush()
+					select {
+					case <-time.After(pause):
+					case <-r.Context().Done():
+					}
+				}
+			}))
+			if _, err := endpoint.Call(t.Context(), client, addr, nil); outcome(err) != want {
+				t.Errorf("pauses of %v: got %q, want %q: %v", pause, outcome(err), want, err)
+			}
+		})
+	}
+}
+
 func TestErrorsCrossTheWire(t *testing.T) {
 	fail := func(_ context.Context, text string) (string, error) {
 		if text == "gone" {
