@@ -87,6 +87,19 @@ const (
 	// HeaderTimeout is the time in milliseconds that the client will wait for the
 	// response. The server gives up early enough to report what happened.
 	HeaderTimeout = "Clusterkit-Timeout"
+	// HeaderLarge says what the node does if the request turns out to be a large one, which may take a
+	// minute: [LargeAllow] or [LargeAsk]. The default is LargeAllow.
+	HeaderLarge = "Clusterkit-Large"
+)
+
+// The values of [HeaderLarge].
+const (
+	// LargeAllow lets the node execute the request.
+	LargeAllow = "allow"
+	// LargeAsk makes the node refuse it with [CodeTooLarge], and with ReasonLarge as the detail "reason". The
+	// client can then repeat it with LargeAllow, and with a longer timeout.
+	LargeAsk    = "ask"
+	ReasonLarge = "large_request"
 )
 
 // Limits, enforced before a body is read into memory. A node with little memory has lower limits for

@@ -37,6 +37,12 @@ type Replies struct {
 	Replies []Reply `json:"replies"`
 }
 
+// MarshalJSON implements [json.Marshaler]. It encodes all replies in one pass.
+func (r Replies) MarshalJSON() ([]byte, error) {
+	b := appendArray([]byte(`{"replies":`), r.Replies)
+	return append(b, '}'), nil
+}
+
 type commandsJSON struct {
 	ID       *RequestID  `json:"id,omitempty"`
 	Commands commandList `json:"commands"`
@@ -70,53 +76,66 @@ func (l commandList) MarshalJSON() ([]byte, error) {
 	return Marshal(commands)
 }
 
-// UnmarshalJSON decodes one command at a time, so that it stops at [MaxCommandItems].
+// UnmarshalJSON decodes one argument at a time, so that it stops at [MaxCommandItems]. Unlike a
+// [json.Decoder], it makes no copy of b, which may have many megabytes.
 func (l *commandList) UnmarshalJSON(b []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(b))
-	if first, _ := decoder.Token(); first != json.Delim('[') {
+	if b[0] != '[' {
 		return errors.New("commands: expected an array")
 	}
 	items := 0
-	for decoder.More() {
-		var args []argument
-		if err := decoder.Decode(&args); err != nil {
+	for command := range elementsOf(b) {
+		args, err := decodeCommand(command, MaxCommandItems-items-1)
+		if err != nil {
 			return fmt.Errorf("command %d: %w", len(*l), inWords(err))
 		}
 		items += 1 + len(args)
 		if items > MaxCommandItems {
 			return Errorf(CodeTooLarge, "commands: there are more than %d commands and arguments: split the request", MaxCommandItems)
 		}
-		command := make([]string, len(args))
-		for i, arg := range args {
-			command[i] = string(arg)
-		}
-		*l = append(*l, command)
+		*l = append(*l, args)
 	}
 	return nil
 }
 
-// argument is an argument of a command in JSON. A number stands for its digits, as they are written.
-type argument string
+// decodeCommand decodes the arguments of a command. It stops after the first one beyond the limit.
+func decodeCommand(b []byte, limit int) (args []string, err error) {
+	if b[0] != '[' {
+		return nil, json.Unmarshal(b, new([]string)) // its error names the type
+	}
+	for element := range elementsOf(b) {
+		arg, err := decodeArgument(element)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, arg)
+		if len(args) > limit {
+			break
+		}
+	}
+	return args, nil
+}
 
-func (a *argument) UnmarshalJSON(b []byte) error {
+// decodeArgument decodes an argument of a command. A number stands for its digits, as they are written.
+func decodeArgument(b []byte) (arg string, err error) {
 	switch {
+	case b[0] == '"' && bytes.IndexByte(b, '\\') < 0:
+		return string(b[1 : len(b)-1]), nil
 	case b[0] == '"':
-		return json.Unmarshal(b, (*string)(a))
-	case isNumber(b):
-		*a = argument(b)
-		return nil
+		err := json.Unmarshal(b, &arg)
+		return arg, err
+	case b[0] != '{' && isNumber(b):
+		return string(b), nil
 	}
 	var binary binaryJSON
 	if b[0] == '{' {
 		if err := Unmarshal(b, &binary); err != nil {
-			return err
+			return "", err
 		}
 	}
 	if binary.Base64 == nil {
-		return errors.New(`an argument must be a string, a number or {"$base64":"..."}`)
+		return "", errors.New(`an argument must be a string, a number or {"$base64":"..."}`)
 	}
-	*a = argument(binary.Base64)
-	return nil
+	return string(binary.Base64), nil
 }
 
 // isNumber reports whether text is a number in JSON.

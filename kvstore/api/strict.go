@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"reflect"
 	"slices"
 	"strconv"
@@ -98,11 +99,7 @@ func checkStrings(b []byte) error {
 			first = first[:len(first)-1]
 		case '"':
 			begin := i + 1
-			for i++; b[i] != '"'; i++ {
-				if b[i] == '\\' {
-					i++
-				}
-			}
+			i = endOfString(b, i)
 			s := b[begin:i]
 			if hasLoneSurrogate(s) {
 				return errNotUnicode
@@ -117,6 +114,40 @@ func checkStrings(b []byte) error {
 		}
 	}
 	return nil
+}
+
+// endOfString returns the index of the quote that ends the string which begins at b[i]. b must be valid JSON.
+func endOfString(b []byte, i int) int {
+	for i++; b[i] != '"'; i++ {
+		if b[i] == '\\' {
+			i++
+		}
+	}
+	return i
+}
+
+// elementsOf yields the JSON of each element of an array, which must be valid JSON.
+func elementsOf(array []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		begin, depth := 1, 0
+		last := bytes.LastIndexByte(array, ']')
+		for i := 1; i <= last; i++ {
+			switch c := array[i]; {
+			case c == '"':
+				i = endOfString(array, i)
+			case i == last, c == ',' && depth == 0:
+				element := bytes.TrimSpace(array[begin:i])
+				if len(element) > 0 && !yield(element) {
+					return
+				}
+				begin = i + 1
+			case c == '[', c == '{':
+				depth++
+			case c == ']', c == '}':
+				depth--
+			}
+		}
+	}
 }
 
 var errNotUnicode = Errorf(CodeBadRequest, "a string is not valid Unicode: send binary data as base64 in key_base64, keys_base64 or value_base64")

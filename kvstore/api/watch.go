@@ -1,14 +1,17 @@
 package api
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+)
 
 // PathWatch answers GET with a stream of server-sent events. Each event is a [WatchEvent],
 // and its ID is the cursor. [QueryPrefix] selects the keys. [QueryCursor], or the header
 // Last-Event-ID, continues after an earlier event.
 const PathWatch = "/v1/watch"
 
-// WatchEvent reports changes of keys in one partition. The changes of a batch are in the
-// same event, and the changes of a key arrive in order.
+// WatchEvent reports changes of keys in one partition. The changes of a key arrive in order. Those of a
+// batch are in the same event, unless it is a large request that has written more than about 1 MiB.
 type WatchEvent struct {
 	// Number counts the events of a watch, from 1, also over reconnections that continue with
 	// a cursor. So a number that is missing or repeated shows an error.
@@ -63,7 +66,24 @@ func (c Change) MarshalJSON() ([]byte, error) {
 	if !c.Deleted && c.Type == "" && c.Piece == nil {
 		j.Value, j.ValueBase64 = Text(c.Value)
 	}
+	if j.Value != nil && isLongWithEscapes(c.Value) {
+		j.Value, j.ValueBase64 = nil, c.Value
+	}
 	return Marshal(j)
+}
+
+// isLongWithEscapes reports whether a text is large, and would be longer as a string in JSON than in base64.
+// The Go client of release 0.3.0 reconnects without end if an event has more than 32 MiB. The largest
+// value stays well below that in base64, but not if JSON doubles its size.
+func isLongWithEscapes(text []byte) bool {
+	if len(text) <= MaxValueBytes/2 {
+		return false
+	}
+	added := 0
+	for _, escaped := range []string{`"`, `\`, "\t", "\n", "\r", "\u2028", "\u2029"} {
+		added += len(escaped) * bytes.Count(text, []byte(escaped))
+	}
+	return added > len(text)/3
 }
 
 // UnmarshalJSON implements [json.Unmarshaler].

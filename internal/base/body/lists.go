@@ -39,6 +39,19 @@ func CheckLists(text []byte, limit int) error {
 	return nil
 }
 
+// CountElements returns about how many elements all arrays and objects in a JSON text have together.
+func CountElements(text []byte) (count int) {
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			i = endOfString(text, i+1)
+		case '[', '{', ',':
+			count++
+		}
+	}
+	return count
+}
+
 // endOfString returns the index of the quote that ends the string around text[i], or the
 // length of the text.
 func endOfString(text []byte, i int) int {
