@@ -1,26 +1,131 @@
 package rest
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net/http"
 	"os"
+	"strconv"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
-// MaxDrained is the amount of a too large body that the server reads and
-// discards before it closes the connection.
-const MaxDrained = 8 << 20
+const (
+	// MaxDrained is the amount of the body that the server reads and discards if it refuses a request
+	// that has no [Ticket].
+	MaxDrained = 8 << 20
+	// largeBodyTimeout limits the time in which a large body must arrive, because others may wait for its space.
+	largeBodyTimeout = time.Minute
+)
 
-// ReadBody reads a body of at most limit bytes.
+var (
+	errLongBody = errors.New("the body is too long")
+	errSlowBody = api.Errorf(api.CodeTimeout, "body: it has not arrived within %v; the request was not executed", largeBodyTimeout)
+)
+
+// ReadBody reads a body in JSON of at most limit bytes, or fewer on a node with little memory. It waits
+// for space in the [Room] before it reads a large one, and for a turn before the caller decodes that.
 func ReadBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
-	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		return nil, api.Errorf(api.CodeTooLarge, "body: more than %d bytes: split the request, and send large values with PUT %sKEY", limit, api.PathKV)
+	t := TicketOf(r.Context())
+	allowed := limit
+	if t != nil {
+		allowed = min(limit, t.room.maxJSON())
 	}
-	return b, CutShort("body", err)
+	text, err := read(w, r, t, allowed)
+	if errors.Is(err, errLongBody) {
+		e := api.Errorf(api.CodeTooLarge, "body: more than %d bytes: split the request, and send large values with PUT %sKEY", allowed, api.PathKV)
+		return nil, withLimit(e, allowed, limit)
+	}
+	if err == nil && len(text) > limits.Small.Arguments {
+		err = t.AwaitTurn() // decoding takes several times the memory of the text
+	}
+	return text, CutShort("body", err)
+}
+
+// ReadValue is like [ReadBody], for a body that is a value.
+func ReadValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	t := TicketOf(r.Context())
+	allowed := int64(api.MaxValueBytes)
+	if t != nil {
+		allowed = min(allowed, int64(t.room.limits.Batch.Bytes))
+	}
+	value, err := read(w, r, t, allowed)
+	if errors.Is(err, errLongBody) {
+		return nil, withLimit(api.Errorf(api.CodeTooLarge, "value: more than %d bytes", allowed), allowed, api.MaxValueBytes)
+	}
+	return value, CutShort("value", err)
+}
+
+// withLimit adds the limit to a refusal, and the reason if it is lower than the usual one.
+func withLimit(e *api.Error, limit, usual int64) error {
+	e = e.With("limit", strconv.FormatInt(limit, 10))
+	if limit < usual {
+		e = e.With("limited_by", "memory")
+		e.Message += "; this node has lower limits than usual because it has little memory: raise its MEMORY_BUDGET"
+	}
+	return e
+}
+
+// read returns the body, or [errLongBody]. It reads none of a body that announces too great a length.
+func read(w http.ResponseWriter, r *http.Request, t *Ticket, limit int64) ([]byte, error) {
+	switch size := r.ContentLength; {
+	case size > limit:
+		return nil, errLongBody
+	case size < 0:
+		return readChunked(http.MaxBytesReader(w, r.Body, limit), t, limit)
+	case size <= freeBytes:
+		return body.Read(r.Body, int(size))
+	default:
+		if err := t.awaitSpace(size); err != nil {
+			return nil, err
+		}
+		t.setUnread(false)
+		return body.Read(inTime(r.Body), int(size))
+	}
+}
+
+// readChunked reads a body of unknown length. If that turns out to be large, it takes space for the limit.
+func readChunked(limited io.Reader, t *Ticket, limit int64) ([]byte, error) {
+	var b bytes.Buffer
+	_, err := b.ReadFrom(io.LimitReader(limited, freeBytes))
+	if err == nil && b.Len() == freeBytes {
+		t.setUnread(true)
+		if err := t.awaitSpace(limit); err != nil {
+			return nil, err
+		}
+		_, err = b.ReadFrom(inTime(limited))
+	}
+	if errors.As(err, new(*http.MaxBytesError)) {
+		return nil, errLongBody
+	}
+	t.setUnread(false)
+	return b.Bytes(), err
+}
+
+func (t *Ticket) setUnread(unread bool) {
+	if t != nil {
+		t.unread = unread
+	}
+}
+
+// timedReader is a body that must arrive by a deadline. A client that sends a byte now and then would
+// never run into [body.Timeout].
+type timedReader struct {
+	io.Reader
+	deadline time.Time
+}
+
+func inTime(r io.Reader) io.Reader { return timedReader{r, time.Now().Add(largeBodyTimeout)} }
+
+func (r timedReader) Read(p []byte) (int, error) {
+	if time.Now().After(r.deadline) {
+		return 0, errSlowBody
+	}
+	return r.Reader.Read(p)
 }
 
 // CutShort returns the API error for a body that did not arrive completely, or

@@ -3,6 +3,7 @@ package rest
 import (
 	"errors"
 	"net/http"
+	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -18,9 +19,12 @@ func Fail(w http.ResponseWriter, err error) {
 }
 
 func writeError(w http.ResponseWriter, status int, e *api.Error) {
+	encoded, _ := api.Marshal(api.ErrorBody{Error: e}) // plain data can always be encoded
+	encoded = append(encoded, '\n')
 	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Content-Length", strconv.Itoa(len(encoded))) // it may be flushed before the handler returns
 	w.WriteHeader(status)
-	WriteJSON(w, api.ErrorBody{Error: e})
+	_, _ = w.Write(encoded) // it fails only if the client has disconnected
 }
 
 // Respond writes body as JSON, or an error response if err is not nil.
