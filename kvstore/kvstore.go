@@ -295,7 +295,8 @@ func (n *Node) openFeatures(o Options) error {
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}
-	n.routes, err = rest.NewTable(routes...)
+	room := rest.NewRoom(n.core.Router.LargeLimits(), n.core.Router.LargeAtOnce())
+	n.routes, err = rest.NewTable(room.Guard(routes)...)
 	return err
 }
 

@@ -244,7 +244,8 @@ func (p *Node) routes() http.Handler {
 	if p.WrapCopies != nil {
 		peers.Handle(engine.CopiesPath, p.WrapCopies(ofEngine))
 	}
-	r := rest.NewRouter(routes...)
+	room := rest.NewRoom(p.Core.Router.LargeLimits(), p.Core.Router.LargeAtOnce())
+	r := rest.NewRouter(room.Guard(routes)...)
 	p.calls = multiplex.NewServer(peers)
 	r.Handle(multiplex.Path, p.calls)
 	r.PathPrefix(engine.Path).Handler(peers)

@@ -9,6 +9,7 @@ package batch
 
 import (
 	"context"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -30,8 +31,15 @@ func New(router *route.Router, cluster route.Cluster) *Runner {
 
 // Execute executes a batch atomically, and returns one result for each of its commands.
 func (r *Runner) Execute(ctx context.Context, client route.Client, b api.Batch) ([]api.Result, error) {
+	return r.execute(ctx, client, b, 0)
+}
+
+// execute is [Runner.Execute] with a [route.Caller.Timeout].
+func (r *Runner) execute(ctx context.Context, client route.Client, b api.Batch, timeout time.Duration) ([]api.Result, error) {
 	caller := client.NewBatchCaller(ctx)
 	defer caller.Task.Close()
+	caller.Timeout = timeout
+	caller.Patient = true
 	replies, err := r.router.Do(caller, message.FromBatch(b))
 	defer caller.Recycle() // not after a panic in Do, which may leave the call in use
 	if err != nil {
@@ -42,9 +50,7 @@ func (r *Runner) Execute(ctx context.Context, client route.Client, b api.Batch) 
 
 // Get returns the value of a key, or [api.ErrNotFound]. The read is linearizable.
 func (r *Runner) Get(ctx context.Context, client route.Client, key []byte) (api.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, engine.RouteTimeout)
-	defer cancel()
-	results, err := r.Execute(ctx, client, api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: key}}})
+	results, err := r.execute(ctx, client, api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: key}}}, engine.RouteTimeout)
 	if err != nil {
 		return api.Result{}, err
 	}
@@ -52,43 +58,4 @@ func (r *Runner) Get(ctx context.Context, client route.Client, key []byte) (api.
 		return api.Result{}, api.ErrNotFound
 	}
 	return results[0], nil
-}
-
-// MGet returns the states of 1 to [api.MaxBatchCommands] keys, in the order of
-// the keys. They may be in different partitions. Each read is linearizable, and
-// the keys of one partition are read at the same instant.
-func (r *Runner) MGet(ctx context.Context, client route.Client, keys [][]byte) ([]api.Result, error) {
-	if len(keys) == 0 || len(keys) > api.MaxBatchCommands {
-		return nil, api.Errorf(api.CodeBadRequest, "keys: there are %d, use 1 to %d", len(keys), api.MaxBatchCommands)
-	}
-	parts, err := r.divide(keys)
-	if err != nil {
-		return nil, err
-	}
-	caller := client.NewBatchCaller(ctx)
-	defer caller.Task.Close()
-
-	request := func(p *part) message.Request {
-		var b api.Batch
-		for _, key := range p.keys {
-			b.Commands = append(b.Commands, api.Command{Op: api.OpGet, Key: key})
-		}
-		return message.FromBatch(b)
-	}
-	results := make([]api.Result, len(keys))
-	size := 0
-	collect := func(p *part, replies []message.Reply) error {
-		for i, result := range message.Results(replies) {
-			results[p.indexes[i]] = result
-			size += len(result.Value)
-		}
-		if size > api.MaxAnswerBytes {
-			return api.Errorf(api.CodeTooLarge, "keys: the values have more than %d bytes in total: request fewer keys", api.MaxAnswerBytes)
-		}
-		return nil
-	}
-	if err := r.doParts(caller, parts, request, collect); err != nil {
-		return nil, err
-	}
-	return results, nil
 }

@@ -183,7 +183,7 @@ func (c *call) answer() ([]message.Reply, error) {
 	if c.err != nil && command.Outgrown(c.err) {
 		c.err = c.explainLimit(c.err)
 	}
-	if c.step == nil {
+	if c.step == nil && (c.err == nil || !IsRepeatAsLarge(c.err)) {
 		c.caller.Grown = c.request.Large
 		took := time.Since(c.start)
 		c.caller.Answered = c.start.Add(took)

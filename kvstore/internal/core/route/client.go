@@ -16,6 +16,8 @@ type Client struct {
 	NoForward bool
 	// Rights are nil if the client may do everything.
 	Rights command.Rights
+	// BeforeLarge is [Caller.BeforeLarge].
+	BeforeLarge func() error
 }
 
 // callers has unused callers. A caller is large, because it contains the memory for its call.
@@ -24,7 +26,7 @@ var callers = sync.Pool{New: func() any { return new(Caller) }}
 // NewCaller returns a caller for the client's Redis commands. Its task must be closed.
 func (c Client) NewCaller(ctx context.Context) *Caller {
 	caller, _ := callers.Get().(*Caller)
-	*caller = Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database}
+	*caller = Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database, BeforeLarge: c.BeforeLarge}
 	if c.NoForward {
 		caller.Elsewhere = Refuse
 	}

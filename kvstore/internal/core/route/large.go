@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // This file repeats a request that has exceeded the small limits as a large one, and lets large requests
@@ -56,6 +57,17 @@ func IsBeforeLarge(err error) bool {
 	return ok && e.Details["limited_by"] == "protocol"
 }
 
+// StaySmall is the [Caller.BeforeLarge] of a caller that repeats a request in another way if it exceeds the
+// small limits.
+func StaySmall() error { return rest.ErrRepeatAsLarge }
+
+// IsRepeatAsLarge reports whether a large request was refused because its sender wants to repeat it itself.
+// That is no failure, so neither the metrics nor the warnings count it.
+func IsRepeatAsLarge(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Details["reason"] == api.ReasonLarge
+}
+
 func (c *call) isLarge() bool { return c.request.Large || c.group != nil && c.group.Large }
 
 // mayGrow reports whether the last attempt has exceeded the small limits, and this node should repeat the
@@ -90,6 +102,10 @@ func (c *call) limitLarge(m *clusterkit.Map, request *command.Request) error {
 	return request.LimitTo(c.router.LargeLimits())
 }
 
+// minAttempt is the time that another attempt needs. With less, the primary's refusal might arrive too late,
+// and a write that was never executed would end with an unknown outcome.
+const minAttempt = 250 * time.Millisecond
+
 // outlastLarge prepares another attempt after [txn.ErrBehindLarge], and reports whether there is one. The
 // request gets its usual time again, so that it does not fail only because a large one takes long. A step
 // and a request from another router get none: the error goes back to the node of their client.
@@ -100,7 +116,7 @@ func (c *call) outlastLarge() bool {
 	}
 	now := time.Now()
 	last := c.caller.longDeadline(c.start)
-	if !now.Before(last) || c.caller.Context.Err() != nil {
+	if last.Sub(now) < minAttempt || c.caller.Context.Err() != nil {
 		return false
 	}
 	renewed := c.caller.deadline(now, c.caller.Timeout)

@@ -19,7 +19,7 @@ func (rt *Router) OnRefusal(f func(command.Refusal)) { rt.metrics.onRefusal.Stor
 // A way in calls it for those that it refuses itself.
 func (rt *Router) Refused(database int, commands []message.Args, err error) {
 	onRefusal := rt.metrics.onRefusal.Load()
-	if err == nil || onRefusal == nil {
+	if err == nil || onRefusal == nil || IsRepeatAsLarge(err) {
 		return
 	}
 	if refusal, ok := command.RefusalOf(database, commands, err); ok {

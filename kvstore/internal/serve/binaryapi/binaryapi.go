@@ -99,12 +99,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // the connection is broken
 	}
 	c := &client{
-		server:  s,
-		request: r,
-		ofNode:  ofNode,
-		session: access.From(r.Context()),
-		served:  binaryconn.NewServed(conn, &s.unsent),
-		counted: s.conns.Add(conn),
+		server:      s,
+		request:     r,
+		ofNode:      ofNode,
+		beforeLarge: beforeLarge(r, ofNode),
+		session:     access.From(r.Context()),
+		served:      binaryconn.NewServed(conn, &s.unsent),
+		counted:     s.conns.Add(conn),
 	}
 	defer c.counted.Remove()
 	if ofNode {
@@ -120,6 +121,19 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	err = c.served.Serve(c)
 	if !errors.Is(err, net.ErrClosed) {
 		s.core.Log.Debug("a binary connection has ended", "from", r.RemoteAddr, "err", err)
+	}
+}
+
+// beforeLarge returns the [route.Caller.BeforeLarge] for a new connection. Only another node may send large
+// requests on it, because a node sends few at a time. The Go client repeats such a request over HTTP.
+func beforeLarge(handshake *http.Request, ofNode bool) func() error {
+	switch {
+	case ofNode:
+		return nil
+	case handshake.Header.Get(api.HeaderLarge) == "":
+		return func() error { return rest.ErrOutdatedClient }
+	default:
+		return route.StaySmall
 	}
 }
 
@@ -155,10 +169,11 @@ type client struct {
 	server  *Server
 	request *http.Request
 	// ofNode is set if another node forwards requests on the connection.
-	ofNode  bool
-	session *access.Session
-	served  *binaryconn.Served
-	counted *connlimit.Conn
+	ofNode      bool
+	beforeLarge func() error
+	session     *access.Session
+	served      *binaryconn.Served
+	counted     *connlimit.Conn
 }
 
 // Ping returns the routes if the map is newer than version. It asks a client to leave that has lost

@@ -44,12 +44,13 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	caller, _ := callers.Get().(*route.Caller)
 	defer callers.Put(caller)
 	*caller = route.Caller{
-		Context:   c.server.running,
-		Task:      t,
-		Timeout:   rest.WithoutMargin(r.Timeout),
-		Rights:    c.session,
-		Forwarded: c.ofNode,
-		Relayed:   c.ofNode,
+		Context:     c.server.running,
+		Task:        t,
+		Timeout:     rest.WithoutMargin(r.Timeout),
+		Rights:      c.session,
+		BeforeLarge: c.beforeLarge,
+		Forwarded:   c.ofNode,
+		Relayed:     c.ofNode,
 	}
 	if r.NoForward {
 		caller.Elsewhere = route.Refuse

@@ -9,17 +9,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 func (s server) batch(w http.ResponseWriter, r *http.Request) {
 	var b api.Batch
-	if err := readJSON(w, r, &b, `{"commands":[{"op":"set","key":"greeting","value":"hello"}]}`); err != nil {
-		rest.Fail(w, err)
-		return
-	}
 	req, err := access.ClientOf(r)
+	if err == nil {
+		err = readJSON(w, r, &b, `{"commands":[{"op":"set","key":"greeting","value":"hello"}]}`)
+	}
 	if err := cmp.Or(err, completeBatch(r, &b)); err != nil {
+		s.store.Refused(req, "batch", nil, err)
 		rest.Fail(w, err)
 		return
 	}
@@ -29,12 +30,12 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 
 func (s server) mget(w http.ResponseWriter, r *http.Request) {
 	var keys api.Keys
-	if err := readJSON(w, r, &keys, `{"keys":["greeting"]}`); err != nil {
-		rest.Fail(w, err)
-		return
-	}
 	req, err := access.ClientOf(r)
+	if err == nil {
+		err = readJSON(w, r, &keys, `{"keys":["greeting"]}`)
+	}
 	if err != nil {
+		s.store.Refused(req, "mget", nil, err)
 		rest.Fail(w, err)
 		return
 	}
@@ -65,10 +66,22 @@ func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, exa
 	if err != nil {
 		return err
 	}
-	if err := body.CheckLists(b, api.MaxBatchCommands); err != nil {
-		return api.Errorf(api.CodeBadRequest, "%v", err)
+	if err := admitLists(r, b); err != nil {
+		return err
 	}
 	return withExample(decode(r, b, into), example)
+}
+
+// admitLists returns nil when the lists in the JSON of a batch may be decoded. Long ones wait for a turn,
+// because an element of three bytes takes hundreds in memory.
+func admitLists(r *http.Request, text []byte) error {
+	if body.CheckLists(text, limits.Small.Batch.Commands) == nil {
+		return nil
+	}
+	if err := body.CheckLists(text, api.MaxBatchCommands); err != nil {
+		return api.Errorf(api.CodeBadRequest, "%v", err)
+	}
+	return rest.TicketOf(r.Context()).AwaitTurn()
 }
 
 // withExample adds an example of a valid body to an error of JSON, which may be nil.

@@ -13,11 +13,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// commandsTimeout limits a request of Redis commands, with all attempts of its scripts.
+// commandsTimeout limits a request of Redis commands, with all attempts of its scripts. A large request
+// has more time, and so has one that waits for a large one.
 const commandsTimeout = 5 * time.Second
 
 // CommandRoutes returns the route of [api.PathCommands]. Every user may send the request, because the
@@ -37,14 +39,19 @@ func CommandRoutes(next route.Executor, keys scripting.Keyspace, broker *pubsub.
 type commandServer struct{ store *scripting.Store }
 
 func (s commandServer) post(w http.ResponseWriter, r *http.Request) {
-	request, err := readCommands(w, r)
+	client, err := access.ClientOf(r)
 	if err != nil {
 		rest.Fail(w, err)
 		return
 	}
-	client, err := access.ClientOf(r)
+	request, err := readCommands(w, r)
 	if err != nil {
+		s.store.Refused(client.Database, nil, err)
 		rest.Fail(w, err)
+		return
+	}
+	if rest.TicketOf(r.Context()).Outdated() {
+		s.postForOutdated(w, r, client, request)
 		return
 	}
 	replies, err := s.execute(r.Context(), client, request)
@@ -52,14 +59,17 @@ func (s commandServer) post(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s commandServer) execute(ctx context.Context, client route.Client, request message.Request) ([]api.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandsTimeout)
-	defer cancel()
 	caller := client.NewCaller(ctx)
 	defer caller.Task.Close()
-	deadline, _ := ctx.Deadline()
-	caller.Timeout = time.Until(deadline) // the attempts of a script share it
+	caller.Timeout = commandsTimeout // the attempts of a script share it
+	if deadline, ok := ctx.Deadline(); ok {
+		caller.Timeout = min(commandsTimeout, time.Until(deadline))
+	}
+	caller.Patient = true
+	caller.ReportsRefusals = true // not each attempt of a script counts
 
 	replies, err := s.store.DoAndPublish(caller, request)
+	s.store.Refused(client.Database, request.Commands, err)
 	return publicReplies(replies), err
 }
 
@@ -70,8 +80,8 @@ func readCommands(w http.ResponseWriter, r *http.Request) (message.Request, erro
 	if err != nil {
 		return message.Request{}, err
 	}
-	if err := body.CheckLists(text, api.MaxCommandItems); err != nil {
-		return message.Request{}, api.Errorf(api.CodeTooLarge, "%v", err)
+	if err := admitItems(r, text); err != nil {
+		return message.Request{}, err
 	}
 	if err := c.UnmarshalJSON(text); err != nil {
 		return message.Request{}, withExample(err, `{"commands":[["HSET","user:1","name","Ann"]]}`)
@@ -86,6 +96,17 @@ func readCommands(w http.ResponseWriter, r *http.Request) (message.Request, erro
 	}
 	commands, err := publicCommands(c.Commands)
 	return message.Request{ID: access.From(r.Context()).Scope(c.ID), Commands: commands}, err
+}
+
+// admitItems is like [admitLists], for the JSON of Redis commands.
+func admitItems(r *http.Request, text []byte) error {
+	if err := body.CheckLists(text, api.MaxCommandItems); err != nil {
+		return api.Errorf(api.CodeTooLarge, "%v", err)
+	}
+	if len(text) < limits.Small.Items || body.CountElements(text) <= limits.Small.Items {
+		return nil
+	}
+	return rest.TicketOf(r.Context()).AwaitTurn()
 }
 
 // publicCommands converts commands, and refuses those that are not for clients.

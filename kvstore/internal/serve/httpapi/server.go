@@ -4,8 +4,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -13,10 +11,10 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -25,6 +23,7 @@ type Store interface {
 	Get(ctx context.Context, req route.Client, key []byte) (api.Result, error)
 	MGet(ctx context.Context, req route.Client, keys [][]byte) ([]api.Result, error)
 	Execute(ctx context.Context, req route.Client, b api.Batch) ([]api.Result, error)
+	Refused(req route.Client, operation string, key []byte, err error)
 }
 
 // KeyRoutes returns the routes for keys and batches. Every user may send these requests, because the
@@ -78,6 +77,9 @@ func (s server) get(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	v, err := s.store.Get(r.Context(), req, key)
+	if err == nil && len(v.Value) > limits.Small.Value {
+		err = rest.TicketOf(r.Context()).CheckClient() // a small request returns more than an outdated client reads
+	}
 	if err != nil {
 		rest.Fail(w, err)
 		return
@@ -109,24 +111,4 @@ func request(w http.ResponseWriter, r *http.Request) (route.Client, []byte, bool
 func (s server) executeBatch(r *http.Request, client route.Client, b api.Batch) ([]api.Result, error) {
 	b.ID = access.From(r.Context()).Scope(b.ID)
 	return s.store.Execute(r.Context(), client, b)
-}
-
-// readValue reads the body. It refuses a body that is too large without reading it
-// into memory.
-func readValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	tooLarge := api.Errorf(api.CodeTooLarge, "value: more than %d bytes", api.MaxValueBytes).With("limit", strconv.Itoa(api.MaxValueBytes))
-	if r.ContentLength > api.MaxValueBytes {
-		// Most clients read the response only after they have sent the body.
-		_, _ = io.CopyN(io.Discard, r.Body, rest.MaxDrained)
-		return nil, tooLarge
-	}
-	if r.ContentLength >= 0 {
-		value, err := body.Read(r.Body, int(r.ContentLength))
-		return value, rest.CutShort("value", err)
-	}
-	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, api.MaxValueBytes))
-	if limit := (*http.MaxBytesError)(nil); errors.As(err, &limit) {
-		return nil, tooLarge
-	}
-	return value, rest.CutShort("value", err)
 }

@@ -60,6 +60,8 @@ func (f *fakeStore) Execute(_ context.Context, req route.Client, b api.Batch) ([
 	return []api.Result{{Found: true, Value: f.value, Version: command.Version(f.version)}}, f.err
 }
 
+func (f *fakeStore) Refused(route.Client, string, []byte, error) {}
+
 // start serves a store that responds with the error.
 func start(t *testing.T, err error) (base string, store *fakeStore) {
 	t.Helper()

@@ -86,7 +86,8 @@ func (s server) execute(w http.ResponseWriter, r *http.Request, c api.Command) (
 		c.TTL, err = rest.TimeToLive(r, c.Op)
 	}
 	if err == nil && c.Op.TakesValue() {
-		c.Value, err = readValue(w, r)
+		c.Value, err = rest.ReadValue(w, r)
+		s.store.Refused(req, string(c.Op), key, err)
 	}
 	b := api.Batch{Commands: []api.Command{c}}
 	if err == nil {

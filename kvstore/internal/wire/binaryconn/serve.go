@@ -175,6 +175,9 @@ func (s *Served) decode(id uint64, body []byte) (*Incoming, error) {
 	if err != nil {
 		return nil, err
 	}
+	if request.Large && s.maxRequest < maxLargeRequestBytes {
+		return nil, errors.New("a client has sent a large request")
+	}
 	return &Incoming{
 		Request: request,
 		Options: decodeOptions(body),

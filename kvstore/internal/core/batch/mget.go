@@ -1,0 +1,68 @@
+package batch
+
+import (
+	"context"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// MGet returns the states of 1 to [api.MaxBatchCommands] keys, in the order of
+// the keys. They may be in different partitions. Each read is linearizable, and
+// the keys of one partition are read at the same instant.
+//
+// Beyond the small limits of a batch, it reads all keys with one large request. So it waits for one
+// turn, and not for one in each partition.
+func (r *Runner) MGet(ctx context.Context, client route.Client, keys [][]byte) ([]api.Result, error) {
+	if len(keys) == 0 || len(keys) > api.MaxBatchCommands {
+		return nil, api.Errorf(api.CodeBadRequest, "keys: there are %d, use 1 to %d", len(keys), api.MaxBatchCommands)
+	}
+	if len(keys) <= limits.Small.Batch.Commands {
+		results, err := r.mgetInParts(ctx, client, keys)
+		if !command.Outgrown(err) {
+			return results, err
+		}
+	}
+	return r.Execute(ctx, client, getAll(keys))
+}
+
+// mgetInParts reads the keys of each partition with a small request.
+func (r *Runner) mgetInParts(ctx context.Context, client route.Client, keys [][]byte) ([]api.Result, error) {
+	parts, err := r.divide(keys)
+	if err != nil {
+		return nil, err
+	}
+	caller := client.NewBatchCaller(ctx)
+	defer caller.Task.Close()
+	caller.BeforeLarge = route.StaySmall
+	caller.ReportsRefusals = true // the request for all keys reports them
+
+	request := func(p *part) message.Request { return message.FromBatch(getAll(p.keys)) }
+	results := make([]api.Result, len(keys))
+	size := 0
+	collect := func(p *part, replies []message.Reply) error {
+		for i, result := range message.Results(replies) {
+			results[p.indexes[i]] = result
+			size += len(result.Value)
+		}
+		if size > limits.Small.Batch.Answer {
+			return api.ErrTooLarge
+		}
+		return nil
+	}
+	if err := r.doParts(caller, parts, request, collect); err != nil {
+		return nil, err
+	}
+	return results, nil
+}
+
+func getAll(keys [][]byte) api.Batch {
+	commands := make([]api.Command, len(keys))
+	for i, key := range keys {
+		commands[i] = api.Command{Op: api.OpGet, Key: key}
+	}
+	return api.Batch{Commands: commands}
+}
