@@ -37,7 +37,7 @@ func newBinaryConns(t *transport) *binaryConns {
 	s.waiters.New = newWaiter
 	s.pool = binaryconn.Pool{
 		Dial:     t.http.DialContext,
-		Header:   http.Header{},
+		Header:   http.Header{api.HeaderLarge: {api.LargeAsk}},
 		Seeds:    t.ring.addrs,
 		MinPause: 250 * time.Millisecond,
 		MaxPause: 15 * time.Second,
@@ -264,7 +264,9 @@ func (c *Client) overBinary(
 	op.addr = conn.Addr
 	op.stall = stall.BeginAt[*api.Error](op.began)
 	op.conclude(x.failure(op.write))
-	if c.mayRetry(ctx, op, end) {
+	hasTime := !op.write || time.Until(end) >= minWriteTime
+	if hasTime && op.mayRetry(ctx, c.config.ShouldRetry) {
+		op.large = op.turnsLarge()
 		c.config.Logger.Debug("retrying", "endpoint", op.addr, "cause", op.cause)
 		c.binary.fallBack(op)
 		return nil, false, nil
@@ -273,26 +275,14 @@ func (c *Client) overBinary(
 	return nil, true, err
 }
 
-// mayRetry reports whether an operation gets another attempt after its first one, on a binary
-// connection, has failed. That attempt had time until end.
-func (c *Client) mayRetry(ctx context.Context, op *operation, end time.Time) bool {
-	if op.verdict != again || ctx.Err() != nil {
-		return false
-	}
-	if op.write && time.Until(end) < minWriteTime {
-		return false
-	}
-	return c.config.ShouldRetry(Retry{Stalled: op.stall.Duration, Cause: op.stall.Cause})
-}
-
-// fitsBinary is false for batches that a node refuses anyway. HTTP then gives the reason.
+// fitsBinary is false for batches that may be large requests. These go over HTTP.
 func fitsBinary(commands []api.Command) bool {
 	size := 0
 	for i := range commands {
 		c := &commands[i]
 		size += len(c.Key) + len(c.Value) + len(c.Op) + len(c.If) + len(c.Version)
 	}
-	return len(commands) <= limits.Small.Batch.Commands && size <= 2*limits.Small.Batch.Bytes
+	return len(commands) <= limits.Small.Batch.Commands && size <= limits.Small.Batch.Bytes
 }
 
 // mgetOverBinary reads the keys of each partition as a batch. It returns nil if anything fails.
@@ -328,7 +318,8 @@ func (c *Client) mgetOverBinary(ctx context.Context, op *operation, keys []strin
 		results[i] = x.results[0]
 		x.results = x.results[1:]
 		size += len(results[i].Value)
-		if size > api.MaxAnswerBytes {
+		if size > limits.Small.Batch.Answer {
+			op.large = true
 			return nil
 		}
 	}

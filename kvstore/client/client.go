@@ -23,12 +23,16 @@
 // client retries these on any failure. Their outcome is unknown only if no node
 // could report it in time.
 //
+// A request is large if it has or returns more than about 1 MiB, or more than 1,024 commands.
+// It waits for its turn on the node, and may take a minute: see [Config.Timeout].
+//
 // [Client.Update] and [Client.View] run a function as a transaction over any keys.
 //
 // The package imports only the wire contract, not the server.
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,9 +47,11 @@ import (
 )
 
 const (
-	defaultTimeout     = 10 * time.Second
-	defaultDialTimeout = time.Second
-	defaultReadTimeout = 3 * time.Second
+	defaultTimeout = 10 * time.Second
+	// defaultLargeTimeout is a little longer than a node takes for a large request.
+	defaultLargeTimeout = 70 * time.Second
+	defaultDialTimeout  = time.Second
+	defaultReadTimeout  = 3 * time.Second
 
 	// Nodes keep idle connections longer than this. So the client closes them
 	// first, and never sends a write into a connection that is being closed.
@@ -66,7 +72,7 @@ type Config struct {
 	JoinToken string
 	// Timeout limits an operation including all its retries. The deadline of the
 	// caller's context applies too. It should be longer than a failover. Default
-	// 10 s.
+	// 10 s, and 70 s for a large request or one that waits for a large one.
 	Timeout time.Duration
 	// DialTimeout limits the time to open a connection. Default 1 s.
 	DialTimeout time.Duration
@@ -77,7 +83,8 @@ type Config struct {
 	// not use up Timeout. It does not apply to writes, because giving up on a
 	// write that was sent makes its outcome unknown. Instead, the client checks
 	// that a node responds before it sends a write, unless the node has responded
-	// recently. Default 3 s.
+	// recently. The same holds for a large request, and one that waits for a large
+	// one. Default 3 s.
 	ReadTimeout time.Duration
 	// RequestIDs selects the writes that are sent with a request ID. Default
 	// [WhereRepetitionShows].
@@ -180,14 +187,16 @@ func (c Config) Validate() error {
 
 // Client reads and writes keys of a cluster. It is safe for concurrent use.
 type Client struct {
-	timeout   time.Duration
-	endpoints *endpoints
-	transport *transport
-	reads     retrier
-	writes    retrier
-	ids       identity
-	binary    *binaryConns
-	database  int
+	timeout time.Duration
+	// largeTimeout takes the place of timeout for an operation that is [operation.large].
+	largeTimeout time.Duration
+	endpoints    *endpoints
+	transport    *transport
+	reads        retrier
+	writes       retrier
+	ids          identity
+	binary       *binaryConns
+	database     int
 
 	// config is a pointer, so that a Client stays comparable.
 	config *Config
@@ -196,6 +205,7 @@ type Client struct {
 // New returns a client. It does not connect yet, so the first operation reports a
 // cluster that is down.
 func New(cfg Config) (*Client, error) {
+	largeTimeout := cmp.Or(cfg.Timeout, defaultLargeTimeout)
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("client config: %w", err)
@@ -206,6 +216,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}
 	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), config: &cfg}
+	c.largeTimeout = largeTimeout
 	c.binary = newBinaryConns(transport)
 	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg)
 	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // Batch executes commands on any keys atomically, and returns one result for each.
@@ -25,12 +26,17 @@ func (c *Client) Batch(ctx context.Context, commands ...api.Command) ([]api.Resu
 }
 
 func (c *Client) batch(ctx context.Context, commands []api.Command) ([]api.Result, error) {
+	size := 0
 	for i := range commands {
 		if err := CheckKey(string(commands[i].Key)); err != nil {
 			return nil, err
 		}
 		if err := CheckValue(commands[i].Value); err != nil {
 			return nil, err
+		}
+		size += len(commands[i].Key) + len(commands[i].Value)
+		if size > api.MaxBatchBytes {
+			return nil, tooLarge("batch", api.MaxBatchBytes)
 		}
 	}
 	return c.send(ctx, api.Batch{ID: c.ids.of(commands), Commands: commands})
@@ -40,6 +46,7 @@ func (c *Client) batch(ctx context.Context, commands []api.Command) ([]api.Resul
 func (c *Client) send(ctx context.Context, b api.Batch) ([]api.Result, error) {
 	op, results := wantResults(len(b.Commands))
 	op.id, op.write = b.ID, slices.ContainsFunc(b.Commands, writes)
+	op.large = len(b.Commands) > limits.Small.Batch.Commands
 	if len(b.Commands) > 0 {
 		if results, done, err := c.overBinary(ctx, op, c.binary.homeKey(b.Commands), b.Commands...); done {
 			return results, err
@@ -157,6 +164,7 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error)
 		request.Keys[i] = []byte(key)
 	}
 	op, results := wantResults(len(keys))
+	op.large = len(keys) > limits.Small.Batch.Commands
 	if results := c.mgetOverBinary(ctx, op, keys); results != nil {
 		return results, nil
 	}

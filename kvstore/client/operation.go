@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // maxErrorBytes limits the body of an unsuccessful answer.
@@ -45,6 +46,9 @@ type operation struct {
 	collections string
 	// wait is how long the node may keep the request waiting. It adds to the timeout.
 	wait time.Duration
+	// large is set once the request is known to be a large one, or to wait for one. Its attempts then
+	// have no timeout of their own, and may take until [Client.largeTimeout].
+	large bool
 	// decode decodes the body of a successful answer. It may be nil.
 	decode func(body []byte) error
 	// place and addr are the endpoint of the current attempt.
@@ -55,6 +59,10 @@ type operation struct {
 	sent atomic.Bool
 
 	verdict verdict
+	// reason is the detail "reason" of the last answer. restart is set if that answer has ended the
+	// attempts, so that they can go on with large set.
+	reason  string
+	restart bool
 	// unsure is true if an attempt with the ID may have been executed.
 	unsure bool
 	answer *answer
@@ -89,7 +97,26 @@ func (c *Client) do(ctx context.Context, r retrier, method, path string, body []
 	if op.began.IsZero() {
 		op.began, op.stall = time.Now(), stall.Begin[*api.Error]()
 	}
-	ctx, cancel := context.WithDeadline(ctx, op.began.Add(op.timeout(c.timeout+op.wait)))
+	if len(body) > limits.Small.Value {
+		op.large = true
+	}
+	if !op.large {
+		a, err := c.attempts(ctx, r, c.timeout, method, path, body, op)
+		if !op.restart {
+			return a, err
+		}
+	}
+	op.large = true
+	op.probe = true
+	return c.attempts(ctx, c.writes, c.largeTimeout, method, path, body, op)
+}
+
+// attempts sends the request until the verdict is final, the timeout has passed since the operation began,
+// or the operation must restart.
+func (c *Client) attempts(
+	ctx context.Context, r retrier, timeout time.Duration, method, path string, body []byte, op *operation,
+) (*answer, error) {
+	ctx, cancel := context.WithDeadline(ctx, op.began.Add(op.timeout(timeout+op.wait)))
 	defer cancel()
 	ctx = context.WithValue(op.trace(ctx), operationKey{}, op)
 
@@ -104,6 +131,10 @@ func (c *Client) do(ctx context.Context, r retrier, method, path string, body []
 	if op.id != nil {
 		req.Header.Set(api.HeaderClient, op.id.Client)
 		req.Header.Set(api.HeaderSeq, strconv.FormatUint(op.id.Seq, 10))
+	}
+	req.Header.Set(api.HeaderLarge, api.LargeAsk)
+	if op.large {
+		req.Header.Set(api.HeaderLarge, api.LargeAllow)
 	}
 	if op.collections != "" {
 		req.Header.Set(api.HeaderCollections, op.collections)
@@ -178,10 +209,15 @@ func (op *operation) conclude(a attempt) {
 	var err error
 	op.answer = a.answer
 	op.verdict, err = a.judge()
+	op.reason = a.reason()
+	// A node with little memory may refuse a large request before it looks up the ID.
+	mayBeUnseen := op.large && errors.Is(err, api.ErrTooLarge)
 	switch {
+	case op.reason == api.ReasonLarge && !op.large:
+		op.verdict = again
 	case op.verdict == unknown && op.id != nil:
 		op.verdict, op.unsure = again, true
-	case op.verdict == refused && op.unsure && a.refusedUnseen():
+	case op.verdict == refused && op.unsure && (a.refusedUnseen() || mayBeUnseen):
 		op.verdict = unknown
 	}
 	if err != nil {
@@ -189,11 +225,27 @@ func (op *operation) conclude(a attempt) {
 	}
 }
 
+// turnsLarge reports whether the last answer has shown that the operation must set large.
+func (op *operation) turnsLarge() bool {
+	return !op.large && (op.reason == api.ReasonLarge || op.reason == api.ReasonBehindLarge)
+}
+
+// mayRetry reports whether the last verdict allows another attempt, and shouldRetry does. That is not asked
+// if the node has only told the client to repeat the request as a large one.
+func (op *operation) mayRetry(ctx context.Context, shouldRetry func(Retry) bool) bool {
+	if op.verdict != again || ctx.Err() != nil {
+		return false
+	}
+	return op.reason == api.ReasonLarge || shouldRetry(Retry{Stalled: op.stall.Duration, Cause: op.stall.Cause})
+}
+
 // blame records err as the cause of the failure, unless the operation continues
 // and an earlier failure was more informative.
 func (op *operation) blame(a attempt, err error) {
 	says := noAnswer
 	switch {
+	case op.reason == api.ReasonLarge: // it is no failure
+		says = timeUp
 	case a.answer != nil:
 		says = answered
 	case secured.IsMismatch(err):

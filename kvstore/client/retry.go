@@ -47,21 +47,31 @@ func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *end
 		CheckRetry: func(ctx context.Context, resp *http.Response, err error) (bool, error) {
 			op := operationOf(ctx)
 			op.settle(resp, err)
+			if op.turnsLarge() {
+				op.restart = op.mayRetry(ctx, cfg.ShouldRetry) && op.hasTimeLeft(ctx)
+				return false, nil
+			}
 			if op.verdict == again || op.verdict == unknown {
 				ring.failed(op.place)
 			}
-			return op.verdict == again && ctx.Err() == nil && cfg.ShouldRetry(Retry{op.stall.Duration, op.stall.Cause}), nil
+			return op.mayRetry(ctx, cfg.ShouldRetry), nil
 		},
 		// Only after the backoff is it known whether enough time is left for a write.
 		PrepareRetry: func(req *http.Request) error {
 			op := operationOf(req.Context())
-			if deadline, _ := req.Context().Deadline(); op.write && time.Until(deadline) < minWriteTime {
+			if !op.hasTimeLeft(req.Context()) {
 				return errNoTimeLeft
 			}
 			cfg.Logger.Debug("retrying", "method", req.Method, "endpoint", op.addr, "cause", op.cause)
 			return nil
 		},
 	}
+}
+
+// hasTimeLeft reports whether another attempt may begin before the deadline of the context.
+func (op *operation) hasTimeLeft(ctx context.Context) bool {
+	deadline, _ := ctx.Deadline()
+	return !op.write || time.Until(deadline) >= minWriteTime
 }
 
 // operationOf returns the operation that a request belongs to.

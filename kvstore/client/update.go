@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 //
 // If another client has changed such a key, Update calls fn again, until ctx ends. So fn should have
 // no effects outside of tx. After two conflicts, other writers of its keys wait for it, for up to a
-// second. [Config.Timeout] limits each request, not the transaction.
+// second, if it has at most 1,024 keys. [Config.Timeout] limits each request, not the transaction.
 //
 // fn sees only committed values, but those of separate reads may be from different moments. Such an
 // attempt never commits, and its error or panic is dropped. So fn must merely come to an end with any
@@ -139,9 +140,9 @@ func unconfirmed(err error, failure any) error {
 }
 
 // advise begins or ends a reservation of keys. Safety does not depend on it, and it expires soon, so
-// a failure does not matter.
+// a failure does not matter. Only a small request can reserve keys.
 func (tx *Tx) advise(op api.Op, keys []*usedKey) {
-	if len(keys) > 0 {
+	if len(keys) > 0 && len(keys) <= limits.Small.Batch.Commands {
 		_, _ = tx.client.send(tx.ctx, api.Batch{ID: tx.id, Commands: commandsOn(names(keys), op)})
 	}
 }

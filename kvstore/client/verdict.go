@@ -85,6 +85,14 @@ func (a attempt) judge() (verdict, error) {
 	}
 }
 
+// reason returns the detail "reason" of the error in the answer, if there is one.
+func (a attempt) reason() string {
+	if a.answer == nil || a.answer.apiErr == nil {
+		return ""
+	}
+	return a.answer.apiErr.Details["reason"]
+}
+
 func (a attempt) isSuccess() bool {
 	status := http.StatusOK
 	if a.write && a.want != wantBody {

@@ -25,11 +25,12 @@ const (
 	watchSilence = 25 * time.Second
 	// watchRetry is the delay before the client asks the next node.
 	watchRetry = 100 * time.Millisecond
-	// maxEventBytes limits the size of an event.
-	maxEventBytes = 32 << 20
+	// maxEventBytes limits the size of an event. Nodes send at most half of it.
+	maxEventBytes = 64 << 20
 )
 
-// Event reports changes of keys. The changes of a batch are in one event.
+// Event reports changes of keys. The changes of a batch in one partition are in one event, unless it is a
+// large request that has written more than about 1 MiB there.
 type Event struct {
 	Changes []Change
 	// Cursor continues the watch after this event, for example in another process.
@@ -166,6 +167,7 @@ func (w *watcher) connect(ctx context.Context, place uint64, addr string) error 
 	defer resp.Body.Close()
 	lines := bufio.NewScanner(resp.Body)
 	lines.Buffer(nil, maxEventBytes)
+	lines.Split(splitLongLines())
 	if resp.StatusCode != http.StatusOK {
 		lines.Scan()
 		t.ring.failed(place)
@@ -194,8 +196,25 @@ func (w *watcher) connect(ctx context.Context, place uint64, addr string) error 
 			return err
 		}
 	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) { // any node would send the same event again
+		return tooLarge("event", maxEventBytes)
+	}
 	t.ring.failed(place)
 	return cmp.Or(lines.Err(), errors.New("the node has ended the watch"))
+}
+
+// splitLongLines returns a function like [bufio.ScanLines], which does not search the beginning of a long
+// line again each time that more of it has arrived.
+func splitLongLines() bufio.SplitFunc {
+	searched := 0
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
+			searched = len(data)
+			return 0, nil, nil
+		}
+		searched = 0
+		return bufio.ScanLines(data, atEOF)
+	}
 }
 
 func refusalOf(body []byte, status string) error {
