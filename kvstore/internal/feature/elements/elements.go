@@ -69,15 +69,18 @@ func headOf(key []byte) api.Batch {
 	return api.Batch{Commands: []api.Command{{Op: api.OpHead, Key: key}}}
 }
 
-// page returns the page at a cursor. It has fewer elements if those of the limit do not fit into a reply.
+// page returns the page at a cursor. It has fewer elements if those of the limit do not fit into the reply
+// to a small request. Only a page with a single element becomes a large request.
 func (s *Service) page(ctx context.Context, client route.Client, key []byte, at cursor, limit int) (api.ElementPage, error) {
-	for {
-		page, err := s.read(ctx, client, key, at, limit)
-		if limit == 1 || !errors.Is(err, api.ErrTooLarge) {
+	small := client
+	small.BeforeLarge = route.StaySmall
+	for ; limit > 1; limit /= shrink {
+		page, err := s.read(ctx, small, key, at, limit)
+		if !errors.Is(err, api.ErrTooLarge) {
 			return page, err
 		}
-		limit = max(1, limit/shrink)
 	}
+	return s.read(ctx, client, key, at, 1)
 }
 
 // read reads the head, the length and some elements of a collection in one request.
@@ -88,6 +91,7 @@ func (s *Service) read(ctx context.Context, client route.Client, key []byte, at 
 
 	caller := client.NewCaller(ctx)
 	defer caller.Task.Close()
+	caller.ReportsRefusals = limit > 1 // a smaller page follows
 	replies, err := s.router.Do(caller, request)
 	if err != nil {
 		return api.ElementPage{}, err

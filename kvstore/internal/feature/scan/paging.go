@@ -163,6 +163,9 @@ func (sc *Scanner) pageOf(ctx context.Context, s *scan, query Query, c cursor) (
 	if err != nil {
 		return answer, false, err
 	}
+	if err := admitPage(ctx, items); err != nil {
+		return answer, false, err
+	}
 	answer = api.ScanAnswer{Items: items, Partition: int(c.partition), Snapshot: strconv.FormatUint(s.id, 36)}
 	switch {
 	case next != nil:

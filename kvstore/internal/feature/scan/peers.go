@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // After these timeouts the call is retried, perhaps with another primary.
@@ -34,28 +37,39 @@ const (
 
 // pageEndpoint is the scan route of the HTTP API, as a node calls it to forward a page. Its
 // question is a query with a cursor.
-var pageEndpoint = route.Forwarding(peer.Endpoint[Query, api.ScanAnswer]{
-	Method:  http.MethodGet,
-	Path:    api.PathScan,
-	URL:     pageURL,
-	Answer:  peer.Encoding[api.ScanAnswer]{Decode: decodePage},
-	Timeout: forwardTimeout,
-})
+var pageEndpoint = askingForClient(route.Forwarding(peer.Endpoint[Query, api.ScanAnswer]{
+	Method:         http.MethodGet,
+	Path:           api.PathScan,
+	URL:            pageURL,
+	Answer:         peer.Encoding[api.ScanAnswer]{Decode: decodePage},
+	MaxAnswerBytes: maxPageBytes,
+	Timeout:        forwardTimeout,
+	LongAnswer:     true,
+}))
 
 // runEndpoint asks a primary for a run.
 var runEndpoint = route.Forwarding(peer.Endpoint[runQuery, run]{
-	Method:      http.MethodGet,
-	Path:        runPath,
-	URL:         runURL,
-	ParseURL:    parseRunURL,
-	Answer:      peer.Gob[run](),
-	EncodeError: refuseRun,
-	Timeout:     runTimeout,
+	Method:         http.MethodGet,
+	Path:           runPath,
+	URL:            runURL,
+	ParseURL:       parseRunURL,
+	Answer:         peer.Gob[run](),
+	EncodeError:    refuseRun,
+	MaxAnswerBytes: maxPageBytes,
+	Timeout:        runTimeout,
+	LongAnswer:     true,
 })
 
 // PeerRoutes adds the route on which other nodes ask for runs.
 func (sc *Scanner) PeerRoutes(mux *http.ServeMux) {
-	mux.Handle(runEndpoint.Pattern(), runEndpoint.Serve(sc.localRun))
+	mux.Handle(runEndpoint.Pattern(), runEndpoint.Serve(sc.serveRun))
+}
+
+// serveRun reads a run for another node. It gives up before that node does, so that its error arrives.
+func (sc *Scanner) serveRun(ctx context.Context, q runQuery) (run, error) {
+	ctx, cancel := context.WithTimeout(ctx, rest.WithoutMargin(runTimeout))
+	defer cancel()
+	return sc.localRun(ctx, q)
 }
 
 // forward requests the page at the cursor from another node.
@@ -64,6 +78,9 @@ func (sc *Scanner) forward(ctx context.Context, addr string, query Query, c curs
 	answer, err := pageEndpoint.Call(ctx, sc.core.Engine.Peers(), addr, query)
 	if errors.Is(err, peer.ErrMalformed) {
 		err = &peer.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", addr, err)}
+	}
+	if route.IsRepeatAsLarge(err) {
+		err = cmp.Or(rest.TicketOf(ctx).CheckClient(), err) // an outdated client gets another error
 	}
 	return answer, err
 }
@@ -94,15 +111,18 @@ func (sc *Scanner) readRun(ctx context.Context, primary *clusterkit.Node, q runQ
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	r, err := sc.localRun(ctx, q)
-	if err != nil && ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil && !txn.IsBehindLarge(err) {
 		return run{}, &peer.NotExecuted{Cause: err}
 	}
 	return r, err
 }
 
-// remoteRun reads a run on another node. Each of its errors allows a retry.
+// remoteRun reads a run on another node. Each of its errors allows a retry, here or in [outlastLarge].
 func (sc *Scanner) remoteRun(ctx context.Context, primary *clusterkit.Node, q runQuery) (run, error) {
 	r, err := runEndpoint.Call(ctx, sc.core.Engine.Peers(), primary.IP, q)
+	if txn.IsBehindLarge(err) {
+		return run{}, err
+	}
 	if withURL, ok := errors.AsType[*url.Error](err); ok {
 		err = withURL.Err // the URL is long
 	}
@@ -115,6 +135,9 @@ func (sc *Scanner) remoteRun(ctx context.Context, primary *clusterkit.Node, q ru
 // refuseRun answers with an error in the format of the HTTP API.
 func refuseRun(w http.ResponseWriter, err error) {
 	body := api.ErrorBody{Error: api.Errorf(api.CodeUnavailable, "%v", err)}
+	if txn.IsBehindLarge(err) {
+		body.Error = txn.ErrBehindLarge
+	}
 	w.WriteHeader(http.StatusServiceUnavailable)
 	_ = json.NewEncoder(w).Encode(body) // it fails only if the node has disconnected
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
 
@@ -71,7 +72,11 @@ func (sc *Scanner) Close() {
 // current at some instant between the request and its answer.
 func (sc *Scanner) Scan(ctx context.Context, query Query) (answer api.ScanAnswer, err error) {
 	start := time.Now()
-	defer func() { sc.core.Router.Observe("scan", query.Partition, query.NoForward, start, err) }()
+	defer func() {
+		if !route.IsRepeatAsLarge(err) {
+			sc.core.Router.Observe("scan", query.Partition, query.NoForward, start, err)
+		}
+	}()
 
 	if query.Limit == 0 {
 		query.Limit = api.DefaultScanItems
@@ -86,10 +91,10 @@ func (sc *Scanner) Scan(ctx context.Context, query Query) (answer api.ScanAnswer
 		query.Pieces = false // older nodes know no such cursor
 	}
 	if query.IsSorted() && query.Limit > 0 && query.Limit <= MaxSortedItems {
-		return sc.sorted(ctx, query)
+		return outlastLarge(ctx, func() (api.ScanAnswer, error) { return sc.sorted(ctx, query) })
 	}
 	if query.Limit < 1 || query.Limit > api.MaxScanItems {
 		return api.ScanAnswer{}, api.Errorf(api.CodeBadRequest, "limit: %d is out of range, use 1 to %d", query.Limit, api.MaxScanItems)
 	}
-	return sc.unsorted(ctx, query)
+	return outlastLarge(ctx, func() (api.ScanAnswer, error) { return sc.unsorted(ctx, query) })
 }

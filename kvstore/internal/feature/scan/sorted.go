@@ -54,6 +54,9 @@ func (sc *Scanner) sorted(ctx context.Context, query Query) (api.ScanAnswer, err
 	retries := sc.core.Engine.Retries(ctx)
 	for retries.Next() {
 		answer, err := sc.sortedOnce(ctx, only, page)
+		if err == nil {
+			return answer, admitPage(ctx, answer.Items)
+		}
 		if !retries.Again(err) {
 			return answer, err
 		}

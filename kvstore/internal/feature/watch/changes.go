@@ -22,6 +22,8 @@ const (
 	maxChangesPause = 8 * time.Millisecond
 	// maxChangesBytes is the size at which a node stops adding changes to an answer.
 	maxChangesBytes = 1 << 20
+	// largeEntryBytes is more than an entry has without a large value.
+	largeEntryBytes = 4 << 20
 	// changeOverhead is about the size of a change in an answer, beyond key and value.
 	changeOverhead = 128
 )
@@ -141,10 +143,10 @@ func (lr *logReader) pass() error {
 		if err != nil {
 			return err
 		}
-		if isUnknown(asked.At) || answer.Gone || len(answer.Changes) > 0 || answer.hasWrittenKeys() {
+		if isUnknown(asked.At) || answer.Gone || answer.Stopped || len(answer.Changes) > 0 || answer.hasWrittenKeys() {
 			lr.urgent = true
 		}
-		if answer.To != asked.At || answer.Gone || asked.Tail {
+		if answer.To != asked.At || answer.Gone || answer.Stopped || asked.Tail {
 			lr.answers = append(lr.answers, answer)
 		}
 	}
@@ -195,6 +197,10 @@ func (lr *logReader) addEntries(answer *changesAnswer, i int, r *engine.Replica)
 		return err
 	}
 	for _, e := range entries {
+		if lr.question.StopAtLarge && len(e.Data) > largeEntryBytes {
+			answer.Stopped = true
+			break
+		}
 		size, err := answer.add(e, lr.wanted)
 		if err != nil {
 			return err

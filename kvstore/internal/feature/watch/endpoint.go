@@ -18,8 +18,8 @@ const (
 	// answerTimeout is how long a node may take beyond changesWait.
 	answerTimeout = time.Second
 	// maxAnswerBytes limits the size of an answer. The last entry may exceed
-	// maxChangesBytes, and JSON can double its size.
-	maxAnswerBytes = 16 << 20
+	// maxChangesBytes by the largest value, and JSON can double its size.
+	maxAnswerBytes = 3 * api.MaxValueBytes
 	// maxPrefixes limits the prefixes of a question, and maxPrefixBytes each of them. A node that
 	// watches more asks for shorter ones, and drops the changes that it does not need.
 	maxPrefixes    = 1 << 14
@@ -44,6 +44,7 @@ var changesEndpoint = peer.Endpoint[changesQuestion, []changesAnswer]{
 	MaxQuestionBytes: maxQuestionBytes,
 	MaxAnswerBytes:   maxAnswerBytes,
 	Timeout:          changesWait + answerTimeout,
+	LongAnswer:       true,
 	Lane:             peer.Long,
 	ReadOnly:         true,
 }
@@ -60,6 +61,8 @@ type changesQuestion struct {
 	After  []progress `json:"after"`
 	// Now asks for an answer without waiting for changes.
 	Now bool `json:"now,omitempty"`
+	// StopAtLarge asks for an answer that ends before an entry of more than largeEntryBytes.
+	StopAtLarge bool `json:"stop_at_large,omitempty"`
 	// Feed is set if the question is for all watches of a node. It narrows Prefix.
 	Feed *feedFilter `json:"feed,omitempty"`
 }
@@ -101,7 +104,9 @@ type changesAnswer struct {
 	From      partition.Position `json:"from"`
 	To        partition.Position `json:"to"`
 	// Gone is set if the log no longer continues from From.
-	Gone    bool         `json:"gone,omitempty"`
+	Gone bool `json:"gone,omitempty"`
+	// Stopped is set if a large entry follows To: see [changesQuestion.StopAtLarge].
+	Stopped bool         `json:"stopped,omitempty"`
 	Changes []api.Change `json:"changes,omitempty"`
 	// Logged is the size of all entries between the positions.
 	Logged int `json:"logged,omitempty"`

@@ -68,7 +68,7 @@ func (w *watch) locate(ctx context.Context) error {
 		}
 	}
 	for primary, indexes := range w.byPrimary(unknown) {
-		answers, err := w.readLog(ctx, primary, indexes)
+		answers, err := w.fetchAlone(ctx, primary, w.questionAbout(indexes))
 		if err != nil {
 			return &peer.NotExecuted{Cause: err}
 		}

@@ -168,55 +168,6 @@ func (w *watch) advance(i int, to partition.Position, changes []api.Change) erro
 	return w.send(changes)
 }
 
-// catchUp asks each primary once for the changes of some partitions, and reports them.
-func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err error) {
-	for primary, indexes := range w.byPrimary(behind) {
-		answers, err := w.readLog(ctx, primary, indexes)
-		if err != nil {
-			continue // the watch stays behind, and asks again
-		}
-		for _, a := range answers {
-			i, ok := w.indexOf(a.Partition)
-			if !ok || w.positions[i].At != a.From {
-				continue
-			}
-			if a.Gone {
-				return false, api.ErrHistoryGone
-			}
-			if err := w.advance(i, a.To, a.Changes); err != nil {
-				return false, err
-			}
-			advanced = true
-		}
-	}
-	return advanced, nil
-}
-
-// indexOf returns the index of a partition in w.positions.
-func (w *watch) indexOf(id int) (int, bool) {
-	return slices.BinarySearchFunc(w.positions, id, func(p progress, id int) int { return p.Partition - id })
-}
-
-// byPrimary groups indexes of w.positions by the primary of their partitions.
-func (w *watch) byPrimary(indexes []int) map[string][]int {
-	m := w.core.Cluster.Map()
-	ofPrimary := map[string][]int{}
-	for _, i := range indexes {
-		primary := m.Partitions[w.positions[i].Partition].Primary
-		ofPrimary[primary] = append(ofPrimary[primary], i)
-	}
-	return ofPrimary
-}
-
-// readLog returns what a primary has now for this watch alone.
-func (w *watch) readLog(ctx context.Context, primary string, indexes []int) ([]changesAnswer, error) {
-	q := changesQuestion{Prefix: w.prefix, Now: true}
-	for _, i := range indexes {
-		q.After = append(q.After, w.positions[i])
-	}
-	return w.fetchAlone(ctx, primary, q)
-}
-
 // send sends an event.
 func (w *watch) send(changes []api.Change) error {
 	if changes == nil {

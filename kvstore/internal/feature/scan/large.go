@@ -1,0 +1,85 @@
+package scan
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// This file has what large requests mean for a scan. A page may have to wait for one that has locked some
+// of its keys. And a page with a large value is like one: its client must agree, and it needs a turn.
+
+// maxPageBytes limits a page or a run between nodes. JSON can double the size of the largest value.
+const maxPageBytes = 2*api.MaxValueBytes + 4*api.MaxScanBytes
+
+var (
+	// errNeedsTurn drops a page, so that its request waits for a turn without the value in memory.
+	errNeedsTurn = errors.New("the page has a large value")
+	errNoTurn    = api.Errorf(api.CodeUnavailable, "the page has a large value, and has waited too long for other large requests: retry").
+			With("reason", api.ReasonBehindLarge)
+)
+
+// admitPage returns nil if the request may have these items now. It does not wait.
+func admitPage(ctx context.Context, items []api.ScanItem) error {
+	if !slices.ContainsFunc(items, isLarge) {
+		return nil
+	}
+	ticket := rest.TicketOf(ctx)
+	if err := ticket.CheckClient(); err != nil {
+		return err
+	}
+	if !ticket.TryTurn() {
+		return errNeedsTurn
+	}
+	return nil
+}
+
+func isLarge(item api.ScanItem) bool {
+	return len(item.Value) > limits.Small.Value || item.Piece != nil && len(item.Piece.Data) > limits.Small.Value
+}
+
+// outlastLarge calls read until no large request is in its way, for up to [txn.LargeTimeout].
+func outlastLarge(ctx context.Context, read func() (api.ScanAnswer, error)) (api.ScanAnswer, error) {
+	began := time.Now()
+	var behind error
+	for {
+		answer, err := read()
+		switch {
+		case errors.Is(err, errNeedsTurn):
+			if rest.TicketOf(ctx).AwaitTurn() != nil {
+				return api.ScanAnswer{}, errNoTurn
+			}
+			continue
+		case txn.IsBehindLarge(err):
+			behind = err
+		case behind != nil && ctx.Err() != nil && errors.Is(err, api.ErrUnavailable):
+			// The last attempt has only run out of time.
+		default:
+			return answer, err
+		}
+		if ctx.Err() != nil || time.Since(began) >= txn.LargeTimeout {
+			return api.ScanAnswer{}, behind
+		}
+	}
+}
+
+// askingForClient makes an endpoint tell the other node if the client of the call does not want a large
+// page. That node then keeps its snapshot, so that the client can repeat the request.
+func askingForClient(e *peer.Endpoint[Query, api.ScanAnswer]) *peer.Endpoint[Query, api.ScanAnswer] {
+	forwarding := e.Header
+	e.Header = func(ctx context.Context, h http.Header) {
+		forwarding(ctx, h)
+		if rest.TicketOf(ctx).CheckClient() != nil {
+			h.Set(api.HeaderLarge, api.LargeAsk)
+		}
+	}
+	return e
+}
