@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 func mustRun(t *testing.T, kv *client.Client, args ...string) api.Reply {
@@ -93,12 +94,14 @@ func TestAPageThatIsTooLargeGetsFewerElements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const entries = 8
 		kv := testworld.Start(t).Client(client.Config{})
-		fields := slices.Repeat([]string{"f", "v"}, api.MaxCommandItems/entries/2)
+		fields := slices.Repeat([]string{"f", "v"}, limits.Small.Items/entries/2)
 		for range entries {
 			mustRun(t, kv, append([]string{"XADD", "wide", "*"}, fields...)...)
 		}
-		if _, err := kv.Command(t.Context(), "XRANGE", "wide", "-", "+"); !errors.Is(err, api.ErrTooLarge) {
-			t.Fatalf("the whole stream fits into a reply: %v", err)
+		for page, err := range kv.ElementPages(t.Context(), "wide", api.MaxElements) {
+			if err != nil || len(page.Elements) == entries {
+				t.Fatalf("the whole stream fits into a page: %v", err)
+			}
 		}
 		got := 0
 		for entry, err := range kv.Elements(t.Context(), "wide") {

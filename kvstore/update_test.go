@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // txWorld is a client of a cluster, and the keys of one test.
@@ -49,7 +50,7 @@ func TestTransactionsOfTheGoClient(t *testing.T) {
 			"database":        testTransactionStaysInItsDatabase,
 			"locks":           testLostLockIsNoConflict,
 			"limits":          testLimitsOfATransaction,
-			"large values":    testViewOfMoreThanOneAnswer,
+			"large values":    testViewOfMoreThanASmallAnswer,
 			"large and small": testLargeUpdateEndsBesideSmallOnes,
 		} {
 			t.Log("case:", name)
@@ -406,11 +407,19 @@ func incrementAll(keys []string) func(*client.Tx) error {
 
 func testLimitsOfATransaction(w txWorld) {
 	k := w.keys(api.MaxBatchCommands + 1)
-	must(w.t, w.Update(w.ctx, incrementAll(k[1:])))
-	half := make([]byte, api.MaxBatchBytes/2)
+	written := k[1 : limits.Small.Batch.Commands+2]
+	must(w.t, w.Update(w.ctx, incrementAll(written)))
+	setAll := func(keys []string, value []byte) func(*client.Tx) error {
+		return func(tx *client.Tx) (err error) {
+			for i := 0; i < len(keys) && err == nil; i++ {
+				err = tx.Set(keys[i], value)
+			}
+			return err
+		}
+	}
 	for name, fn := range map[string]func(*client.Tx) error{
-		"keys":  incrementAll(k),
-		"bytes": func(tx *client.Tx) error { return errors.Join(tx.Set(k[0], half), tx.Set(k[1], half)) },
+		"keys":  setAll(k, nil),
+		"bytes": setAll(k[:8], make([]byte, api.MaxBatchBytes/8)),
 	} {
 		var refused error
 		err := w.Update(w.ctx, func(tx *client.Tx) error { refused = fn(tx); return nil })
@@ -418,18 +427,17 @@ func testLimitsOfATransaction(w txWorld) {
 			w.t.Errorf("too many %s: the function got %v, and its caller %v", name, refused, err)
 		}
 	}
-	w.want("-"+strings.Repeat(" 1", len(k)-2), k[:len(k)-1]...)
+	w.want("-"+strings.Repeat(" 1", len(written)), k[:len(written)+1]...)
 }
 
-// The validation would be refused if it transferred the values.
-func testViewOfMoreThanOneAnswer(w txWorld) {
+func testViewOfMoreThanASmallAnswer(w txWorld) {
 	k := w.keys(5)
 	for _, key := range k {
-		w.setAll(strings.Repeat("x", api.MaxAnswerBytes/len(k)+1), key)
+		w.setAll(strings.Repeat("x", limits.Small.Batch.Answer/len(k)+1), key)
 	}
 	must(w.t, w.View(w.ctx, func(tx *client.Tx) error {
 		results, err := tx.MGet(k...)
-		if size := len(valuesOf(results)); size <= api.MaxAnswerBytes {
+		if size := len(valuesOf(results)); size <= limits.Small.Batch.Answer {
 			w.t.Errorf("the values have %d bytes", size)
 		}
 		return err
