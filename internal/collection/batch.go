@@ -15,8 +15,10 @@ import (
 const (
 	// fewLookups is the number of lookups that are not worth sorting.
 	fewLookups = 7
-	// batchLookups is the number of lookups whose pages are announced together.
+	// batchLookups is the number of lookups whose pages are announced together. Fewer than minAnnounced are
+	// not announced, because that is of no use for a collection on the same node.
 	batchLookups = 512
+	minAnnounced = 32
 )
 
 // InNameOrder yields the numbers from 0 to below count, which stand for fields or members with these names.
@@ -102,9 +104,10 @@ type path struct {
 // visitBatches calls visit for the numbers from 0 to below count, until it returns false. Each is a lookup
 // with a path. Before each batch of them, it announces their pages.
 func (t *tree) visitBatches(count int, pathOf func(k int) path, visit func(k int) bool) {
+	announces := count >= minAnnounced && t.c.hasStoredPages()
 	var paths []path
 	for k := 0; k < count && t.c.err == nil; k++ {
-		if k%batchLookups == 0 && t.c.hasStoredPages() {
+		if announces && k%batchLookups == 0 {
 			paths = paths[:0]
 			for next := k; next < min(k+batchLookups, count); next++ {
 				paths = append(paths, pathOf(next))

@@ -2,7 +2,6 @@ package collection
 
 import (
 	"math"
-	"slices"
 )
 
 // This file bounds the memory of a command. It may look up a million members in a collection of many
@@ -31,13 +30,13 @@ type Budget struct {
 	Limits
 	// users are the collections that hold nodes or have failed.
 	users []*Collection
+	// fewUsers is the memory for the first users, so that most commands need no allocation.
+	fewUsers [2]*Collection
 	// grown is the memory that their nodes have gained since the last [Collection.tidy].
 	grown int
 	// recent is the node that was loaded last. It stays in memory, because a write usually follows a
 	// lookup of the same leaf, which may be huge.
 	recent *node
-	// idle are the collections that [Budget.Open] may return again. They are among the users.
-	idle []*Collection
 }
 
 // LimitTo makes the collection share a budget. It comes before all other calls.
@@ -55,14 +54,19 @@ var unlimited = Limits{Element: MaxElementBytes, Written: math.MaxInt, Read: mat
 
 // grow records that the nodes of the collection take more memory.
 func (c *Collection) grow(bytes int) {
-	if c.budget == nil {
+	b := c.budget
+	if b == nil {
 		return
 	}
-	c.budget.grown += bytes
-	if !c.isUser {
-		c.isUser = true
-		c.budget.users = append(c.budget.users, c)
+	b.grown += bytes
+	if c.isUser {
+		return
 	}
+	if b.users == nil {
+		b.users = b.fewUsers[:0]
+	}
+	b.users = append(b.users, c)
+	c.isUser = true
 }
 
 // tidy frees the nodes of all collections of the budget if they take too much memory. It fails if their
@@ -96,15 +100,14 @@ func (b *Budget) sweep(keepsInner bool) sweep {
 	s := sweep{keepsInner: keepsInner, recent: b.recent}
 	users := b.users[:0]
 	for _, c := range b.users {
-		c.isUser = c.changed || c.err != nil
+		c.isUser = c.changed || c.isIdle || c.err != nil
 		for i := range c.trees {
 			if s.below(c.trees[i].root) {
 				c.isUser = true
 			}
 		}
 		s.written += len(c.dropped) * pageOverhead
-		if c.isUser || slices.Contains(b.idle, c) {
-			c.isUser = true
+		if c.isUser {
 			users = append(users, c)
 		}
 	}

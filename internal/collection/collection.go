@@ -87,11 +87,14 @@ type Collection struct {
 	changed  bool
 	err      error
 
-	// budget is nil if the collection has no limits. isUser is set while it is among the budget's users.
-	budget *Budget
-	isUser bool
+	// budget is nil if the collection has no limits. isUser is set while it is among the budget's users, and
+	// isIdle while [Budget.Open] may return it again.
+	budget         *Budget
+	isUser, isIdle bool
 	// visits counts the pages that the command has needed, also those that were in memory.
 	visits int
+	// hint is the memory for the hints of all reads.
+	hint *Hint
 	// expected are the pages that the next lookups will read, in that order: see [tree.expect].
 	expected []uint64
 	// scoreChanges wait for the first tree of a sorted set while defersScores is set.

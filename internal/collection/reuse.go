@@ -22,9 +22,10 @@ const (
 // opened or flushed the same head, it returns that collection with its nodes. The same head is the same
 // memory: one with equal bytes may have other pages.
 func (b *Budget) Open(kind valuetype.Type, head Head, pages Pages) (*Collection, error) {
-	for i, c := range b.idle {
-		if len(c.head) == len(head) && &c.head[0] == &head[0] {
-			b.idle = slices.Delete(b.idle, i, i+1)
+	// The idle collections come first, and the command may have added any number of users since.
+	for _, c := range b.users[:min(len(b.users), maxIdle)] {
+		if c.isIdle && len(c.head) == len(head) && &c.head[0] == &head[0] {
+			c.isIdle = false
 			c.pages = pages
 			return c, nil
 		}
@@ -47,8 +48,8 @@ func (b *Budget) End() (err error) {
 	b.users = slices.Delete(b.users, 0, max(0, len(b.users)-maxIdle))
 	for _, c := range b.users {
 		c.visits = 0
+		c.isIdle = true
 	}
-	b.idle = append(b.idle[:0], b.users...)
 	return err
 }
 

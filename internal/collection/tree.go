@@ -37,11 +37,15 @@ func (t *tree) read(parent *node, i int, wanted Hint) *node {
 	if child.node != nil {
 		return child.node
 	}
-	hint := wanted
+	if t.c.hint == nil {
+		t.c.hint = new(Hint)
+	}
+	hint := t.c.hint
+	*hint = wanted
 	hint.parent = parent
 	hint.child = i
 	hint.expected = t.c.expected
-	data, err := t.c.pages.Page(PageID{Generation: t.c.generation, Number: child.page}, &hint)
+	data, err := t.c.pages.Page(PageID{Generation: t.c.generation, Number: child.page}, hint)
 	if err != nil {
 		t.c.fail(err)
 		return nil
@@ -133,8 +137,8 @@ func (t *tree) at(position int) entry {
 // must not change the tree meanwhile.
 func (t *tree) walk(from, to int, reverse bool) iter.Seq2[int, entry] {
 	return func(yield func(int, entry) bool) {
-		w := walker{tree: t, from: max(from, 0), to: min(to, t.len()), reverse: reverse, yield: yield}
-		w.visit(t.root, 0)
+		w := walker{tree: t, from: max(from, 0), to: min(to, t.len()), reverse: reverse}
+		w.visit(t.root, 0, yield)
 	}
 }
 
@@ -143,7 +147,6 @@ type walker struct {
 	*tree
 	from, to int
 	reverse  bool
-	yield    func(int, entry) bool
 	// passed is the number of entries so far.
 	passed int
 }
@@ -153,7 +156,7 @@ type walker struct {
 const minLookahead = 128
 
 // visit yields the entries of a subtree that begins at a position. It returns false if the walk has ended.
-func (w *walker) visit(n *node, first int) bool {
+func (w *walker) visit(n *node, first int, yield func(int, entry) bool) bool {
 	for {
 		position, more := w.next()
 		within := position - first
@@ -164,13 +167,13 @@ func (w *walker) visit(n *node, first int) bool {
 			return true
 		case n.isLeaf():
 			w.passed++
-			if !w.yield(position, n.entries[within]) {
+			if !yield(position, n.entries[within]) {
 				return false
 			}
 		default:
 			i, inChild := n.childAt(within)
 			child := w.read(n, i, w.ahead(within))
-			if child == nil || !w.visit(child, position-inChild) {
+			if child == nil || !w.visit(child, position-inChild, yield) {
 				return false
 			}
 		}

@@ -17,6 +17,8 @@ type usedPages struct {
 	// effects has the index in Tx.effects of each page or marker that was written, by its stored key.
 	// Later reads find the page there, and a later write replaces it.
 	effects map[string]int
+	// key is the memory for the key of the page that is being read.
+	key []byte
 	// bytes is the size of the pages that were read.
 	bytes int64
 	// opened is set if the current command has opened a collection. All that it opens share the budget.
@@ -35,7 +37,9 @@ type pagesOf struct {
 }
 
 func (p pagesOf) Page(id collection.PageID, hint *collection.Hint) ([]byte, error) {
-	return p.tx.readPage(p.head, pagekey.Page(p.head, id), id, hint)
+	used := &p.tx.pages
+	used.key = pagekey.AppendPage(used.key[:0], p.head, id)
+	return p.tx.readPage(p.head, used.key, id, hint)
 }
 
 // readPage returns a page of a collection as tx sees it, including the writes of tx, or nil if there

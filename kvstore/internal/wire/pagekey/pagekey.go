@@ -15,6 +15,7 @@ package pagekey
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 )
@@ -47,12 +48,17 @@ const (
 func Is(key []byte) bool { return key[0] == PageSpace || key[0] == MarkerSpace }
 
 // Page returns the key of a page. head is the stored key of its collection.
-func Page(head []byte, id collection.PageID) []byte {
-	return binary.AppendUvarint(Prefix(head, id.Generation), id.Number)
+func Page(head []byte, id collection.PageID) []byte { return AppendPage(nil, head, id) }
+
+// AppendPage appends the key that [Page] returns.
+func AppendPage(dst, head []byte, id collection.PageID) []byte {
+	return binary.AppendUvarint(appendPrefix(dst, PageSpace, head, id.Generation), id.Number)
 }
 
 // Prefix returns the beginning of the keys of all pages of a generation.
-func Prefix(head []byte, generation uint64) []byte { return inSpace(PageSpace, head, generation) }
+func Prefix(head []byte, generation uint64) []byte {
+	return appendPrefix(nil, PageSpace, head, generation)
+}
 
 // Range returns the beginning of the keys of the pages whose heads have a stored key of this length,
 // with this prefix.
@@ -72,7 +78,9 @@ func Range(length int, prefix []byte) []byte {
 // marker to [Abandoned]. The primary then deletes the pages in the background, and the marker last.
 // A SET over the list does not read it, and leaves the marker as it is. The primary notices later
 // that the key no longer refers to the marker's generation, and abandons the marker itself.
-func Marker(head []byte, generation uint64) []byte { return inSpace(MarkerSpace, head, generation) }
+func Marker(head []byte, generation uint64) []byte {
+	return appendPrefix(nil, MarkerSpace, head, generation)
+}
 
 // SubtreeMarker returns the key of a marker that stands only for one page and the pages below it. A
 // command such as LTRIM writes one, with the value [Abandoned], for each subtree that it cuts off a
@@ -81,8 +89,8 @@ func SubtreeMarker(head []byte, id collection.PageID) []byte {
 	return binary.AppendUvarint(Marker(head, id.Generation), id.Number)
 }
 
-func inSpace(space byte, head []byte, generation uint64) []byte {
-	key := make([]byte, 0, headerBytes+len(head)+generationBytes+binary.MaxVarintLen32)
+func appendPrefix(dst []byte, space byte, head []byte, generation uint64) []byte {
+	key := slices.Grow(dst, headerBytes+len(head)+generationBytes+binary.MaxVarintLen32)
 	key = append(key, space)
 	key = binary.BigEndian.AppendUint16(key, uint16(len(head)))
 	key = append(key, head...)
