@@ -6,12 +6,24 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+)
+
+// These stand in for the count of a partition.
+const (
+	// uncountable says that the storage cannot give it, for example on a full disk.
+	uncountable = -1
+	// behindLarge says that a large request has kept keys locked for lockWait.
+	behindLarge = -2
+	lockWait    = 500 * time.Millisecond
 )
 
 // Count returns the number of keys. It includes every write that was acknowledged before the
@@ -50,10 +62,12 @@ func (k *Keyspace) Count(ctx context.Context, v View) (total int64, err error) {
 
 // askPrimaries returns the sum of the counts of some partitions, and the partitions that must
 // be scanned instead. It retries during a failover, and after a timeout, because a primary
-// continues to store its recent writes meanwhile.
+// continues to store its recent writes meanwhile. It also outlasts a large request that has locked keys.
 func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total int64, uncounted []int, err error) {
+	began := time.Now()
 	retries := k.core.Engine.Retries(ctx)
 	for retries.Next() {
+		isBehindLarge := false
 		shares, unanswered := peer.ByPrimary(k.core.Cluster.Map(), parts, func(part int) int { return part })
 		results := peer.AskPrimaries(ctx, shares, func(ctx context.Context, share peer.Share[int]) (map[int]int64, error) {
 			return k.countsOf(ctx, share.Primary, v)
@@ -63,7 +77,10 @@ func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total
 			for _, part := range shares[i].Items {
 				keys, answered := result.Answer[part]
 				switch {
-				case lacksRoute || keys < 0:
+				case keys == behindLarge:
+					isBehindLarge = true
+					unanswered = append(unanswered, part)
+				case lacksRoute || keys == uncountable:
 					uncounted = append(uncounted, part)
 				case answered:
 					total += keys
@@ -76,6 +93,9 @@ func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total
 			return total, uncounted, nil
 		}
 		parts = unanswered
+		if isBehindLarge && time.Since(began) < txn.LargeTimeout {
+			retries = k.core.Engine.Retries(ctx)
+		}
 		retries.Again(fmt.Errorf("no primary has counted partition-%d in time: retry", parts[0]))
 	}
 	return 0, nil, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
@@ -92,9 +112,8 @@ func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node, v View) (ma
 }
 
 // CountKeys returns the number of keys of a database in each partition that this node serves as the
-// primary. A count includes every write that was acknowledged before the call. It is -1 if
-// the storage cannot give it, for example on a full disk. Partitions that were not counted in
-// time are absent.
+// primary. A count includes every write that was acknowledged before the call. It may also be
+// [uncountable] or [behindLarge]. Partitions that were not counted in time are absent.
 func (k *Keyspace) CountKeys(ctx context.Context, database int) map[int]int64 {
 	counts := map[int]int64{}
 	var mu sync.Mutex
@@ -105,16 +124,27 @@ func (k *Keyspace) CountKeys(ctx context.Context, database int) map[int]int64 {
 		}
 		counting.Go(func() {
 			defer k.core.Router.Recover(func(error) {}) // the partition gets no count
-			keys, err := r.Count(ctx, command.SpaceOf(database))
+			keys, err := countPartition(ctx, r, database)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
 				counts[int(r.ID())] = keys
 			} else if !errors.Is(err, engine.ErrNotServing) && ctx.Err() == nil {
-				counts[int(r.ID())] = -1
+				counts[int(r.ID())] = uncountable
 			}
 		})
 	}
 	counting.Wait()
 	return counts
+}
+
+// countPartition returns the number of keys, or [behindLarge]. That answer must reach the node of the
+// client before its timeout, whose error would not tell it to wait longer.
+func countPartition(ctx context.Context, r *replica.Replica, database int) (int64, error) {
+	brief, cancel := context.WithTimeout(ctx, lockWait)
+	defer cancel()
+	if _, err := r.Settle(brief, nil); txn.IsBehindLarge(err) {
+		return behindLarge, nil
+	}
+	return r.Count(ctx, command.SpaceOf(database))
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
 
@@ -135,9 +137,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 	if ctx.Err() != nil {
 		return nil, api.Errorf(api.CodeUnavailable, "the keys were not read in time")
 	}
-	ctx, cancel := w.view.limit(ctx)
-	defer cancel()
-	answer, err := w.store.Scan(ctx, scan.Query{
+	answer, err := w.scan(ctx, scan.Query{
 		Partition: w.at.Partition,
 		Prefix:    []byte(w.prefixes[w.at.Prefix].text),
 		Cursor:    w.at.Cursor,
@@ -161,4 +161,18 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 		}
 	}
 	return keys, nil
+}
+
+// scan reads a page from the store. The timeout of the view begins again while a large request has locked
+// some of its keys, for up to [txn.LargeTimeout].
+func (w *walk) scan(ctx context.Context, query scan.Query) (api.ScanAnswer, error) {
+	began := time.Now()
+	for {
+		attempt, cancel := w.view.limit(ctx)
+		answer, err := w.store.Scan(attempt, query)
+		cancel()
+		if !txn.IsBehindLarge(err) || ctx.Err() != nil || time.Since(began) >= txn.LargeTimeout {
+			return answer, err
+		}
+	}
 }
