@@ -22,6 +22,8 @@ type Command struct {
 	kind valuetype.Type
 	// moves is set for BLMOVE and BRPOPLPUSH, which push the popped element to a second key.
 	moves bool
+	// tooLarge is set if the command exceeds the small limits, and so the calls to the primaries.
+	tooLarge bool
 	// timeout is how long the command waits, or 0 for no limit.
 	timeout time.Duration
 	// forKey returns the same command for only one of its keys. For "BLPOP a b 5" and the key b, that
@@ -60,26 +62,34 @@ func MayWait(name string) bool {
 // XREAD without BLOCK. The caller then executes the command like any other, which gives its reply or
 // its error.
 func Parse(args message.Args) *Command {
-	if !isValid(args) {
+	err := check(message.Request{Commands: []message.Args{args}})
+	tooLarge := command.Outgrown(err)
+	if tooLarge { // it must not pass for a command that does not wait, which may be large
+		err = check(message.Request{Commands: []message.Args{args}, Large: true})
+	}
+	if err != nil {
 		return nil
 	}
 	f := forms[command.Lookup(args[0]).Name]
-	c := &Command{args: args, kind: f.kind}
+	c := &Command{args: args, kind: f.kind, tooLarge: tooLarge}
 	if err := f.parse(c); err != nil || c.keys == nil {
 		return nil
 	}
 	return c
 }
 
-// isValid checks the arguments of a command. It runs the command as if no key existed.
-func isValid(args message.Args) bool {
+// check returns an error if the arguments of a request are invalid. It runs the request as if no key existed.
+func check(m message.Request) error {
 	var request command.Request
-	if err := request.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
-		return false
+	if err := request.Parse(m, nil); err != nil {
+		return err
 	}
 	now := command.Time{DayOffset: time.Now().UnixMilli()}
 	outcome, err := new(command.Tx).Evaluate(new(request.Plan()), now, noKeys{}, nil)
-	return err == nil && outcome.Refused == nil
+	if err == nil && outcome.Refused != nil {
+		return outcome.Refused
+	}
+	return err
 }
 
 // noKeys is an empty [command.Source].

@@ -50,7 +50,7 @@ func (w *waiter) giveUp(waiting context.Context) (message.Reply, error) {
 	if !timedOut || len(unchecked) == 0 {
 		return message.Reply{}, nil
 	}
-	return w.takeFromFirst(unchecked, w.takeIgnoringLine)
+	return w.outlastLarge(func() (message.Reply, error) { return w.takeFromFirst(unchecked, w.takeIgnoringLine) })
 }
 
 // takeIgnoringLine pops from a key like a command that does not wait, even if other clients have waited

@@ -305,6 +305,15 @@ func (l *lines) leave(id placeID) {
 	l.remove(l.places[id])
 }
 
+// leaveSoon is like [lines.leave], but a waiter that has the turn keeps it for [turnTime] first.
+func (l *lines) leaveSoon(id placeID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.places[id]; p != nil {
+		p.timer = time.AfterFunc(turnTime, func() { l.leave(id) })
+	}
+}
+
 // useTurn reports whether it is a waiter's turn to pop. If so, the turn no longer expires, because the
 // pop has arrived and may take a while to commit. The caller must end the turn with [lines.leave].
 func (l *lines) useTurn(id placeID) bool {

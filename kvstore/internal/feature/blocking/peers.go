@@ -31,7 +31,7 @@ const (
 	// [turnTime] for earlier waiters, and then pops. One second is added for the network.
 	takeTime = 2*requestTime + turnTime + time.Second
 	// maxMessage limits the size of a call and of its answer, in bytes. It is more than the keys of a
-	// command or a popped element take in JSON.
+	// command or the answer to a small request take in JSON.
 	maxMessage = 6 << 20
 )
 

@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -17,8 +18,9 @@ import (
 // allows it to pop. If another client has taken the element by then, it waits again. When the context
 // ends, it returns the result of [waiter.giveUp], which is usually a nil reply.
 func (w *waiter) pop(waiting context.Context) (reply message.Reply, err error) {
+	takeFirst := func() (message.Reply, error) { return w.takeFirst(waiting) }
 	if !w.untried {
-		reply, err = w.takeFirst(waiting)
+		reply, err = w.outlastLarge(takeFirst)
 	}
 	for isNothing(reply) && (err == nil || isTemporary(err)) {
 		if err != nil {
@@ -30,7 +32,7 @@ func (w *waiter) pop(waiting context.Context) (reply message.Reply, err error) {
 		}
 		w.untried = false
 		if answer.Exists {
-			reply, err = w.takeFirst(waiting)
+			reply, err = w.outlastLarge(takeFirst)
 		} else {
 			reply, err = w.takeInTurn(waiting, answer.Turn)
 		}
@@ -40,12 +42,14 @@ func (w *waiter) pop(waiting context.Context) (reply message.Reply, err error) {
 
 // takeFirst makes the first attempt of a pop. It pops from the first key that has an element which no
 // earlier waiter needs, and returns a nil reply if there is none. If the first key is unavailable, it
-// still tries the others, and returns that error only if they give nothing.
+// still tries the others, and returns that error only if they give nothing. A key that a large request has
+// locked is not passed over, because it will soon be free.
 func (w *waiter) takeFirst(waiting context.Context) (message.Reply, error) {
 	keys := w.command.keys
 	take := func(key []byte) (message.Reply, error) { return w.takeWithoutTurn(waiting, key) }
 	reply, failure := take(keys[0])
-	if !isNothing(reply) || len(keys) == 1 || failure != nil && !isTemporary(failure) {
+	isFinal := failure != nil && !isTemporary(failure)
+	if !isNothing(reply) || len(keys) == 1 || isFinal || txn.IsBehindLarge(failure) {
 		return reply, failure
 	}
 	reply, err := w.takeFromFirst(keys[1:], take)
@@ -155,6 +159,12 @@ func (w *waiter) takeOnPrimary(waiting context.Context, q takeQuestion, request 
 	target := s.core.Engine.Route(waiting, partition)
 	for target.Next() {
 		reply, err := s.sendTake(&target, q)
+		if command.Outgrown(err) {
+			// The router carries a large answer in parts. In the answer of a take, it would delay all
+			// other calls that share the connection.
+			defer s.sendLeave(target.Primary, q.Place)
+			return s.executeLarge(w.connected, request)
+		}
 		if err == nil || !target.Again(err) {
 			return reply, err
 		}
@@ -177,7 +187,10 @@ func (w *waiter) resolve(request message.Request) (message.Reply, error) {
 	stop := context.AfterFunc(s.running, cancel)
 	defer stop()
 	for ctx.Err() == nil {
-		reply, err := s.execute(ctx, request)
+		reply, err := s.executeSmall(ctx, request)
+		if command.Outgrown(err) {
+			reply, err = s.executeLarge(ctx, request)
+		}
 		if !isTemporary(err) && !errors.Is(err, api.ErrOutcomeUnknown) {
 			return reply, err
 		}

@@ -33,14 +33,22 @@ var (
 
 // takeElement runs on the primary of a key, and pops from it for a waiter. It pops if it is that
 // waiter's turn (see [line]), or if the key has more elements than other waiters. Otherwise it returns
-// [foundEmpty] or [leftToOthers]. In each case, the waiter is no longer in the line afterwards.
-func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Reply, error) {
+// [foundEmpty] or [leftToOthers]. In each case, the waiter is no longer in the line afterwards. The
+// exception is a pop that exceeds the small limits: the waiter keeps its turn for a moment, in which its
+// node repeats the pop as a large request.
+func (s *Service) takeElement(ctx context.Context, q takeQuestion) (_ message.Reply, err error) {
 	request, err := message.DecodeRequest(q.Request)
 	if err != nil || len(request.Commands) == 0 {
 		return message.Reply{}, api.Errorf(api.CodeBadRequest, "request: %v", message.ErrInvalid)
 	}
 	hasTurn := s.lines.useTurn(q.Place)
-	defer s.lines.leave(q.Place)
+	defer func() {
+		if hasTurn && command.Outgrown(err) && s.hasLargeRequests() {
+			s.lines.leaveSoon(q.Place)
+		} else {
+			s.lines.leave(q.Place)
+		}
+	}()
 	sizes, err := s.sizes(request.Database, [][]byte{q.Key})
 	if err != nil {
 		return message.Reply{}, err
@@ -50,7 +58,7 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 		return foundEmpty, found.check(q.Type, q.Place.Cycle == 0 || q.Begins)
 	}
 	if hasTurn {
-		return s.execute(ctx, request)
+		return s.executeSmall(ctx, request)
 	}
 
 	waiters, served := s.lines.otherWaiters(q.Place, string(command.StoredKey(request.Database, q.Key)), q.Type)
@@ -68,7 +76,7 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 		case <-ctx.Done():
 		}
 	}
-	return s.execute(ctx, request)
+	return s.executeSmall(ctx, request)
 }
 
 // check returns WRONGTYPE if the key exists with another type than kind, but only if begins is set.
@@ -98,7 +106,7 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 	}
 	p, commits := s.lines.join(q.Place, q.Type, stored, q.Arrival)
 
-	sizes, err := s.sizes(q.Database, q.Keys)
+	sizes, err := s.sizesAfterLarge(ctx, q.Database, q.Keys)
 	if err != nil {
 		s.lines.leave(q.Place)
 		return waitAnswer{}, err
@@ -163,9 +171,13 @@ func versionsOf(sizes []size) (versions []string) {
 	return versions
 }
 
-// execute returns the reply to the last command of a request.
-func (s *Service) execute(ctx context.Context, request message.Request) (message.Reply, error) {
-	caller := newCaller(ctx, request.Database)
+// executeSmall returns the reply to the last command of a request, within the small limits.
+func (s *Service) executeSmall(ctx context.Context, request message.Request) (message.Reply, error) {
+	return s.executeAs(newCaller(ctx, request.Database), request)
+}
+
+// executeAs returns the reply to the last command of a request, and closes the task of the caller.
+func (s *Service) executeAs(caller *route.Caller, request message.Request) (message.Reply, error) {
 	defer caller.Task.Close()
 	replies, err := s.core.Router.Do(caller, request)
 	if err != nil {
@@ -174,9 +186,17 @@ func (s *Service) execute(ctx context.Context, request message.Request) (message
 	return replies[len(replies)-1], nil
 }
 
-// newCaller returns a caller with all rights. Its task must be closed.
+// newCaller returns a caller with all rights. Its task must be closed. The router neither repeats its
+// requests as large ones, nor lets them outlast a large one: see large.go.
 func newCaller(ctx context.Context, database int) *route.Caller {
-	return &route.Caller{Context: ctx, Task: task.New(), Timeout: requestTime, Database: database, ReportsRefusals: true}
+	return &route.Caller{
+		Context:         ctx,
+		Task:            task.New(),
+		Timeout:         requestTime,
+		Database:        database,
+		Relayed:         true,
+		ReportsRefusals: true,
+	}
 }
 
 // isNothing reports whether a reply says that there was no element.

@@ -16,7 +16,7 @@ func (w *waiter) read(waiting context.Context) (message.Reply, error) {
 	args := slices.Clone(w.command.args)
 	readOnce := w.readFirst
 	for {
-		reply, err := readOnce(args)
+		reply, err := w.outlastLarge(func() (message.Reply, error) { return readOnce(args) })
 		if !isNothing(reply) || err != nil && !isTemporary(err) {
 			return reply, err
 		}

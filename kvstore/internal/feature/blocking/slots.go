@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -62,8 +63,8 @@ func (s *Service) takeSlot(from *slots, key []byte) (release func(), err error) 
 	return from.take(partition)
 }
 
-// execute is like [Service.execute], but first waits until the limit of [slots] allows another request
-// for the partition of key, which is one of the request's keys.
+// execute returns the reply to the last command of a request of any size. It first waits until the limit
+// of [slots] allows another request for the partition of key, which is one of the request's keys.
 func (w *waiter) execute(key []byte, request message.Request) (message.Reply, error) {
 	s := w.service
 	release, err := s.takeSlot(&s.commandSlots, key)
@@ -71,5 +72,9 @@ func (w *waiter) execute(key []byte, request message.Request) (message.Reply, er
 		return message.Reply{}, err
 	}
 	defer release()
-	return s.execute(s.running, request)
+	reply, err := s.executeSmall(s.running, request)
+	if command.Outgrown(err) {
+		return s.executeLarge(w.connected, request)
+	}
+	return reply, err
 }

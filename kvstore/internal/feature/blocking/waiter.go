@@ -109,11 +109,12 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 // popping, even from lists that have elements.
 func (w *waiter) runWithoutWaiting(limit int) (reply message.Reply, err error) {
 	w.untried = true
-	if w.command.kind == valuetype.Stream {
-		reply, err = w.readFirst(slices.Clone(w.command.args))
-	} else {
-		reply, err = w.takeFromFirst(w.command.keys, w.takeIgnoringLine)
-	}
+	reply, err = w.outlastLarge(func() (message.Reply, error) {
+		if w.command.kind == valuetype.Stream {
+			return w.readFirst(slices.Clone(w.command.args))
+		}
+		return w.takeFromFirst(w.command.keys, w.takeIgnoringLine)
+	})
 	if err == nil && isNothing(reply) {
 		return message.Reply{}, errCrowded(limit)
 	}
@@ -127,6 +128,9 @@ func errCrowded(limit int) error {
 }
 
 func (s *Service) newWaiter(ctx context.Context, client route.Client, c *Command) (*waiter, error) {
+	if c.tooLarge {
+		return nil, errManyKeys
+	}
 	w := &waiter{service: s, command: c, client: client, connected: ctx}
 	for _, key := range c.keys {
 		partition, err := s.core.Router.Partition(key)
