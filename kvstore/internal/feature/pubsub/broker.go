@@ -63,6 +63,8 @@ type Broker struct {
 	// wakeMonitor makes [Broker.monitor] run its checks now. It is signalled when the node gets its
 	// first subscriber, or begins a [doubt].
 	wakeMonitor chan struct{}
+	// largeTurn has a token while a large message is being published.
+	largeTurn chan struct{}
 
 	// mu guards the following fields, and those of all subscribers.
 	mu sync.Mutex
@@ -83,6 +85,7 @@ func New(c *core.Core, watcher *watch.Watcher, events Events) (*Broker, error) {
 	b := &Broker{
 		core:          c,
 		wakeMonitor:   make(chan struct{}, 1),
+		largeTurn:     make(chan struct{}, 1),
 		subscribers:   map[*Subscriber]struct{}{},
 		subscriptions: newSubscriptions(),
 		listener:      listener{sources: map[string]*source{}},
@@ -227,6 +230,7 @@ func (b *Broker) check() (again time.Duration) {
 	b.checkSources()
 	b.adjustFences(m)
 	b.adjustNotifier()
+	b.dropStalled()
 	b.wakeWaiting()
 	switch {
 	case b.listener.active && len(b.doubts) > 0:

@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // This file sends published messages to the other nodes. listen.go has the side that receives them.
@@ -33,9 +34,9 @@ var deliverEndpoint = peer.Endpoint[batch, batchAnswer]{
 	Path:             engine.Path + "pubsub/deliver",
 	Question:         peer.Encoding[batch]{Encode: encodeBatch, Decode: decodeBatch},
 	Answer:           peer.JSON[batchAnswer](),
-	MaxQuestionBytes: 4 * maxBatchBytes,
+	MaxQuestionBytes: 2*maxBatchBytes + limits.MaxValue,
 	MaxAnswerBytes:   16 * maxBatchMessages,
-	Timeout:          deliverTimeout,
+	Timeout:          largeDeliverTimeout,
 	Lane:             peer.Long, // this lane does not limit its calls, but a link makes only one at a time
 }
 
@@ -238,6 +239,11 @@ func (l *link) takeBatch() []*Publication {
 func (ls *links) call(ctx context.Context, to *clusterkit.Node, b batch) (batchAnswer, error) {
 	if to == nil || !to.Alive {
 		return batchAnswer{}, peer.ErrDown
+	}
+	if !b.hasLarge() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, deliverTimeout)
+		defer cancel()
 	}
 	ls.broker.metrics.batches.Inc()
 	answer, err := deliverEndpoint.Call(ctx, ls.broker.core.Engine.Peers(), to.IP, b)

@@ -275,7 +275,10 @@ func (b *Broker) noteLosses(node string, losses lossCount) (current bool) {
 }
 
 // receive passes a batch of another node to the subscribers.
-func (b *Broker) receive(_ context.Context, in batch) (batchAnswer, error) {
+func (b *Broker) receive(ctx context.Context, in batch) (batchAnswer, error) {
+	if in.hasLarge() {
+		b.awaitRoom(ctx)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.followMap()

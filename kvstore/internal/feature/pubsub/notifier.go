@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"runtime"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -103,9 +104,24 @@ func (b *Broker) watchKeys(ctx context.Context) {
 	}
 }
 
+// changesAtOnce is how many changes become notifications while [Broker.mu] is held. A large request has
+// a hundred times as many, and no subscriber can read meanwhile.
+const changesAtOnce = 1024
+
 // notify turns changes of keys into keyspace notifications, and queues these for the subscribers of
 // this node.
 func (b *Broker) notify(ctx context.Context, changes []api.Change) error {
+	for len(changes) > changesAtOnce {
+		if err := b.notifySome(ctx, changes[:changesAtOnce]); err != nil {
+			return err
+		}
+		changes = changes[changesAtOnce:]
+		runtime.Gosched() // a connection that waits for the lock gets it first
+	}
+	return b.notifySome(ctx, changes)
+}
+
+func (b *Broker) notifySome(ctx context.Context, changes []api.Change) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if ctx.Err() != nil { // this watch was stopped, and a newer one may report the same changes

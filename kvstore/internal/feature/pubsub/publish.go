@@ -22,17 +22,28 @@ type Publication struct {
 	lost atomic.Bool
 }
 
-// Publish queues a message for the subscribers of this node, and for the other nodes. It does not wait:
-// [Publication.Wait] does. Sending begins only when the other connections that share the caller's
-// goroutine have run too (see [task.Task]), so that the messages of many clients share a batch.
-// Messages keep the order of the calls. The caller has checked [Broker.Available] and the client's
-// rights.
+// Publish queues a message for the subscribers of this node, and for the other nodes. It waits only for a
+// large message, and [Publication.Wait] does for the others.
+//
+// Sending begins only when the other connections that share the caller's goroutine have run too (see
+// [task.Task]), so that the messages of many clients share a batch. Messages keep the order of the
+// calls. The caller has checked [Broker.Available] and the client's rights.
 func (b *Broker) Publish(caller *route.Caller, m *Message) *Publication {
+	if m.isLarge() {
+		return b.publishLarge(caller, m)
+	}
+	return b.publish(caller, m)
+}
+
+func (b *Broker) publish(caller *route.Caller, m *Message) *Publication {
 	b.metrics.published.Inc()
 	p := &Publication{broker: b, message: m, task: caller.Task}
 	p.receivers.Store(int64(b.deliverLocally(m)))
 	if b.links.add(p) {
 		p.deadline = time.Now().Add(caller.Timeout)
+		if len(b.largeTurn) > 0 { // this message is large, or may be queued behind a large one
+			p.deadline = p.deadline.Add(largeDeliverTimeout)
+		}
 		caller.Task.Defer(&b.links)
 	}
 	return p
@@ -50,11 +61,7 @@ var errUnconfirmed = api.Errorf(api.CodeOutcomeUnknown, "another node has not co
 // If it returns no error, each subscriber either gets the message or is disconnected, even if this
 // node dies now. The number leaves out the subscribers on nodes that the message did not reach.
 func (p *Publication) Wait(caller *route.Caller) (receivers int, err error) {
-	for p.pending.Load() > 0 {
-		if !caller.Task.Await(caller.Context, p.deadline) {
-			break
-		}
-	}
+	p.awaitLinks(caller)
 	finished := p.pending.Load() == 0
 	receivers = int(p.receivers.Load())
 	if !finished {
@@ -67,6 +74,15 @@ func (p *Publication) Wait(caller *route.Caller) (receivers int, err error) {
 		return receivers, errUnconfirmed
 	}
 	return receivers, nil
+}
+
+// awaitLinks waits until no link has the message any more, or until its deadline.
+func (p *Publication) awaitLinks(caller *route.Caller) {
+	for p.pending.Load() > 0 {
+		if !caller.Task.Await(caller.Context, p.deadline) {
+			return
+		}
+	}
 }
 
 // finish records that one other node has passed the message to its receivers, or that sending to it

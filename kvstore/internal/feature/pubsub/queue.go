@@ -5,6 +5,7 @@ import (
 	"container/heap"
 	"maps"
 	"slices"
+	"time"
 )
 
 // A message is stored once, however many subscribers wait for it. Each channel or pattern (a [topic])
@@ -19,8 +20,10 @@ import (
 
 const (
 	// maxUnreadBytes is by how much the queued messages of a subscriber may grow while it reads
-	// nothing. Beyond that, it is disconnected.
+	// nothing. Beyond that, it is disconnected once it has read nothing for minStall. One request can
+	// queue so much faster than any subscriber wakes up.
 	maxUnreadBytes = 32 << 20
+	minStall       = time.Second
 	// maxNodeQueueBytes limits the memory of the messages that wait for a node's subscribers. A
 	// message counts once with its size, and with entryBytes more for each subscribed channel or
 	// pattern that it matches.
@@ -281,23 +284,31 @@ func (s *Subscriber) queuedBytes() int {
 	return bytes
 }
 
-// limitQueues disconnects each subscriber whose queued messages have grown by [maxUnreadBytes] since
-// it last read something. If the node is still above [maxNodeQueueBytes], it disconnects those with
-// the most queued bytes until it is not. Below that limit, it looks only once per [checkEveryBytes].
+// dropStalled disconnects each subscriber whose queued messages have grown by [maxUnreadBytes] since it
+// last read something, if that is [minStall] ago.
+func (b *Broker) dropStalled() {
+	now := time.Now()
+	for s := range b.subscribers {
+		s.checkedBytes = s.queuedBytes()
+		if progressed := s.progressed.Swap(false); progressed || s.checkedBytes == 0 {
+			s.bytesAtProgress = s.checkedBytes
+			s.progressedAt = now
+		}
+		if s.checkedBytes-s.bytesAtProgress > maxUnreadBytes && now.Sub(s.progressedAt) >= minStall {
+			s.disconnectSlow()
+		}
+	}
+}
+
+// limitQueues calls [Broker.dropStalled]. If the node is still above [maxNodeQueueBytes], it disconnects
+// the subscribers with the most queued bytes until it is not. Below that limit, it looks only once per
+// [checkEveryBytes].
 func (b *Broker) limitQueues() {
 	if b.queues.unchecked < checkEveryBytes && b.queues.bytes <= maxNodeQueueBytes {
 		return
 	}
 	b.queues.unchecked = 0
-	for s := range b.subscribers {
-		s.checkedBytes = s.queuedBytes()
-		if progressed := s.progressed.Swap(false); progressed {
-			s.bytesAtProgress = s.checkedBytes
-		}
-		if s.checkedBytes-s.bytesAtProgress > maxUnreadBytes {
-			s.disconnectSlow()
-		}
-	}
+	b.dropStalled()
 	if b.queues.bytes <= maxNodeQueueBytes {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 )
@@ -45,13 +46,17 @@ func TestOnlyASubscriberThatReadsNothingEndsInABurst(t *testing.T) {
 		c := startCluster(t, "a")
 		stalled := c.subscribe("a", "news")
 		slow := c.subscribe("a", "news")
-		large := make([]byte, 1<<20)
+		large := make([]byte, 1<<20-1)
 		for i := range 100 {
 			c.broker("a").Publish(c.caller, &pubsub.Message{Channel: []byte("news"), Payload: large})
 			if i%10 == 0 {
 				slow.Take(1)
 			}
 		}
+		if stalled.closed.Load() {
+			t.Error("a subscriber is disconnected before it had time to read")
+		}
+		<-time.After(2 * time.Second)
 		if !stalled.closed.Load() || slow.closed.Load() || slow.Queued() != 90 {
 			t.Errorf("disconnected: the stalled one %t, the slow one %t, with %d messages", stalled.closed.Load(), slow.closed.Load(), slow.Queued())
 		}

@@ -53,14 +53,14 @@ func checkRole(rights Rights, role api.Role) error {
 }
 
 // CheckMessage returns an error if a message is too large, or the client may not publish it.
-func CheckMessage(rights Rights, channel, payload []byte) error {
+func (b *Broker) CheckMessage(rights Rights, channel, payload []byte) error {
 	if err := checkRole(rights, api.RoleReadWrite); err != nil {
 		return err
 	}
 	if user := userOf(rights); !covers(user, channel) {
 		return errPrefixes(user)
 	}
-	return command.CheckMessage(channel, payload, api.MaxValueBytes)
+	return b.checkSize(channel, payload)
 }
 
 // allChannels is the list of prefixes for a user who may publish on any channel.

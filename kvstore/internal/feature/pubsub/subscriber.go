@@ -52,19 +52,20 @@ type Subscriber struct {
 	// taken are the messages that the connection is sending, and takenBytes is their size.
 	taken      []Delivery
 	takenBytes int
-	// These fields let [Broker.limitQueues] find a client that has stopped reading. progressed is set
+	// These fields let [Broker.dropStalled] find a client that has stopped reading. progressed is set
 	// if the client has read something since the last check. checkedBytes is the size of its queued
 	// messages at that check. bytesAtProgress is their size at the last check that found progressed
-	// set.
+	// set, and progressedAt is the time of that check.
 	progressed                    atomic.Bool
 	checkedBytes, bytesAtProgress int
+	progressedAt                  time.Time
 
 	disconnected bool
 }
 
 // NewSubscriber returns a subscriber without subscriptions. The caller must close it.
 func (b *Broker) NewSubscriber(conn Conn, rights Rights) *Subscriber {
-	s := &Subscriber{broker: b, conn: conn, rights: rights, user: userOf(rights)}
+	s := &Subscriber{broker: b, conn: conn, rights: rights, user: userOf(rights), progressedAt: time.Now()}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.subscribers[s] = struct{}{}

@@ -86,8 +86,10 @@ type client struct {
 	lastWait blocking.History
 	// getsPushes is set after the first push.
 	getsPushes bool
-	// publications are the messages that are on their way. publisher is set after the first one.
+	// publications are the messages that are on their way, and publishing is their size. publisher is set
+	// after the first one.
 	publications []publication
+	publishing   int
 	publisher    bool
 
 	// These are for SLOWLOG and CLIENT LIST.
@@ -190,7 +192,7 @@ func (c *client) next() bool {
 		c.malformed = true
 		c.queue(answer{err: refusalOfInput(err)})
 	default:
-		c.noteRefused(c.in.Skipped())
+		c.noteArguments(c.in.Skipped())
 		c.reject(c.errSkipped(err))
 	}
 	return true

@@ -77,7 +77,9 @@ func (c *client) publish(a args) (reply, error) {
 	return reply{}, errSubmitted
 }
 
-func (c *client) checkMessage(a args) error { return pubsub.CheckMessage(c.session, a[1], a[2]) }
+func (c *client) checkMessage(a args) error {
+	return c.server.opts.Broker.CheckMessage(c.session, a[1], a[2])
+}
 
 // announceMessages returns an error if a transaction must not run, because its messages could not follow.
 func (c *client) announceMessages(t *transaction) error {
@@ -127,8 +129,17 @@ func (c *client) publishFromScript(r *reply) {
 	}
 }
 
+// startPublishing passes a message to the broker. One request can have more messages than may wait for
+// another node, so it first waits for the earlier ones if they are many.
 func (c *client) startPublishing(m *pubsub.Message, receivers *reply, err *error) {
 	c.publisher = true
+	if c.publishing >= maxHeld {
+		c.countReceivers()
+	}
+	if (len(c.publications)+1)%(8*visit) == 0 {
+		c.caller.Task.Yield()
+	}
+	c.publishing += m.Size()
 	started := c.server.opts.Broker.Publish(&c.caller, m)
 	c.publications = append(c.publications, publication{started, receivers, err})
 }
@@ -145,6 +156,7 @@ func (c *client) countReceivers() {
 		}
 	}
 	c.publications = nil
+	c.publishing = 0
 	c.activity.outdated = true
 	c.caller.Answered = time.Time{}
 }

@@ -72,7 +72,7 @@ func (c *client) beginPush(items int) {
 // encodeInPieces appends a value of a push, and sends each piece that is full.
 func encodeInPieces[T string | []byte](c *client, value T) {
 	c.header('$', int64(len(value)))
-	for len(c.out)+len(value) > pushPiece {
+	for pieces := 0; len(c.out)+len(value) > pushPiece; pieces++ {
 		room := max(0, pushPiece-len(c.out))
 		c.out = append(c.out, value[:room]...)
 		value = value[room:]
@@ -81,7 +81,9 @@ func encodeInPieces[T string | []byte](c *client, value T) {
 			return
 		}
 		c.subscriptions.NoteProgress()
-		c.pause()
+		if pieces%(valuePiece/pushPiece) == 0 { // or publishers, which read as much in a round, would outrun it
+			c.pause()
+		}
 	}
 	c.out = append(c.out, value...)
 	c.out = append(c.out, '\r', '\n')
