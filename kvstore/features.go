@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/busy"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/elements"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/insync"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
@@ -29,6 +30,7 @@ type features struct {
 	status     *status.Service
 	migrations *migrations.Service
 	keys       *keyspace.Keyspace
+	replicas   *insync.Counter
 	watches    *watch.Watcher
 	broker     *pubsub.Broker
 	locks      *lock.Locks
@@ -59,6 +61,9 @@ func (f *features) open(c *core.Core, o Options) error {
 
 	f.keys = keyspace.New(c, scans)
 	f.add(f.keys)
+
+	f.replicas = insync.New(c)
+	f.add(f.replicas)
 
 	f.watches = watch.New(c)
 	f.add(f.watches)

@@ -335,6 +335,7 @@ func (n *Node) prepareRedis(o Options) {
 		LargeAtOnce: n.core.Router.LargeAtOnce(),
 		Parts:       n.core.Batches,
 		Keyspace:    n.features.keys,
+		Replicas:    n.features.replicas,
 		Broker:      n.features.broker,
 		Blocking:    n.features.blocking,
 		Capacity:    n.features.status,

@@ -69,8 +69,8 @@ func (c *client) noteStart(cmd *row, a args) {
 	activity.current = commandStart{at: activity.now, args: activity.arguments[first:], count: len(a)}
 }
 
-// noteRefused records a command that is refused before its start, for [client.reportRefusal].
-func (c *client) noteRefused(a args) {
+// noteArguments records a command for [client.reportRefusal], but not for the slow log.
+func (c *client) noteArguments(a args) {
 	c.activity.current = commandStart{args: slices.Clone(a[:min(len(a), slowlog.MaxArgs)])}
 }
 

@@ -24,28 +24,37 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 			return reply{}, err
 		}
 	}
-	c.takeStart() // it is not slow because it waits
-	c.settle()
-	c.flush()
-	if c.broken {
-		return reply{}, errBroken
-	}
-	c.publishState()
-	c.share.Set(0) // the wait may take hours
-
-	// The number of waiters has a limit of its own, so their buffers take no memory from other clients.
-	c.server.memory.Add(-input.ReadBuffer)
-	defer c.server.memory.Add(input.ReadBuffer)
-
-	ctx, cancel := context.WithCancel(c.caller.Context)
-	defer cancel()
-	done := make(chan answer, 1)
 	sender := blocking.Client{
 		Client:  route.Client{Database: c.caller.Database, Rights: c.caller.Rights},
 		Conn:    c.counted,
 		History: &c.lastWait,
 	}
-	go c.runBlocking(ctx, waiting, sender, done)
+
+	// The number of waiters has a limit of its own, so their buffers take no memory from other clients.
+	c.server.memory.Add(-input.ReadBuffer)
+	defer c.server.memory.Add(input.ReadBuffer)
+	return c.runBlocking(func(ctx context.Context) (reply, error) {
+		return c.server.opts.Blocking.Run(ctx, sender, waiting)
+	})
+}
+
+// runBlocking sends the earlier answers, and then calls run on a goroutine of its own. The context ends
+// when the client is gone, or the server stops.
+func (c *client) runBlocking(run func(context.Context) (reply, error)) (reply, error) {
+	start := c.takeStart()
+	c.settle()
+	c.flush()
+	if c.broken {
+		return reply{}, errBroken
+	}
+	c.noteArguments(start.args) // it is not slow because it waits, but it may fail for a limit
+	c.publishState()
+	c.share.Set(0) // the wait may take hours
+
+	ctx, cancel := context.WithCancel(c.caller.Context)
+	defer cancel()
+	done := make(chan answer, 1)
+	go c.runApart(ctx, run, done)
 	result := c.awaitBlocking(done, cancel)
 
 	abandoned := ctx.Err() != nil && result.reply.Kind == message.NilArray
@@ -59,8 +68,8 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 	return result.reply, result.err
 }
 
-// runBlocking sends the result of a command to done, and wakes the connection.
-func (c *client) runBlocking(ctx context.Context, waiting *blocking.Command, sender blocking.Client, done chan<- answer) {
+// runApart sends the result of run to done, and wakes the connection.
+func (c *client) runApart(ctx context.Context, run func(context.Context) (reply, error), done chan<- answer) {
 	var result answer
 	defer func() {
 		if value := recover(); value != nil {
@@ -70,7 +79,7 @@ func (c *client) runBlocking(ctx context.Context, waiting *blocking.Command, sen
 		c.conn.interrupt()
 		c.caller.Task.Wake()
 	}()
-	result.reply, result.err = c.server.opts.Blocking.Run(ctx, sender, waiting)
+	result.reply, result.err = run(ctx)
 }
 
 // awaitBlocking returns the result. It calls cancel when the connection ends, and sends pushes meanwhile.

@@ -66,6 +66,8 @@ func commandTable(withChannels bool) map[string]*row {
 		{command.Spec{Name: "watch", Arity: -2, Keys: command.Keys{First: 1, Last: -1, Step: 1}}, (*client).watch, immediate},
 		own("unwatch", 1, "", (*client).unwatch, overtakes),
 
+		own("wait", 3, "", (*client).countReplicas, 0),
+
 		own("ping", -1, "", (*client).ping, overtakes|whileSubscribed),
 		own("echo", 2, "", (*client).echo, overtakes),
 		own("time", 1, "", (*client).now, 0),

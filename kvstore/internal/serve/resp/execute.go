@@ -48,10 +48,12 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 	case c.transaction != nil && cmd.traits&immediate == 0:
 		if err := c.enqueue(cmd, a); err != nil {
 			c.transaction.abort()
-			c.noteRefused(a)
+			c.noteArguments(a)
 			return reply{}, err
 		}
 		return queued, nil
+	case cmd.Name == "wait":
+		return c.awaitReplicas(a)
 	case cmd.run != nil:
 		if cmd.traits&overtakes == 0 {
 			c.settle()

@@ -94,6 +94,7 @@ type Options struct {
 	Store    Store
 	Parts    Parts
 	Keyspace Keyspace
+	Replicas Replicas
 	// Writes reports the writes of the cluster to clients that cache.
 	Writes tracking.Source
 	// Broker passes published messages on. Without it, the server lacks the commands for them.

@@ -52,7 +52,7 @@ func (c *client) needsMap(a args) bool {
 	case cmd.Name == "select":
 		return string(a[1]) != "0"
 	default:
-		return cmd.run == nil || cmd.lists() || cmd.Name == "watch" || cmd.traits&onChannels != 0
+		return cmd.run == nil || cmd.lists() || cmd.Name == "watch" || cmd.Name == "wait" || cmd.traits&onChannels != 0
 	}
 }
 
