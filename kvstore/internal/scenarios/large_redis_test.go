@@ -1,0 +1,182 @@
+package scenarios
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+// patientRedis returns a client that neither times out nor repeats a command.
+func (w *world) patientRedis(id string) *redis.Client {
+	return w.RedisWith(redis.Options{Addr: kvtest.RedisAddr(id), ReadTimeout: -1, WriteTimeout: -1, MaxRetries: -1})
+}
+
+func numberedKeys(prefix string, count int) []string {
+	keys := make([]string, count)
+	for i := range keys {
+		keys[i] = fmt.Sprint(prefix, i)
+	}
+	return keys
+}
+
+func TestEXECChecksAHundredThousandAbsentKeys(t *testing.T) {
+	short.Heavy(t)
+	run(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 2}}, func(t *testing.T, w *world) {
+		r := w.patientRedis(w.IDs()[0])
+		keys := numberedKeys("absent", 100_000)
+		execAfter := func(meanwhile func()) error {
+			return r.Watch(t.Context(), func(tx *redis.Tx) error {
+				meanwhile()
+				_, err := tx.TxPipelined(t.Context(), func(p redis.Pipeliner) error { return p.Incr(t.Context(), "runs").Err() })
+				return err
+			}, keys...)
+		}
+		must(t, "EXEC", execAfter(func() {}))
+		err := execAfter(func() {
+			r.Set(t.Context(), keys[7], "v", 0)
+			r.Del(t.Context(), keys[7])
+		})
+		if !errors.Is(err, redis.TxFailedErr) {
+			t.Errorf("EXEC after a watched key was set and deleted: %v", err)
+		}
+	})
+}
+
+func TestWaitersGetTheLargestElementsInTheirOrder(t *testing.T) {
+	short.Heavy(t)
+	run(t, partitions(2), func(t *testing.T, w *world) {
+		others := w.others(w.WaitPrimary("jobs"))
+		elements := []string{largestValue("first"), largestValue("second")[:3<<20]}
+		var waiters sync.WaitGroup
+		for i, id := range others {
+			waiters.Go(func() {
+				got, err := w.patientRedis(id).BLPop(t.Context(), 0, "jobs").Result()
+				if err != nil || got[1] != elements[i] {
+					t.Errorf("waiter %d got %.10q: %v", i, got, err)
+				}
+			})
+			<-time.After(50 * time.Millisecond)
+		}
+		r := w.patientRedis(others[0])
+		must(t, "RPUSH", r.RPush(t.Context(), "jobs", elements).Err())
+		waiters.Wait()
+
+		const jobs = 3000
+		w.delayJobs(r, "delayed", jobs)
+		if _, got, err := r.BZMPop(t.Context(), time.Second, "min", jobs, "delayed").Result(); len(got) != jobs {
+			t.Errorf("BZMPOP got %d jobs: %v", len(got), err)
+		}
+		if err := r.BLPop(t.Context(), time.Second, numberedKeys("k", 40_000)...).Err(); !redis.HasErrorPrefix(err, "LIMIT keys") {
+			t.Errorf("BLPOP of too many keys: %v", err)
+		}
+	})
+}
+
+// A slow disk keeps the keys of a large request locked for longer than any timeout of a small one.
+func TestPopsAndListingsOutlastALargeRequest(t *testing.T) {
+	short.Heavy(t)
+	config := partitions(4)
+	config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.AllowFlush = true }
+	run(t, config, func(t *testing.T, w *world) {
+		const jobs = 5000
+		r := w.patientRedis(w.IDs()[0])
+		w.delayJobs(r, "delayed", jobs)
+		must(t, "RPUSH", r.RPush(t.Context(), "later", "a job of lower priority").Err())
+		for _, id := range w.IDs() {
+			w.Disk(id).SetDelay(300 * time.Millisecond)
+		}
+		var clients sync.WaitGroup
+		clients.Go(func() { w.wantScript(r, jobs, moveDue, []string{"delayed", "due"}, "+inf") })
+		<-time.After(1500 * time.Millisecond)
+
+		gone := w.patientRedis(w.IDs()[1])
+		clients.Go(func() { gone.BLPop(t.Context(), 0, "due") })
+		time.AfterFunc(time.Second, func() { _ = gone.Close() })
+		for _, id := range w.IDs() {
+			r := w.patientRedis(id)
+			for _, command := range []string{"BLPOP due later 0.1", "SCAN 0", "KEYS *", "DBSIZE", "RANDOMKEY"} {
+				clients.Go(func() {
+					var args []any
+					for word := range strings.FieldsSeq(command) {
+						args = append(args, word)
+					}
+					start := time.Now()
+					got, err := r.Do(t.Context(), args...).Result()
+					if err != nil || strings.Contains(fmt.Sprint(got), "priority") {
+						t.Errorf("%s on %s: %.50v, %v", command, id, got, err)
+					}
+					if took := time.Since(start); command == "DBSIZE" && took < 4*time.Second {
+						t.Errorf("the keys were locked for only %v, so the test shows nothing", took)
+					}
+				})
+			}
+		}
+		clients.Wait()
+		if left := r.LLen(t.Context(), "due").Val(); left != jobs-3 {
+			t.Errorf("%d jobs were taken by three pops", jobs-left)
+		}
+	})
+}
+
+// The messages of the transaction are more than may wait for another node, or for a silent subscriber.
+func TestSubscribersGetTheLargestMessages(t *testing.T) {
+	short.Heavy(t)
+	run(t, kvtest.Config{Nodes: 2, Cluster: clusterkit.Config{PartitionCount: 2}}, func(t *testing.T, w *world) {
+		const messages = 4
+		payload := largestValue("news")
+		subscriber := w.patientRedis(w.IDs()[1]).Subscribe(t.Context(), "news")
+		defer subscriber.Close()
+		_, err := subscriber.Receive(t.Context())
+		must(t, "SUBSCRIBE", err)
+
+		r := w.patientRedis(w.IDs()[0])
+		replies, err := r.TxPipelined(t.Context(), func(p redis.Pipeliner) error {
+			for range messages {
+				p.Publish(t.Context(), "news", payload)
+			}
+			return p.Set(t.Context(), "sent", "yes", 0).Err()
+		})
+		must(t, "EXEC", err)
+		for i := range messages {
+			got, err := subscriber.ReceiveMessage(t.Context())
+			if err != nil || got.Payload != payload || replies[i].(*redis.IntCmd).Val() != 1 {
+				t.Fatalf("message %d is not received: %v", i, err)
+			}
+		}
+		if err := r.Publish(t.Context(), "news", payload+"!").Err(); !redis.HasErrorPrefix(err, "LIMIT message") {
+			t.Errorf("a message that is too large: %v", err)
+		}
+	})
+}
+
+func TestASubscriberGetsAllNotificationsOfALargeRequest(t *testing.T) {
+	short.Heavy(t)
+	config := kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 2}}
+	config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.NotifyKeyspaceEvents = "KEA" }
+	run(t, config, func(t *testing.T, w *world) {
+		r := w.patientRedis(w.IDs()[0])
+		subscriber := r.PSubscribe(t.Context(), "__key*")
+		defer subscriber.Close()
+		_, err := subscriber.Receive(t.Context())
+		must(t, "PSUBSCRIBE", err)
+
+		pairs := numberedKeys(strings.Repeat("k", 30), 200_000)
+		must(t, "MSET", r.MSet(t.Context(), pairs).Err())
+		<-time.After(500 * time.Millisecond) // meanwhile, all notifications are queued
+		for i := range len(pairs) {
+			if _, err := subscriber.ReceiveMessage(t.Context()); err != nil {
+				t.Fatalf("notification %d: %v", i, err)
+			}
+		}
+	})
+}
