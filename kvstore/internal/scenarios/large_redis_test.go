@@ -97,7 +97,8 @@ func TestPopsAndListingsOutlastALargeRequest(t *testing.T) {
 		}
 		var clients sync.WaitGroup
 		clients.Go(func() { w.wantScript(r, jobs, moveDue, []string{"delayed", "due"}, "+inf") })
-		<-time.After(1500 * time.Millisecond)
+		hasty := w.RedisWith(redis.Options{Addr: kvtest.RedisAddr(w.IDs()[0]), ReadTimeout: time.Second, MaxRetries: -1})
+		w.Eventually("the list is locked", func() bool { return hasty.LLen(t.Context(), "due").Err() != nil })
 
 		gone := w.patientRedis(w.IDs()[1])
 		clients.Go(func() { gone.BLPop(t.Context(), 0, "due") })

@@ -24,7 +24,7 @@ func TestWAITCountsTheReplicasThatHaveTheWrites(t *testing.T) {
 			start := time.Now()
 			_, _ = p.Exec(t.Context()) // the error is that of the command
 			took := time.Since(start).Truncate(time.Second)
-			if got := fmt.Sprint(wait.Result()); got != answer || took != lasts {
+			if got := fmt.Sprintf("%v %v", wait.Val(), wait.Err()); got != answer || took != lasts {
 				t.Errorf("WAIT %v %v: got %q after %v, want %q after %v", replicas, timeout, got, took, answer, lasts)
 			}
 		}

@@ -249,7 +249,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "a", "b")
-		large := make([]byte, 1<<20)
+		large := make([]byte, 1<<20-1)
 		publish := func(id, channel string, count int) (last *pubsub.Publication) {
 			for range count {
 				last = c.broker(id).Publish(c.caller, &pubsub.Message{Channel: []byte(channel), Payload: large})
