@@ -87,7 +87,7 @@ func (q queue) run(t *testing.T, s store) {
 	if primary >= 0 {
 		moment := awaitMomentToKill(t, ctx, session, addr, q.key, jobs)
 		must(t, "kill the primary", s.cluster.Kill9(ctx, primary))
-		t.Logf("killed the primary of %s %s", q.key, moment)
+		t.Logf("after %s, killed the primary of %s %s", time.Since(began).Round(time.Millisecond), q.key, moment)
 	}
 
 	var ran, repeated int

@@ -1,7 +1,7 @@
 # Sidekiq. ../doc.go describes the environment.
 #
-# The backlog: SIZE dead jobs are older than six months. Then a job dies. Sidekiq stores it and trims
-# the old ones in one MULTI.
+# The backlog: SIZE dead jobs are older than six months, and 9,000 are recent. Then a job dies. Sidekiq
+# stores it and trims the old ones in one MULTI.
 require "benchmark"
 require "sidekiq"
 require "sidekiq/api"
@@ -9,7 +9,8 @@ require "sidekiq/cli" if ARGV == ["work"]
 
 SIZE = Integer(ENV.fetch("SIZE", 0))
 JOBS = 100
-YEAR = 365 * 24 * 3600
+RECENT = 9000
+DAY = 24 * 3600
 
 ENV["REDIS_URL"] = "redis://#{ENV["HOST"]}:#{ENV["PORT"]}"
 Sidekiq.logger.level = Logger::ERROR
@@ -29,20 +30,24 @@ def expect(what, got, want)
   abort("#{what}: got #{got.inspect}, want #{want.inspect}") unless got == want
 end
 
-def fill
-  long_ago = Time.now.to_f - YEAR
-  (0...SIZE).each_slice(500) do |numbers|
+def add_dead_jobs(name, count, died)
+  (0...count).each_slice(500) do |numbers|
     jobs = numbers.map do |number|
-      job = {class: "OldJob", args: [number], jid: SecureRandom.hex(12), queue: "default", error_message: "x" * 300}
-      [long_ago + number, Sidekiq.dump_json(job)]
+      job = {class: name, args: [number], jid: SecureRandom.hex(12), queue: "default", error_message: "x" * 300}
+      [died.to_f + number / 1000.0, Sidekiq.dump_json(job)]
     end
     Sidekiq.redis { |redis| redis.zadd("dead", jobs) }
   end
+end
+
+def fill
+  add_dead_jobs("OldJob", SIZE, Time.now - 365 * DAY)
+  add_dead_jobs("RecentJob", RECENT, Time.now - DAY)
   Sidekiq::Client.push_bulk("class" => DyingJob, "args" => (0...JOBS).map { |number| [number] })
 end
 
 def work
-  # Sidekiq drops a job if storing it as dead fails, for example with UNKNOWN. This handler queues it again.
+  # Sidekiq tries twice to store a dead job, and then drops it. This handler queues such a job again.
   requeue = lambda do |error, context|
     next unless context[:context] == "Internal exception!"
     puts "job #{context[:job]["args"]} is queued again after: #{error.message}"
@@ -58,8 +63,9 @@ end
 
 def check
   dead = Sidekiq::DeadSet.new
-  abort("there are #{dead.size} dead jobs") if dead.size > 2 * JOBS
-  expect("dead jobs", dead.map { |job| [job.klass, job.args] }.uniq.sort, (0...JOBS).map { |number| ["DyingJob", [number]] })
+  abort("there are #{dead.size} dead jobs") if dead.size > RECENT + 2 * JOBS
+  counts = dead.map { |job| [job.klass, job.args] }.uniq.map(&:first).tally
+  expect("different dead jobs", counts, {"DyingJob" => JOBS, "RecentJob" => RECENT})
 end
 
 def bulk

@@ -26,14 +26,16 @@ func enqueue(n int, options ...asynq.Option) {
 func fillAsynq() {
 	enqueue(size, asynq.ProcessIn(24*time.Hour))
 	enqueue(fewJobs)
+	info := must(asynq.NewInspector(asynqRedis).GetQueueInfo("default"))
+	expect("tasks in the queue", info.Size, size+fewJobs)
+	if info.MemoryUsage < int64(info.Size) {
+		check(fmt.Errorf("%d tasks use %d bytes", info.Size, info.MemoryUsage))
+	}
 }
 
 func workAsynq() {
 	inspector := asynq.NewInspector(asynqRedis)
-	if info := must(inspector.GetQueueInfo("default")); info.MemoryUsage == 0 {
-		check(fmt.Errorf("%d tasks use no memory", info.Size))
-	}
-	must(inspector.DeleteAllScheduledTasks("default"))
+	timed("DeleteAllScheduledTasks", func() { must(inspector.DeleteAllScheduledTasks("default")) })
 
 	server := asynq.NewServer(asynqRedis, asynq.Config{LogLevel: asynq.WarnLevel})
 	check(server.Run(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
