@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
@@ -120,5 +121,21 @@ func TestOnlyUsersThatMayReadAKeySeeItsRefusals(t *testing.T) {
 		wantSeen(nodes[1], api.PathPartitionStates, []identity.Login{owner, monitor})
 		wantSeen(nodes[0], api.PathPartitionStates, []identity.Login{owner, monitor}, api.HeaderNoForward, "1")
 		wantSeen(nodes[0], "/metrics", []identity.Login{monitor})
+	})
+}
+
+func TestAnOperatorLearnsOfRefusalsThatNeverReachTheRouter(t *testing.T) {
+	short.Skip(t)
+	run(t, partitions(3), func(t *testing.T, w *world) {
+		tooLong := strings.Repeat("v", api.MaxValueBytes+1<<20)
+		w.refuseRepeatedly("node-1", "PUBLISH", strings.Repeat("c", api.MaxKeyBytes+1), "message")
+		w.refuseRepeatedly("node-1", "RPUSH", "jobs", tooLong)
+		for range 3 {
+			testworld.WorldOf(t, w.Cluster, "node-2").Send(identity.Login{}, "PUT "+api.PathKV+"page", strings.NewReader(tooLong))
+		}
+		want := []string{`PUBLISH on the key "ccc`, `RPUSH on the key "jobs" was refused 3 times`, `SET on the key "page" was refused 3 times`}
+		if got := w.refusalWarnings(); !slices.EqualFunc(got, want, strings.Contains) {
+			t.Errorf("the warnings are %q, want %q", got, want)
+		}
 	})
 }
