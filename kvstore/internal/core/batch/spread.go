@@ -9,7 +9,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// IsLarge reports whether a command has too many keys for one request, so that it needs [Runner.Spread].
+// IsLarge reports whether a command has so many keys that it may need [Runner.Spread]. Before protocol 4, it
+// always runs in parts.
 func IsLarge(args message.Args) bool {
 	if len(args) > limits.Small.Batch.Commands {
 		return true

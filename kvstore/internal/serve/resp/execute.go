@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -87,10 +88,11 @@ func (c *client) eachKey(a args) (reply, error) {
 	return c.spread(a)
 }
 
-// mayFitOneRequest reports whether such a command is worth an attempt as a whole.
+// mayFitOneRequest reports whether such a command is worth an attempt as a whole. More keys than a small
+// transaction takes would need a large request, which costs more than twice as much as the parts.
 func (c *client) mayFitOneRequest(a args) bool {
 	if c.hasLargeRequests() {
-		return len(a)-1 <= c.server.opts.Limits.Keys
+		return len(a)-1 <= limits.Small.Keys
 	}
 	return !batch.IsLarge(a) && !c.needsOneSlot()
 }
