@@ -1,6 +1,7 @@
 package pubsub_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,13 +16,14 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -38,12 +40,36 @@ type cluster struct {
 // brokerWithLogs also has the route for backups, on which a fence calls the nodes of release 0.3.0.
 type brokerWithLogs struct {
 	*pubsub.Broker
-	logs *backup.Service
+	core *core.Core
 }
 
 func (b brokerWithLogs) PeerRoutes(mux *http.ServeMux) {
 	b.Broker.PeerRoutes(mux)
-	b.logs.PeerRoutes(mux)
+	mux.Handle(oldLogs.Pattern(), oldLogs.Serve(b.settledLogs))
+}
+
+type logsAnswer struct{ Logs []api.LogChanges }
+
+var oldLogs = peer.Endpoint[[]api.LogRange, logsAnswer]{
+	Method:   http.MethodPost,
+	Path:     engine.Path + "backup/logs",
+	Question: peer.Gob[[]api.LogRange](),
+	Answer:   peer.Gob[logsAnswer](),
+	Timeout:  1500 * time.Millisecond,
+}
+
+// settledLogs answers as that release does: only for the logs whose entries all commit in time.
+func (b brokerWithLogs) settledLogs(ctx context.Context, ranges []api.LogRange) (answer logsAnswer, _ error) {
+	for _, want := range ranges {
+		r := b.core.Replicas.Replica(want.Partition)
+		if r == nil {
+			continue
+		}
+		if _, err := r.Settle(ctx, nil); err == nil {
+			answer.Logs = append(answer.Logs, api.LogChanges{Partition: want.Partition, Reached: api.LogPosition(r.Head())})
+		}
+	}
+	return answer, nil
 }
 
 // startCluster returns a cluster in which each node is the primary of one partition.
@@ -53,7 +79,7 @@ func startCluster(t *testing.T, ids ...string) *cluster {
 	c.nodes = storetest.StartEach(t, c.Control, ids, func(p *storetest.Node) {
 		p.NewFeature = func(c *core.Core) (feature.Feature, error) {
 			broker, err := pubsub.New(c, p.Watcher, pubsub.Events{})
-			return brokerWithLogs{broker, backup.New(c)}, err
+			return brokerWithLogs{broker, c}, err
 		}
 	})
 	c.caller = &route.Caller{Context: t.Context(), Task: task.New(), Timeout: 2500 * time.Millisecond}
@@ -396,4 +422,21 @@ func TestEventsHaveTheLettersOfRedis(t *testing.T) {
 			t.Errorf("%q is accepted", text)
 		}
 	}
+}
+
+func TestLargeMessagesBeginWithProtocol4(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, "a")
+		large := make([]byte, 1<<20)
+		if err := c.broker("a").CheckMessage(nil, nil, large); err != nil {
+			t.Error(err)
+		}
+		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
+		if err := c.broker("a").CheckMessage(nil, nil, large); !errors.Is(err, api.ErrTooLarge) {
+			t.Errorf("during an upgrade: %v", err)
+		}
+		if err := c.broker("a").CheckMessage(nil, nil, large[1:]); err != nil {
+			t.Errorf("the largest message of release 0.3.0: %v", err)
+		}
+	})
 }
