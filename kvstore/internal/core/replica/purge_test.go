@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -72,5 +73,28 @@ func TestThePagesOfACollectionGoWithItsHead(t *testing.T) {
 		control.Depose("a")
 		wantOnlyKept(10*time.Second, "a failover", "b", "c")
 		client.Want("3000 element", "LLEN kept", "LINDEX kept 1500")
+	})
+}
+
+func TestThePurgeKeepsUpWithALargeDeletion(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		node := storetest.Start(t, storetest.NewControl(t, 1, "a"), "a")["a"]
+		client := node.Redis()
+		const lists = 9000
+		elements := strings.Repeat(" "+strings.Repeat("e", 600), 2)
+		var pushes []string
+		var keys strings.Builder
+		for i := range lists {
+			pushes = append(pushes, fmt.Sprint("RPUSH ", i, elements))
+			fmt.Fprint(&keys, " ", i)
+		}
+		client.Do(pushes...)
+		<-time.After(10 * time.Second) // the first audit is over, and the next is a minute away
+		client.Want(fmt.Sprint(lists), "DEL"+keys.String())
+		<-time.After(2500 * time.Millisecond)
+		if left := pagesOn(t, node); left > 0 {
+			t.Errorf("%d pages and markers are left", left)
+		}
 	})
 }

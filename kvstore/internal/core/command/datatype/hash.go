@@ -11,7 +11,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -218,12 +217,9 @@ func (p fieldParts) reply(kind message.Kind, fields []collection.Field) reply {
 
 func fieldBytes(f collection.Field) int { return len(f.Name) + len(f.Value) }
 
-// sortFields gives fields the order in which they were added, unless they are more than a small request
-// can return. Redis keeps that order only for a few hundred.
+// sortFields gives fields the order in which they were added.
 func sortFields(fields []collection.Field) {
-	if len(fields) <= limits.Small.Items {
-		slices.SortFunc(fields, func(a, b collection.Field) int { return cmp.Compare(a.Serial, b.Serial) })
-	}
+	slices.SortFunc(fields, func(a, b collection.Field) int { return cmp.Compare(a.Serial, b.Serial) })
 }
 
 // allFields replies with some parts of all fields of a hash.

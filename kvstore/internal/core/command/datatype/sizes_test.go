@@ -2,14 +2,17 @@ package datatype_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // grow evaluates commands as the router does: as a small request, and if that is too large, as a large one.
@@ -242,5 +245,17 @@ func TestTheCommandsOfARequestShareWhatTheyHaveRead(t *testing.T) {
 	searches := each("LINDEX list %d;", 0, elements) + strings.Repeat("LPOS list x;", 2000) + "LLEN list"
 	if outcome := s.evaluate(searches); outcome.Refused == nil || !strings.Contains(outcome.Refused.Message, "would read more") {
 		t.Errorf("2000 searches in a small request: %v", outcome.Refused)
+	}
+}
+
+func TestALargeRenameAbandonsTheOldPagesAtOnce(t *testing.T) {
+	s := newStore(t)
+	s.doAnySize("RPUSH list" + each(jobFormat, 0, 100))
+	tight := limits.Large
+	tight.Written = 150_000
+	s.large = &tight
+	outcome := s.try(message.Request{Commands: parse("RENAME list new"), Large: true})
+	if !slices.ContainsFunc(outcome.Effects, func(e effect.Effect) bool { return string(e.Value) == pagekey.Abandoned }) {
+		t.Errorf("no marker is abandoned: %v", outcome.Refused)
 	}
 }
