@@ -1,6 +1,9 @@
 package command
 
-import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+import (
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+)
 
 // Fetch is the work that reads keys for a transaction which another partition evaluates. It fills in
 // the states, and deletes the values that have expired.
@@ -58,8 +61,12 @@ func (f *Fetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 // maxFetchedHeads limits the bytes of values that a [Fetch] returns although only their metadata were
 // asked for. It does that for the value of a collection's key, its head, which says which pages belong
 // to the collection. A transaction that deletes the key, as DEL does, can then have these pages deleted
-// soon: see [Tx.markAbandoned].
-const maxFetchedHeads = 64 << 10
+// soon: see [Tx.markAbandoned]. A large request may delete many thousands of collections, so it may use
+// the part 1/largeHeadsPart of its budget for that.
+const (
+	maxFetchedHeads = 64 << 10
+	largeHeadsPart  = 16
+)
 
 // longAgo is the expiry that a [Fetch] reports for an expired value which it has not deleted. So the
 // transaction finds that value expired too, even if the clock of its node is behind.
@@ -68,7 +75,10 @@ const longAgo = 1
 // fetchAll reads each key as far as its [State.Depth] asks, and fills in its state.
 func (tx *Tx) fetchAll(f *Fetch) {
 	budget := f.Budget
-	headBytes := 0
+	headBudget := maxFetchedHeads
+	if f.Large {
+		headBudget = max(headBudget, f.Budget/largeHeadsPart)
+	}
 	for i := range f.States {
 		s := &f.States[i]
 		if s.Depth == Blind {
@@ -93,8 +103,8 @@ func (tx *Tx) fetchAll(f *Fetch) {
 			budget -= len(s.Data)
 		}
 		s.Skipped = s.Depth == Whole && s.Found && budget < 0
-		if s.Depth == Metadata && isSmallHead(s.Item) && headBytes < maxFetchedHeads {
-			headBytes += len(s.Data)
+		if s.Depth == Metadata && isSmallHead(s.Item) && collection.Generation(s.Data) != 0 && headBudget > 0 {
+			headBudget -= len(s.Data)
 			continue
 		}
 		if s.Skipped || s.Depth == Metadata {
