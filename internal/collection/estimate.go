@@ -2,15 +2,16 @@ package collection
 
 import "math"
 
-// maxSampledBytes ends the sampling of a tree early, so that large elements do not make it expensive.
-const maxSampledBytes = 4 << 20
+// maxSampledBytes ends the sampling of a tree early, so that large elements do not make it expensive. It
+// is more than one element can have. Otherwise a single large one would stand for all that follow it.
+const maxSampledBytes = MaxElementBytes + 4<<20
 
 // EstimatePageBytes returns about how many bytes the pages of the collection take, with keyBytes more for
 // the key of each. It reads only the pages on the way to some evenly spaced elements, the samples.
 //
 // Each element has an equal share of every page above it. For example, in a leaf of 400 bytes with four
 // elements, each has 100. The shares of all elements add up to the size of the pages. So the result is
-// exact if all elements are samples.
+// exact if all elements are samples, and the sampling does not end early.
 func (c *Collection) EstimatePageBytes(samples, keyBytes int) int64 {
 	var total float64
 	for i := range c.trees {
