@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
@@ -91,7 +92,8 @@ func TestThePurgeKeepsUpWithALargeDeletion(t *testing.T) {
 		}
 		client.Do(pushes...)
 		<-time.After(10 * time.Second) // the first audit is over, and the next is a minute away
-		client.Want(fmt.Sprint(lists), "DEL"+keys.String())
+		makeLarge := "SET text " + strings.Repeat("t", limits.Small.Value+1)
+		client.Want(fmt.Sprint("OK ", lists), makeLarge, "DEL"+keys.String())
 		<-time.After(2500 * time.Millisecond)
 		if left := pagesOn(t, node); left > 0 {
 			t.Errorf("%d pages and markers are left", left)
