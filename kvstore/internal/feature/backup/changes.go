@@ -3,14 +3,16 @@ package backup
 import (
 	"context"
 	"slices"
+	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 const (
+	// changesTimeout limits a request for changes. kvctl gives each attempt six seconds.
+	changesTimeout = 5 * time.Second
 	// maxPrimaries limits the primaries that contribute to one answer.
 	maxPrimaries = 4
 	// maxAnswerBytes limits the changes in an answer that has those of several primaries. Each of them may
@@ -27,7 +29,7 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 	if err := checkRanges(req.Logs, len(m.Partitions)); err != nil {
 		return answer, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, engine.RouteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, changesTimeout)
 	defer cancel()
 	retries := s.core.Engine.Retries(ctx)
 	for retries.Next() {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// readTimeout is how long a node waits for the logs of one primary.
+	// readTimeout is how long a node waits for the logs of one primary, or for more of a long answer.
 	readTimeout = 1500 * time.Millisecond
 	// maxBody is more than any question or answer between nodes takes. The largest is a [reading] that
 	// ends with the largest log entry.
@@ -59,6 +59,7 @@ func newLogsEndpoint(lane peer.Lane) *logsEndpoint {
 		MaxQuestionBytes: maxBody,
 		MaxAnswerBytes:   maxBody,
 		Timeout:          readTimeout,
+		LongAnswer:       true,
 		Lane:             lane,
 		ReadOnly:         true,
 	}
@@ -114,10 +115,10 @@ func byPrimary(m *clusterkit.Map, ranges []api.LogRange) []share {
 // readShares reads the shares on all their primaries at once. It returns the readings of the
 // primaries that have answered, together with the errors of the others.
 func (s *Service) readShares(ctx context.Context, endpoint *logsEndpoint, shares []share) ([]reading, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
 	results := peer.AskPrimaries(ctx, shares, func(ctx context.Context, sh share) (reading, error) {
 		if sh.Primary.ID == s.core.ID {
+			ctx, cancel := context.WithTimeout(ctx, readTimeout)
+			defer cancel()
 			return s.readLocal(ctx, sh.Items)
 		}
 		answer, err := endpoint.Call(ctx, s.core.Engine.Peers(), sh.Primary.IP, sh.Items)
