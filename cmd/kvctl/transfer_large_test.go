@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"os"
 	"path/filepath"
@@ -15,7 +16,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
@@ -124,6 +127,46 @@ func TestAnImportComparesValuesThatDoNotFitIntoOneAnswer(t *testing.T) {
 		got := operatorOf(t, cluster).try(t.Context(), strings.Join(rows, "\n"), "import", "-", "--overwrite")
 		if !strings.Contains(got.stdout, "(5 overwritten)") {
 			t.Errorf("%+v", got)
+		}
+	})
+}
+
+func TestTheLargestValueReachesABackupThroughTheLog(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		config := threeNodes(2)
+		config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.MemoryBudget = 320 << 20 }
+		cluster := kvtest.New(t, config)
+		c := cluster.Client()
+		keyIn := func(partition int, stem string) string {
+			for topology.PartitionOf(topology.HashCRC16Slots, stem, 2) != partition {
+				stem += "x"
+			}
+			return stem
+		}
+		// The backup copies partition 0 at once, and partition 1 in about a quarter of a minute.
+		runCommands(t, c, []string{"SETRANGE", keyIn(1, "filler"), "2000000", "x"})
+		other := cluster.IDs()[0]
+		if other == cluster.Map().Partitions[0].Primary {
+			other = cluster.IDs()[1]
+		}
+		o := operatorOf(t, cluster, "KVCTL_ENDPOINTS="+kvtest.HTTPAddr(other))
+		dir := filepath.Join(t.TempDir(), "monday")
+		ended := make(chan result, 1)
+		go func() { ended <- o.try(t.Context(), "", "backup", dir, "--rate", "64KiB") }()
+
+		<-time.After(2 * time.Second)
+		last := strconv.Itoa(api.MaxValueBytes - 1)
+		runCommands(t, c, []string{"SETRANGE", keyIn(0, "largest"), last, "x"}, []string{"SET", keyIn(1, "small"), "1"})
+		if got := <-ended; got.code != session.ExitOK || strings.Contains(got.stderr, "copied again") {
+			t.Fatalf("%+v", got)
+		}
+		manifest, err := os.ReadFile(filepath.Join(dir, "manifest.json"))
+		must(t, "read the manifest", err)
+		var m backup.Manifest
+		must(t, "decode the manifest", json.Unmarshal(manifest, &m))
+		if m.Keys() != 3 || !m.Files[0].LargeValues {
+			t.Errorf("the backup lacks a key of the transaction: %s", manifest)
 		}
 	})
 }
