@@ -7,8 +7,6 @@
 // cluster still uses a protocol before 4. kvstore/DESIGN.md has the rules, under "Large requests".
 package limits
 
-import "github.com/skshohagmiah/clusterkit/internal/collection"
-
 // Request is a set of limits for one request. Sizes are in bytes.
 type Request struct {
 	// Items limits the commands and their arguments together. It also limits the items of the replies.
@@ -80,6 +78,8 @@ const (
 	// MaxItems and MaxValue are [Request.Items] and [Request.Value] of a large request on any node.
 	MaxItems = 1 << 20
 	MaxValue = 16 << 20
+	// maxElement is [Request.Element] of a large request, and the most that package collection takes.
+	maxElement = MaxValue + 8<<10
 	// MaxEntry is the size of the largest log entry. An entry exceeds [Small.Written] only by one large
 	// value. The largest is the answer that is stored for a request ID, which has a value in base64.
 	MaxEntry = 24 << 20
@@ -93,7 +93,7 @@ func ForData(data int) Request {
 		Items:      MaxItems,
 		Arguments:  data + data/8,
 		Value:      MaxValue,
-		Element:    collection.MaxElementBytes,
+		Element:    maxElement,
 		Keys:       1 << 17,
 		KeyNames:   min(data/2, MaxValue),
 		Undeclared: 1 << 17,

@@ -192,6 +192,9 @@ func TestALargeRequestStopsReadingAtItsLimits(t *testing.T) {
 func TestHugeElementsLeaveTheirNeighborsSmall(t *testing.T) {
 	short.Heavy(t)
 	s := newStore(t)
+	if limits.Large.Element != collection.MaxElementBytes {
+		t.Errorf("commands take elements of %d bytes, and backups of %d", limits.Large.Element, collection.MaxElementBytes)
+	}
 	huge := strings.Repeat("x", limits.MaxValue)
 	if outcome := s.evaluate("RPUSH list " + huge[:limits.Small.Element+1]); outcome.Refused == nil || !command.Outgrown(outcome.Refused) {
 		t.Errorf("a small request has added a large element: %v", outcome.Refused)
