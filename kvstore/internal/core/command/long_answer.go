@@ -1,6 +1,9 @@
 package command
 
-import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+import (
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+)
 
 // maxShortAnswer limits the answer of a small request in a cluster that has large requests.
 const maxShortAnswer = 4 << 20
@@ -11,6 +14,10 @@ var shortAnswer = func() limits.Request {
 	lower.Answer = maxShortAnswer
 	return lower
 }()
+
+// errLongValue ends a request with these limits before it has read a longer value from the disk. Many such
+// reads at once would use up the time of their requests.
+var errLongValue = api.Errorf(api.CodeTooLarge, "value: it has more than %d bytes, so only a large request may read it", maxShortAnswer)
 
 // GrowForLongAnswer makes a small request outgrow its limits if its answer is longer than
 // [maxShortAnswer]. Any number of small requests run at once, so a hundred GETs of 15 MiB would take

@@ -95,7 +95,15 @@ func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
 // if that is cheap ([isSmallHead]). The value says which pages belong to the collection. If the
 // command then deletes the key, as DEL does, [Tx.markAbandoned] can have these pages deleted soon.
 func (tx *Tx) loadLocal(e *entry, withValue bool) (Item, error) {
-	item, err := tx.source.Item(e.key, Want{Value: withValue, Latest: tx.latest})
+	want := Want{Value: withValue, Latest: tx.latest}
+	if tx.limits == &shortAnswer {
+		want.MaxValue = maxShortAnswer
+	}
+	item, err := tx.source.Item(e.key, want)
+	if withValue && item.Unread > maxShortAnswer {
+		tx.refusal = errLongValue
+		return Item{}, err
+	}
 	if err == nil && item.Unread > 0 && isSmallHead(item) && tx.outer == nil {
 		return tx.source.Item(e.key, Want{Value: true, Latest: tx.latest})
 	}

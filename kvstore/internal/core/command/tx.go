@@ -60,6 +60,8 @@ type Want struct {
 	// Value asks for the value. Without it, the source may return only the metadata, with the size of
 	// the value in [Item.Unread].
 	Value bool
+	// MaxValue, unless it is 0, lets the source treat a longer value as if Value were not set.
+	MaxValue int
 	// Latest asks for the state after all writes in the log, including those that are not committed
 	// yet. It is false for a request that only reads this one key, such as a GET. The clients of those
 	// writes have no answer yet, so the read may take effect before them, and need not wait for their

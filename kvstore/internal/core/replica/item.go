@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
@@ -32,7 +34,7 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 		t.Leave()
 		defer t.Return()
 	}
-	item, err := r.storedItem(key, want.Value)
+	item, err := r.storedItem(key, want)
 	if err != nil {
 		return item, err
 	}
@@ -53,18 +55,18 @@ func (r *Replica) uncachedItem(key []byte) (command.Item, error) {
 	if item, ok := r.overlay.item(key); ok {
 		return item, nil
 	}
-	return r.storedItem(key, true)
+	return r.storedItem(key, command.Want{Value: true})
 }
 
-// storedItem reads a key from the storage. If withValue is false, it may skip the data of a large
-// value, which would cost another read from the disk. The item's field Unread then has their size.
-func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
+// storedItem reads a key from the storage. It may skip the data of a large value that is not wanted,
+// which would cost another read from the disk. The item's field Unread then has their size.
+func (r *Replica) storedItem(key []byte, want command.Want) (command.Item, error) {
 	var value storage.Value
 	var size int
 	var err error
 	start := time.Now()
-	if withValue {
-		value, err = r.node.storage.Get(r.ID(), key)
+	if want.Value {
+		value, size, err = r.node.storage.GetUpTo(r.ID(), key, cmp.Or(want.MaxValue, math.MaxInt))
 	} else {
 		value, size, err = r.node.storage.Describe(r.ID(), key)
 	}

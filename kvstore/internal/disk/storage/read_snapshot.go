@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"runtime/debug"
 	"sync"
 
@@ -45,7 +46,7 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 
 // Get is [Store.Get] for the snapshot. It does not notice that the partition lacks keys.
 func (r *ReadSnapshot) Get(key []byte) (Value, error) {
-	value, _, err := r.store.get(r.view, r.generation.Partition, key, true)
+	value, _, err := r.store.get(r.view, r.generation.Partition, key, math.MaxInt)
 	if outdated := r.store.checkView(r.view); outdated != nil {
 		return Value{}, outdated
 	}

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"math"
 	"runtime/debug"
 	"sync/atomic"
 
@@ -94,7 +95,7 @@ type Value = layout.Value
 // damaged or may have been lost. It waits for writes only while Badger's tables are
 // repaired. The caller owns the data.
 func (s *Store) Get(partition uint32, key []byte) (Value, error) {
-	v, _, err := s.lookUp(partition, key, true)
+	v, _, err := s.GetUpTo(partition, key, math.MaxInt)
 	return v, err
 }
 
@@ -102,10 +103,12 @@ func (s *Store) Get(partition uint32, key []byte) (Value, error) {
 // returns the size of the data. For a large value, v.Data is nil and nothing is verified,
 // because the checksum covers the data.
 func (s *Store) Describe(partition uint32, key []byte) (v Value, size int, err error) {
-	return s.lookUp(partition, key, false)
+	return s.GetUpTo(partition, key, 0)
 }
 
-func (s *Store) lookUp(partition uint32, key []byte, readLarge bool) (Value, int, error) {
+// GetUpTo is like [Store.Get] for a value of at most maxSize bytes, and like [Store.Describe] for a
+// longer one.
+func (s *Store) GetUpTo(partition uint32, key []byte, maxSize int) (Value, int, error) {
 	incomplete := s.incomplete(partition)
 	if errors.Is(incomplete, errLostWrites) {
 		return Value{}, 0, incomplete
@@ -115,7 +118,7 @@ func (s *Store) lookUp(partition uint32, key []byte, readLarge bool) (Value, int
 		if v == nil {
 			return Value{}, 0, ErrClosed
 		}
-		value, size, err := s.get(v, partition, key, readLarge)
+		value, size, err := s.get(v, partition, key, maxSize)
 		invalid := s.checkView(v)
 		v.release()
 		if errors.Is(invalid, ErrOutdated) {
@@ -133,7 +136,7 @@ func (s *Store) lookUp(partition uint32, key []byte, readLarge bool) (Value, int
 	}
 }
 
-func (s *Store) get(v *view, partition uint32, key []byte, readLarge bool) (_ Value, size int, err error) {
+func (s *Store) get(v *view, partition uint32, key []byte, maxSize int) (_ Value, size int, err error) {
 	number, ok := v.generations[partition]
 	if !ok {
 		return Value{}, 0, ErrNotFound
@@ -148,9 +151,9 @@ func (s *Store) get(v *view, partition uint32, key []byte, readLarge bool) (_ Va
 	if err != nil {
 		return Value{}, 0, err
 	}
-	if !readLarge && layout.Stored(b).Intact() {
+	if maxSize < math.MaxInt && layout.Stored(b).Intact() {
 		// Only a large value has a location. If its size is impossible, read reports the damage.
-		if size = layout.Stored(b).Location().ValueBytes(len(item.Key())); size >= valuelog.MinValue {
+		if size = layout.Stored(b).Location().ValueBytes(len(item.Key())); size >= valuelog.MinValue && size > maxSize {
 			return layout.Stored(b).WithoutData(), size, nil
 		}
 	}
