@@ -7,12 +7,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -69,6 +72,36 @@ func TestAScriptThatStopsAtAnAbsentKeyFindsAllItsKeys(t *testing.T) {
 			w.cycleJobs(1100) // these are large requests
 		})
 	}
+}
+
+func TestANodeThatLeadsNoPartitionFindsAllKeysOfAScriptWithinTheClientsRights(t *testing.T) {
+	run(t, partitions(1), func(_ *testing.T, w *world) {
+		w.cycleJobs(100)
+		w.cycleJobs(1100)
+	})
+	synctest.Test(t, func(t *testing.T) {
+		nodes := testworld.StartCluster(t, partitions(1), testworld.WithToken("a token of the cluster"))
+		token := nodes[0].CreateUser(api.User{Name: "worker", Role: api.RoleReadWrite, Prefixes: []string{"link"}})
+		const chain = `local key, n = 'link1', -1 while key do key, n = redis.call('GET', key), n + 1 end return n`
+		admin := nodes[0].Redis(3)
+		for i := range 100 {
+			must(t, "SET", admin.Set(t.Context(), fmt.Sprint("link", i+1), fmt.Sprint("link", i+2), 0).Err())
+		}
+		for _, node := range nodes {
+			options := *node.Redis(3).Options()
+			options.Username, options.Password = "worker", token
+			worker := redis.NewClient(&options)
+			defer worker.Close()
+			must(t, "DEL", admin.Del(t.Context(), "link101").Err())
+			if n, err := worker.Eval(t.Context(), chain, nil).Int(); n != 100 || err != nil {
+				t.Errorf("a chain of the user's keys: %d, %v", n, err)
+			}
+			must(t, "SET", admin.Set(t.Context(), "link101", "secret", 0).Err())
+			if err := worker.Eval(t.Context(), chain, nil).Err(); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
+				t.Errorf("a chain that leads to another key: %v", err)
+			}
+		}
+	})
 }
 
 func TestAScriptUsesAHundredThousandUndeclaredKeys(t *testing.T) {

@@ -37,9 +37,9 @@ type Request struct {
 	// HasScripts is set if a command is a script.
 	HasScripts bool
 	// Extends allows the request's [Group] to add keys to it. If a script uses keys that it has not
-	// declared in KEYS, the group locks these too, and runs the script again: see [Group.Extend]. Only
-	// the node to which the client is connected sets it, because only that node can check the client's
-	// rights to further keys.
+	// declared in KEYS, the group locks these too, and runs the script again: see [Group.Extend]. That
+	// needs the client's rights to further keys. So it is set on the client's node, or if the request has
+	// [message.Request.Prefixes].
 	Extends bool
 
 	// limits are those of [message.Request.Limits], unless [Request.LimitTo] has lowered them.

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -47,6 +48,24 @@ func (s *Spec) Allow(rights Rights, args message.Args) error {
 		}
 	}
 	return nil
+}
+
+// PrefixRights are the rights of a client of another node, which has checked all but the keys that scripts
+// have not declared: see [message.Request.Prefixes].
+type PrefixRights []string
+
+// Check implements [Rights].
+func (PrefixRights) Check(api.Role) error { return nil }
+
+// CheckDatabase implements [Rights].
+func (PrefixRights) CheckDatabase(int) error { return nil }
+
+// CheckKey implements [Rights].
+func (p PrefixRights) CheckKey(_ api.Role, key []byte) error {
+	if slices.ContainsFunc(p, func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) }) {
+		return nil
+	}
+	return api.Errorf(api.CodeForbidden, "this user may only use keys that begin with %q", []string(p))
 }
 
 var lockPrefix = []byte(api.LockKey(""))

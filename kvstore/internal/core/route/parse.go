@@ -35,9 +35,14 @@ func (c *call) parse(request message.Request) error {
 // executes the request. If the keys are in several, that is the home: the one in which it will commit.
 func (c *call) parseCommands(request message.Request) error {
 	c.request.Keys = c.oneKey[:0]
-	if err := c.request.Parse(request, c.caller.Rights); err != nil {
+	rights := c.caller.Rights
+	if request.Prefixes != nil && c.caller.Relayed {
+		rights = command.PrefixRights(request.Prefixes)
+	}
+	if err := c.request.Parse(request, rights); err != nil {
 		return err
 	}
+	c.request.Extends = request.Prefixes != nil && c.request.HasScripts
 	c.plan = c.request.Plan()
 	m := c.router.cluster.Map()
 	if m == nil { // the loop below would not notice that for a script without keys
@@ -78,13 +83,16 @@ func (c *call) parseCommands(request message.Request) error {
 		return command.ErrBeforeCollections
 	}
 	if m.Protocol < protocol.LargeRequests && !c.caller.Relayed {
+		if request.Prefixes != nil {
+			return ErrNoHome
+		}
 		if err := c.request.CheckBeforeLarge(); err != nil {
 			return err
 		}
 	}
 
 	c.partition = highest
-	c.coordinated = several || c.request.Reserves || request.Large
+	c.coordinated = several || c.request.Reserves || c.request.Extends || request.Large
 	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // MOVED can name only one slot
 		c.elsewhere = Forward
 	}

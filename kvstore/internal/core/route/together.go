@@ -21,7 +21,9 @@ import (
 // takes one round trip, and a group takes two or three and needs locks.
 const fewForwarded = 3
 
-var errNoHome = errors.New("this node cannot coordinate the requests")
+// ErrNoHome is the failure of a group on a node that cannot coordinate it, for example because the node is
+// the primary of no partition. Nothing was executed.
+var ErrNoHome = api.Errorf(api.CodeUnavailable, "this node cannot coordinate the requests")
 
 // runTogether executes the first requests of a pipeline as a group, if that is possible and worth it.
 // It appends their answers to dst. The other requests were not executed, and stay in the pipeline.
@@ -91,7 +93,7 @@ func (c *call) explainLargeGroup() {
 //
 // The call makes only one attempt. After an error, the pipeline does better to go on one by one.
 func (c *call) setGroup(group *command.Group) {
-	c.err = errNoHome
+	c.err = ErrNoHome
 	m := c.router.cluster.Map()
 	if m == nil || m.Protocol < protocol.Groups {
 		return

@@ -165,6 +165,9 @@ func (c *call) setAnswers(answers []command.Answer, err error) error {
 		c.answers = answers
 		return err
 	}
+	if errors.As(err, new(*command.Incomplete)) {
+		return command.ErrUnsettled
+	}
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 // Numbers are varints. Bytes and lists begin with their length.
 //
-//	request = flags [ | client | seq ] [ | database ] [ | channels ] [ | permit ] [ | listings ] | commands
+//	request = flags [ | client | seq ] [ | database ] [ | channels ] [ | permit ] [ | listings ] [ | prefixes ] | commands
 //	command = list of bytes
 //	answer  = 0 | replies    or   1 | api.Error in JSON
 //	reply   = kind | the fields that the kind uses
@@ -36,6 +36,7 @@ const (
 	hasPermit
 	isLarge
 	hasListings
+	hasPrefixes
 )
 
 // AppendRequest appends the encoding of a request.
@@ -56,10 +57,7 @@ func AppendRequest(dst []byte, r Request) []byte {
 	}
 	if r.Channels != nil {
 		dst[flagsAt] |= hasChannels
-		dst = appendCount(dst, len(r.Channels))
-		for _, prefix := range r.Channels {
-			dst = AppendBytes(dst, prefix)
-		}
+		dst = appendPrefixes(dst, r.Channels)
 	}
 	if r.Permit != nil {
 		dst[flagsAt] |= hasPermit
@@ -68,6 +66,10 @@ func AppendRequest(dst []byte, r Request) []byte {
 	if r.Listings != nil {
 		dst[flagsAt] |= hasListings
 		dst = AppendBytes(dst, r.Listings)
+	}
+	if r.Prefixes != nil {
+		dst[flagsAt] |= hasPrefixes
+		dst = appendPrefixes(dst, r.Prefixes)
 	}
 	dst = appendCount(dst, len(r.Commands))
 	for _, args := range r.Commands {
@@ -79,6 +81,21 @@ func AppendRequest(dst []byte, r Request) []byte {
 	return dst
 }
 
+func appendPrefixes(dst []byte, prefixes []string) []byte {
+	dst = appendCount(dst, len(prefixes))
+	for _, prefix := range prefixes {
+		dst = AppendBytes(dst, prefix)
+	}
+	return dst
+}
+
+func (d *Decoder) prefixes() (prefixes []string) {
+	for range d.Count() {
+		prefixes = append(prefixes, string(d.Bytes()))
+	}
+	return prefixes
+}
+
 // RequestBytes returns at least the size of the encoding of a request.
 func RequestBytes(r Request) int {
 	n := 16 + binary.MaxVarintLen64
@@ -86,6 +103,9 @@ func RequestBytes(r Request) int {
 		n += len(r.ID.Client) + 16
 	}
 	for _, prefix := range r.Channels {
+		n += len(prefix) + 6
+	}
+	for _, prefix := range r.Prefixes {
 		n += len(prefix) + 6
 	}
 	if r.Listings != nil {
@@ -113,15 +133,16 @@ func DecodeRequest(b []byte) (r Request, err error) {
 		r.Database = int(d.Signed())
 	}
 	if flags&hasChannels != 0 {
-		for range d.Count() {
-			r.Channels = append(r.Channels, string(d.Bytes()))
-		}
+		r.Channels = d.prefixes()
 	}
 	if flags&hasPermit != 0 {
 		r.Permit = d.permit()
 	}
 	if flags&hasListings != 0 {
 		r.Listings = d.Bytes()
+	}
+	if flags&hasPrefixes != 0 {
+		r.Prefixes = d.prefixes()
 	}
 	r.Large = flags&isLarge != 0
 	d.itemsLeft = r.Limits().Items

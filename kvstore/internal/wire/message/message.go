@@ -26,6 +26,9 @@ type Request struct {
 	// Listings has the keys that KEYS returns in its scripts, as package command encodes them. It never
 	// changes. It needs protocol 4.
 	Listings []byte
+	// Prefixes, if set, let the primary add the keys that its scripts use without declaring them. They are
+	// the prefixes of the keys that the client may use, and never change. It needs protocol 4.
+	Prefixes []string
 	// Permit, if set, must still be valid when the request enters a log. It never changes. It needs protocol 4.
 	Permit *Permit
 	// Large makes the request run within the larger of the two sets of limits: see package limits. The

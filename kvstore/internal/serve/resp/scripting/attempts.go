@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -89,7 +90,7 @@ func (a *attempts) run() command.Answer {
 		return answer
 	}
 
-	// This node may be no primary, the cluster may have no groups yet, or a partition may have failed over.
+	// The cluster may be in an upgrade, or a partition may have failed over.
 	endTurn := unstable.takeTurn(a.caller, hash, &a.time)
 	defer endTurn()
 	if a.time.left(a.request.Large) < a.time.timeout/8 { // the outcome of a write with so little time would be unknown
@@ -227,12 +228,35 @@ func (a *attempts) sendGroup() (answer command.Answer, answered bool) {
 	group := route.Pipeline{Requests: []message.Request{a.request}, Grouped: true}
 	placed := a.store.Executor.Place(a.caller, &group, nil)
 	a.end(a.request.Large)
+	if len(placed) == 0 && group.Failure() == route.ErrNoHome { //nolint:errorlint // errors.Is would only compare the codes
+		return a.sendToCoordinator()
+	}
 	if len(placed) == 0 {
 		a.groupFailure = group.Failure()
 		return command.Answer{Err: a.groupFailure}, false
 	}
 	answer.Replies, answer.Err = placed[0].Wait()
 	return answer, true
+}
+
+// sendToCoordinator is like [attempts.sendGroup] on a node that is the primary of no partition. It sends
+// the request with the client's rights, so that its primary can run it as a group.
+func (a *attempts) sendToCoordinator() (answer command.Answer, answered bool) {
+	r := a.request
+	r.Prefixes = []string{""} // all keys
+	if rights, ok := a.caller.Rights.(pubsub.Rights); ok {
+		if prefixes := rights.User().Prefixes; len(prefixes) > 0 {
+			r.Prefixes = prefixes
+		}
+	}
+	a.caller.Grown = false
+	answer.Replies, answer.Err = a.send(r)
+	a.end(r.Large || a.caller.Grown)
+	a.groupFailure = answer.Err
+
+	_, unlisted := command.Unlisted(answer.Err)
+	beforeProtocol4 := answer.Err == route.ErrNoHome //nolint:errorlint // errors.Is would only compare the codes
+	return answer, len(unlisted) == 0 && !beforeProtocol4
 }
 
 func hasKey(a message.Args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }
