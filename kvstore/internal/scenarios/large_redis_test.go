@@ -21,14 +21,6 @@ func (w *world) patientRedis(id string) *redis.Client {
 	return w.RedisWith(redis.Options{Addr: kvtest.RedisAddr(id), ReadTimeout: -1, WriteTimeout: -1, MaxRetries: -1})
 }
 
-func numberedKeys(prefix string, count int) []string {
-	keys := make([]string, count)
-	for i := range keys {
-		keys[i] = fmt.Sprint(prefix, i)
-	}
-	return keys
-}
-
 func TestEXECChecksAHundredThousandAbsentKeys(t *testing.T) {
 	short.Heavy(t)
 	run(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 2}}, func(t *testing.T, w *world) {
