@@ -36,8 +36,10 @@ func open(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error)
 	}
 	// These routes need no credentials, so the prefix keeps their clients away from other keys.
 	const prefix = "embedded/"
+	// The store takes larger values, but any number of these requests may be in memory at once.
+	const maxValueBytes = 1 << 20
 	store.HandleFunc("PUT /embedded/{key}", func(w http.ResponseWriter, r *http.Request) {
-		value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, api.MaxValueBytes))
+		value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxValueBytes))
 		if err != nil {
 			http.Error(w, "cannot read the value: "+err.Error(), http.StatusBadRequest)
 			return

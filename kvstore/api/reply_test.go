@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"math"
@@ -56,10 +57,24 @@ func TestScoresSurviveJSON(t *testing.T) {
 	}
 }
 
+// The Go client of release 0.3.0 reads events of up to 32 MiB.
+func TestAChangeNeverDoublesALargeValue(t *testing.T) {
+	value := bytes.Repeat([]byte(`"`), MaxValueBytes/2+1)
+	encoded, err := Marshal(Change{Key: []byte("k"), Value: value})
+	if err != nil || len(encoded) > len(value)*3/2 {
+		t.Errorf("the change has %d bytes in JSON: %v", len(encoded), err)
+	}
+}
+
 func TestArgumentsOfCommands(t *testing.T) {
 	var c Commands
 	err := c.UnmarshalJSON([]byte(`{"commands":[["ZADD",{"$base64":"/w=="},1.50,"",{"$base64":""},18446744073709551616]]}`))
 	if want := [][]string{{"ZADD", "\xff", "1.50", "", "", "18446744073709551616"}}; err != nil || !reflect.DeepEqual(c.Commands, want) {
+		t.Errorf("got %q and %v", c.Commands, err)
+	}
+	err = c.UnmarshalJSON([]byte(`{"commands": [ [ "a,]\"\\" , 1 ] ,
+[ ], ["[{"] ] }`))
+	if want := [][]string{{`a,]"\`, "1"}, nil, {"[{"}}; err != nil || !reflect.DeepEqual(c.Commands, want) {
 		t.Errorf("got %q and %v", c.Commands, err)
 	}
 	for body, want := range map[string]string{

@@ -416,7 +416,7 @@ func TestBatch(t *testing.T) {
 		"no JSON":        {"x", http.StatusBadRequest},
 		"unknown field":  {`{"command":[]}`, http.StatusBadRequest},
 		"two values":     {`{"commands":[]} {}`, http.StatusBadRequest},
-		"too large":      {`{"commands":[{"op":"set","key":"a","value":"` + strings.Repeat("A", 3<<20) + `"}]}`, http.StatusRequestEntityTooLarge},
+		"too many":       {`{"commands":[` + strings.Repeat("{},", api.MaxBatchCommands) + `{}]}`, http.StatusBadRequest},
 		"key not base64": {`{"commands":[{"op":"get","key_base64":"%"}]}`, http.StatusBadRequest},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -425,6 +425,8 @@ func TestBatch(t *testing.T) {
 			}
 		})
 	}
+	tooLarge := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", api.PathBatch, api.MaxBatchJSON+1)
+	_ = wantError(t, exchange(t, base, tooLarge), http.StatusRequestEntityTooLarge, api.CodeTooLarge)
 	got = do(t, http.MethodPost, base+api.PathBatch+"?ttl=10s", strings.NewReader(`{"commands":[{"op":"get","key":"a"}]}`))
 	_ = wantError(t, got, http.StatusBadRequest, api.CodeBadRequest)
 	wantNotAsked(t, store)
