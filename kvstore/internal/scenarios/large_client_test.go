@@ -30,7 +30,7 @@ import (
 
 // These tests send large requests through HTTP and the Go client.
 
-func numberedKeys(prefix string, count int) []string {
+func keysInOrder(prefix string, count int) []string {
 	keys := make([]string, count)
 	for i := range keys {
 		keys[i] = fmt.Sprintf("%s%06d", prefix, i)
@@ -60,7 +60,7 @@ func TestTheGoClientMakesLargeRequests(t *testing.T) {
 		ctx := t.Context()
 		w.settle()
 		kv := w.ClientWith(client.Config{ShouldRetry: func(client.Retry) bool { return false }})
-		keys := numberedKeys("many/", limits.Small.Batch.Commands+1)
+		keys := keysInOrder("many/", limits.Small.Batch.Commands+1)
 		must(t, "update", kv.Update(ctx, func(tx *client.Tx) error {
 			_, err := tx.MGet(keys...)
 			for _, key := range keys {
@@ -98,7 +98,7 @@ func TestAnUpdateOfAHundredThousandKeysReachesReadersAndCaches(t *testing.T) {
 	short.Heavy(t)
 	run(t, oneCopy(0), func(t *testing.T, w *world) {
 		ctx := t.Context()
-		keys := numberedKeys("many/", 100_000)
+		keys := keysInOrder("many/", 100_000)
 		cache := rawredis.NewConn(t, testworld.Connect(t, w.Dial, kvtest.RedisAddr("node-1")))
 		cached := []string{keys[0], keys[1], keys[len(keys)/2], keys[len(keys)-1]}
 		cache.Do(rawredis.Steps("HELLO 3;CLIENT TRACKING ON;MGET " + strings.Join(cached, " ")))
@@ -140,7 +140,7 @@ func TestAWatchReportsEachWriteOfALargeRequestOnce(t *testing.T) {
 	short.Heavy(t)
 	run(t, oneCopy(0), func(t *testing.T, w *world) {
 		w.settle()
-		keys := numberedKeys("job/", 6000)
+		keys := keysInOrder("job/", 6000)
 		write := func() {
 			_, err := w.kv.Batch(t.Context(), setEach(keys, []byte(job(0)))...)
 			must(t, "batch", err)
@@ -260,7 +260,7 @@ func TestRequestsOutlastASlowLargeRequest(t *testing.T) {
 		w.settle()
 		primary := w.WaitPrimary("job/")
 		other := w.otherThan(primary)
-		keys := numberedKeys("job/", 8000)
+		keys := keysInOrder("job/", 8000)
 		uplink.SetLimit(600 << 10)
 
 		var all sync.WaitGroup
@@ -315,7 +315,7 @@ func TestNodesWithLittleMemoryTakeLargeBodiesInTurn(t *testing.T) {
 	run(t, oneCopy(128<<20), func(t *testing.T, w *world) {
 		ctx := t.Context()
 		w.settle()
-		keys := numberedKeys("large/", 5)
+		keys := keysInOrder("large/", 5)
 		value := bytes.Repeat([]byte("v"), 4<<20)
 		var writers sync.WaitGroup
 		for _, key := range keys {
