@@ -3,11 +3,16 @@ package command
 // Wants returns what must be fetched before the group can be evaluated. That is one [State] for each
 // key of the members, with only Key, Depth and Writers filled in. If several members use a key, it
 // gets the greatest depth. For example, "EXISTS a" and "GET a" together need the [Whole] of a.
+//
+// It stops after the first key beyond the group's limit, because a million states take over 100 MB.
 func (g *Group) Wants() []State {
+	limit := g.Limits().Keys
+	capacity := min(len(g.Keys), limit+1)
 	w := wants{
-		states:     make([]State, 0, len(g.Keys)),
-		lastWriter: make([]*Request, 0, len(g.Keys)),
-		index:      make(map[string]int, len(g.Keys)),
+		states:     make([]State, 0, capacity),
+		lastWriter: make([]*Request, 0, capacity),
+		index:      make(map[string]int, capacity),
+		limit:      limit,
 	}
 	for _, member := range g.Members {
 		w.add(member, g.Writes && (member.Writes || member.Operations))
@@ -23,12 +28,17 @@ type wants struct {
 	lastWriter []*Request
 	// index has the position in states of each stored key.
 	index map[string]int
+	// limit is the most keys that the group may have.
+	limit int
 }
 
 // add adds the keys of one member. With isWriter, the member counts in [State.Writers] of each of
 // them.
 func (w *wants) add(r *Request, isWriter bool) {
 	for key, depth := range r.storedKeys {
+		if len(w.states) > w.limit {
+			return
+		}
 		i, known := w.index[string(key)]
 		if !known {
 			i = len(w.states)
