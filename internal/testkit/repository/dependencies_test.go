@@ -68,6 +68,7 @@ func TestDependencies(t *testing.T) {
 	client := []string{
 		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement",
 		module + "/kvstore/internal/wire/binaryconn", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/wire/task",
+		module + "/kvstore/internal/wire/limits",
 	}
 	for _, tc := range []struct {
 		tree string
@@ -99,6 +100,7 @@ func TestDependencies(t *testing.T) {
 		},
 		{tree: module + "/kvstore/internal/core/command", not: []string{module + "/kvstore/internal/wire/task", module + "/kvstore/internal/serve/loop", module + "/kvstore/internal/serve/resp"}},
 		{tree: module + "/kvstore/api", not: []string{module}},
+		{tree: module + "/kvstore/internal/wire/limits", not: []string{module}},
 		{tree: module + "/internal/engine/partition", not: []string{module, "net", "log"}, but: []string{module + "/internal/engine/partition"}},
 		{tree: module + "/internal/base/durable", not: []string{module}},
 		{tree: module + "/internal/engine/wal", not: []string{module}, but: []string{module + "/internal/base/durable", module + "/internal/engine/partition"}},

@@ -105,6 +105,10 @@ func StartCluster(t *testing.T, config kvtest.Config, options ...Option) []*Worl
 	}
 	t.Cleanup(func() { must(t, nodes[0].Store.Close()) })
 	share := float64(len(c.Map().Partitions) / len(nodes))
+	if share == 0 { // some nodes lead no partition
+		c.WaitHealthy()
+		return nodes
+	}
 	for _, w := range nodes {
 		await.True(t, "the partitions of each node", func() bool { return w.Metric("kvstore_partitions_served") == share })
 	}
