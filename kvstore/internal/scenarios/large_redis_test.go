@@ -21,11 +21,19 @@ func (w *world) patientRedis(id string) *redis.Client {
 	return w.RedisWith(redis.Options{Addr: kvtest.RedisAddr(id), ReadTimeout: -1, WriteTimeout: -1, MaxRetries: -1})
 }
 
+func namesWithNumbers(prefix string, count int) []string {
+	names := make([]string, count)
+	for i := range names {
+		names[i] = fmt.Sprint(prefix, i)
+	}
+	return names
+}
+
 func TestEXECChecksAHundredThousandAbsentKeys(t *testing.T) {
 	short.Heavy(t)
 	run(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 2}}, func(t *testing.T, w *world) {
 		r := w.patientRedis(w.IDs()[0])
-		keys := numberedKeys("absent", 100_000)
+		keys := namesWithNumbers("absent", 100_000)
 		execAfter := func(meanwhile func()) error {
 			return r.Watch(t.Context(), func(tx *redis.Tx) error {
 				meanwhile()
@@ -68,7 +76,7 @@ func TestWaitersGetTheLargestElementsInTheirOrder(t *testing.T) {
 		if _, got, err := r.BZMPop(t.Context(), time.Second, "min", jobs, "delayed").Result(); len(got) != jobs {
 			t.Errorf("BZMPOP got %d jobs: %v", len(got), err)
 		}
-		if err := r.BLPop(t.Context(), time.Second, numberedKeys("k", 40_000)...).Err(); !redis.HasErrorPrefix(err, "LIMIT keys") {
+		if err := r.BLPop(t.Context(), time.Second, namesWithNumbers("k", 40_000)...).Err(); !redis.HasErrorPrefix(err, "LIMIT keys") {
 			t.Errorf("BLPOP of too many keys: %v", err)
 		}
 	})
@@ -163,7 +171,7 @@ func TestASubscriberGetsAllNotificationsOfALargeRequest(t *testing.T) {
 		_, err := subscriber.Receive(t.Context())
 		must(t, "PSUBSCRIBE", err)
 
-		pairs := numberedKeys(strings.Repeat("k", 30), 200_000)
+		pairs := namesWithNumbers(strings.Repeat("k", 30), 200_000)
 		must(t, "MSET", r.MSet(t.Context(), pairs).Err())
 		<-time.After(500 * time.Millisecond) // meanwhile, all notifications are queued
 		for i := range len(pairs) {
