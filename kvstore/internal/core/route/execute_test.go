@@ -141,6 +141,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
+		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
 		big := make([]byte, limits.Small.Value)
 		var gets []api.Command
 		for i := range 17 {
