@@ -11,7 +11,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
@@ -91,13 +90,13 @@ func (q queue) run(t *testing.T, s store) {
 	}
 
 	var ran, repeated int
-	awaitWithin(t, ctx, "all jobs", func() error {
+	awaitWithin(t, ctx, 100*time.Millisecond, "all jobs", func() error {
 		if ran, repeated = session.tally(t, jobs); ran < jobs {
 			return fmt.Errorf("%d of %d jobs have run", ran, jobs)
 		}
 		return nil
 	})
-	awaitWithin(t, ctx, "the end of the backlog", func() error {
+	awaitWithin(t, ctx, 300*time.Millisecond, "the end of the backlog", func() error {
 		_, err := session.run(ctx, "check")
 		return err
 	})
@@ -129,7 +128,7 @@ func awaitMomentToKill(t *testing.T, ctx context.Context, s session, addr, key s
 	t.Helper()
 	reader := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1})
 	defer reader.Close()
-	awaitWithin(t, ctx, "a large request", func() error {
+	awaitWithin(t, ctx, 2*time.Millisecond, "a large request", func() error {
 		if isLocked(ctx, reader, key) {
 			moment = "while it was locked"
 			return nil
@@ -170,19 +169,20 @@ func isLocked(ctx context.Context, reader *redis.Client, key string) bool {
 	return true
 }
 
-// awaitWithin waits until check returns nil. If ctx ends first, it ends the test with the last error of check.
-func awaitWithin(t *testing.T, ctx context.Context, what string, check func() error) {
+// awaitWithin calls check with a pause in between, until it returns nil. If ctx ends first, it ends the
+// test with the last error of check.
+func awaitWithin(t *testing.T, ctx context.Context, pause time.Duration, what string, check func() error) {
 	t.Helper()
-	last := errors.New("no time was left")
-	for ctx.Err() == nil {
-		// A short round keeps the pauses between the checks short.
-		err := await.Poll(200*time.Millisecond, check)
-		if err == nil {
-			return
+	last := check()
+	for last != nil {
+		select {
+		case <-ctx.Done():
+			t.Fatalf("gave up waiting for %s: %v", what, last)
+		case <-time.After(pause):
 		}
-		if ctx.Err() == nil {
+		// A check that ctx has interrupted says nothing about the backlog.
+		if err := check(); err == nil || ctx.Err() == nil {
 			last = err
 		}
 	}
-	t.Fatalf("gave up waiting for %s: %v", what, last)
 }

@@ -1,5 +1,5 @@
 // Package harness starts clusters of real kvnode processes for tests, and talks to them. The
-// packages e2e, filefaults and kubernetes share it.
+// packages e2e, backlogs, filefaults and kubernetes share it.
 package harness
 
 import (
