@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
@@ -83,15 +85,19 @@ func TestANodeThatLeadsNoPartitionFindsAllKeysOfAScriptWithinTheClientsRights(t 
 		nodes := testworld.StartCluster(t, partitions(1), testworld.WithToken("a token of the cluster"))
 		token := nodes[0].CreateUser(api.User{Name: "worker", Role: api.RoleReadWrite, Prefixes: []string{"link"}})
 		const chain = `local key, n = 'link1', -1 while key do key, n = redis.call('GET', key), n + 1 end return n`
-		admin := nodes[0].Redis(3)
+		login := func(node *testworld.World, token string) *redis.Client {
+			transport := &http.Transport{DialContext: node.Dial}
+			_, err := identity.Login{Token: token}.Prepare(transport)
+			must(t, "login", err)
+			return node.Cluster.RedisWith(redis.Options{Addr: node.RedisAddr, Password: token, Dialer: transport.DialTLSContext})
+		}
+		admin := login(nodes[0], nodes[0].CreateUser(api.User{Name: "writer", Role: api.RoleReadWrite}))
+		<-time.After(time.Second) // the users reach all nodes
 		for i := range 100 {
 			must(t, "SET", admin.Set(t.Context(), fmt.Sprint("link", i+1), fmt.Sprint("link", i+2), 0).Err())
 		}
 		for _, node := range nodes {
-			options := *node.Redis(3).Options()
-			options.Username, options.Password = "worker", token
-			worker := redis.NewClient(&options)
-			defer worker.Close()
+			worker := login(node, token)
 			must(t, "DEL", admin.Del(t.Context(), "link101").Err())
 			if n, err := worker.Eval(t.Context(), chain, nil).Int(); n != 100 || err != nil {
 				t.Errorf("a chain of the user's keys: %d, %v", n, err)
