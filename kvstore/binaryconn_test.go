@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -20,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 // connectAs opens a binary connection, or returns why the node refuses it.
@@ -105,6 +107,29 @@ func TestBinaryConnHasTheRightsOfItsUser(t *testing.T) {
 			t.Error("a deleted user still reads")
 		}
 		await.True(t, "the end of its connection", func() bool { return !reader.Usable() })
+	})
+}
+
+// A primary takes the prefixes in a forwarded request for the rights of its client.
+func TestBinaryConnCannotClaimPrefixes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 1}}
+		nodes := testworld.StartCluster(t, config, testworld.WithToken(identity.NewToken()))
+		token := nodes[0].CreateUser(api.User{Name: "writer", Role: api.RoleReadWrite, Prefixes: []string{"app/"}})
+		request := words("eval return(redis.call('set','secret',1)) 1 app/a")
+		request.Prefixes = []string{""}
+		for _, node := range nodes {
+			var conn *binaryconn.Conn
+			await.NoError(t, "the user's login", func() (err error) {
+				conn, err = connectAs(node, identity.Login{Token: token})
+				return err
+			})
+			_, err := ask(conn, words("set app/a 1"))
+			must(t, err)
+			if _, err := ask(conn, request); err == nil {
+				t.Errorf("through %s, a script has written another user's key", node.HTTPAddr)
+			}
+		}
 	})
 }
 

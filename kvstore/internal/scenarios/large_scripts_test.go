@@ -1,6 +1,8 @@
 package scenarios
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -74,6 +76,31 @@ func TestAScriptThatStopsAtAnAbsentKeyFindsAllItsKeys(t *testing.T) {
 			w.cycleJobs(1100) // these are large requests
 		})
 	}
+}
+
+// The script becomes large only as a group, after its first attempts have lacked keys.
+func TestAScriptThatGrowsAsAGroupAsksItsClientFirst(t *testing.T) {
+	run(t, partitions(6), func(t *testing.T, w *world) {
+		const chain = `local key = 'link1' for i = 1, 5 do key = redis.call('GET', key) end
+		return redis.call('SET', key, ('x'):rep(2^21))`
+		for i := range 5 {
+			w.Redis("node-1").Set(t.Context(), fmt.Sprint("link", i+1), fmt.Sprint("link", i+2), 0)
+		}
+		body, err := json.Marshal(map[string]any{"commands": [][]string{{"EVAL", chain, "0"}}})
+		must(t, "encode", err)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+kvtest.HTTPAddr("node-1")+api.PathCommands, bytes.NewReader(body))
+		must(t, "request", err)
+		req.Header.Set(api.HeaderLarge, api.LargeAsk)
+		req.Close = true
+		resp, err := w.HTTPClient().Do(req)
+		must(t, "EVAL", err)
+		must(t, "close", resp.Body.Close())
+		if written := w.Redis("node-1").Exists(t.Context(), "link6").Val(); resp.StatusCode != http.StatusRequestEntityTooLarge || written != 0 {
+			t.Errorf("%s, and %d keys were written", resp.Status, written)
+		}
+		_, err = w.kv.Commands(t.Context(), []string{"EVAL", chain, "0"})
+		must(t, "EVAL with the Go client", err)
+	})
 }
 
 func TestANodeThatLeadsNoPartitionFindsAllKeysOfAScriptWithinTheClientsRights(t *testing.T) {
@@ -246,6 +273,12 @@ func TestKEYSInAScriptShowsTheWritesOfItsRequest(t *testing.T) {
 			if got := fmt.Sprint(listed.Val()); got != "[k3 k4 k5]" || err != nil {
 				t.Errorf("in way %d, the keys are %s: %v", i, got, err)
 			}
+		}
+
+		const slow = `for i = 1, 100 do redis.call('EXISTS', ('a'):rep(4000) .. i) end
+		return redis.call('KEYS', '*[' .. ('b'):rep(16000) .. ']')`
+		if err := r.Eval(ctx, slow, nil).Err(); err == nil || !strings.Contains(err.Error(), "use a shorter pattern") {
+			t.Errorf("a long pattern for many long keys: %v", err)
 		}
 
 		replies, err := w.kv.Commands(ctx, []string{"EVAL", list, "0", "*"})

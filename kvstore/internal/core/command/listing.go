@@ -3,10 +3,12 @@ package command
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/glob"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -20,8 +22,17 @@ import (
 //     and [AppendListing].
 //  3. The script runs again. KEYS returns the listing, corrected by what the request has read and written.
 
-// maxUnlisted limits the patterns that one run reports. Later runs report the others.
-const maxUnlisted = 4096
+const (
+	// maxUnlisted limits the patterns that one run reports, and maxUnlistedBytes their size. Later runs
+	// report the others.
+	maxUnlisted      = 4096
+	maxUnlistedBytes = 1 << 20
+	// maxPatternBytes is enough for the longest key with a backslash before each byte.
+	maxPatternBytes = 4 * api.MaxKeyBytes
+)
+
+var errSlowPattern = api.Errorf(api.CodeTooLarge,
+	"pattern: KEYS would take too long to match it with the keys that the request has used: use a shorter pattern")
 
 // listingName identifies the listing for one pattern in the database with a key space.
 type listingName struct {
@@ -51,17 +62,21 @@ func (tx *Tx) listing(pattern []byte) (keys args, listed bool) {
 }
 
 // listKeys implements KEYS pattern. The keys are sorted, so that each run sees them in the same order.
-func (s *Script) listKeys(a args) reply {
+func (s *Script) listKeys(a args) (reply, error) {
 	if len(a) != 2 {
-		return failed(wrongArityText)
+		return failed(wrongArityText), nil
 	}
 	pattern := a[1]
+	if len(pattern) > maxPatternBytes {
+		return failed(fmt.Sprintf("ERR the pattern of KEYS has %d bytes, at most %d are allowed", len(pattern), maxPatternBytes)), nil
+	}
+	usedBytes := s.outer.keys.nameBytes() + s.inner.keys.nameBytes()
+	if int64(len(pattern))*usedBytes > s.Limits().MatchSteps {
+		return s.refused(errSlowPattern)
+	}
 	listed, ok := s.outer.listing(pattern)
-	if !ok && len(s.unlisted) < maxUnlisted {
-		if s.unlisted == nil {
-			s.unlisted = map[string]bool{}
-		}
-		s.unlisted[string(pattern)] = true
+	if !ok {
+		s.noteUnlisted(string(pattern))
 	}
 
 	exists := make(map[string]bool, len(listed))
@@ -77,7 +92,27 @@ func (s *Script) listKeys(a args) reply {
 			keys.Items = append(keys.Items, message.Value(key))
 		}
 	}
-	return keys
+	return keys, nil
+}
+
+func (s *Script) noteUnlisted(pattern string) {
+	if s.unlisted[pattern] || len(s.unlisted) == maxUnlisted || s.unlistedBytes >= maxUnlistedBytes {
+		return
+	}
+	if s.unlisted == nil {
+		s.unlisted = map[string]bool{}
+	}
+	s.unlisted[pattern] = true
+	s.unlistedBytes += len(pattern)
+}
+
+// nameBytes returns the total length of the keys.
+func (k *usedKeys) nameBytes() int64 {
+	total := int64(len(k.first.key))
+	for key := range k.others {
+		total += int64(len(key))
+	}
+	return total
 }
 
 // noteMatches records for each key of the selected database that tx has read or written, and that matches

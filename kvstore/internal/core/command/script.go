@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -84,9 +85,11 @@ type Script struct {
 	inner Tx
 	keys  keyUse
 	// unlisted has the patterns of KEYS for which the request has no listing: see listing.go.
-	unlisted map[string]bool
-	work     scriptWork
-	room     scriptRoom
+	// unlistedBytes is their size.
+	unlisted      map[string]bool
+	unlistedBytes int
+	work          scriptWork
+	room          scriptRoom
 	// published has the name, the channel and the message of each PUBLISH or SPUBLISH in this run.
 	// publishedBytes is their size.
 	published      []reply
@@ -255,7 +258,18 @@ func (s *Script) Begin() {
 	s.room = scriptRoom{}
 	s.inner = s.outer.nested((*outerView)(s))
 	s.inner.random = rand.NewPCG(s.Seed, 0)
+	if s.outer.host.BeforeLarge {
+		s.inner.limits = &scriptLimitsBeforeLarge
+	}
 }
+
+// scriptLimitsBeforeLarge are the limits of a script's commands before protocol 4, when the request cannot
+// become a large one. As in release 0.3.0, a command may return to the script all that it can read.
+var scriptLimitsBeforeLarge = func() limits.Request {
+	raised := limits.Small
+	raised.Answer = int(raised.Pages) + raised.Items*message.Size(reply{})
+	return raised
+}()
 
 // Written returns about how many bytes the script's writes and published messages take so far. The
 // interpreter counts them against the script's memory limit.
@@ -322,7 +336,7 @@ func (s *Script) Call(a args) (reply, error) {
 	case spec == nil && publishes(a):
 		return s.publish(a)
 	case spec == nil && Is(a[0], "KEYS") && !s.outer.host.BeforeLarge:
-		return s.listKeys(a), nil
+		return s.listKeys(a)
 	case spec == nil:
 		return s.callWithoutRow(a), nil
 	case spec.Internal():

@@ -59,8 +59,9 @@ func (a *Attempt) Begin() error {
 
 	// 1. Latch the keys, so that no other request evaluates them now.
 	latches := a.Partition.latches.of(a.Plan.Touched(), a.fewLatches[:])
-	if !latches.acquire(a.Task) {
-		return ErrLate(int(a.Partition.id))
+	latches.large = a.Step != nil && a.Step.Large
+	if err := a.awaitLatches(&latches); err != nil {
+		return err
 	}
 	defer latches.release()
 
@@ -121,10 +122,27 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 	return a.result.Answer()
 }
 
-// behindLargeMillis is how long a request waits for a key that a large request has locked, before it fails
+// behindLargeMillis is how long a request waits for a key that a large request uses, before it fails
 // with [txn.ErrBehindLarge]. That must come before any timeout on its way, whose error would not tell the
 // client's node to give it more time.
 const behindLargeMillis = 200
+
+// awaitLatches takes the [latches] of the keys. While the request waits for a large one, it holds none, so
+// that the requests for its other keys do not wait too.
+func (a *Attempt) awaitLatches(latches *latchSet) error {
+	err := latches.acquire(a.Task)
+	if err == nil {
+		return nil
+	}
+	giveUp := a.Clock.Now() + behindLargeMillis
+	for txn.IsBehindLarge(err) && a.Clock.Now() < giveUp && a.Task.Sleep() {
+		err = latches.acquire(a.Task)
+	}
+	if errors.Is(err, errTimedOut) {
+		return ErrLate(int(a.Partition.id))
+	}
+	return err
+}
 
 // awaitIntents returns when no transaction across partitions holds a lock, called an intent, that
 // conflicts with this request. The caller holds the [latches] of the keys, and holds them again if there
@@ -161,8 +179,8 @@ func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 		if a.Log.Serving() != a.epoch {
 			return ErrNotServing
 		}
-		if !latches.acquire(a.Task) {
-			return ErrLate(int(a.Partition.id))
+		if err := a.awaitLatches(latches); err != nil {
+			return err
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
 var (
@@ -117,6 +118,22 @@ func TestRequestWaitsWhileAnotherEvaluatesItsKey(t *testing.T) {
 	n.begin(increment)
 	if !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("the second request returns %v, want a timeout", err)
+	}
+}
+
+func TestRequestLearnsThatALargeOneEvaluatesItsKey(t *testing.T) {
+	n := newNode(t)
+	var err error
+	n.onItem = func() {
+		n.onItem = nil
+		err = n.attempt(increment).Begin()
+		panic("the step is not complete, and must not go on")
+	}
+	large := n.attempt(get)
+	large.Step = &txn.Step{Kind: txn.Read, Large: true}
+	beginPanics(t, large)
+	if !txn.IsBehindLarge(err) {
+		t.Errorf("the small request returns %v", err)
 	}
 }
 

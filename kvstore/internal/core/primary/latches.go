@@ -3,6 +3,8 @@ package primary
 import (
 	"slices"
 	"sync"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
 // latch is a short lock on one key, in the memory of its primary. A request holds the latches of
@@ -24,8 +26,14 @@ type latches struct {
 	hash func(key []byte) uint64
 
 	mu sync.Mutex
-	// held has an entry for each [latch] that is taken, with the tasks that wait for it.
-	held map[latch][]Waker
+	// held has an entry for each [latch] that is taken.
+	held map[latch]heldLatch
+}
+
+type heldLatch struct {
+	waiting []Waker
+	// byLarge is set if a step of a large request has the latch. That may keep it for seconds.
+	byLarge bool
 }
 
 // latchSet has the [latches] of one request. The request holds all of them or none.
@@ -34,6 +42,8 @@ type latchSet struct {
 	// wanted is sorted, because taking [latches] in one order prevents deadlocks.
 	wanted []latch
 	taken  bool
+	// large is set if the request is a step of a large one.
+	large bool
 }
 
 // of returns the [latches] of some keys, without taking them. It stores them in buffer if they fit,
@@ -47,19 +57,33 @@ func (l *latches) of(keys [][]byte, buffer []latch) latchSet {
 	return latchSet{all: l, wanted: slices.Compact(wanted)}
 }
 
-// acquire takes all [latches] of the set, and waits for those that other requests hold. If the
-// request times out first, acquire releases what it has taken and returns false.
-func (s *latchSet) acquire(task Task) bool {
+// acquire takes all [latches] of the set, and waits for those that other requests hold. It returns
+// errTimedOut if the request times out first. If the request is small and meets a latch of a large one, it
+// returns [txn.ErrBehindLarge] at once, and the task is woken when that latch is free. After an error, the
+// request holds none.
+func (s *latchSet) acquire(task Task) error {
 	for i, next := range s.wanted {
-		for !s.all.try(next, task.Waker()) {
-			if !task.Sleep() {
-				s.all.release(s.wanted[:i])
-				return false
-			}
+		if err := s.await(next, task); err != nil {
+			s.all.release(s.wanted[:i])
+			return err
 		}
 	}
 	s.taken = true
-	return true
+	return nil
+}
+
+func (s *latchSet) await(wanted latch, task Task) error {
+	for {
+		taken, behindLarge := s.all.try(wanted, task.Waker(), s.large)
+		switch {
+		case taken:
+			return nil
+		case behindLarge && !s.large:
+			return txn.ErrBehindLarge
+		case !task.Sleep():
+			return errTimedOut
+		}
+	}
 }
 
 // release frees the [latches] if the request holds them.
@@ -71,16 +95,20 @@ func (s *latchSet) release() {
 }
 
 // try takes a [latch] if it is free, and reports whether it has. Otherwise it arranges for the task
-// to be woken when the latch is released.
-func (l *latches) try(wanted latch, task Waker) bool {
+// to be woken when the latch is released, and reports whether a large request holds it.
+func (l *latches) try(wanted latch, task Waker, large bool) (taken, behindLarge bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	waiting, taken := l.held[wanted]
-	if taken && !slices.Contains(waiting, task) {
-		waiting = append(waiting, task)
+	held, isHeld := l.held[wanted]
+	if !isHeld {
+		l.held[wanted] = heldLatch{byLarge: large}
+		return true, false
 	}
-	l.held[wanted] = waiting
-	return !taken
+	if !slices.Contains(held.waiting, task) {
+		held.waiting = append(held.waiting, task)
+		l.held[wanted] = held
+	}
+	return false, held.byLarge
 }
 
 // release frees some [latches], and wakes all tasks that wait for them. The first of these to run
@@ -90,7 +118,7 @@ func (l *latches) release(held []latch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, one := range held {
-		for _, task := range l.held[one] {
+		for _, task := range l.held[one].waiting {
 			task.Wake()
 		}
 		delete(l.held, one)

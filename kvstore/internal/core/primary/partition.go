@@ -39,7 +39,7 @@ type Partition struct {
 func NewPartition(id uint32, absences *Absences, hash func(key []byte) uint64) *Partition {
 	p := &Partition{
 		id:       id,
-		latches:  latches{hash: hash, held: map[latch][]Waker{}},
+		latches:  latches{hash: hash, held: map[latch]heldLatch{}},
 		absences: absences,
 	}
 	p.seed.Store(hash(binary.BigEndian.AppendUint32(nil, id)))

@@ -67,7 +67,8 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 		job.Task.Leave()
 		defer job.Task.Return()
 	}
-	if large && (job.Plan.Writes || job.Step.Kind == txn.Finish) {
+	// A Decide does not wait for room. It might append just before its deadline, with an unknown outcome.
+	if large && job.Step.Kind != txn.Decide && (job.Plan.Writes || job.Step.Kind == txn.Finish) {
 		r.node.applier.awaitRoom(job.Context, job.Deadline)
 	}
 	if err := r.Admit(job.Plan.Needs); err != nil {

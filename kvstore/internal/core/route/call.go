@@ -99,9 +99,8 @@ func (c *call) setRequest(request message.Request) {
 		defer c.caller.Task.Return()
 	}
 	c.err = c.parse(request)
-	if request.Large && c.err == nil && c.caller.BeforeLarge != nil {
-		c.err = c.caller.BeforeLarge()
-		c.deadline = c.caller.longDeadline(time.Now())
+	if request.Large && c.err == nil {
+		c.err = c.admitLarge()
 	}
 	c.plan.Host.Scripts = (*scripts)(c)
 	c.setRoute(c.deadline)
@@ -156,6 +155,10 @@ func (c *call) retry() bool {
 func (c *call) await() {
 	switch c.state {
 	case runningLocally:
+		if c.step != nil && c.step.Large {
+			c.caller.Task.Leave() // to encode megabytes of values
+			defer c.caller.Task.Return()
+		}
 		c.replies, c.err = c.local.Finish()
 	case runningRemotely:
 		c.replies, c.err = c.receive()

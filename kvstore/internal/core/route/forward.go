@@ -47,7 +47,7 @@ func (c *call) forward() error {
 		remote.deadline = limit
 	}
 
-	conn, err := c.router.conns.Get(c.route.Primary.IP)
+	conn, err := c.connections().Get(c.route.Primary.IP)
 	if err != nil {
 		return &peer.NotExecuted{Cause: err}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -70,6 +71,15 @@ func IsRepeatAsLarge(err error) bool {
 
 func (c *call) isLarge() bool { return c.request.Large || c.group != nil && c.group.Large }
 
+// connections returns the pool for the call. A connection sends its long messages one after the other, so
+// large requests and their steps have connections of their own.
+func (c *call) connections() *binaryconn.Pool {
+	if c.isLarge() || c.step != nil && c.step.Large {
+		return &c.router.largeConns
+	}
+	return &c.router.conns
+}
+
 // mayGrow reports whether the last attempt has exceeded the small limits, and this node should repeat the
 // request as a large one.
 func (c *call) mayGrow() bool {
@@ -100,6 +110,16 @@ func (c *call) limitLarge(m *clusterkit.Map, request *command.Request) error {
 		return errBeforeLarge
 	}
 	return request.LimitTo(c.router.LargeLimits())
+}
+
+// admitLarge waits until the caller is ready for a large request, whose time begins only then.
+func (c *call) admitLarge() error {
+	if c.caller.BeforeLarge == nil {
+		return nil
+	}
+	err := c.caller.BeforeLarge()
+	c.deadline = c.caller.longDeadline(time.Now())
+	return err
 }
 
 // minAttempt is the time that another attempt needs. With less, the primary's refusal might arrive too late,

@@ -51,8 +51,10 @@ type Router struct {
 	engine   *engine.Node
 	log      *slog.Logger
 	metrics  *metrics
-	// conns has one binary connection to each node to which this one forwards requests.
+	// conns has one binary connection to each node to which this one forwards requests. largeConns has
+	// another for large requests.
 	conns        binaryconn.Pool
+	largeConns   binaryconn.Pool
 	interpreters interpreters
 	// waitlist makes groups of the transactions that this node coordinates, and that want the same keys.
 	// coordinators has a task for each group that runs.
@@ -93,10 +95,12 @@ func New(opts Options) (*Router, error) {
 		rt.log.Info("this node has little memory, and so lower limits for one request: raise MEMORY_BUDGET for the usual ones",
 			"data_bytes", opts.Large.DataBytes, "usual_data_bytes", limits.MaxData)
 	}
-	rt.conns.Dial = rt.engine.Peers().Dial
-	rt.conns.Header = http.Header{api.HeaderNoForward: {"1"}}
-	rt.conns.MinPause = 10 * time.Millisecond
-	rt.conns.MaxPause = 50 * time.Millisecond
+	for _, pool := range []*binaryconn.Pool{&rt.conns, &rt.largeConns} {
+		pool.Dial = rt.engine.Peers().Dial
+		pool.Header = http.Header{api.HeaderNoForward: {"1"}}
+		pool.MinPause = 10 * time.Millisecond
+		pool.MaxPause = 50 * time.Millisecond
+	}
 
 	rt.busyKeys.seed = maphash.MakeSeed()
 	rt.waitlist = txn.NewWaitlist(rt.startGroup, rt.partitionOf)
@@ -113,6 +117,7 @@ func (rt *Router) Close() {
 	rt.background.Wait()
 	rt.coordinators.Close()
 	rt.conns.Close()
+	rt.largeConns.Close()
 }
 
 // Partition returns the partition of a key.

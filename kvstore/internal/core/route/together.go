@@ -69,8 +69,10 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 		p.pace.failed(len(candidates), took, c.err)
 	}
 	for i, answer := range c.answers {
-		c.router.observe(members[i].Label, c.partition, c.caller.Forwarded, took, answer.Err)
-		c.reportRefusal(members[i], answer.Err)
+		if answer.Err == nil || !IsRepeatAsLarge(answer.Err) {
+			c.router.observe(members[i].Label, c.partition, c.caller.Forwarded, took, answer.Err)
+			c.reportRefusal(members[i], answer.Err)
+		}
 		dst = append(dst, Ended(answer))
 	}
 	return dst
@@ -113,6 +115,9 @@ func (c *call) setGroup(group *command.Group) {
 	if group.Large {
 		c.deadline = c.caller.longDeadline(c.start)
 		if c.err = c.limitLarge(m, group.Members[0]); c.err != nil {
+			return
+		}
+		if c.err = c.admitLarge(); c.err != nil {
 			return
 		}
 	}

@@ -26,7 +26,7 @@ type guesses struct {
 }
 
 func newGuesses(cluster Cluster, requests *command.Group) *guesses {
-	return &guesses{cluster: cluster, requests: requests, pages: &remotePages{cluster: cluster, errChanged: ErrChanged}}
+	return &guesses{cluster: cluster, requests: requests, pages: newRemotePages(cluster, requests, ErrChanged)}
 }
 
 func (g *guesses) Guess(stored []byte, depth command.Depth) *command.Remote {

@@ -10,11 +10,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/load"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // This file serves the routes that write and compare collections. They only translate, to the
@@ -109,7 +107,8 @@ func (s *Service) execute(r *http.Request, request message.Request) ([]message.R
 	if err != nil {
 		return nil, err
 	}
-	caller := &route.Caller{Context: r.Context(), Task: task.New(), Rights: client.Rights, Database: client.Database}
+	client.NoForward = false // the keys of a load may be in any partitions
+	caller := client.NewCaller(r.Context())
 	defer caller.Task.Close()
 	return s.core.Router.Do(caller, request)
 }

@@ -23,7 +23,10 @@ const maxPageBytes = 2*api.MaxValueBytes + 4*api.MaxScanBytes
 var (
 	// errNeedsTurn drops a page, so that its request waits for a turn without the value in memory.
 	errNeedsTurn = errors.New("the page has a large value")
-	errNoTurn    = api.Errorf(api.CodeUnavailable, "the page has a large value, and has waited too long for other large requests: retry").
+	// errNeedsSpace is like errNeedsTurn, for a page from another node. Its request takes a turn there.
+	// If it took one here too, two nodes that ask each other for pages could wait for each other.
+	errNeedsSpace = errors.New("the page of another node has a large value")
+	errNoTurn     = api.Errorf(api.CodeUnavailable, "the page has a large value, and has waited too long for other large requests: retry").
 			With("reason", api.ReasonBehindLarge)
 )
 
@@ -58,6 +61,11 @@ func outlastLarge(ctx context.Context, read func() (api.ScanAnswer, error)) (api
 				return api.ScanAnswer{}, errNoTurn
 			}
 			continue
+		case errors.Is(err, errNeedsSpace):
+			if rest.TicketOf(ctx).AwaitSpace(maxPageBytes) != nil {
+				return api.ScanAnswer{}, errNoTurn
+			}
+			continue
 		case txn.IsBehindLarge(err):
 			behind = err
 		case behind != nil && ctx.Err() != nil && errors.Is(err, api.ErrUnavailable):
@@ -72,12 +80,12 @@ func outlastLarge(ctx context.Context, read func() (api.ScanAnswer, error)) (api
 }
 
 // askingForClient makes an endpoint tell the other node if the client of the call does not want a large
-// page. That node then keeps its snapshot, so that the client can repeat the request.
+// page, or has no room for one yet. That node then keeps its snapshot, so that the request can be repeated.
 func askingForClient(e *peer.Endpoint[Query, api.ScanAnswer]) *peer.Endpoint[Query, api.ScanAnswer] {
 	forwarding := e.Header
 	e.Header = func(ctx context.Context, h http.Header) {
 		forwarding(ctx, h)
-		if rest.TicketOf(ctx).CheckClient() != nil {
+		if ticket := rest.TicketOf(ctx); ticket.CheckClient() != nil || !ticket.HasRoom() {
 			h.Set(api.HeaderLarge, api.LargeAsk)
 		}
 	}

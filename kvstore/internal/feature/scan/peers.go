@@ -80,7 +80,7 @@ func (sc *Scanner) forward(ctx context.Context, addr string, query Query, c curs
 		err = &peer.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", addr, err)}
 	}
 	if route.IsRepeatAsLarge(err) {
-		err = cmp.Or(rest.TicketOf(ctx).CheckClient(), err) // an outdated client gets another error
+		err = cmp.Or(rest.TicketOf(ctx).CheckClient(), errNeedsSpace)
 	}
 	return answer, err
 }

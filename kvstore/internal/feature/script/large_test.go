@@ -107,3 +107,10 @@ func TestBeforeProtocol4AScriptNeedsNothingNewFromItsClientsNode(t *testing.T) {
 		t.Errorf("a script that moves 10 MB ends with %v", err)
 	}
 }
+
+func TestKEYSRefusesPatternsThatCostTooMuch(t *testing.T) {
+	p := newLargePrimary(limits.Large)
+	if err := p.refusal(`redis.call("keys", ("x"):rep(2^20))`); err == nil || !strings.Contains(err.Error(), "at most 16384") {
+		t.Errorf("a pattern of 1 MiB ends with %v", err)
+	}
+}

@@ -59,8 +59,8 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	if err == nil && mustDrop(r, replies) {
 		err = errCongested
 	}
-	if r.Large {
-		t.Leave() // to encode a million items
+	if r.Large || txn.IsStep(r.Request) && message.Size(replies...) > limits.Small.Written {
+		t.Leave() // to encode a million items, or megabytes of values
 		defer t.Return()
 	}
 	r.Answer(t, replies, err)
@@ -98,6 +98,10 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 	}
 	defer s.budget.give(part, size)
 	r.ID = c.session.Scope(r.ID)
+	if !c.ofNode { // the primary trusts these fields, so only a node may set them
+		r.Prefixes = nil
+		r.Listings = nil
+	}
 	if !r.Pipelined {
 		return s.core.Router.Do(caller, r.Request)
 	}

@@ -80,7 +80,7 @@ func read(w http.ResponseWriter, r *http.Request, t *Ticket, limit int64) ([]byt
 	case size <= freeBytes:
 		return body.Read(r.Body, int(size))
 	default:
-		if err := t.awaitSpace(size); err != nil {
+		if err := t.AwaitSpace(size); err != nil {
 			return nil, err
 		}
 		t.setUnread(false)
@@ -94,7 +94,7 @@ func readChunked(limited io.Reader, t *Ticket, limit int64) ([]byte, error) {
 	_, err := b.ReadFrom(io.LimitReader(limited, freeBytes))
 	if err == nil && b.Len() == freeBytes {
 		t.setUnread(true)
-		if err := t.awaitSpace(limit); err != nil {
+		if err := t.AwaitSpace(limit); err != nil {
 			return nil, err
 		}
 		_, err = b.ReadFrom(inTime(limited))

@@ -104,8 +104,11 @@ func (t *Ticket) TryTurn() bool {
 	return t.hasTurn
 }
 
-// awaitSpace waits until the request has space for a body of some size.
-func (t *Ticket) awaitSpace(size int64) error {
+// HasRoom reports whether the request holds a turn or some space.
+func (t *Ticket) HasRoom() bool { return t == nil || t.hasTurn || t.space > 0 }
+
+// AwaitSpace waits until the request has space for a body or an answer of some size.
+func (t *Ticket) AwaitSpace(size int64) error {
 	if t == nil {
 		return nil
 	}

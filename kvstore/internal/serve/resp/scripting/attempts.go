@@ -91,8 +91,11 @@ func (a *attempts) run() command.Answer {
 	}
 
 	// The cluster may be in an upgrade, or a partition may have failed over.
-	endTurn := unstable.takeTurn(a.caller, hash, &a.time)
-	defer endTurn()
+	// A large request takes no turn: it holds memory for which the request with the turn may come to wait.
+	if !a.request.Large {
+		endTurn := unstable.takeTurn(a.caller, hash, &a.time)
+		defer endTurn()
+	}
 	if a.time.left(a.request.Large) < a.time.timeout/8 { // the outcome of a write with so little time would be unknown
 		return command.Answer{Err: api.Errorf(api.CodeUnavailable, "the script was not executed: %v", a.groupFailure)}
 	}
