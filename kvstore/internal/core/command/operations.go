@@ -150,10 +150,12 @@ func opIncrement(tx *Tx, c api.Command, r *api.Result) error {
 
 func opAppend(tx *Tx, c api.Command, r *api.Result) error {
 	item := tx.Get(c.Key)
-	value, err := tx.overwritten(item.Data, int64(len(item.Data)), c.Value)
-	if err != nil {
-		return err
+	length := len(item.Data) + len(c.Value)
+	if length > tx.limits.Value {
+		return tx.errGrown(uint64(length))
 	}
+	value := append(make([]byte, 0, length), item.Data...)
+	value = append(value, c.Value...)
 	r.Value = value
 	tx.store(r, c.Key, value, item.Expires)
 	return nil

@@ -2,7 +2,6 @@ package command
 
 import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -16,35 +15,32 @@ func strlen(tx *Tx, a args) (reply, error) {
 	return message.Number(len(item.Data) + item.Unread), item.need(valuetype.String)
 }
 
-// overwritten returns a copy of value in which part replaces the bytes from offset on, as for
-// SETRANGE. The copy grows as needed. If offset is beyond the end of value, zeros fill the gap.
-func (tx *Tx) overwritten(value []byte, offset int64, part []byte) ([]byte, error) {
+// overwrite writes part into the string of a key from an offset on, as SETRANGE does, and replies with the
+// new length. The string grows as needed. If offset is beyond its end, zeros fill the gap. part must not be
+// empty.
+func (tx *Tx) overwrite(key []byte, offset int64, part []byte) (reply, error) {
 	if offset > int64(tx.limits.Value-len(part)) {
-		return nil, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", uint64(offset)+uint64(len(part)), tx.limits.Value)
+		return reply{}, tx.errGrown(uint64(offset) + uint64(len(part)))
 	}
-	result := make([]byte, max(len(value), int(offset)+len(part)))
-	copy(result, value)
-	copy(result[offset:], part)
-	return result, nil
-}
-
-// overwrite writes part into the string of a key at an offset, and replies with the new length. item
-// is the present state of the key.
-func (tx *Tx) overwrite(key []byte, item Item, offset int64, part []byte) (reply, error) {
-	value, err := tx.overwritten(item.Data, offset, part)
-	if err != nil {
-		return reply{}, err
-	}
-	tx.Edit(key, value, item.Expires)
-	return message.Number(len(value)), nil
+	var length int
+	err := tx.EditString(key, int(offset)+len(part), func(value []byte) bool {
+		copy(value[offset:], part)
+		length = len(value)
+		return true
+	})
+	return message.Number(length), err
 }
 
 func appendValue(tx *Tx, a args) (reply, error) {
-	item, err := tx.getString(a[1])
+	item, err := tx.inspectString(a[1])
 	if err != nil {
 		return reply{}, err
 	}
-	return tx.overwrite(a[1], item, int64(len(item.Data)), a[2])
+	if len(a[2]) == 0 { // it still creates the key, and is a write
+		tx.Edit(a[1], item.Data, item.Expires)
+		return message.Number(len(item.Data)), nil
+	}
+	return tx.overwrite(a[1], int64(len(item.Data)), a[2])
 }
 
 func setRange(tx *Tx, a args) (reply, error) {
@@ -57,11 +53,10 @@ func setRange(tx *Tx, a args) (reply, error) {
 	case len(a[3]) == 0:
 		return strlen(tx, a)
 	}
-	item, err := tx.getString(a[1])
-	if err != nil {
+	if _, err := tx.inspectString(a[1]); err != nil {
 		return reply{}, err
 	}
-	return tx.overwrite(a[1], item, offset, a[3])
+	return tx.overwrite(a[1], offset, a[3])
 }
 
 // parseRange parses the start and the end of a range as GETRANGE takes them: both are included, and
@@ -116,16 +111,16 @@ func bitAt(value, arg []byte) (index int64, mask, b byte, err error) {
 }
 
 func getBit(tx *Tx, a args) (reply, error) {
-	item := tx.Get(a[1])
+	item, wrongType := tx.inspectString(a[1])
 	_, mask, b, err := bitAt(item.Data, a[2])
 	if err != nil {
 		return reply{}, err
 	}
-	return message.Flag(b&mask != 0), item.need(valuetype.String)
+	return message.Flag(b&mask != 0), wrongType
 }
 
 func setBit(tx *Tx, a args) (reply, error) {
-	item := tx.Get(a[1])
+	item, wrongType := tx.inspectString(a[1])
 	index, mask, b, err := bitAt(item.Data, a[2])
 	if err != nil {
 		return reply{}, err
@@ -133,16 +128,16 @@ func setBit(tx *Tx, a args) (reply, error) {
 	if string(a[3]) != "0" && string(a[3]) != "1" {
 		return reply{}, refuse("bit is not an integer or out of range")
 	}
-	if err := item.need(valuetype.String); err != nil {
-		return reply{}, err
+	if wrongType != nil {
+		return reply{}, wrongType
 	}
 	before := b&mask != 0
 	after := string(a[3]) == "1"
 	switch {
 	case before != after:
-		_, err = tx.overwrite(a[1], item, index, []byte{b ^ mask})
+		_, err = tx.overwrite(a[1], index, []byte{b ^ mask})
 	case index >= int64(len(item.Data)): // the value grows even for a zero
-		_, err = tx.overwrite(a[1], item, index, []byte{b})
+		_, err = tx.overwrite(a[1], index, []byte{b})
 	}
 	return message.Flag(before), err
 }

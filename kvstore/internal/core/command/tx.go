@@ -200,6 +200,8 @@ type entry struct {
 	// set is one more than the index in Tx.effects of the effect that has given the key its value. It
 	// is 0 if no command of this Tx has done so. [Tx.edit] uses it to change that effect in place.
 	set int
+	// private is set while the value may be changed in place: see inplace.go.
+	private bool
 }
 
 // entry returns the [entry] of a key in the database with this key space, and adds one if the key is
@@ -236,6 +238,7 @@ func appendKey(dst []byte, space byte, key []byte) []byte {
 // read returns the state of a key, and asks the source if tx does not know it yet. Without withValue,
 // the result may have only the metadata. An expired value is deleted, and appears absent.
 func (tx *Tx) read(e *entry, withValue bool) Item {
+	e.private = false
 	if e.known && (!withValue || e.Unread == 0) {
 		return e.Item
 	}
@@ -334,6 +337,7 @@ func (tx *Tx) edit(e *entry, value []byte, expires uint64) {
 	put.Expires = expires
 	e.Data = value
 	e.Expires = expires
+	e.private = false
 }
 
 // Delete removes a key, and reads nothing.
@@ -348,6 +352,7 @@ func (tx *Tx) delete(e *entry) {
 func (tx *Tx) write(e *entry, change effect.Effect) {
 	e.Item = ItemOf(change, partition.Position{})
 	e.known = true
+	e.private = false
 	tx.effects = append(tx.effects, change)
 	tx.changes = true
 	tx.written += cost(change)

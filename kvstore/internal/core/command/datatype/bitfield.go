@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/big"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -213,28 +212,17 @@ func BitField(tx Tx, a args) (reply, error) {
 	if length > 0 && nameOf(a) == "bitfield_ro" {
 		return reply{}, arg.Refuse("BITFIELD_RO only supports the GET subcommand")
 	}
-	value, _, err := tx.String(a[1])
+	results := make([]reply, len(operations))
+	err = tx.EditString(a[1], length, func(value []byte) (changed bool) {
+		for i, operation := range operations {
+			result, written := operation.apply(value)
+			results[i] = result
+			changed = changed || written
+		}
+		return changed
+	})
 	if err != nil {
 		return reply{}, err
-	}
-	if length > tx.Limits().Value {
-		return reply{}, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", length, tx.Limits().Value)
-	}
-
-	changed := length > len(value)
-	if length > 0 {
-		stored := value
-		value = make([]byte, max(length, len(stored)))
-		copy(value, stored)
-	}
-	results := make([]reply, len(operations))
-	for i, operation := range operations {
-		result, written := operation.apply(value)
-		results[i] = result
-		changed = changed || written
-	}
-	if changed {
-		tx.SaveString(a[1], value)
 	}
 	return message.List(results...), nil
 }

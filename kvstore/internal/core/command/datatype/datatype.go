@@ -52,6 +52,10 @@ type Tx interface {
 	String(key []byte) (value []byte, found bool, err error)
 	// SaveString stores a string for a key that String has read, and keeps the expiry.
 	SaveString(key, value []byte)
+	// EditString calls edit with the string of a key, which zeros have filled up to length bytes. edit may
+	// change the first length bytes, reports whether it has, and must not keep the value. The key keeps its
+	// expiry. EditString returns an error if the key holds a collection, or the string would be too long.
+	EditString(key []byte, length int, edit func(value []byte) (changed bool)) error
 
 	// Now returns the milliseconds since 1970.
 	Now() int64

@@ -115,12 +115,19 @@ func (a *attempts) run() command.Answer {
 var errNoTime = api.Errorf(api.CodeUnavailable,
 	"the script was not executed, because no time was left to run it again with the keys that it has not declared: retry, or pass them in KEYS")
 
+var errManyListings = api.Errorf(api.CodeBadRequest,
+	"the script still needs new keys or new patterns of KEYS after %d runs, so it was not executed: list with one wider pattern", maxAttempts).
+	With("reason", command.ErrUnsettled.Details["reason"])
+
 // begin prepares the caller for the next attempt, or returns why there is none.
 func (a *attempts) begin() error {
 	a.caller.Delayed = false
 	if !a.begun {
 		a.begun = true
 		return nil
+	}
+	if a.incomplete == maxAttempts && a.request.Listings != nil {
+		return errManyListings
 	}
 	if a.incomplete == maxAttempts {
 		return command.ErrUnsettled
