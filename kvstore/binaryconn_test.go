@@ -188,7 +188,7 @@ func TestClientUsesABinaryConnWhereItCan(t *testing.T) {
 			await.True(t, "a round without HTTP", round)
 			cl.Close()
 		}
-		if _, err := cl.MGet(t.Context()); !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "use 1 to 1024") {
+		if _, err := cl.MGet(t.Context()); !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "use 1 to 131072") {
 			t.Errorf("no keys: %v", err)
 		}
 		_, round = proxied(w, false)

@@ -274,10 +274,11 @@ func TestSubscribersMustRead(t *testing.T) {
 		publisher := w.RawRedis()
 		subscriber(w, "loud")
 		large := strings.Repeat("x", limits.Small.Value)
-		publisher.Want("PUBLISH loud x"+large+";SUBSCRIBE "+large[:api.MaxKeyBytes+1], "LIMIT LIMIT")
+		publisher.Want("PUBLISH loud x"+strings.Repeat("x", limits.MaxValue)+";SUBSCRIBE "+large[:api.MaxKeyBytes+1], "LIMIT LIMIT")
 		sent := 0
 		for sent < 50 && rawredis.Brief(publisher.Do(rawredis.Steps("PUBLISH loud "+large))) == "1" {
 			sent++
+			<-time.After(100 * time.Millisecond) // a subscriber gets a second to read
 		}
 		if queued := w.Metric("kvstore_pubsub_queued_bytes"); sent < 30 || sent == 50 || queued != 0 {
 			t.Errorf("a subscriber that does not read got %d large messages, and %v bytes remain", sent, queued)

@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 var anonymous identity.Login
@@ -51,11 +52,11 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 			count                int
 			want                 string
 		}{
-			{"/v1/batch", "commands", `{}`, 780_000, "commands: there are more than 1024"},
-			{"/v1/batch", "commands", `{"op":"append","key":"large","value":"x"}`, 1024, "the batch would write"},
+			{"/v1/batch", "commands", `{}`, 780_000, "commands: there are more than 131072"},
+			{"/v1/batch", "commands", `{"op":"append","key":"large","value":"x"}`, 1024, "the answer would have"},
 			{"/v1/batch", "commands", `{"op":"get","key":"k"}`, 1024, "results"},
-			{"/v1/mget", "keys", `""`, 780_000, "keys: there are more than 1024"},
-			{"/v1/mget", "keys_base64", `""`, 780_000, "keys_base64: there are more than 1024"},
+			{"/v1/mget", "keys", `""`, 780_000, "keys: there are more than 131072"},
+			{"/v1/mget", "keys_base64", `""`, 780_000, "keys_base64: there are more than 131072"},
 			{engine.Path + "changes", "after", `{}`, 340_000, "after: there are more than 16384"},
 			{"/moves/plan", "drain", `""`, 170_000, "drain: there are more than 20000"},
 		} {
@@ -64,7 +65,11 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 			runtime.ReadMemStats(&before)
 			_, text := w.Send(anonymous, "POST "+tc.path, strings.NewReader(body))
 			runtime.ReadMemStats(&after)
-			if used := after.TotalAlloc - before.TotalAlloc; used > 40<<20 || !strings.Contains(text, tc.want) {
+			allowed := uint64(40 << 20)
+			if strings.Contains(tc.element, "append") { // it may go on until it has the largest answer
+				allowed += uint64(limits.Large.Batch.Answer)
+			}
+			if used := after.TotalAlloc - before.TotalAlloc; used > allowed || !strings.Contains(text, tc.want) {
 				t.Errorf("%s with %d of %s allocates %d MiB: %.200s", tc.path, tc.count, tc.element, used>>20, text)
 			}
 		}

@@ -201,7 +201,7 @@ func testFailedTransactionsWriteNothing(w txWorld) {
 	}{
 		"an error":            {func(*client.Tx) error { return errOwn }, errOwn},
 		"an ignored bad key":  {func(tx *client.Tx) error { _, _ = tx.Get(""); return nil }, api.ErrBadRequest},
-		"an ignored long one": {func(tx *client.Tx) error { _ = tx.Set(k[1], make([]byte, 1<<20)); return nil }, api.ErrTooLarge},
+		"an ignored long one": {func(tx *client.Tx) error { _ = tx.Set(k[1], make([]byte, api.MaxValueBytes+1)); return nil }, api.ErrTooLarge},
 		"a negative TTL":      {func(tx *client.Tx) error { return tx.SetWith(k[1], nil, client.SetOptions{TTL: -1}) }, api.ErrBadRequest},
 		"a missing version":   {func(tx *client.Tx) error { return tx.SetWith(k[1], nil, client.SetOptions{If: api.IfVersion}) }, api.ErrBadRequest},
 	} {

@@ -17,7 +17,7 @@ import (
 func TestLargeRequestsNeitherStarveAPauseNorMakeItLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 3, "a", "b", "c")
-		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes := storetest.StartEach(t, c, []string{"a", "b", "c"}, func(p *storetest.Node) { p.Large.AtOnce = 2 })
 		slowScripts(nodes)
 		large := keysApart(nodes["a"], "large")
 		small := keysApart(nodes["a"], "small")
@@ -55,6 +55,11 @@ func TestLargeRequestsNeitherStarveAPauseNorMakeItLong(t *testing.T) {
 				t.Fatalf("after %v: %v", time.Since(began), err)
 			}
 		}
+		if waited := time.Since(began); waited < 7*time.Second {
+			t.Errorf("the pause came after %v of virtual time, before the end of the second request", waited)
+		}
+		done.Store(true)
+		clients.Wait()
 		nodes["a"].Redis().Want("large large", "MGET "+large[0]+" "+large[1])
 	})
 }
