@@ -48,7 +48,7 @@ const (
 // Calls and nested expressions take room on the stack of the goroutine, which grows by doubling.
 const (
 	callBytes  = 1536
-	levelBytes = 384
+	levelBytes = 448
 	// freeStack is the part of that stack that needs no charge.
 	freeStack = 128 << 10
 )
