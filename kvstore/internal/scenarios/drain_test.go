@@ -113,7 +113,7 @@ func TestRefusedPushesDoNotFailTheMovesOfWorkers(t *testing.T) {
 				for range jobsEach {
 					if i < workers {
 						wantDiskFull(t, "MSET", r.MSet(t.Context(), queue, "x", working, "x").Err())
-					} else if err := r.RPopLPush(t.Context(), queue, working).Err(); err != nil {
+					} else if err := r.Do(t.Context(), "RPOPLPUSH", queue, working).Err(); err != nil {
 						t.Errorf("RPOPLPUSH: %v", err)
 					}
 				}
@@ -136,9 +136,9 @@ func TestAMoveToAnotherDiskEndsBeforeDeletionsDo(t *testing.T) {
 		w.pushJobs(r, queue, 3)
 
 		w.fillDisks(freeForRewrites)
-		must(t, "RPOPLPUSH", r.RPopLPush(ctx, queue, working).Err())
+		must(t, "RPOPLPUSH", r.Do(ctx, "RPOPLPUSH", queue, working).Err())
 		w.fillDisks(freeForDeletions)
-		wantDiskFull(t, "RPOPLPUSH", r.RPopLPush(ctx, queue, working).Err())
+		wantDiskFull(t, "RPOPLPUSH", r.Do(ctx, "RPOPLPUSH", queue, working).Err())
 		must(t, "RPOPLPUSH within a partition", r.RPopLPush(ctx, queue, "{queue}:working").Err())
 	})
 }

@@ -181,7 +181,7 @@ func eval(tx *Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	if tx.failure = s.checkRoom(); tx.failure != nil {
-		return reply{}, nil
+		return reply{}, nil //nolint:nilerr // a failure of the Tx ends the whole evaluation
 	}
 	r = s.withMessages(r)
 	tx.scripts.replyItems += countItems(r)

@@ -105,7 +105,7 @@ func (s search) remove(tx Tx, l collection.List) (int, error) {
 		l.RemoveSpans(runs)
 		removed = length - l.Len()
 		if isLast || l.Err() != nil {
-			return removed, nil
+			return removed, nil //nolint:nilerr // the Tx reports the failure of its collection
 		}
 	}
 }
