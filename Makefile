@@ -140,7 +140,7 @@ SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
 	$(SUITE) documented $(MEASURE) -race -count $(SETS)
 
-planted: ## break one rule at a time, and record which check finds it and how soon (about five minutes)
+planted: ## break one rule at a time, and record which check finds it and how soon (about ten minutes)
 	$(SUITE) planted ./clusterkit/internal/sim
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
@@ -208,7 +208,7 @@ objects-bench: ## compare calls of objects with SETs, and the memory for a milli
 watch-bench: ## measure writes beside a thousand watches, and the delay of expiries among a million keys (three minutes)
 	$(SUITE) watch-bench $(MEASURE) -figures
 
-large-bench: ## measure large requests at two sizes, and the requests for other keys meanwhile (five minutes)
+large-bench: ## measure large requests at two sizes, and the requests for other keys meanwhile (three minutes)
 	$(SUITE) large-bench $(MEASURE) -figures
 
 # Releases.
