@@ -59,7 +59,7 @@ func TestCommandsOverHTTP(t *testing.T) {
 			commandCase{`{"commands":[[]]}`, 400, "one is empty"},
 			commandCase{`{}`, 400, "there are none"},
 			commandCase{`GET a`, 400, "send JSON like"},
-			commandCase{`{"commands":[["DEL"` + strings.Repeat(`,"a"`, api.MaxCommandItems) + `]]}`, 413, "more than 1048576"},
+			commandCase{`{"commands":[["DEL"` + strings.Repeat(`,"a"`, api.MaxLargeCommandItems) + `]]}`, 413, "more than 1048576"},
 		)
 		checkCommands(w, identity.Login{}, "?db=2", commandCase{`{"commands":[["GET","a"]]}`, 200, `[null]`})
 	})
@@ -67,13 +67,13 @@ func TestCommandsOverHTTP(t *testing.T) {
 
 func TestTheLimitsOfTheAPIAreThoseOfTheStore(t *testing.T) {
 	for name, pair := range map[string][2]int{
-		"MaxValueBytes":    {api.MaxValueBytes, limits.Large.Value},
-		"MaxBatchCommands": {api.MaxBatchCommands, limits.Large.Batch.Commands},
-		"MaxBatchBytes":    {api.MaxBatchBytes, limits.Large.Batch.Bytes},
-		"MaxAnswerBytes":   {api.MaxAnswerBytes, limits.Large.Batch.Answer},
-		"MaxCommandItems":  {api.MaxCommandItems, limits.Large.Items},
-		"MaxCommandBytes":  {api.MaxCommandBytes, limits.Large.Arguments},
-		"MaxReplyBytes":    {api.MaxReplyBytes, limits.Large.Answer},
+		"MaxValueBytes":    {api.MaxLargeValueBytes, limits.Large.Value},
+		"MaxBatchCommands": {api.MaxLargeBatchCommands, limits.Large.Batch.Commands},
+		"MaxBatchBytes":    {api.MaxLargeBatchBytes, limits.Large.Batch.Bytes},
+		"MaxAnswerBytes":   {api.MaxLargeAnswerBytes, limits.Large.Batch.Answer},
+		"MaxCommandItems":  {api.MaxLargeCommandItems, limits.Large.Items},
+		"MaxCommandBytes":  {api.MaxLargeCommandBytes, limits.Large.Arguments},
+		"MaxReplyBytes":    {api.MaxLargeReplyBytes, limits.Large.Answer},
 	} {
 		if pair[0] != pair[1] {
 			t.Errorf("api.%s is %d, and package limits has %d", name, pair[0], pair[1])

@@ -201,7 +201,7 @@ func testFailedTransactionsWriteNothing(w txWorld) {
 	}{
 		"an error":            {func(*client.Tx) error { return errOwn }, errOwn},
 		"an ignored bad key":  {func(tx *client.Tx) error { _, _ = tx.Get(""); return nil }, api.ErrBadRequest},
-		"an ignored long one": {func(tx *client.Tx) error { _ = tx.Set(k[1], make([]byte, api.MaxValueBytes+1)); return nil }, api.ErrTooLarge},
+		"an ignored long one": {func(tx *client.Tx) error { _ = tx.Set(k[1], make([]byte, api.MaxLargeValueBytes+1)); return nil }, api.ErrTooLarge},
 		"a negative TTL":      {func(tx *client.Tx) error { return tx.SetWith(k[1], nil, client.SetOptions{TTL: -1}) }, api.ErrBadRequest},
 		"a missing version":   {func(tx *client.Tx) error { return tx.SetWith(k[1], nil, client.SetOptions{If: api.IfVersion}) }, api.ErrBadRequest},
 	} {
@@ -406,7 +406,7 @@ func incrementAll(keys []string) func(*client.Tx) error {
 }
 
 func testLimitsOfATransaction(w txWorld) {
-	k := w.keys(api.MaxBatchCommands + 1)
+	k := w.keys(api.MaxLargeBatchCommands + 1)
 	written := k[1 : limits.Small.Batch.Commands+2]
 	must(w.t, w.Update(w.ctx, incrementAll(written)))
 	setAll := func(keys []string, value []byte) func(*client.Tx) error {
@@ -419,7 +419,7 @@ func testLimitsOfATransaction(w txWorld) {
 	}
 	for name, fn := range map[string]func(*client.Tx) error{
 		"keys":  setAll(k, nil),
-		"bytes": setAll(k[:8], make([]byte, api.MaxBatchBytes/8)),
+		"bytes": setAll(k[:8], make([]byte, api.MaxLargeBatchBytes/8)),
 	} {
 		var refused error
 		err := w.Update(w.ctx, func(tx *client.Tx) error { refused = fn(tx); return nil })

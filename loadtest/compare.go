@@ -105,8 +105,8 @@ func (o *compareOptions) check() error {
 		return fmt.Errorf("--jobs is %d: use 1 to %d", o.Jobs, mostJobs)
 	case o.SpaceWait < 0:
 		return fmt.Errorf("--space-wait is %v: use 0 or more", o.SpaceWait)
-	case o.ValueBytes < compare.MinValueBytes || o.ValueBytes > api.MaxValueBytes:
-		return fmt.Errorf("--value-size is %d: use %d to %d bytes", o.ValueBytes, compare.MinValueBytes, api.MaxValueBytes)
+	case o.ValueBytes < compare.MinValueBytes || o.ValueBytes > api.MaxLargeValueBytes:
+		return fmt.Errorf("--value-size is %d: use %d to %d bytes", o.ValueBytes, compare.MinValueBytes, api.MaxLargeValueBytes)
 	}
 	for _, group := range o.Groups {
 		if !slices.Contains(compare.Groups(), group) {

@@ -54,7 +54,7 @@ func TestSetGetDel(t *testing.T) {
 }
 
 func TestOversizedStandardInput(t *testing.T) {
-	got := kvctlRun(t, strings.Repeat("x", api.MaxValueBytes+100), "set", "k", "-")
+	got := kvctlRun(t, strings.Repeat("x", api.MaxLargeValueBytes+100), "set", "k", "-")
 	if got.code != session.ExitUsage || !strings.Contains(got.stderr, "value has more than 16777216 bytes") {
 		t.Errorf("%+v", got)
 	}

@@ -44,7 +44,7 @@ func TestExitCodes(t *testing.T) {
 		{"not a node", serving(http.NotFound), []string{"get", "k"}, session.ExitError, "404"},
 		{"empty key", dead, []string{"set", "", "v"}, session.ExitUsage, "key is empty"},
 		{"long key", dead, []string{"get", tooLong}, session.ExitUsage, "4096"},
-		{"long value", dead, []string{"set", "k", strings.Repeat("x", api.MaxValueBytes+1)}, session.ExitUsage, "value has more than 16777216 bytes"},
+		{"long value", dead, []string{"set", "k", strings.Repeat("x", api.MaxLargeValueBytes+1)}, session.ExitUsage, "value has more than 16777216 bytes"},
 		{"no command", dead, nil, session.ExitUsage, "set"},
 		{"unknown command", dead, []string{"frobnicate"}, session.ExitUsage, "frobnicate"},
 		{"no subcommand", dead, []string{"cluster"}, session.ExitUsage, "status"},

@@ -73,7 +73,7 @@ func TestANodeRestoresTheLargestElementThatItAccepts(t *testing.T) {
 		cluster := nodeForLargeRequests(t, 16)
 		c, o := cluster.Client(), operatorOf(t, cluster)
 		r := cluster.Redis("node-1")
-		largest := strings.Repeat("e", api.MaxValueBytes)
+		largest := strings.Repeat("e", api.MaxLargeValueBytes)
 		runCommands(t, c, []string{"RPUSH", "list", largest, "last"})
 
 		// At this rate the element takes longer than a node keeps a snapshot that is not read.
@@ -156,7 +156,7 @@ func TestTheLargestValueReachesABackupThroughTheLog(t *testing.T) {
 		go func() { ended <- o.try(t.Context(), "", "backup", dir, "--rate", "64KiB") }()
 
 		<-time.After(2 * time.Second)
-		last := strconv.Itoa(api.MaxValueBytes - 1)
+		last := strconv.Itoa(api.MaxLargeValueBytes - 1)
 		runCommands(t, c, []string{"SETRANGE", keyIn(0, "largest"), last, "x"}, []string{"SET", keyIn(1, "small"), "1"})
 		if got := <-ended; got.code != session.ExitOK || strings.Contains(got.stderr, "copied again") {
 			t.Fatalf("%+v", got)

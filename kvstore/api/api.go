@@ -106,19 +106,19 @@ const (
 // batches and their answers, and so has a cluster that still uses a protocol before 4. The error with
 // [CodeTooLarge] then says so.
 const (
-	MaxKeyBytes   = 4 << 10
-	MaxValueBytes = 16 << 20
-	// MaxBatchCommands and MaxBatchBytes limit the number of commands in a batch,
+	MaxKeyBytes        = 4 << 10
+	MaxLargeValueBytes = 16 << 20
+	// MaxLargeBatchCommands and MaxLargeBatchBytes limit the number of commands in a batch,
 	// and the total size of their keys and values.
-	MaxBatchCommands = 1 << 17
-	MaxBatchBytes    = 72 << 20
-	// MaxAnswerBytes limits the total size of the values in the response to a batch
+	MaxLargeBatchCommands = 1 << 17
+	MaxLargeBatchBytes    = 72 << 20
+	// MaxLargeAnswerBytes limits the total size of the values in the response to a batch
 	// or to [Keys].
-	MaxAnswerBytes = 72 << 20
-	// MaxBatchJSON and MaxAnswerJSON are the same limits for the JSON encoding, in
+	MaxLargeAnswerBytes = 72 << 20
+	// MaxLargeBatchJSON and MaxLargeAnswerJSON are the same limits for the JSON encoding, in
 	// which text takes at most twice its size.
-	MaxBatchJSON  = 2*MaxBatchBytes + 256*MaxBatchCommands
-	MaxAnswerJSON = 2*MaxAnswerBytes + 256*MaxBatchCommands
+	MaxLargeBatchJSON  = 2*MaxLargeBatchBytes + 256*MaxLargeBatchCommands
+	MaxLargeAnswerJSON = 2*MaxLargeAnswerBytes + 256*MaxLargeBatchCommands
 	// MaxTTL is a hundred years, in milliseconds.
 	MaxTTL = 100 * 365 * 24 * 3600 * 1000
 	// MaxScanItems limits the number of items in a page of a scan. MaxScanBytes

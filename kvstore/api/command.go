@@ -115,7 +115,7 @@ type Batch struct {
 	Commands []Command  `json:"commands"`
 }
 
-// Keys is the body of a request to [PathMGet]: 1 to [MaxBatchCommands] keys. The
+// Keys is the body of a request to [PathMGet]: 1 to [MaxLargeBatchCommands] keys. The
 // response is a [BatchAnswer] with one get result for each key. Each read is
 // linearizable, but together they are not a consistent snapshot. In JSON the keys
 // are text in the field "keys". If one of them is not text, all are in base64 in

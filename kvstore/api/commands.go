@@ -10,16 +10,16 @@ import (
 // PathCommands accepts POST with [Commands], and answers with [Replies].
 const PathCommands = "/v1/commands"
 
-// The limits of [PathCommands]. Like [MaxBatchBytes], they are lower on some nodes.
+// The limits of [PathCommands]. Like [MaxLargeBatchBytes], they are lower on some nodes.
 const (
-	// MaxCommandItems limits the commands and their arguments together, and the items of their replies.
-	MaxCommandItems = 1 << 20
-	// MaxCommandBytes limits the total size of the arguments, and MaxReplyBytes that of the replies.
-	MaxCommandBytes = 72 << 20
-	MaxReplyBytes   = 160 << 20
-	// MaxCommandJSON and MaxReplyJSON are the same limits for the JSON encoding.
-	MaxCommandJSON = 2*MaxCommandBytes + 32*MaxCommandItems
-	MaxReplyJSON   = 2*MaxReplyBytes + 32*MaxCommandItems
+	// MaxLargeCommandItems limits the commands and their arguments together, and the items of their replies.
+	MaxLargeCommandItems = 1 << 20
+	// MaxLargeCommandBytes limits the total size of the arguments, and MaxLargeReplyBytes that of the replies.
+	MaxLargeCommandBytes = 72 << 20
+	MaxLargeReplyBytes   = 160 << 20
+	// MaxLargeCommandJSON and MaxLargeReplyJSON are the same limits for the JSON encoding.
+	MaxLargeCommandJSON = 2*MaxLargeCommandBytes + 32*MaxLargeCommandItems
+	MaxLargeReplyJSON   = 2*MaxLargeReplyBytes + 32*MaxLargeCommandItems
 )
 
 // Commands are Redis commands that are executed atomically, on keys of any partitions. If one fails,
@@ -76,7 +76,7 @@ func (l commandList) MarshalJSON() ([]byte, error) {
 	return Marshal(commands)
 }
 
-// UnmarshalJSON decodes one argument at a time, so that it stops at [MaxCommandItems]. Unlike a
+// UnmarshalJSON decodes one argument at a time, so that it stops at [MaxLargeCommandItems]. Unlike a
 // [json.Decoder], it makes no copy of b, which may have many megabytes.
 func (l *commandList) UnmarshalJSON(b []byte) error {
 	if b[0] != '[' {
@@ -84,13 +84,13 @@ func (l *commandList) UnmarshalJSON(b []byte) error {
 	}
 	items := 0
 	for command := range elementsOf(b) {
-		args, err := decodeCommand(command, MaxCommandItems-items-1)
+		args, err := decodeCommand(command, MaxLargeCommandItems-items-1)
 		if err != nil {
 			return fmt.Errorf("command %d: %w", len(*l), inWords(err))
 		}
 		items += 1 + len(args)
-		if items > MaxCommandItems {
-			return Errorf(CodeTooLarge, "commands: there are more than %d commands and arguments: split the request", MaxCommandItems)
+		if items > MaxLargeCommandItems {
+			return Errorf(CodeTooLarge, "commands: there are more than %d commands and arguments: split the request", MaxLargeCommandItems)
 		}
 		*l = append(*l, args)
 	}

@@ -12,8 +12,8 @@ const (
 // MaxLoadParts limits the parts or queries in one request to either route.
 const MaxLoadParts = 1024
 
-// MaxLoadJSON limits the body of both routes. It has room for the largest element in base64.
-const MaxLoadJSON = 2 * MaxValueBytes
+// MaxLargeLoadJSON limits the body of both routes. It has room for the largest element in base64.
+const MaxLargeLoadJSON = 2 * MaxLargeValueBytes
 
 // LoadRequest has 1 to [MaxLoadParts] parts.
 type LoadRequest struct {

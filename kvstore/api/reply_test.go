@@ -59,7 +59,7 @@ func TestScoresSurviveJSON(t *testing.T) {
 
 // The Go client of release 0.3.0 reads events of up to 32 MiB.
 func TestAChangeNeverDoublesALargeValue(t *testing.T) {
-	value := bytes.Repeat([]byte(`"`), MaxValueBytes/2+1)
+	value := bytes.Repeat([]byte(`"`), MaxLargeValueBytes/2+1)
 	encoded, err := Marshal(Change{Key: []byte("k"), Value: value})
 	if err != nil || len(encoded) > len(value)*3/2 {
 		t.Errorf("the change has %d bytes in JSON: %v", len(encoded), err)
@@ -92,7 +92,7 @@ func TestArgumentsOfCommands(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", body, err, want)
 		}
 	}
-	many := `{"commands":[` + strings.Repeat(`["A"],`, MaxCommandItems/2) + `["A"]]}`
+	many := `{"commands":[` + strings.Repeat(`["A"],`, MaxLargeCommandItems/2) + `["A"]]}`
 	if err := c.UnmarshalJSON([]byte(many)); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("too many commands: got %v", err)
 	}

@@ -76,7 +76,7 @@ func (c Change) MarshalJSON() ([]byte, error) {
 // The Go client of release 0.3.0 reconnects without end if an event has more than 32 MiB. The largest
 // value stays well below that in base64, but not if JSON doubles its size.
 func isLongWithEscapes(text []byte) bool {
-	if len(text) <= MaxValueBytes/2 {
+	if len(text) <= MaxLargeValueBytes/2 {
 		return false
 	}
 	added := 0

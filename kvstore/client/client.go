@@ -246,7 +246,7 @@ func (c *Client) Get(ctx context.Context, key string) (Value, error) {
 	if err := CheckKey(key); err != nil {
 		return Value{}, fmt.Errorf("get: %w", err)
 	}
-	op := &operation{want: wantVersion, maxAnswer: api.MaxValueBytes}
+	op := &operation{want: wantVersion, maxAnswer: api.MaxLargeValueBytes}
 	a, err := c.one(ctx, op, http.MethodGet, key, api.Command{Op: api.OpGet})
 	if err != nil {
 		return Value{}, fmt.Errorf("get %s: %w", quote(key), err)

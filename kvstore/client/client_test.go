@@ -112,7 +112,7 @@ func TestOperations(t *testing.T) {
 	})
 	c := newClient(t, addr)
 	ctx := t.Context()
-	for _, value := range []string{"hello", "", "\x00\xff\n", strings.Repeat("x", api.MaxValueBytes)} {
+	for _, value := range []string{"hello", "", "\x00\xff\n", strings.Repeat("x", api.MaxLargeValueBytes)} {
 		if version, err := c.Set(ctx, "k", []byte(value)); err != nil || version != "3.7" {
 			t.Fatalf("Set: %q, %v", version, err)
 		}
@@ -134,7 +134,7 @@ func TestOperations(t *testing.T) {
 func TestInputIsCheckedLocally(t *testing.T) {
 	c := newClient(t, deadAddr(t))
 	long := strings.Repeat("k", api.MaxKeyBytes+1)
-	_, setErr := c.Set(t.Context(), "k", make([]byte, api.MaxValueBytes+1))
+	_, setErr := c.Set(t.Context(), "k", make([]byte, api.MaxLargeValueBytes+1))
 	_, getErr := c.Get(t.Context(), long)
 	_, emptyErr := c.Get(t.Context(), "")
 	for _, tc := range []struct {

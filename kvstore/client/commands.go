@@ -35,8 +35,8 @@ func (c *Client) batch(ctx context.Context, commands []api.Command) ([]api.Resul
 			return nil, err
 		}
 		size += len(commands[i].Key) + len(commands[i].Value)
-		if size > api.MaxBatchBytes {
-			return nil, tooLarge("batch", api.MaxBatchBytes)
+		if size > api.MaxLargeBatchBytes {
+			return nil, tooLarge("batch", api.MaxLargeBatchBytes)
 		}
 	}
 	return c.send(ctx, api.Batch{ID: c.ids.of(commands), Commands: commands})
@@ -67,7 +67,7 @@ func (c *Client) send(ctx context.Context, b api.Batch) ([]api.Result, error) {
 // wantResults returns an operation that expects n results, and a pointer to them.
 func wantResults(n int) (*operation, *[]api.Result) {
 	var answer api.BatchAnswer
-	return &operation{want: wantBody, maxAnswer: api.MaxAnswerJSON, decode: func(body []byte) error {
+	return &operation{want: wantBody, maxAnswer: api.MaxLargeAnswerJSON, decode: func(body []byte) error {
 		answer = api.BatchAnswer{}
 		if err := json.Unmarshal(body, &answer); err != nil {
 			return err
@@ -154,7 +154,7 @@ func (c *Client) GetAndSet(ctx context.Context, key string, value []byte) (befor
 // [Tx.MGet] and a [Client.Batch] of reads are.
 func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error) {
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("mget: %w", api.Errorf(api.CodeBadRequest, "keys: there are 0, use 1 to %d", api.MaxBatchCommands))
+		return nil, fmt.Errorf("mget: %w", api.Errorf(api.CodeBadRequest, "keys: there are 0, use 1 to %d", api.MaxLargeBatchCommands))
 	}
 	request := api.Keys{Keys: make([][]byte, len(keys))}
 	for i, key := range keys {

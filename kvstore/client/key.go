@@ -21,10 +21,10 @@ func CheckKey(key string) error {
 }
 
 // CheckValue returns [api.ErrTooLarge] for a value that is longer than
-// [api.MaxValueBytes].
+// [api.MaxLargeValueBytes].
 func CheckValue(value []byte) error {
-	if len(value) > api.MaxValueBytes {
-		return tooLarge("value", api.MaxValueBytes)
+	if len(value) > api.MaxLargeValueBytes {
+		return tooLarge("value", api.MaxLargeValueBytes)
 	}
 	return nil
 }

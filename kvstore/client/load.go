@@ -30,7 +30,7 @@ func (c *Client) Digests(ctx context.Context, queries ...api.DigestQuery) ([]api
 		return nil, err
 	}
 	var answer api.DigestAnswer
-	op := &operation{want: wantBody, maxAnswer: api.MaxAnswerJSON, decode: func(body []byte) error {
+	op := &operation{want: wantBody, maxAnswer: api.MaxLargeAnswerJSON, decode: func(body []byte) error {
 		answer = api.DigestAnswer{}
 		if err := json.Unmarshal(body, &answer); err != nil {
 			return err

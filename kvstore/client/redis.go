@@ -84,10 +84,10 @@ func checkCommandSize(commands [][]string) error {
 		}
 	}
 	switch {
-	case size > api.MaxCommandBytes:
-		return tooLarge("request", api.MaxCommandBytes)
-	case items > api.MaxCommandItems:
-		return api.Errorf(api.CodeTooLarge, "there are more than %d commands and arguments: split the request", api.MaxCommandItems)
+	case size > api.MaxLargeCommandBytes:
+		return tooLarge("request", api.MaxLargeCommandBytes)
+	case items > api.MaxLargeCommandItems:
+		return api.Errorf(api.CodeTooLarge, "there are more than %d commands and arguments: split the request", api.MaxLargeCommandItems)
 	default:
 		return nil
 	}
@@ -107,7 +107,7 @@ func wantReplies(n int) (*operation, *[]api.Reply) {
 		replies = answer.Replies
 		return nil
 	}
-	return &operation{want: wantBody, maxAnswer: api.MaxReplyJSON, decode: decode}, &replies
+	return &operation{want: wantBody, maxAnswer: api.MaxLargeReplyJSON, decode: decode}, &replies
 }
 
 func isScript(args []string) bool {

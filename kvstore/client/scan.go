@@ -135,7 +135,7 @@ func (o ScanOptions) query(prefix string) (url.Values, error) {
 
 // maxPageBytes limits the JSON of a page. The last item may exceed the limit of a
 // page, and each item has some overhead.
-const maxPageBytes = 2*(api.MaxScanBytes+api.MaxValueBytes+api.MaxKeyBytes) + api.MaxScanItems*256 + api.MaxCursorBytes
+const maxPageBytes = 2*(api.MaxScanBytes+api.MaxLargeValueBytes+api.MaxKeyBytes) + api.MaxScanItems*256 + api.MaxCursorBytes
 
 func (c *Client) scanPage(ctx context.Context, query url.Values, pieces bool) (page api.ScanAnswer, err error) {
 	op := &operation{want: wantBody, maxAnswer: maxPageBytes, decode: func(body []byte) error {

@@ -22,8 +22,8 @@ import (
 // Increment that is not possible. After any other error the attempt cannot commit, even if the
 // function ignores that error.
 //
-// A transaction can use [api.MaxBatchCommands] keys and locks. Its keys and the values that it writes
-// can have [api.MaxBatchBytes] together. The method that passes a limit returns [api.ErrTooLarge].
+// A transaction can use [api.MaxLargeBatchCommands] keys and locks. Its keys and the values that it writes
+// can have [api.MaxLargeBatchBytes] together. The method that passes a limit returns [api.ErrTooLarge].
 type Tx struct {
 	client *Client
 	ctx    context.Context
@@ -65,10 +65,10 @@ var (
 	errTxEnded       = api.Errorf(api.CodeBadRequest, "the transaction has ended: use a Tx only until its function returns")
 	errReadOnly      = api.Errorf(api.CodeBadRequest, "a View cannot write: use Update")
 	errLockElsewhere = api.Errorf(api.CodeBadRequest, "locks are in database 0, and a transaction has one database: use database 0")
-	errTxKeys        = api.Errorf(api.CodeTooLarge, "the transaction has more than %d keys and locks: divide it", api.MaxBatchCommands).
-				With("limit", strconv.Itoa(api.MaxBatchCommands))
-	errTxBytes = api.Errorf(api.CodeTooLarge, "the keys and new values of the transaction have more than %d bytes: divide it", api.MaxBatchBytes).
-			With("limit", strconv.Itoa(api.MaxBatchBytes))
+	errTxKeys        = api.Errorf(api.CodeTooLarge, "the transaction has more than %d keys and locks: divide it", api.MaxLargeBatchCommands).
+				With("limit", strconv.Itoa(api.MaxLargeBatchCommands))
+	errTxBytes = api.Errorf(api.CodeTooLarge, "the keys and new values of the transaction have more than %d bytes: divide it", api.MaxLargeBatchBytes).
+			With("limit", strconv.Itoa(api.MaxLargeBatchBytes))
 )
 
 // Get returns the value of key, or [api.ErrNotFound]. A value that this transaction has written has
@@ -197,9 +197,9 @@ func (tx *Tx) fail(err error) error {
 func (tx *Tx) grow(size int) error {
 	tx.size += size
 	switch {
-	case len(tx.used)+len(tx.locks) > api.MaxBatchCommands:
+	case len(tx.used)+len(tx.locks) > api.MaxLargeBatchCommands:
 		return tx.fail(errTxKeys)
-	case tx.size > api.MaxBatchBytes:
+	case tx.size > api.MaxLargeBatchBytes:
 		return tx.fail(errTxBytes)
 	default:
 		return tx.err

@@ -47,7 +47,7 @@ func (c *Client) Update(ctx context.Context, fn func(tx *Tx) error) error {
 // the last call of fn has seen its keys as they were at one moment during View.
 //
 // View makes no writer wait. A repetition reads the keys of the last attempt with one request, so
-// it cannot conflict unless fn reads other keys, or their values exceed [api.MaxAnswerBytes].
+// it cannot conflict unless fn reads other keys, or their values exceed [api.MaxLargeAnswerBytes].
 func (c *Client) View(ctx context.Context, fn func(tx *Tx) error) error {
 	return c.transact(ctx, fn, false)
 }

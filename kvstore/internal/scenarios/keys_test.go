@@ -82,7 +82,7 @@ func checkVersions(t *testing.T, w *world) {
 func checkSizesOfValues(t *testing.T, w *world) {
 	ctx := t.Context()
 	cl := w.Client("node-3")
-	for _, size := range []int{0, 1, 64 << 10, api.MaxValueBytes} {
+	for _, size := range []int{0, 1, 64 << 10, api.MaxLargeValueBytes} {
 		value := bytes.Repeat([]byte{0xa5}, size)
 		_, err := cl.Set(ctx, "sized", value)
 		must(t, "set", err)
@@ -115,7 +115,7 @@ func checkBadInput(t *testing.T, w *world) {
 		wantErrorCode(t, w.exchange("node-1", method, "/v1/kv/", nil), 400, "bad_request")
 		wantErrorCode(t, w.exchange("node-1", method, longKey, nil), 413, "too_large")
 	}
-	big := bytes.Repeat([]byte("x"), api.MaxValueBytes+1)
+	big := bytes.Repeat([]byte("x"), api.MaxLargeValueBytes+1)
 	wantErrorCode(t, w.exchange("node-1", "PUT", "/v1/kv/big", bytes.NewReader(big)), 413, "too_large")
 	chunked := io.MultiReader(bytes.NewReader(big)) // hides the length, so the body is sent in chunks
 	wantErrorCode(t, w.exchange("node-1", "PUT", "/v1/kv/big", chunked), 413, "too_large")

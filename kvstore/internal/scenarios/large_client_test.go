@@ -194,7 +194,7 @@ func TestScansWatchesAndElementsCarryTheLargestValue(t *testing.T) {
 		ctx := t.Context()
 		w.settle()
 		remote := w.Client(w.otherThan(w.WaitPrimary("{a}")))
-		value := bytes.Repeat([]byte(`"`), api.MaxValueBytes) // JSON doubles it
+		value := bytes.Repeat([]byte(`"`), api.MaxLargeValueBytes) // JSON doubles it
 		var cursor string
 		for event, err := range remote.Watch(ctx, "{a}", "") {
 			must(t, "watch", err)
@@ -239,7 +239,7 @@ func TestScansWatchesAndElementsCarryTheLargestValue(t *testing.T) {
 			must(t, "elements", err)
 			sizes = append(sizes, len(element.Value))
 		}
-		if !slices.Equal(sizes, []int{5, api.MaxValueBytes, 4}) {
+		if !slices.Equal(sizes, []int{5, api.MaxLargeValueBytes, 4}) {
 			t.Errorf("the elements have %d bytes", sizes)
 		}
 	})

@@ -137,15 +137,15 @@ func redisCommands(t *testing.T, cl *redis.ClusterClient) {
 func TestBitOperationsOnTheLargestValues(t *testing.T) {
 	short.Skip(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
-		const lastBit = 8*api.MaxValueBytes - 1
+		const lastBit = 8*api.MaxLargeValueBytes - 1
 		ctx := t.Context()
 		r := w.Redis("node-1")
 		other := w.keyBeside("a")
 		must(t, "SETBIT", r.SetBit(ctx, "a", lastBit, 1).Err())
 		must(t, "SETBIT", r.SetBit(ctx, other, 7, 1).Err())
-		wantResult(t, "BITOP", int64(api.MaxValueBytes))(r.BitOpXor(ctx, other, "a", other).Result())
+		wantResult(t, "BITOP", int64(api.MaxLargeValueBytes))(r.BitOpXor(ctx, other, "a", other).Result())
 		wantResult(t, "BITCOUNT", int64(2))(r.BitCount(ctx, other, nil).Result())
 		wantResult(t, "BITPOS", int64(lastBit))(r.BitPos(ctx, other, 1, 1).Result())
-		wantResult(t, "MEMORY USAGE", int64(1+api.MaxValueBytes))(r.MemoryUsage(ctx, "a").Result())
+		wantResult(t, "MEMORY USAGE", int64(1+api.MaxLargeValueBytes))(r.MemoryUsage(ctx, "a").Result())
 	})
 }

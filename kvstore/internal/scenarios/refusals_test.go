@@ -19,7 +19,7 @@ import (
 )
 
 // beyondValues is an offset at which SETRANGE passes the limit for values.
-const beyondValues = api.MaxValueBytes
+const beyondValues = api.MaxLargeValueBytes
 
 // refuseRepeatedly has a node refuse a command often enough for a warning.
 func (w *world) refuseRepeatedly(id string, command ...any) {
@@ -127,7 +127,7 @@ func TestOnlyUsersThatMayReadAKeySeeItsRefusals(t *testing.T) {
 func TestAnOperatorLearnsOfRefusalsThatNeverReachTheRouter(t *testing.T) {
 	short.Skip(t)
 	run(t, partitions(3), func(t *testing.T, w *world) {
-		tooLong := strings.Repeat("v", api.MaxValueBytes+1<<20)
+		tooLong := strings.Repeat("v", api.MaxLargeValueBytes+1<<20)
 		w.refuseRepeatedly("node-1", "PUBLISH", strings.Repeat("c", api.MaxKeyBytes+1), "message")
 		w.refuseRepeatedly("node-1", "RPUSH", "jobs", tooLong)
 		for range 3 {

@@ -136,7 +136,7 @@ func inBatches(records Records, partitions int, send func(batch) error) error {
 type writer struct {
 	*Cluster
 	WriteOptions
-	// reading admits one read at a time. Its answer may have api.MaxAnswerBytes, however small
+	// reading admits one read at a time. Its answer may have api.MaxLargeAnswerBytes, however small
 	// the records are. It is no mutex, because its holder waits for the network.
 	reading chan struct{}
 	mu      sync.Mutex

@@ -25,12 +25,12 @@ func (k *kvctl) batchCommand() *cobra.Command {
 		Example: `  echo '{"commands":[{"op":"increment","key":"ann","delta":-5},{"op":"increment","key":"bob","delta":5}]}' | kvctl batch`,
 		Args:    session.Named(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			input, err := k.readInput(cmd.Context(), api.MaxBatchJSON)
+			input, err := k.readInput(cmd.Context(), api.MaxLargeBatchJSON)
 			if err != nil {
 				return fmt.Errorf("read the batch from standard input: %w", err)
 			}
 			input = []byte(setting.Text(input))
-			if err := body.CheckLists(input, api.MaxBatchCommands); err != nil {
+			if err := body.CheckLists(input, api.MaxLargeBatchCommands); err != nil {
 				return session.Usage(err)
 			}
 			var b api.Batch

@@ -37,7 +37,7 @@ func (k *kvctl) runCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lastFromInput {
-				last, err := k.readInput(cmd.Context(), api.MaxCommandBytes)
+				last, err := k.readInput(cmd.Context(), api.MaxLargeCommandBytes)
 				if err != nil {
 					return fmt.Errorf("read the last argument from standard input: %w", err)
 				}

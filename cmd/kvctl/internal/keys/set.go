@@ -82,7 +82,7 @@ func (k *kvctl) keyAndValue(ctx context.Context, args []string) (value []byte, e
 	}
 	value = []byte(args[1])
 	if args[1] == "-" {
-		if value, err = k.readInput(ctx, api.MaxValueBytes); err != nil {
+		if value, err = k.readInput(ctx, api.MaxLargeValueBytes); err != nil {
 			return nil, fmt.Errorf("read VALUE from standard input: %w", err)
 		}
 	}

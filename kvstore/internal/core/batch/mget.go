@@ -10,15 +10,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// MGet returns the states of 1 to [api.MaxBatchCommands] keys, in the order of
+// MGet returns the states of 1 to [api.MaxLargeBatchCommands] keys, in the order of
 // the keys. They may be in different partitions. Each read is linearizable, and
 // the keys of one partition are read at the same instant.
 //
 // Beyond the small limits of a batch, it reads all keys with one large request. So it waits for one
 // turn, and not for one in each partition.
 func (r *Runner) MGet(ctx context.Context, client route.Client, keys [][]byte) ([]api.Result, error) {
-	if len(keys) == 0 || len(keys) > api.MaxBatchCommands {
-		return nil, api.Errorf(api.CodeBadRequest, "keys: there are %d, use 1 to %d", len(keys), api.MaxBatchCommands)
+	if len(keys) == 0 || len(keys) > api.MaxLargeBatchCommands {
+		return nil, api.Errorf(api.CodeBadRequest, "keys: there are %d, use 1 to %d", len(keys), api.MaxLargeBatchCommands)
 	}
 	if len(keys) <= limits.Small.Batch.Commands {
 		results, err := r.mgetInParts(ctx, client, keys)

@@ -155,8 +155,8 @@ func (r *Request) checkSize() error {
 		limit = r.limits.Batch.Bytes
 	}
 	switch {
-	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxBatchCommands):
-		return refuse("commands: there are %d, use 1 to %d", len(r.Commands), api.MaxBatchCommands)
+	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxLargeBatchCommands):
+		return refuse("commands: there are %d, use 1 to %d", len(r.Commands), api.MaxLargeBatchCommands)
 	case r.Operations && len(r.Commands) > r.limits.Batch.Commands:
 		return api.Errorf(api.CodeTooLarge, "commands: there are %d, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
 	case size > limit:

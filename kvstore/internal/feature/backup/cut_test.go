@@ -126,7 +126,7 @@ func TestBadRangesAreRefused(t *testing.T) {
 }
 
 func TestAnAnswerTakesOnlyOneOfSeveralLargestValues(t *testing.T) {
-	value := make([]byte, api.MaxValueBytes)
+	value := make([]byte, api.MaxLargeValueBytes)
 	var readings []reading
 	for partition, size := range []int{1, len(value), len(value), 1} {
 		readings = append(readings, reading{Logs: []api.LogChanges{{Partition: partition, Changes: []api.Change{{Value: value[:size]}}}}})

@@ -79,7 +79,7 @@ func (s *Service) digests(w http.ResponseWriter, r *http.Request) (answer api.Di
 }
 
 func readJSON(w http.ResponseWriter, r *http.Request, body any) error {
-	text, err := rest.ReadBody(w, r, api.MaxLoadJSON)
+	text, err := rest.ReadBody(w, r, api.MaxLargeLoadJSON)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 // of its keys. And a page with a large value is like one: its client must agree, and it needs a turn.
 
 // maxPageBytes limits a page or a run between nodes. JSON can double the size of the largest value.
-const maxPageBytes = 2*api.MaxValueBytes + 4*api.MaxScanBytes
+const maxPageBytes = 2*api.MaxLargeValueBytes + 4*api.MaxScanBytes
 
 var (
 	// errNeedsTurn drops a page, so that its request waits for a turn without the value in memory.

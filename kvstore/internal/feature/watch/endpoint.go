@@ -19,7 +19,7 @@ const (
 	answerTimeout = time.Second
 	// maxAnswerBytes limits the size of an answer. The last entry may exceed
 	// maxChangesBytes by the largest value, and JSON can double its size.
-	maxAnswerBytes = 3 * api.MaxValueBytes
+	maxAnswerBytes = 3 * api.MaxLargeValueBytes
 	// maxPrefixes limits the prefixes of a question, and maxPrefixBytes each of them. A node that
 	// watches more asks for shorter ones, and drops the changes that it does not need.
 	maxPrefixes    = 1 << 14

@@ -62,7 +62,7 @@ func completeBatch(r *http.Request, b *api.Batch) (err error) {
 // readJSON decodes a body that is one JSON value. If that fails, the error shows the
 // example. The types of package api refuse unknown fields themselves.
 func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, example string) error {
-	b, err := rest.ReadBody(w, r, api.MaxBatchJSON)
+	b, err := rest.ReadBody(w, r, api.MaxLargeBatchJSON)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func admitLists(r *http.Request, text []byte) error {
 	if body.CheckLists(text, limits.Small.Batch.Commands) == nil {
 		return nil
 	}
-	if err := body.CheckLists(text, api.MaxBatchCommands); err != nil {
+	if err := body.CheckLists(text, api.MaxLargeBatchCommands); err != nil {
 		return api.Errorf(api.CodeBadRequest, "%v", err)
 	}
 	return rest.TicketOf(r.Context()).AwaitTurn()

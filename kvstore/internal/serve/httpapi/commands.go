@@ -76,7 +76,7 @@ func (s commandServer) execute(ctx context.Context, client route.Client, request
 // readCommands returns the request in the body, under an ID that only its user can repeat.
 func readCommands(w http.ResponseWriter, r *http.Request) (message.Request, error) {
 	var c api.Commands
-	text, err := rest.ReadBody(w, r, api.MaxCommandJSON)
+	text, err := rest.ReadBody(w, r, api.MaxLargeCommandJSON)
 	if err != nil {
 		return message.Request{}, err
 	}
@@ -100,7 +100,7 @@ func readCommands(w http.ResponseWriter, r *http.Request) (message.Request, erro
 
 // admitItems is like [admitLists], for the JSON of Redis commands.
 func admitItems(r *http.Request, text []byte) error {
-	if err := body.CheckLists(text, api.MaxCommandItems); err != nil {
+	if err := body.CheckLists(text, api.MaxLargeCommandItems); err != nil {
 		return api.Errorf(api.CodeTooLarge, "%v", err)
 	}
 	if len(text) < limits.Small.Items || body.CountElements(text) <= limits.Small.Items {

@@ -287,7 +287,7 @@ func (e *endless) Read(p []byte) (int, error) {
 }
 
 func TestLargestValue(t *testing.T) {
-	value := make([]byte, api.MaxValueBytes)
+	value := make([]byte, api.MaxLargeValueBytes)
 	for name, body := range map[string]io.Reader{
 		"with length": bytes.NewReader(value),
 		"chunked":     io.MultiReader(bytes.NewReader(value)),
@@ -306,13 +306,13 @@ func TestLargestValue(t *testing.T) {
 
 func TestValueTooLarge(t *testing.T) {
 	for name, body := range map[string]io.Reader{
-		"with length": bytes.NewReader(make([]byte, api.MaxValueBytes+1)),
-		"chunked":     io.LimitReader(&endless{}, api.MaxValueBytes+1),
+		"with length": bytes.NewReader(make([]byte, api.MaxLargeValueBytes+1)),
+		"chunked":     io.LimitReader(&endless{}, api.MaxLargeValueBytes+1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, store := start(t, nil)
 			got := wantError(t, do(t, http.MethodPut, base+api.PathKV+"key", body), http.StatusRequestEntityTooLarge, api.CodeTooLarge)
-			if got.Details["limit"] != strconv.Itoa(api.MaxValueBytes) {
+			if got.Details["limit"] != strconv.Itoa(api.MaxLargeValueBytes) {
 				t.Errorf("the details are %v", got.Details)
 			}
 			wantNotAsked(t, store)
@@ -416,7 +416,7 @@ func TestBatch(t *testing.T) {
 		"no JSON":        {"x", http.StatusBadRequest},
 		"unknown field":  {`{"command":[]}`, http.StatusBadRequest},
 		"two values":     {`{"commands":[]} {}`, http.StatusBadRequest},
-		"too many":       {`{"commands":[` + strings.Repeat("{},", api.MaxBatchCommands) + `{}]}`, http.StatusBadRequest},
+		"too many":       {`{"commands":[` + strings.Repeat("{},", api.MaxLargeBatchCommands) + `{}]}`, http.StatusBadRequest},
 		"key not base64": {`{"commands":[{"op":"get","key_base64":"%"}]}`, http.StatusBadRequest},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -425,7 +425,7 @@ func TestBatch(t *testing.T) {
 			}
 		})
 	}
-	tooLarge := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", api.PathBatch, api.MaxBatchJSON+1)
+	tooLarge := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", api.PathBatch, api.MaxLargeBatchJSON+1)
 	_ = wantError(t, exchange(t, base, tooLarge), http.StatusRequestEntityTooLarge, api.CodeTooLarge)
 	got = do(t, http.MethodPost, base+api.PathBatch+"?ttl=10s", strings.NewReader(`{"commands":[{"op":"get","key":"a"}]}`))
 	_ = wantError(t, got, http.StatusBadRequest, api.CodeBadRequest)
@@ -440,7 +440,7 @@ func TestLargestValueInABatch(t *testing.T) {
 	short.Heavy(t)
 	base, store := start(t, nil)
 	for _, c := range []string{`"`, "<", "\x00", "\xff", "\u2028"} {
-		value := []byte(strings.Repeat(c, api.MaxValueBytes/len(c)))
+		value := []byte(strings.Repeat(c, api.MaxLargeValueBytes/len(c)))
 		body, err := api.Marshal(api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("key"), Value: value}}})
 		if err != nil {
 			t.Fatal(err)

@@ -49,13 +49,13 @@ func ReadBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 // ReadValue is like [ReadBody], for a body that is a value.
 func ReadValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	t := TicketOf(r.Context())
-	allowed := int64(api.MaxValueBytes)
+	allowed := int64(api.MaxLargeValueBytes)
 	if t != nil {
 		allowed = min(allowed, int64(t.room.limits.Batch.Bytes))
 	}
 	value, err := read(w, r, t, allowed)
 	if errors.Is(err, errLongBody) {
-		return nil, withLimit(api.Errorf(api.CodeTooLarge, "value: more than %d bytes", allowed), allowed, api.MaxValueBytes)
+		return nil, withLimit(api.Errorf(api.CodeTooLarge, "value: more than %d bytes", allowed), allowed, api.MaxLargeValueBytes)
 	}
 	return value, CutShort("value", err)
 }

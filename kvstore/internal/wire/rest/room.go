@@ -83,7 +83,7 @@ func (room *Room) withTicket(handle http.HandlerFunc) http.HandlerFunc {
 // maxJSON returns the size of the largest body in JSON. It is lower on a node with little memory, in
 // the same proportion as the data of a request.
 func (room *Room) maxJSON() int64 {
-	return api.MaxCommandJSON * int64(room.limits.Arguments) / api.MaxCommandBytes
+	return api.MaxLargeCommandJSON * int64(room.limits.Arguments) / api.MaxLargeCommandBytes
 }
 
 // waitContext returns the context for a wait. It ends well before the request, because a write that

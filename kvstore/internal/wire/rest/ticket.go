@@ -160,11 +160,11 @@ func (t *Ticket) refusesUnread() bool { return t.unread && t.status >= http.Stat
 // drain sends the refusal of a request, and then discards the rest of its body. Many clients read the
 // answer only after they have sent the body, and would otherwise see a broken connection.
 func (t *Ticket) drain() {
-	if !t.refusesUnread() || t.request.ContentLength > api.MaxCommandJSON {
+	if !t.refusesUnread() || t.request.ContentLength > api.MaxLargeCommandJSON {
 		return
 	}
 	if http.NewResponseController(t.writer).Flush() == nil {
-		_, _ = io.CopyN(io.Discard, inTime(t.request.Body), api.MaxCommandJSON) // the connection is closed anyway
+		_, _ = io.CopyN(io.Discard, inTime(t.request.Body), api.MaxLargeCommandJSON) // the connection is closed anyway
 	}
 }
 

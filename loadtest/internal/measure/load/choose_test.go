@@ -153,7 +153,7 @@ func TestValidate(t *testing.T) {
 		"clients":        func(c *Config) { c.Clients = 0 },
 		"keys":           func(c *Config) { c.Keys = 0 },
 		"value size":     func(c *Config) { c.ValueSize = Fixed(MinValueSize - 1) },
-		"value size is":  func(c *Config) { c.ValueSize = Fixed(api.MaxValueBytes + 1) },
+		"value size is":  func(c *Config) { c.ValueSize = Fixed(api.MaxLargeValueBytes + 1) },
 		"rate":           func(c *Config) { c.Rate = math.NaN() },
 		"rate is":        func(c *Config) { c.Rate = -1 },
 		"up to":          func(c *Config) { c.Rate = 1e12 },

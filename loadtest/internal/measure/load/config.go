@@ -89,8 +89,8 @@ func (c Config) Validate() error {
 	reject(c.Clients < 1 || c.Clients > maxClients, "clients is %d: use 1 to %d", c.Clients, maxClients)
 	reject(c.Keys < 1 || c.Keys > maxKeys, "keys is %d: use 1 to %d", c.Keys, maxKeys)
 	for _, s := range c.ValueSize.parts {
-		reject(s.min < MinValueSize || s.max > api.MaxValueBytes || s.max < s.min,
-			"value size is %v: give %d to %d bytes", c.ValueSize, MinValueSize, api.MaxValueBytes)
+		reject(s.min < MinValueSize || s.max > api.MaxLargeValueBytes || s.max < s.min,
+			"value size is %v: give %d to %d bytes", c.ValueSize, MinValueSize, api.MaxLargeValueBytes)
 	}
 	reject(len(c.ValueSize.parts) == 0, "value size is missing")
 	reject(!(c.Rate >= 0 && c.Rate <= maxRate), "rate is %v: use up to %v operations per second, or 0 for a closed loop", c.Rate, maxRate)

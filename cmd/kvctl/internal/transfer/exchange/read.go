@@ -21,14 +21,14 @@ import (
 
 const (
 	// maxRowBytes has room for the largest key and value, even if JSON escapes each byte with six.
-	maxRowBytes = 6*api.MaxValueBytes + 1<<20
+	maxRowBytes = 6*api.MaxLargeValueBytes + 1<<20
 	// maxBadRows is the number of bad rows after which reading stops.
 	maxBadRows = 10
 	// maxIgnoredNames is the number of columns that are named as not imported.
 	maxIgnoredNames = 30
 )
 
-var errLongRow = fmt.Errorf("the row has more than %d MiB, and a value may have %d bytes: shorten it, or add the closing quote that is missing", maxRowBytes>>20, api.MaxValueBytes)
+var errLongRow = fmt.Errorf("the row has more than %d MiB, and a value may have %d bytes: shorten it, or add the closing quote that is missing", maxRowBytes>>20, api.MaxLargeValueBytes)
 
 // Format is the format of a file.
 type Format string

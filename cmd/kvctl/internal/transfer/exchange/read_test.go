@@ -190,8 +190,8 @@ func TestAnEndlessRowIsRefused(t *testing.T) {
 
 func TestARowHasRoomForTheLargestValueButNotForAnyNumberOfElements(t *testing.T) {
 	short.Heavy(t)
-	got, err := read(`{"key":"k","value":"`+strings.Repeat(`\u0001`, api.MaxValueBytes)+`"}`, Options{})
-	if err != nil || len(got.records[0].Value) != api.MaxValueBytes {
+	got, err := read(`{"key":"k","value":"`+strings.Repeat(`\u0001`, api.MaxLargeValueBytes)+`"}`, Options{})
+	if err != nil || len(got.records[0].Value) != api.MaxLargeValueBytes {
 		t.Errorf("the largest value, with six bytes for each: %v", err)
 	}
 	_, err = read(`{"key":"k","type":"list","elements":[`+strings.Repeat("1,", bulk.MaxRowWords)+"1]}", Options{})

@@ -230,8 +230,8 @@ func (s *redisServer) readKeys(ctx context.Context, keys []string) error {
 			collections = append(collections, redisCollection{key: key, kind: known})
 		case kind != "string":
 			s.sink.Skip(s.record(key, nil), "the type is "+bulk.Quote(kind)+", which the cluster does not have")
-		case size > api.MaxValueBytes:
-			s.sink.Skip(s.record(key, nil), fmt.Sprintf("the value has more than %d bytes", api.MaxValueBytes))
+		case size > api.MaxLargeValueBytes:
+			s.sink.Skip(s.record(key, nil), fmt.Sprintf("the value has more than %d bytes", api.MaxLargeValueBytes))
 		default:
 			wanted, total = append(wanted, key), total+size
 		}

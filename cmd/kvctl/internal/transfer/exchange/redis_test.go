@@ -38,7 +38,7 @@ func TestRedisGivesItsKeysAndNamesTheRest(t *testing.T) {
 	c := startRedis(t, 2)
 	for _, command := range [][]any{
 		{"set", "\xff", "\x00\r\n"}, {"set", "empty", ""}, {"set", "session", "1", "ex", 3600}, {"lpush", "queue\x1b", "x"},
-		{"setrange", "huge", api.MaxValueBytes, "x"}, {"set", "", "x"}, {"set", "elsewhere", "x"}, {"move", "elsewhere", 0},
+		{"setrange", "huge", api.MaxLargeValueBytes, "x"}, {"set", "", "x"}, {"set", "elsewhere", "x"}, {"move", "elsewhere", 0},
 	} {
 		if err := c.Do(t.Context(), command...).Err(); err != nil {
 			t.Fatal(err)

@@ -1,0 +1,23 @@
+package api
+
+// A request within these limits works on every node: also on one with little memory, and before the
+// cluster uses protocol 4. A program that divides its work into requests should use them. A single request
+// may be larger: see [MaxLargeValueBytes] and the other constants whose names begin with MaxLarge, which
+// also say what each limit counts.
+const (
+	MaxValueBytes = 1<<20 - 1
+
+	MaxBatchCommands = 1024
+	MaxBatchBytes    = 1<<20 + MaxKeyBytes
+	MaxBatchJSON     = 2*MaxBatchBytes + 256*MaxBatchCommands
+	MaxAnswerBytes   = 4 << 20
+	MaxAnswerJSON    = 2*MaxAnswerBytes + 256*MaxBatchCommands
+
+	MaxCommandItems = 1 << 15
+	MaxCommandBytes = 3 << 20
+	MaxCommandJSON  = 2*MaxCommandBytes + 32*MaxCommandItems
+	MaxReplyBytes   = 16 << 20
+	MaxReplyJSON    = 2*MaxReplyBytes + 32*MaxCommandItems
+
+	MaxLoadJSON = 3 << 20
+)
