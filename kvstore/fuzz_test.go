@@ -122,7 +122,7 @@ func TestRandomRedisCommands(t *testing.T) {
 	table, err := clients[0].Command(t.Context()).Result()
 	must(t, err)
 	// These end the connection, have several answers, or may wait without a limit.
-	unpaired := regexp.MustCompile(`^quit$|subscribe$|^b[lrz]`)
+	unpaired := regexp.MustCompile(`^quit$|subscribe$|^b[lrz]|^wait$`)
 	maps.DeleteFunc(table, func(name string, _ *redis.CommandInfo) bool { return unpaired.MatchString(name) })
 	names := slices.Sorted(maps.Keys(table))
 	for round := range *fuzzRounds {
