@@ -139,7 +139,7 @@ func TestAMoveToAnotherDiskEndsBeforeDeletionsDo(t *testing.T) {
 		must(t, "RPOPLPUSH", r.Do(ctx, "RPOPLPUSH", queue, working).Err())
 		w.fillDisks(freeForDeletions)
 		wantDiskFull(t, "RPOPLPUSH", r.Do(ctx, "RPOPLPUSH", queue, working).Err())
-		must(t, "RPOPLPUSH within a partition", r.RPopLPush(ctx, queue, "{queue}:working").Err())
+		must(t, "RPOPLPUSH within a partition", r.Do(ctx, "RPOPLPUSH", queue, "{queue}:working").Err())
 	})
 }
 
