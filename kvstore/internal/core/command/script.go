@@ -180,7 +180,8 @@ func eval(tx *Tx, a args) (reply, error) {
 	if tx.failure != nil || err != nil {
 		return reply{}, err
 	}
-	if tx.failure = s.checkRoom(); tx.failure != nil {
+	tx.failure = s.checkRoom()
+	if tx.failure != nil {
 		return reply{}, nil //nolint:nilerr // a failure of the Tx ends the whole evaluation
 	}
 	r = s.withMessages(r)

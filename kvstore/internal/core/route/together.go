@@ -114,10 +114,12 @@ func (c *call) setGroup(group *command.Group) {
 
 	if group.Large {
 		c.deadline = c.caller.longDeadline(c.start)
-		if c.err = c.limitLarge(m, group.Members[0]); c.err != nil {
+		c.err = c.limitLarge(m, group.Members[0])
+		if c.err != nil {
 			return
 		}
-		if c.err = c.admitLarge(); c.err != nil {
+		c.err = c.admitLarge()
+		if c.err != nil {
 			return
 		}
 	}
