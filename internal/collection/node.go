@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 )
 
 // Every write logs the nodes on its path, and one log entry must hold those of many. So they are small.
@@ -223,7 +225,7 @@ func decodePage(data []byte) *node {
 
 func appendBytes(dst, b []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(b)))
-	return append(dst, b...)
+	return longcopy.Append(dst, b)
 }
 
 func encodedLen(b []byte) int { return (bits.Len(uint(len(b))|1)+6)/7 + len(b) }

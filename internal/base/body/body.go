@@ -61,8 +61,12 @@ const firstPart = 64 << 10
 // Read reads exactly size bytes. It allocates memory as the data arrive, so
 // that a wrong size costs little. It returns [io.ErrUnexpectedEOF] if r ends
 // early.
-func Read(r io.Reader, size int) ([]byte, error) {
-	b := make([]byte, min(size, firstPart))
+func Read(r io.Reader, size int) ([]byte, error) { return ReadTrusting(r, size, 0) }
+
+// ReadTrusting is like [Read], but allocates up to trusted bytes before any data
+// arrive. That spares the copies for a sender which has sent as much before.
+func ReadTrusting(r io.Reader, size, trusted int) ([]byte, error) {
+	b := make([]byte, min(size, max(trusted, firstPart)))
 	for read := 0; ; {
 		n, err := io.ReadFull(r, b[read:])
 		read += n

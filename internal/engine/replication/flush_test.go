@@ -38,7 +38,7 @@ func next(t *testing.T, conn net.Conn) (envelopes []Envelope) {
 	if err := conn.SetReadDeadline(time.Now().Add(testTimeout)); err != nil {
 		t.Fatal(err)
 	}
-	body, err := readFrame(conn)
+	body, err := readFrame(conn, 0)
 	if err != nil {
 		t.Fatalf("no frame arrives: %v", err)
 	}

@@ -80,8 +80,9 @@ func appendMessage(buf []byte, part uint32, m *partition.Message) []byte {
 }
 
 // readFrame reads one frame and returns its body, which the caller owns. It returns
-// io.EOF only if the stream ends between two frames.
-func readFrame(r io.Reader) ([]byte, error) {
+// io.EOF only if the stream ends between two frames. longest is the length of the longest
+// earlier body of the stream. Memory for twice as much is allocated before the data arrive.
+func readFrame(r io.Reader, longest int) ([]byte, error) {
 	var header [headerBytes]byte
 	if _, err := io.ReadFull(r, header[:]); err != nil {
 		return nil, err
@@ -90,7 +91,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	if size == 0 || size > maxFrameBytes {
 		return nil, Reject(BadLength, "body of %d bytes, at most %d are allowed", size, maxFrameBytes)
 	}
-	frame, err := body.Read(r, int(size))
+	frame, err := body.ReadTrusting(r, int(size), 2*longest)
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func frameOf(envelopes ...Envelope) []byte {
 
 // decode reads one frame from alpha, as beta does.
 func decode(frame []byte) (envelopes []Envelope, err error) {
-	body, err := readFrame(bytes.NewReader(frame))
+	body, err := readFrame(bytes.NewReader(frame), 0)
 	if err != nil {
 		return nil, err
 	}
@@ -243,11 +243,11 @@ func TestClaimsCostNoMemory(t *testing.T) {
 
 func TestCutFramesAreNotFrames(t *testing.T) {
 	frame := frameOf(appendOf(1, "data"), appendOf(2))
-	if _, err := readFrame(bytes.NewReader(nil)); !errors.Is(err, io.EOF) {
+	if _, err := readFrame(bytes.NewReader(nil), 0); !errors.Is(err, io.EOF) {
 		t.Errorf("at the end of the stream: %v, want EOF", err)
 	}
 	for n := 1; n < len(frame); n++ {
-		if _, err := readFrame(bytes.NewReader(frame[:n])); !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, err := readFrame(bytes.NewReader(frame[:n]), 0); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("cut after %d bytes: %v, want an unexpected EOF", n, err)
 		}
 	}

@@ -100,11 +100,13 @@ func (r *Receiver) disconnect(from Peer, conn net.Conn) {
 func (r *Receiver) receive(conn net.Conn, buf *bufio.Reader, from Peer) error {
 	in := bufio.NewReaderSize(io.MultiReader(io.LimitReader(buf, int64(buf.Buffered())), conn), 64<<10)
 	var parts joiner
+	longest := 0
 	for {
-		body, err := readFrame(in)
+		body, err := readFrame(in, longest)
 		if err != nil {
 			return err
 		}
+		longest = max(longest, len(body))
 		if err := r.deliver(messages(body, from, r.self, &parts)); err != nil {
 			return err
 		}

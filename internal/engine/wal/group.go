@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math"
+	"sync"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
@@ -51,7 +52,13 @@ type group struct {
 
 // reserve makes room for n bytes.
 func (g *group) reserve(n int64) {
-	if n = durable.AlignTo(n, durable.LargeSector); int64(cap(g.buf)) < n {
+	n = durable.AlignTo(n, durable.LargeSector)
+	if n > keptBufferBytes {
+		if spare, ok := largeBuffers.Get().(*[]byte); ok {
+			g.buf = *spare
+		}
+	}
+	if int64(cap(g.buf)) < n {
 		g.buf = durable.Buffer(max(n, 64<<10))
 	}
 }
@@ -59,9 +66,14 @@ func (g *group) reserve(n int64) {
 // keptBufferBytes is the largest buffer that is kept for the next group.
 const keptBufferBytes = 8 << 20
 
-// dropLargeBuffer frees the memory of a group that had a large entry.
+// largeBuffers has larger buffers until the garbage collector frees them. Large entries often follow
+// each other, and all writes of the node wait while the system maps new memory for one.
+var largeBuffers sync.Pool
+
+// dropLargeBuffer gives up the memory of a group that had a large entry.
 func (g *group) dropLargeBuffer() {
 	if cap(g.buf) > keptBufferBytes {
+		largeBuffers.Put(new(g.buf))
 		g.buf = nil
 	}
 }

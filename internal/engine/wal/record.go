@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -85,7 +86,7 @@ func appendRecord(dst []byte, seed uint32, r Record, prevEpoch uint64) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, prevEpoch)
 	dst = binary.LittleEndian.AppendUint64(dst, r.Commit)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(r.Data)))
-	dst = append(dst, r.Data...)
+	dst = longcopy.Append(dst, r.Data)
 	binary.LittleEndian.PutUint32(dst[start:], crc32.Update(seed, castagnoli, dst[start+4:]))
 	return dst
 }

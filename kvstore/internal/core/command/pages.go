@@ -92,7 +92,7 @@ func (tx *Tx) writePage(write effect.Effect) {
 		tx.pages.effects = map[string]int{}
 	}
 	tx.pages.effects[string(write.Key)] = len(tx.effects)
-	tx.effects = append(tx.effects, write)
+	tx.effects = effect.Add(tx.effects, write)
 
 	// A marker is the small key which says that the pages of a collection exist. It is written with an
 	// empty value when the collection gets its first pages. A later command of the same request may

@@ -353,7 +353,7 @@ func (tx *Tx) write(e *entry, change effect.Effect) {
 	e.Item = ItemOf(change, partition.Position{})
 	e.known = true
 	e.private = false
-	tx.effects = append(tx.effects, change)
+	tx.effects = effect.Add(tx.effects, change)
 	tx.changes = true
 	tx.written += cost(change)
 }

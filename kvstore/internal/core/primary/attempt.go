@@ -207,6 +207,8 @@ func (a *Attempt) append(table *txn.Table) error {
 		if err != nil {
 			return err
 		}
+	} else {
+		a.Step.EncodePiece()
 	}
 
 	a.Log.Lock()

@@ -61,9 +61,18 @@ func (t *Table) addPiece(s *Step, x *execute.Execution) {
 		return
 	}
 	s.slots = []uint32{uint32(slot)}
-	entry := effect.Entry{Effects: s.effects}
-	value := effect.Append(make([]byte, 0, effect.Size(entry)), entry)
-	x.SetEffects([]effect.Effect{{Kind: effect.Set, Key: pieceKey(slot, s.pieceIndex), Value: value}})
+	s.EncodePiece()
+	x.SetEffects([]effect.Effect{{Kind: effect.Set, Key: pieceKey(slot, s.pieceIndex), Value: s.encodedEffects}})
+	s.encodedEffects = nil // the coordinator keeps its steps until all pieces are staged
+}
+
+// EncodePiece encodes the piece of a [Stage], unless that is done. It does nothing for other steps. A piece
+// can have a value of 16 MiB, so the primary calls this before it locks the log for [Table.Effects].
+func (s *Step) EncodePiece() {
+	if s.Kind == Stage && s.encodedEffects == nil {
+		entry := effect.Entry{Effects: s.effects}
+		s.encodedEffects = effect.Append(make([]byte, 0, effect.Size(entry)), entry)
+	}
 }
 
 // appliesPieces reports whether a [Finish] applies staged writes of the intent, and does not drop them.

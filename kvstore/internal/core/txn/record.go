@@ -149,7 +149,7 @@ func sortWrites(all []effect.Effect, remote map[string]*command.Remote) (local [
 			writeSets = append(writeSets, writeSet{partition: key.Partition, intent: key.Version})
 		}
 		e.Version = e.VersionIn(key.Version)
-		writeSets[i].effects = append(writeSets[i].effects, e)
+		writeSets[i].effects = effect.Add(writeSets[i].effects, e)
 	}
 	return local, writeSets
 }

@@ -142,6 +142,8 @@ type Step struct {
 	position partition.Position
 	// effects are the writes that a [Finish] applies, or that a [Stage] stores.
 	effects []effect.Effect
+	// encodedEffects is their encoding, or nil if that is not known yet.
+	encodedEffects []byte
 	// pieceIndex is the number of the piece that a [Stage] stores, from 0. pieceBytes is about how much
 	// the step adds to a log, if it stores or applies a piece.
 	pieceIndex, pieceBytes int

@@ -75,7 +75,8 @@ func ParseStep(r message.Request) (*Step, error) {
 	at := readPosition(&d)
 	budget := int(min(d.Unsigned(), uint64(limits.Large.Loaded)))
 	owner := d.Bytes()
-	entry, err := effect.Decode(d.Bytes())
+	encodedEffects := d.Bytes()
+	entry, err := effect.Decode(encodedEffects)
 	states := make([]command.State, d.Count())
 	for i := range states {
 		states[i].Depth = command.Depth(d.Byte())
@@ -105,6 +106,7 @@ func ParseStep(r message.Request) (*Step, error) {
 	s.position = at
 	s.owner = string(owner)
 	s.effects = entry.Effects
+	s.encodedEffects = encodedEffects
 	return s, nil
 }
 

@@ -22,6 +22,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
@@ -73,8 +74,10 @@ type reader struct {
 	*bufio.Reader
 	// limit is the size of the largest message.
 	limit int
-	// large has the parts of a large message that have arrived so far.
-	large []byte
+	// parts are those of a large message that have arrived so far, and partBytes is their size. They
+	// are joined at the end, because a growing buffer would copy them several times.
+	parts     [][]byte
+	partBytes int
 }
 
 // next reads a frame. The kind is [incomplete] if that does not end a message. The caller owns the body.
@@ -86,26 +89,47 @@ func (r *reader) next() (k kind, id uint64, body []byte, err error) {
 	k = kind(header[0])
 	id = le.Uint64(header[1:])
 	size := int(le.Uint32(header[9:]))
+	total := size
 	if k&inParts != 0 {
-		body = r.large
-		r.large = nil
+		total += r.partBytes
 	}
-	if size > frameBytes || len(body)+size > r.limit {
-		return 0, 0, nil, fmt.Errorf("a message of %d bytes is too large", len(body)+size)
+	if size > frameBytes || total > r.limit {
+		return 0, 0, nil, fmt.Errorf("a message of %d bytes is too large", total)
 	}
 	_, _ = r.Discard(headerBytes) // they are buffered
-	if len(body)+size > cap(body) {
-		body = append(make([]byte, 0, 2*len(body)+size), body...)
-	}
-	body = body[:len(body)+size]
-	if _, err := io.ReadFull(r, body[len(body)-size:]); err != nil {
+	body = make([]byte, size)
+	if _, err := io.ReadFull(r, body); err != nil {
 		return 0, 0, nil, err
 	}
 	if k&unfinished != 0 {
-		r.large = body
-		return incomplete, 0, nil, nil
+		return incomplete, 0, nil, r.addPart(body)
+	}
+	if k&inParts != 0 {
+		body = r.join(body)
 	}
 	return k &^ inParts, id, body, nil
+}
+
+// addPart keeps a part that does not end its message. Each such part fills its frame, or else a million
+// empty ones would take memory beyond the limit.
+func (r *reader) addPart(part []byte) error {
+	if len(part) != frameBytes {
+		return fmt.Errorf("a part of a message has %d bytes instead of %d", len(part), frameBytes)
+	}
+	r.parts = append(r.parts, part)
+	r.partBytes += len(part)
+	return nil
+}
+
+// join returns the message that ends with a part, and forgets the earlier ones.
+func (r *reader) join(last []byte) []byte {
+	whole := make([]byte, 0, r.partBytes+len(last))
+	for _, part := range append(r.parts, last) {
+		whole = longcopy.Append(whole, part)
+	}
+	r.parts = nil
+	r.partBytes = 0
+	return whole
 }
 
 // complete reports whether next returns without waiting.

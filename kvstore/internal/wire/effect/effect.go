@@ -22,7 +22,9 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
@@ -82,6 +84,15 @@ func (o *Effect) VersionIn(entry partition.Position) partition.Position {
 }
 
 func (o *Effect) versioned() bool { return o.Version != partition.Position{} }
+
+// Add is like append, but doubles the memory when it is full. For a long list, append adds only a
+// quarter, and so allocates five times the final size in all.
+func Add(effects []Effect, e Effect) []Effect {
+	if len(effects) == cap(effects) {
+		effects = slices.Grow(effects, len(effects))
+	}
+	return append(effects, e)
+}
 
 // Entry is the content of one log entry. Its effects are applied together.
 type Entry struct {
@@ -253,7 +264,7 @@ func next(b []byte) (o Effect, rest []byte, err error) {
 
 func appendBytes(dst, s []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(s)))
-	return append(dst, s...)
+	return longcopy.Append(dst, s)
 }
 
 func cutNumber(b []byte) (number uint64, rest []byte, err error) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -23,7 +24,7 @@ var ErrInvalid = errors.New("the message is damaged or has too many items")
 // AppendBytes appends bytes with their length.
 func AppendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
 	dst = appendCount(dst, len(b))
-	return append(dst, b...)
+	return longcopy.Append(dst, b)
 }
 
 func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, uint64(n)) }
@@ -41,6 +42,9 @@ const (
 
 // AppendRequest appends the encoding of a request.
 func AppendRequest(dst []byte, r Request) []byte {
+	if r.Large {
+		dst = longcopy.Grow(dst, RequestBytes(r))
+	}
 	flagsAt := len(dst)
 	dst = append(dst, 0)
 	if r.Large {
@@ -166,6 +170,7 @@ const (
 // that is not of package api leaves the outcome unknown.
 func AppendAnswer(dst []byte, replies []Reply, err error) []byte {
 	if err == nil {
+		dst = longcopy.Grow(dst, encodedBytes(replies))
 		dst = append(dst, answerReplies)
 		return appendReplies(dst, replies)
 	}
@@ -176,6 +181,20 @@ func AppendAnswer(dst []byte, replies []Reply, err error) []byte {
 	text, _ := json.Marshal(e) // plain data can always be encoded
 	dst = append(dst, answerError)
 	return append(dst, text...)
+}
+
+// encodedBytes estimates the size of the encoding of replies, so that a long answer is not copied
+// again and again while its buffer grows.
+func encodedBytes(replies []Reply) (n int) {
+	const kindAndLength = 5
+	for i := range replies {
+		r := &replies[i]
+		n += kindAndLength + len(r.Bytes) + encodedBytes(r.Items)
+		if r.Result != nil {
+			n += kindAndLength + len(r.Result.Version) + len(r.Result.Value)
+		}
+	}
+	return n
 }
 
 func appendReplies(dst []byte, replies []Reply) []byte {

@@ -5,6 +5,7 @@ package message
 import (
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -61,7 +62,7 @@ func (r Request) Clone() Request {
 		first := len(lists)
 		for _, arg := range command {
 			begin := len(memory)
-			memory = append(memory, arg...)
+			memory = longcopy.Append(memory, arg)
 			lists = append(lists, slices.Clip(memory[begin:]))
 		}
 		clone.Commands[i] = slices.Clip(lists[first:])

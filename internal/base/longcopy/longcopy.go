@@ -1,0 +1,49 @@
+// Package longcopy copies megabytes without stopping the other goroutines.
+//
+// Go cannot interrupt the built-in copy and append. The garbage collector must interrupt each goroutine
+// to end a cycle, and all that allocate memory wait for that end. So one long copy can stop the whole
+// process, for example for a quarter of a second while the system maps 64 MiB of new memory.
+package longcopy
+
+import "slices"
+
+// stepBytes is how much is copied without a chance for an interruption.
+const stepBytes = 256 << 10
+
+// Append is like append(dst, src...), but the scheduler can interrupt it, and a loop of it.
+func Append[T ~string | ~[]byte](dst []byte, src T) []byte {
+	if len(dst)+len(src) > stepBytes {
+		return appendInSteps(dst, src)
+	}
+	return append(dst, src...)
+}
+
+func appendInSteps[T ~string | ~[]byte](dst []byte, src T) []byte {
+	dst = Grow(dst, len(src))
+	for len(src) > 0 {
+		step := src[:min(stepBytes, len(src))]
+		dst = append(dst, step...)
+		src = src[len(step):]
+		allowInterruption()
+	}
+	return dst
+}
+
+// Grow is like [slices.Grow], but the scheduler can interrupt it.
+func Grow(b []byte, n int) []byte {
+	if n <= cap(b)-len(b) || len(b)+n <= stepBytes {
+		return slices.Grow(b, n)
+	}
+	// The spare quarter keeps many small additions from copying everything each time.
+	grown := make([]byte, 0, len(b)+n+len(b)/4)
+	return Append(grown, b)
+}
+
+// allowInterruption lets the scheduler interrupt the goroutine, if it wants to. A function checks for
+// that when it begins, unless it is inlined or calls no other.
+//
+//go:noinline
+func allowInterruption() { doNothing() }
+
+//go:noinline
+func doNothing() {}
