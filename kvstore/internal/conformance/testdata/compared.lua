@@ -129,6 +129,11 @@ return ("x"):find("[a")
 return ("x"):find("(x")
 return ("x"):gsub("x", "%2")
 local t = {3, 1, 2} table.sort(t) table.insert(t, 4) table.insert(t, 1, 0) local a, b = table.remove(t), table.remove(t, 2) table.sort(t, function(a, b) return a > b end) return {t, a, b, table.concat(t, 0.5, 2), table.getn(t), table.maxn({[7.5] = 1}), table.remove({}) == nil}
+local seen = {} table.foreach({"a", "b", x = "c"}, function(k, v) seen[#seen + 1] = k .. v end) return {seen, select("#", table.foreach({}, error))}
+return {table.foreach({5, 6, 7}, function(k, v) if v > 5 then return k, v end end), table.foreach({1}, function() return false end) == false}
+local t = {1, 2, 3, x = 4} table.foreach(t, function(k) t[k] = nil end) return next(t) == nil
+local t, seen = {"a", "b", x = "c"}, {} table.foreachi(t, function(i, v) t[#t + 1] = v seen[i] = v end) return {t, seen, table.foreachi(t, function(i) if i == 3 then return i end end)}
+return {pcall(table.foreach, {}, 1), (pcall(table.foreachi, nil, type))}
 local t = {1, 2, 3} t[3] = nil table.sort(t) return {table.remove(t), #t}
 return table.concat({{}})
 return {math.floor("2.5"), math.ceil(-2.5), math.max(1, ARGV[1]), math.min(3, 2), math.abs(-1), math.fmod(-7, 3), math.pow(2, 8), math.sqrt(16), tostring(math.huge), tostring(math.log(10)), math.modf(3.5)}

@@ -4,6 +4,7 @@ package sandbox
 func (m *Machine) tables() Library {
 	return Library{
 		"concat": m.concatList, "insert": m.insert, "remove": m.remove, "sort": m.sort,
+		"foreach": m.foreach, "foreachi": m.foreachItem,
 		"getn": func(f *Frame) int { return f.Push(Number(f.table().length())) },
 		"maxn": func(f *Frame) int {
 			var highest Number
@@ -15,6 +16,32 @@ func (m *Machine) tables() Library {
 			return f.Push(highest)
 		},
 	}
+}
+
+// foreach calls a function with each key and value of a table, until it returns something other than nil.
+func (m *Machine) foreach(f *Frame) int {
+	t := f.table()
+	visit := f.callback(2)
+	for e := m.next(t, nil); e.key != nil; e = m.next(t, e.key) {
+		m.Step(1)
+		if result := m.call(visit, e.key, e.value); result != nil {
+			return f.Push(result)
+		}
+	}
+	return 0
+}
+
+// foreachItem is like [Machine.foreach] for the items of a list.
+func (m *Machine) foreachItem(f *Frame) int {
+	t := f.table()
+	visit := f.callback(2)
+	for i := range t.length() {
+		m.Step(1)
+		if result := m.call(visit, Number(i+1), t.Item(i+1)); result != nil {
+			return f.Push(result)
+		}
+	}
+	return 0
 }
 
 func (m *Machine) concatList(f *Frame) int {
