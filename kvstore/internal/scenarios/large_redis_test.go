@@ -82,23 +82,58 @@ func TestWaitersGetTheLargestElementsInTheirOrder(t *testing.T) {
 	})
 }
 
-// A slow disk keeps the keys of a large request locked for longer than any timeout of a small one.
+// slowlyMoved is the number of jobs that [world.moveSlowly] moves. They are ten pieces, each of which is
+// logged twice, so that takes at least twenty delays of the disk.
+const slowlyMoved = 10_000
+
+// moveSlowly begins a large request that fills the list "due", and returns when that is locked. A slow
+// disk keeps it so for longer than any timeout of a small request.
+func (w *world) moveSlowly(r *redis.Client, clients *sync.WaitGroup) {
+	w.delayJobs(r, "delayed", slowlyMoved)
+	for _, id := range w.IDs() {
+		w.Disk(id).SetDelay(300 * time.Millisecond)
+	}
+	clients.Go(func() { w.wantScript(r, slowlyMoved, moveDue, []string{"delayed", "due"}, "+inf") })
+	hasty := w.RedisWith(redis.Options{Addr: kvtest.RedisAddr(w.IDs()[0]), ReadTimeout: time.Second, MaxRetries: -1})
+	w.Eventually("the list is locked", func() bool { return hasty.LLen(w.t.Context(), "due").Err() != nil })
+}
+
+// The requests begin at all offsets within a timeout, so that the lock ends shortly before that of one.
+func TestRequestsHaveTimeLeftAfterALargeOne(t *testing.T) {
+	short.Heavy(t)
+	run(t, partitions(4), func(t *testing.T, w *world) {
+		var clients sync.WaitGroup
+		w.moveSlowly(w.patientRedis(w.IDs()[0]), &clients)
+		commands := [][]any{
+			{"KEYS", "*"}, {"DBSIZE"}, {"LLEN", "due"}, {"MGET", "due", "delayed"},
+			{"RPUSH", "due", "job"}, {"EVAL", "return redis.call('rpush', 'due', 'job')", 0},
+		}
+		for range 25 {
+			for _, id := range w.IDs() {
+				r := w.patientRedis(id)
+				for _, command := range commands {
+					clients.Go(func() {
+						if err := r.Do(t.Context(), command...).Err(); err != nil {
+							t.Errorf("%v on %s: %v", command, id, err)
+						}
+					})
+				}
+			}
+			<-time.After(100 * time.Millisecond)
+		}
+		clients.Wait()
+	})
+}
+
 func TestPopsAndListingsOutlastALargeRequest(t *testing.T) {
 	short.Heavy(t)
 	config := partitions(4)
 	config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.AllowFlush = true }
 	run(t, config, func(t *testing.T, w *world) {
-		const jobs = 5000
 		r := w.patientRedis(w.IDs()[0])
-		w.delayJobs(r, "delayed", jobs)
 		must(t, "RPUSH", r.RPush(t.Context(), "later", "a job of lower priority").Err())
-		for _, id := range w.IDs() {
-			w.Disk(id).SetDelay(300 * time.Millisecond)
-		}
 		var clients sync.WaitGroup
-		clients.Go(func() { w.wantScript(r, jobs, moveDue, []string{"delayed", "due"}, "+inf") })
-		hasty := w.RedisWith(redis.Options{Addr: kvtest.RedisAddr(w.IDs()[0]), ReadTimeout: time.Second, MaxRetries: -1})
-		w.Eventually("the list is locked", func() bool { return hasty.LLen(t.Context(), "due").Err() != nil })
+		w.moveSlowly(r, &clients)
 
 		gone := w.patientRedis(w.IDs()[1])
 		clients.Go(func() { gone.BLPop(t.Context(), 0, "due") })
@@ -123,8 +158,8 @@ func TestPopsAndListingsOutlastALargeRequest(t *testing.T) {
 			}
 		}
 		clients.Wait()
-		if left := r.LLen(t.Context(), "due").Val(); left != jobs-3 {
-			t.Errorf("%d jobs were taken by three pops", jobs-left)
+		if left := r.LLen(t.Context(), "due").Val(); left != slowlyMoved-3 {
+			t.Errorf("%d jobs were taken by three pops", slowlyMoved-left)
 		}
 	})
 }

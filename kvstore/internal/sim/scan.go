@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
 // pageDelay is the longest time before a client asks for the next page, in a run of one partition.
@@ -19,6 +20,9 @@ func (t *task) scan(op *operation, pause, deadline time.Duration) ([]api.Result,
 	clock, epoch, err := n.primary.Settle(&e.attempt.Env, nil)
 	if e.waitedForKeys {
 		n.w.count(barriers)
+	}
+	if txn.IsBehindLarge(err) {
+		return nil, errNotServing // its client tries again
 	}
 	if err != nil {
 		return nil, e.simplify(err)

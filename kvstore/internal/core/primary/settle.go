@@ -11,6 +11,9 @@ import (
 // only committed keys. So Settle waits until the writes that are under way are committed: the
 // entries that are in the log now, and the transactions that have locked keys with the prefix.
 //
+// If such a transaction is a large request that does not end soon, the error is [txn.ErrBehindLarge], and
+// the reader tries again with new time. A longer wait could leave it too little for the rest.
+//
 // The reader must judge expiry by the returned clock, and not by a later time. Otherwise it could find a
 // value expired whose life an EXPIRE has extended just in time, in an entry that is not committed yet.
 // The returned clock is safe: a write that Settle has not waited for was checked against that time or a
@@ -50,7 +53,11 @@ func (p *Partition) awaitTransactions(env *Env, epoch uint64, prefix []byte) err
 		return nil
 	}
 	defer barrier.Close()
+	giveUp := env.Clock.Now() + behindLargeMillis
 	for !barrier.Passed() {
+		if env.Clock.Now() >= giveUp && barrier.BehindLarge() {
+			return txn.ErrBehindLarge
+		}
 		if !env.Task.Sleep() {
 			if barrier.BehindLarge() {
 				return txn.ErrBehindLarge

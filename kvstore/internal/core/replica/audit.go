@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
@@ -71,6 +72,9 @@ func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 	}
 
 	read, err := r.auditMarkers(ctx, budget)
+	if txn.IsBehindLarge(err) {
+		return 0 // the next round continues at the same marker
+	}
 	if err == nil && a.next == nil {
 		err = r.abandon(ctx, a.orphans.keys)
 	}

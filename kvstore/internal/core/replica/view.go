@@ -44,7 +44,8 @@ type View struct {
 // does not see half of one. The prefix is that of clients' keys, without the byte for the database,
 // and applies to all databases.
 //
-// It returns [engine.ErrNotServing] unless the replica is the primary.
+// It returns [engine.ErrNotServing] unless the replica is the primary, and [txn.ErrBehindLarge] if a large
+// request keeps such keys locked.
 func (r *Replica) Settle(ctx context.Context, prefix []byte) (View, error) {
 	t := task.New()
 	defer t.Close()

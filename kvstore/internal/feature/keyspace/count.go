@@ -13,7 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
@@ -21,9 +20,8 @@ import (
 const (
 	// uncountable says that the storage cannot give it, for example on a full disk.
 	uncountable = -1
-	// behindLarge says that a large request has kept keys locked for lockWait.
+	// behindLarge says that a large request has locked keys.
 	behindLarge = -2
-	lockWait    = 500 * time.Millisecond
 )
 
 // Count returns the number of keys. It includes every write that was acknowledged before the
@@ -124,27 +122,19 @@ func (k *Keyspace) CountKeys(ctx context.Context, database int) map[int]int64 {
 		}
 		counting.Go(func() {
 			defer k.core.Router.Recover(func(error) {}) // the partition gets no count
-			keys, err := countPartition(ctx, r, database)
+			keys, err := r.Count(ctx, command.SpaceOf(database))
 			mu.Lock()
 			defer mu.Unlock()
-			if err == nil {
+			switch {
+			case err == nil:
 				counts[int(r.ID())] = keys
-			} else if !errors.Is(err, engine.ErrNotServing) && ctx.Err() == nil {
+			case txn.IsBehindLarge(err):
+				counts[int(r.ID())] = behindLarge
+			case !errors.Is(err, engine.ErrNotServing) && ctx.Err() == nil:
 				counts[int(r.ID())] = uncountable
 			}
 		})
 	}
 	counting.Wait()
 	return counts
-}
-
-// countPartition returns the number of keys, or [behindLarge]. That answer must reach the node of the
-// client before its timeout, whose error would not tell it to wait longer.
-func countPartition(ctx context.Context, r *replica.Replica, database int) (int64, error) {
-	brief, cancel := context.WithTimeout(ctx, lockWait)
-	defer cancel()
-	if _, err := r.Settle(brief, nil); txn.IsBehindLarge(err) {
-		return behindLarge, nil
-	}
-	return r.Count(ctx, command.SpaceOf(database))
 }

@@ -50,7 +50,8 @@ func isLarge(item api.ScanItem) bool {
 }
 
 // outlastLarge calls read until no large request is in its way, for up to [txn.LargeTimeout].
-func outlastLarge(ctx context.Context, read func() (api.ScanAnswer, error)) (api.ScanAnswer, error) {
+func outlastLarge[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	var nothing T
 	began := time.Now()
 	var behind error
 	for {
@@ -58,12 +59,12 @@ func outlastLarge(ctx context.Context, read func() (api.ScanAnswer, error)) (api
 		switch {
 		case errors.Is(err, errNeedsTurn):
 			if rest.TicketOf(ctx).AwaitTurn() != nil {
-				return api.ScanAnswer{}, errNoTurn
+				return nothing, errNoTurn
 			}
 			continue
 		case errors.Is(err, errNeedsSpace):
 			if rest.TicketOf(ctx).AwaitSpace(maxPageBytes) != nil {
-				return api.ScanAnswer{}, errNoTurn
+				return nothing, errNoTurn
 			}
 			continue
 		case txn.IsBehindLarge(err):
@@ -74,7 +75,7 @@ func outlastLarge(ctx context.Context, read func() (api.ScanAnswer, error)) (api
 			return answer, err
 		}
 		if ctx.Err() != nil || time.Since(began) >= txn.LargeTimeout {
-			return api.ScanAnswer{}, behind
+			return nothing, behind
 		}
 	}
 }

@@ -63,21 +63,29 @@ func begin(ctx context.Context, r *replica.Replica, c cursor) (*scan, error) {
 	}, nil
 }
 
+// beginUnconfirmed is like [begin] for [Each].
+func beginUnconfirmed(ctx context.Context, r *replica.Replica, prefix []byte) (*scan, error) {
+	view, err := r.Settle(ctx, prefix)
+	if err != nil {
+		return nil, err
+	}
+	snapshot, err := view.UnconfirmedSnapshot(ctx, command.UserKey(prefix))
+	if err != nil {
+		return nil, err
+	}
+	return &scan{view: view, snapshot: snapshot, prefix: prefix}, nil
+}
+
 // Each calls f for the committed keys with a prefix in database 0, in order, until f returns false.
 // It leaves no snapshot behind. It does not confirm the primary, so another node may have later writes.
 func Each(ctx context.Context, r *replica.Replica, prefix []byte, f func(api.ScanItem) bool) error {
-	view, err := r.Settle(ctx, prefix)
+	s, err := outlastLarge(ctx, func() (*scan, error) { return beginUnconfirmed(ctx, r, prefix) })
 	if err != nil {
 		return err
 	}
-	from := command.UserKey(prefix)
-	snapshot, err := view.UnconfirmedSnapshot(ctx, from)
-	if err != nil {
-		return err
-	}
-	s := &scan{view: view, snapshot: snapshot, prefix: prefix}
 	defer s.close()
 
+	from := command.UserKey(prefix)
 	limit := 8 // most callers stop early
 	for from != nil {
 		items, next, err := s.page(ctx, from, limit, false)
