@@ -124,8 +124,9 @@ var largeCases = []largeCase{
 	},
 }
 
-// TestLargeRequestFigures only measures: how long large requests take, at their full size and at a tenth
-// in turns, and the slowest request for other keys meanwhile.
+// TestLargeRequestFigures only measures: how long large requests take, and the slowest request for other keys
+// meanwhile. Each round starts new nodes, and sends a tenth of the size, the full size, and a tenth again.
+// The second tenth is faster than the first, because the nodes still have the memory of the full size.
 //
 //suite:large-bench
 func TestLargeRequestFigures(t *testing.T) {
@@ -135,26 +136,39 @@ func TestLargeRequestFigures(t *testing.T) {
 	const rounds = 3
 	for _, large := range largeCases {
 		t.Run(large.name, func(t *testing.T) {
-			ctx := harness.Within(t, 10*time.Minute)
-			c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=16")
-			balanced(t, ctx, c)
-			epochs := sumOfEpochs(t, ctx, c)
-			var tenth, full, others []time.Duration
+			var before, full, after, others []time.Duration
+			var memory uint64
 			for round := range rounds {
-				took, _ := large.measure(t, ctx, c, fmt.Sprint("tenth", round, ":"), large.full/10)
-				tenth = append(tenth, took)
-				took, slowest := large.measure(t, ctx, c, fmt.Sprint("full", round, ":"), large.full)
-				full = append(full, took)
-				others = append(others, slowest)
+				t.Run(fmt.Sprint(round), func(t *testing.T) {
+					ctx := harness.Within(t, 5*time.Minute)
+					c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=16", "ALLOW_FLUSH=true")
+					balanced(t, ctx, c)
+					epochs := sumOfEpochs(t, ctx, c)
+					prefix := fmt.Sprint("round", round, ":") // so all sizes of a round have the same primaries
+
+					took, _ := large.measure(t, ctx, c, prefix, large.full/10)
+					before = append(before, took)
+					took, slowest := large.measure(t, ctx, c, prefix, large.full)
+					full = append(full, took)
+					others = append(others, slowest)
+					memory = max(memory, mostAnonymousMemory(t, c))
+					took, _ = large.measure(t, ctx, c, prefix, large.full/10)
+					after = append(after, took)
+
+					if now := sumOfEpochs(t, ctx, c); now != epochs {
+						t.Errorf("%d primaries have changed", now-epochs)
+					}
+				})
 			}
-			slices.Sort(tenth)
-			slices.Sort(full)
-			t.Logf("%d: %v, which is %.1f times a tenth; other keys at most %v; a node has %d MiB",
-				large.full, full[rounds/2].Round(time.Millisecond), float64(full[rounds/2])/float64(tenth[rounds/2]),
-				slices.Max(others).Round(time.Millisecond), mostAnonymousMemory(t, c)>>20)
-			if now := sumOfEpochs(t, ctx, c); now != epochs {
-				t.Errorf("%d primaries have changed", now-epochs)
+			if t.Failed() {
+				return
 			}
+			middle := func(times []time.Duration) float64 {
+				return slices.Sorted(slices.Values(times))[len(times)/2].Seconds()
+			}
+			t.Logf("%d: %.2f s, which is %.1f times the tenth before and %.1f times that after; other keys at most %v; a node has %d MiB",
+				large.full, middle(full), middle(full)/middle(before), middle(full)/middle(after),
+				slices.Max(others).Round(time.Millisecond), memory>>20)
 		})
 	}
 }
@@ -164,6 +178,7 @@ func TestLargeRequestFigures(t *testing.T) {
 func (large largeCase) measure(t *testing.T, ctx context.Context, c *localcluster.Cluster, prefix string, n int) (took, slowestOther time.Duration) {
 	cl := redis.NewClient(&redis.Options{Addr: c.Nodes()[0].RESPAddr, MaxRetries: -1, ReadTimeout: -1, WriteTimeout: -1})
 	defer cl.Close()
+	must(t, "FLUSHALL", cl.FlushAll(ctx).Err())
 	if large.prepare != nil {
 		for _, command := range large.prepare(prefix, n) {
 			must(t, "prepare", cl.Do(ctx, command...).Err())
@@ -178,6 +193,7 @@ func (large largeCase) measure(t *testing.T, ctx context.Context, c *localcluste
 		request.Do(ctx, command...)
 	}
 
+	awaitIdle(t, ctx, c)
 	stop := useOtherKeys(t, ctx, c)
 	began := time.Now()
 	if _, err := request.Exec(ctx); err != nil && err != redis.Nil { //nolint:errorlint // it is never wrapped
@@ -186,6 +202,29 @@ func (large largeCase) measure(t *testing.T, ctx context.Context, c *localcluste
 	took = time.Since(began)
 	must(t, "wait until the writes are applied", cl.Do(ctx, "KEYS", prefix+"*absent").Err())
 	return took, stop()
+}
+
+// awaitIdle waits until the nodes have stored what was prepared, and use less than a tenth of a core.
+func awaitIdle(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
+	const period = 500 * time.Millisecond
+	cpuSeconds := func() (sum float64) {
+		for _, n := range c.Nodes() {
+			p, err := procfs.NewProc(n.PID())
+			must(t, "process", err)
+			stat, err := p.Stat()
+			must(t, "stat", err)
+			sum += stat.CPUTime()
+		}
+		return sum
+	}
+	for ctx.Err() == nil {
+		before := cpuSeconds()
+		<-time.After(period)
+		if cpuSeconds()-before < period.Seconds()/10 {
+			return
+		}
+	}
+	t.Fatal("the nodes stay busy")
 }
 
 // useOtherKeys sets and gets keys of all partitions through each node, until stop is called. That returns
