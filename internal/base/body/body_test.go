@@ -153,3 +153,16 @@ func TestReadAllocatesWhatArrives(t *testing.T) {
 		t.Errorf("%d bytes allocated", got)
 	}
 }
+
+func TestATrustedSizeIsAllocatedOnce(t *testing.T) {
+	const size = 1 << 20
+	text := strings.Repeat("x", size)
+	allocations := testing.AllocsPerRun(3, func() {
+		if b, err := body.ReadTrusting(strings.NewReader(text), size, size); string(b) != text || err != nil {
+			t.Errorf("%d bytes were read: %v", len(b), err)
+		}
+	})
+	if allocations > 3 {
+		t.Errorf("%v allocations", allocations)
+	}
+}

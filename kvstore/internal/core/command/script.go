@@ -191,7 +191,7 @@ func eval(tx *Tx, a args) (reply, error) {
 }
 
 // estimateItems returns how many items the replies to some commands may need, without the lists of scripts.
-// All replies to a request together may have only so many, so a script must leave room for the others.
+// One limit counts the items of all replies to a request, so a script must leave room for the others.
 // The estimate is one item for each argument, as MGET needs.
 func estimateItems(commands []args) (items int) {
 	for _, a := range commands {

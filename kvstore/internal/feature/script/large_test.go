@@ -106,6 +106,10 @@ func TestBeforeProtocol4AScriptNeedsNothingNewFromItsClientsNode(t *testing.T) {
 	if err := p.refusal(`local s = ("x"):rep(1e6) for i = 1, 5 do redis.call("echo", s .. i) end`); err != nil {
 		t.Errorf("a script that moves 10 MB ends with %v", err)
 	}
+	const readsOften = `redis.call("del", "k") redis.call("sadd", "k", ("x"):rep(9e5)) redis.call("srandmember", "k", -19)`
+	if err := p.refusal(readsOften); err != nil {
+		t.Errorf("a script that gets a reply of 17 MB ends with %v", err)
+	}
 }
 
 func TestKEYSRefusesPatternsThatCostTooMuch(t *testing.T) {

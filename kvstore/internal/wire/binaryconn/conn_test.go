@@ -182,6 +182,23 @@ func TestSmallMessagePassesALargeOne(t *testing.T) {
 	}
 }
 
+func TestPartsOfAMessageAreBounded(t *testing.T) {
+	part := func(size int) []byte { return appendFrame(nil, kindRequest|inParts|unfinished, 1, make([]byte, size)) }
+	for want, frames := range map[string][]byte{
+		"instead of":   part(0),
+		"is too large": bytes.Repeat(part(frameBytes), maxRequestBytes/frameBytes+1),
+	} {
+		in := reader{Reader: bufio.NewReader(bytes.NewReader(frames)), limit: maxRequestBytes}
+		var err error
+		for err == nil {
+			_, _, _, err = in.next()
+		}
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("the error is %q, want %q", err, want)
+		}
+	}
+}
+
 func TestPipelinedRequestIsPlacedBeforeItsAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := startNode(t).connect(t)
