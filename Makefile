@@ -208,7 +208,7 @@ objects-bench: ## compare calls of objects with SETs, and the memory for a milli
 watch-bench: ## measure writes beside a thousand watches, and the delay of expiries among a million keys (three minutes)
 	$(SUITE) watch-bench $(MEASURE) -figures
 
-large-bench: ## measure large requests at two sizes, and the requests for other keys meanwhile (three minutes)
+large-bench: ## measure large requests at two sizes, and the requests for other keys meanwhile (seven minutes)
 	$(SUITE) large-bench $(MEASURE) -figures
 
 # Releases.
