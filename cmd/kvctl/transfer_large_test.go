@@ -96,12 +96,30 @@ func TestANodeRestoresTheLargestElementThatItAccepts(t *testing.T) {
 	})
 }
 
+func TestANodeWithLittleMemoryRestoresTheLargestValueThatItCanMake(t *testing.T) {
+	short.Heavy(t)
+	for dataMiB, length := range map[int64]int{4: 9<<20 - 1000, 8: api.MaxLargeValueBytes} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := nodeForLargeRequests(t, dataMiB)
+			c, o := cluster.Client(), operatorOf(t, cluster)
+			runCommands(t, c, []string{"SETRANGE", "bitmap", strconv.Itoa(length - 1), "x"})
+			dir := filepath.Join(t.TempDir(), "monday")
+			o.run("backup", dir)
+			runCommands(t, c, []string{"DEL", "bitmap"})
+			o.run("restore", dir)
+			if got := o.run("run", "STRLEN", "bitmap"); !strings.Contains(got, strconv.Itoa(length)) {
+				t.Errorf("the length is %s, want %d", got, length)
+			}
+		})
+	}
+}
+
 func TestAnImportSaysWhyTheClusterRefusesALargeValue(t *testing.T) {
 	short.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := operatorOf(t, nodeForLargeRequests(t, 4))
 		old := "--endpoints=" + serve(t, containers(t))
-		row := "key,value\nphoto," + strings.Repeat("v", 5<<20) + "\n"
+		row := "key,value\nphoto," + strings.Repeat("v", 10<<20) + "\n"
 		for why, args := range map[string][]string{
 			"raise its MEMORY_BUDGET":                         {"import", "-"},
 			"only when it uses protocol 4: upgrade all nodes": {"import", "-", old},

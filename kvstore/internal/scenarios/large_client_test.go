@@ -327,7 +327,7 @@ func TestNodesWithLittleMemoryTakeLargeBodiesInTurn(t *testing.T) {
 		}
 		writers.Wait()
 
-		_, errSet := w.kv.Set(ctx, "larger", slices.Repeat(value, 2))
+		_, errSet := w.kv.Set(ctx, "larger", slices.Repeat(value, 3))
 		_, errGet := w.kv.MGet(ctx, keys...)
 		for _, err := range []error{errSet, errGet} {
 			if !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), "MEMORY_BUDGET") {

@@ -154,6 +154,9 @@ func (r *Request) checkSize() error {
 	if r.Operations {
 		limit = r.limits.Batch.Bytes
 	}
+	if r.Operations && len(r.Commands) == 1 {
+		limit = r.limits.Batch.Single
+	}
 	switch {
 	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxLargeBatchCommands):
 		return refuse("commands: there are %d, use 1 to %d", len(r.Commands), api.MaxLargeBatchCommands)

@@ -48,6 +48,9 @@ type Batch struct {
 	Commands int
 	// Bytes limits the total size of their keys and values, and Answer that of the values that they return.
 	Bytes, Answer int
+	// Single replaces Bytes for a batch of one operation. It is higher on a node with little memory: APPEND
+	// can make a value as large as [Request.Written] allows, and a restore must be able to write it again.
+	Single int
 }
 
 // Small are the limits within which every request runs first. Its writes then fit into one log entry.
@@ -66,7 +69,7 @@ var Small = Request{
 	MatchSteps: 1 << 29,
 	Written:    2 << 20,
 	Answer:     16 << 20,
-	Batch:      Batch{Commands: 1024, Bytes: 1<<20 + 4<<10, Answer: 4 << 20},
+	Batch:      Batch{Commands: 1024, Bytes: 1<<20 + 4<<10, Answer: 4 << 20, Single: 1<<20 + 4<<10},
 }
 
 // Large are the limits of a large request on a node that has enough memory.
@@ -89,21 +92,28 @@ const (
 // Whatever that number is, the request can read the largest value, which another node may have written.
 func ForData(data int) Request {
 	const largestRead = MaxValue + 1<<20
+	arguments := data + data/8
+	written := 2*data + data/4
 	return Request{
 		Items:      MaxItems,
-		Arguments:  data + data/8,
+		Arguments:  arguments,
 		Value:      MaxValue,
 		Element:    maxElement,
 		Keys:       1 << 17,
 		KeyNames:   min(data/2, MaxValue),
 		Undeclared: 1 << 17,
-		Loaded:     max(data+data/8, largestRead),
+		Loaded:     max(arguments, largestRead),
 		Pages:      4 << 30,
 		Cached:     max(data/2, Small.Cached),
 		MatchSteps: 1 << 32,
-		Written:    2*data + data/4,
+		Written:    written,
 		Piece:      1 << 20,
 		Answer:     max(2*data+data/2, largestRead),
-		Batch:      Batch{Commands: 1 << 17, Bytes: data + data/8, Answer: max(data+data/8, largestRead)},
+		Batch: Batch{
+			Commands: 1 << 17,
+			Bytes:    arguments,
+			Answer:   max(arguments, largestRead),
+			Single:   max(arguments, min(written, maxElement)),
+		},
 	}
 }

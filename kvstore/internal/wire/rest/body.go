@@ -51,7 +51,7 @@ func ReadValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	t := TicketOf(r.Context())
 	allowed := int64(api.MaxLargeValueBytes)
 	if t != nil {
-		allowed = min(allowed, int64(t.room.limits.Batch.Bytes))
+		allowed = min(allowed, int64(t.room.limits.Batch.Single))
 	}
 	value, err := read(w, r, t, allowed)
 	if errors.Is(err, errLongBody) {

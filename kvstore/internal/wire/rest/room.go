@@ -81,9 +81,10 @@ func (room *Room) withTicket(handle http.HandlerFunc) http.HandlerFunc {
 }
 
 // maxJSON returns the size of the largest body in JSON. It is lower on a node with little memory, in
-// the same proportion as the data of a request.
+// the same proportion as the data of a request, but has room for a single value in base64.
 func (room *Room) maxJSON() int64 {
-	return api.MaxLargeCommandJSON * int64(room.limits.Arguments) / api.MaxLargeCommandBytes
+	proportional := api.MaxLargeCommandJSON * int64(room.limits.Arguments) / api.MaxLargeCommandBytes
+	return max(proportional, int64(room.limits.Batch.Single)*3/2)
 }
 
 // waitContext returns the context for a wait. It ends well before the request, because a write that

@@ -75,7 +75,7 @@ func TestLargeBodiesWaitForSpace(t *testing.T) {
 func TestABodyPastTheLimitIsRefusedBeforeItIsRead(t *testing.T) {
 	w := httptest.NewRecorder()
 	drained := false
-	put(roomFor(readValue), w, 5*mib, false, func() {
+	put(roomFor(readValue), w, 10*mib, false, func() {
 		drained = true
 		if !w.Flushed {
 			t.Fatal("the body is read before the answer is sent")

@@ -32,7 +32,7 @@ func (r *Repeated) Warning() string {
 	switch {
 	case len(r.Key) == 0:
 	case r.KeysVary:
-		what += fmt.Sprintf(` on several keys, such as "%s"`, r.keyText())
+		what += fmt.Sprintf(` on various keys, such as "%s"`, r.keyText())
 	default:
 		what += fmt.Sprintf(` on the key "%s"`, r.keyText())
 	}

@@ -58,7 +58,7 @@ func TestARefusalRepeatsOnVaryingKeys(t *testing.T) {
 	for i := range 5 {
 		refuse(&tally, fmt.Sprint("page:", i), 1)
 	}
-	wantWarnings(t, &tally, `SET on several keys, such as "page:0" was refused 5 times`)
+	wantWarnings(t, &tally, `SET on various keys, such as "page:0" was refused 5 times`)
 	refuse(&tally, "page:3", 2)
 	wantWarnings(t, &tally, `SET on the key "page:3" was refused 3 times`)
 }
