@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -86,10 +86,18 @@ func appendRecord(dst []byte, seed uint32, r Record, prevEpoch uint64) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, prevEpoch)
 	dst = binary.LittleEndian.AppendUint64(dst, r.Commit)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(r.Data)))
-	dst = longcopy.Append(dst, r.Data)
-	binary.LittleEndian.PutUint32(dst[start:], crc32.Update(seed, castagnoli, dst[start+4:]))
+	sum := crc32.Update(seed, castagnoli, dst[start+4:])
+	for step := range slices.Chunk(r.Data, copyStep) {
+		dst = append(dst, step...)
+		sum = crc32.Update(sum, castagnoli, dst[len(dst)-len(step):])
+	}
+	binary.LittleEndian.PutUint32(dst[start:], sum)
 	return dst
 }
+
+// copyStep is how much of a record is copied at a time. Go cannot interrupt a copy, so one of a
+// large entry would hold up the garbage collector, and with it the other goroutines.
+const copyStep = 256 << 10
 
 var errRecord = errors.New("damaged record")
 
