@@ -10,7 +10,8 @@ import "slices"
 // stepBytes is how much is copied without a chance for an interruption.
 const stepBytes = 256 << 10
 
-// Append is like append(dst, src...), but the scheduler can interrupt it, and a loop of it.
+// Append is like append(dst, src...), but the scheduler can interrupt it. That also holds for a loop that
+// builds a long result from short sources.
 func Append[T ~string | ~[]byte](dst []byte, src T) []byte {
 	if len(dst)+len(src) > stepBytes {
 		return appendInSteps(dst, src)

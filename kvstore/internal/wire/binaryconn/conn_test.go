@@ -183,18 +183,24 @@ func TestSmallMessagePassesALargeOne(t *testing.T) {
 }
 
 func TestPartsOfAMessageAreBounded(t *testing.T) {
-	part := func(size int) []byte { return appendFrame(nil, kindRequest|inParts|unfinished, 1, make([]byte, size)) }
-	for want, frames := range map[string][]byte{
-		"instead of":   part(0),
-		"is too large": bytes.Repeat(part(frameBytes), maxRequestBytes/frameBytes+1),
+	const tooMany = maxRequestBytes/frameBytes + 1
+	for _, test := range []struct {
+		flags kind
+		size  int
+		want  string
+	}{
+		{inParts | unfinished, 0, "instead of"},
+		{inParts | unfinished, frameBytes, "is too large"},
+		{unfinished, frameBytes, "is too large"},
 	} {
+		frames := bytes.Repeat(appendFrame(nil, kindRequest|test.flags, 1, make([]byte, test.size)), tooMany)
 		in := reader{Reader: bufio.NewReader(bytes.NewReader(frames)), limit: maxRequestBytes}
 		var err error
 		for err == nil {
 			_, _, _, err = in.next()
 		}
-		if !strings.Contains(err.Error(), want) {
-			t.Errorf("the error is %q, want %q", err, want)
+		if !strings.Contains(err.Error(), test.want) {
+			t.Errorf("the error is %q, want %q", err, test.want)
 		}
 	}
 }

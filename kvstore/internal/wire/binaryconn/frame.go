@@ -90,7 +90,7 @@ func (r *reader) next() (k kind, id uint64, body []byte, err error) {
 	id = le.Uint64(header[1:])
 	size := int(le.Uint32(header[9:]))
 	total := size
-	if k&inParts != 0 {
+	if k&(inParts|unfinished) != 0 {
 		total += r.partBytes
 	}
 	if size > frameBytes || total > r.limit {
