@@ -154,15 +154,22 @@ func TestReadAllocatesWhatArrives(t *testing.T) {
 	}
 }
 
-func TestATrustedSizeIsAllocatedOnce(t *testing.T) {
+// countedReads counts the calls of Read.
+type countedReads struct {
+	io.Reader
+	calls int
+}
+
+func (r *countedReads) Read(p []byte) (int, error) {
+	r.calls++
+	return r.Reader.Read(p)
+}
+
+func TestATrustedSizeIsReadAtOnce(t *testing.T) {
 	const size = 1 << 20
 	text := strings.Repeat("x", size)
-	allocations := testing.AllocsPerRun(3, func() {
-		if b, err := body.ReadTrusting(strings.NewReader(text), size, size); string(b) != text || err != nil {
-			t.Errorf("%d bytes were read: %v", len(b), err)
-		}
-	})
-	if allocations > 3 {
-		t.Errorf("%v allocations", allocations)
+	r := &countedReads{Reader: strings.NewReader(text)}
+	if b, err := body.ReadTrusting(r, size, size); string(b) != text || err != nil || r.calls != 1 {
+		t.Errorf("%d calls have read %d bytes: %v", r.calls, len(b), err)
 	}
 }

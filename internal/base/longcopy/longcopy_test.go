@@ -31,13 +31,16 @@ func TestAppendUsesTheRoomThatIsThere(t *testing.T) {
 }
 
 func TestManySmallGrowthsCopyRarely(t *testing.T) {
-	allocations := testing.AllocsPerRun(1, func() {
-		b := make([]byte, stepBytes)
-		for range stepBytes {
-			b = append(Grow(b, 1), 0)
+	b := make([]byte, stepBytes)
+	copies := 0
+	for range stepBytes {
+		grown := Grow(b, 1)
+		if cap(grown) != cap(b) {
+			copies++
 		}
-	})
-	if allocations > 10 {
-		t.Errorf("%v allocations", allocations)
+		b = grown[:len(b)+1]
+	}
+	if copies != 4 { // four quarters double the size
+		t.Errorf("%d copies", copies)
 	}
 }
