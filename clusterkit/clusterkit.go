@@ -372,6 +372,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	maps := ck.watch.Watch(ck.ctx)
 	ck.wg.Go(func() { ck.addresses.Follow(maps) })
 	ck.wg.Go(ck.recordProtocol)
+	ck.wg.Go(func() { ck.confirmDepartures(ck.inCluster) })
 	ck.session.Start(ck.inCluster, ck.fail)
 	if ck.certificates != nil {
 		ck.wg.Go(func() { ck.certificates.Run(ck.ctx) })

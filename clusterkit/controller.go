@@ -129,6 +129,7 @@ func (c *controller) leadOnce(ctx context.Context) error {
 	defer wg.Wait()
 	wg.Go(func() { c.plan(ctx, sm) })
 	wg.Go(func() { c.spread(ctx) })
+	wg.Go(func() { c.expireDepartures(ctx) })
 	sm.Run(ctx)
 	cancel()
 	return nil

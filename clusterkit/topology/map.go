@@ -93,6 +93,14 @@ type Member struct {
 	Incarnation uint64 `json:"incarnation"`
 }
 
+// Departure is the removal of a copy from the in-sync set, until its node has confirmed it,
+// its session has ended, or its read lease has expired. The copy need not be a member any more.
+type Departure struct {
+	Member Member `json:"member"`
+	// MapVersion is the version of the first map that shows the removal.
+	MapVersion uint64 `json:"map_version"`
+}
+
 // Partition is a fixed share of the keys, and says which nodes hold it.
 type Partition struct {
 	// ID is a name such as "partition-5".
@@ -113,6 +121,11 @@ type Partition struct {
 	// InSync are the members that hold every acknowledged write. The other members are
 	// still copying, or were removed from the set because they did not respond.
 	InSync []Member `json:"in_sync"`
+	// Departures are the copies that have just left InSync, and whose nodes may not know
+	// that yet. An application whose in-sync copies answer reads must acknowledge no write
+	// without them: see ClusterKit.LeasedMap. All others ignore them. The list can get
+	// shorter while Version stays the same.
+	Departures []Departure `json:"departures,omitempty"`
 	// Began is the version in which the partition last started empty. It is 1, or
 	// higher if all copies were lost with volatile stores.
 	Began uint64 `json:"began"`

@@ -18,6 +18,8 @@ type Clock interface {
 type Lease struct {
 	Session state.Session
 	Until   time.Duration
+	// Read is the read lease that came with it.
+	Read ReadLease
 }
 
 // HoldsIn reports whether the node may act in the roles that the map gives it. It is
@@ -66,7 +68,7 @@ func (t *LocalSession) Renewed(asked time.Duration, resp RenewResponse) {
 		t.Session.Incarnation++
 		return
 	}
-	granted := Lease{Session: t.Session, Until: asked + resp.Lease}
+	granted := Lease{Session: t.Session, Until: asked + resp.Lease, Read: resp.readLease(asked)}
 	if granted.Session != t.Lease.Session || granted.Until > t.Lease.Until { // answers can overtake each other
 		t.Lease = granted
 	}

@@ -157,7 +157,7 @@ func TestLocalSession(t *testing.T) {
 	register(state.Result{Incarnation: 2}, fault.ErrStaleIncarnation, false, 10)
 	register(state.Result{Incarnation: 10}, nil, true, 10)
 	local.Renewed(time.Minute, RenewResponse{Open: true, Lease: time.Second})
-	if want := (Lease{state.Session{Node: "n1", Incarnation: 10}, time.Minute + time.Second}); local.Lease != want || !local.Open {
+	if want := (Lease{Session: state.Session{Node: "n1", Incarnation: 10}, Until: time.Minute + time.Second}); local.Lease != want || !local.Open {
 		t.Errorf("lease %+v, want %+v", local.Lease, want)
 	}
 	local.Renewed(2*time.Minute, RenewResponse{Lease: time.Second})
@@ -174,13 +174,13 @@ func TestLeaseCountsInItsSessionOnly(t *testing.T) {
 		now   time.Duration
 		want  bool
 	}{
-		"holds":           {Lease{state.Session{Node: "n1", Incarnation: 1}, time.Second}, m, time.Second - 1, true},
-		"has run out":     {Lease{state.Session{Node: "n1", Incarnation: 1}, time.Second}, m, time.Second, false},
-		"later session":   {Lease{state.Session{Node: "n1", Incarnation: 2}, time.Second}, m, 0, false},
-		"earlier session": {Lease{state.Session{Node: "n1", Incarnation: 0}, time.Second}, m, 0, false},
-		"ended":           {Lease{state.Session{Node: "n1", Incarnation: 1}, time.Second}, statetest.Lose(m, t, "n1"), 0, false},
+		"holds":           {Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: time.Second}, m, time.Second - 1, true},
+		"has run out":     {Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: time.Second}, m, time.Second, false},
+		"later session":   {Lease{Session: state.Session{Node: "n1", Incarnation: 2}, Until: time.Second}, m, 0, false},
+		"earlier session": {Lease{Session: state.Session{Node: "n1", Incarnation: 0}, Until: time.Second}, m, 0, false},
+		"ended":           {Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: time.Second}, statetest.Lose(m, t, "n1"), 0, false},
 		"never granted":   {Lease{}, m, 0, false},
-		"no map":          {Lease{state.Session{Node: "n1", Incarnation: 1}, time.Second}, nil, 0, false},
+		"no map":          {Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: time.Second}, nil, 0, false},
 	} {
 		if got := tt.lease.HoldsIn(tt.m, tt.now); got != tt.want {
 			t.Errorf("%s: %v", name, got)

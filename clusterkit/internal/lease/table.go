@@ -119,6 +119,7 @@ func (t *Table) Renewed(requests []RenewRequest, err error, m *topology.Map, now
 			answers[i] = RenewResponse{Code: fault.CodeOf(err), Message: err.Error()}
 		case req.Session.OpenIn(m):
 			answers[i].Open = true
+			answers[i].LeaderVersion = m.Version
 			t.Granted[req.Session] = now
 			t.Applied[req.Session] = max(t.Applied[req.Session], req.Applied)
 			t.versions[req.Session] = max(t.versions[req.Session], req.Version)
@@ -261,4 +262,6 @@ type RenewResponse struct {
 	Again time.Duration `json:"again_ns"`
 	// Version is a map version that every node with a session has reached.
 	Version uint64 `json:"version,omitempty"`
+	// LeaderVersion is that of the leader's map: see [ReadLease]. Release 0.3.0 does not send it.
+	LeaderVersion uint64 `json:"leader_version,omitempty"`
 }

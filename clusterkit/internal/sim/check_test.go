@@ -26,6 +26,7 @@ func (w *simWorld) check() {
 		if !n.mayAct() {
 			continue
 		}
+		w.checkReader(n)
 		for i := range n.m.Partitions {
 			if n.leads(i) {
 				w.checkPrimary(n, i)
@@ -209,6 +210,8 @@ func (w *simWorld) unsettled() string {
 		switch {
 		case primary == nil || !primary.isPrimary(i):
 			return p.ID + " has no primary that holds its lease"
+		case len(p.Departures) > 0:
+			return p.ID + " has a departure left"
 		case !topology.Settled(m, p):
 			return strings.Join([]string{p.ID, "does not rest: primary", p.Primary, "in sync", simMembers(p.InSync), "members", simMembers(p.Members), "wanted"}, " ") + " " + strings.Join(p.Desired, " ")
 		}

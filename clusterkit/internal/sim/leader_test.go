@@ -41,6 +41,9 @@ type simControl struct {
 	planned   state.PlanBasis
 	reviewing bool
 	again     bool
+
+	departures *lease.Departures
+	expiring   bool
 }
 
 type simRenewal struct {
@@ -95,8 +98,11 @@ func (c *simControl) lead() {
 				n.w.opt.broken.begun(c.table)
 				c.deadSince, c.planned = make(map[string]time.Duration), state.PlanBasis{}
 				c.servers = voters.NewWatch(raft.ServerID(n.raftID), voters.DefaultTimeouts)
+				c.departures = lease.NewDepartures(m.Config)
+				n.w.opt.broken.begunDepartures(c.departures)
 				c.wait()
 				c.review()
+				c.expireDepartures()
 				c.tick(c.table)
 			})
 		})

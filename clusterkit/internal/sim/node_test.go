@@ -341,10 +341,12 @@ func (n *simNode) advance(index int) {
 func (n *simNode) published() {
 	if n.control != nil {
 		n.control.review()
+		n.control.expireDepartures()
 	}
 	if n.stopping {
 		return
 	}
+	n.confirmDepartures()
 	if !n.w.opt.managed {
 		n.copyLearners()
 		if !n.handing {

@@ -12,12 +12,14 @@ import (
 func TestPlanted(t *testing.T) {
 	const limit = 20000
 	const primaries, writes, drained = "but that is", "has not got write", "nobody has ordered"
+	const reads = "answers reads of"
 	for rule, verdict := range map[simRule]string{
 		breakWait: primaries, breakBarrier: primaries, breakAsked: primaries, breakRate: primaries, breakDeposed: primaries,
 		breakConfirm: primaries, breakDeath: primaries, breakProof: primaries,
 		breakMap: primaries, breakTerm: primaries, breakGiveUp: primaries, breakIncarnation: primaries,
 		breakInSync: "is elected", breakKeep: writes, breakRollback: writes, breakAssignment: writes,
 		breakSelf: drained, breakOrder: drained,
+		breakReadWait: reads, breakReadMap: reads, breakReadTime: reads, breakDeparture: reads,
 	} {
 		t.Run(string(rule), func(t *testing.T) {
 			t.Parallel()

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // simRaft guarantees exactly what Raft guarantees: one leader per term, and one log
@@ -96,7 +97,7 @@ func newSimRaft(w *simWorld) *simRaft {
 	if w.opt.grows {
 		config = state.Growing(config)
 	}
-	r.state, _ = state.Apply(state.Bootstrap{ClusterUUID: "cluster", Config: config}, nil, 1)
+	r.state, _ = state.Apply(state.Bootstrap{ClusterUUID: "cluster", Protocol: protocol.Latest, Config: config}, nil, 1)
 	r.log = []simEntry{{1, r.state}}
 	for i, n := range w.nodes[:w.opt.nodes-w.opt.joiners] {
 		suffrage := raft.Voter

@@ -33,6 +33,10 @@ const (
 	breakOrder       simRule = "an order for a node counts for the next of its ID"
 	breakDeath       simRule = "a companion reports a process that only stands still"
 	breakProof       simRule = "the report of a companion counts for every process of its node"
+	breakReadWait    simRule = "a departure ends before the read leases have expired"
+	breakReadMap     simRule = "a read lease counts in a map that is older than the leader's"
+	breakReadTime    simRule = "a read lease lasts as long as the lease"
+	breakDeparture   simRule = "a confirmation ends later departures too"
 )
 
 // begun breaks the leader's state at the beginning of its term.
@@ -47,6 +51,24 @@ func (r simRule) begun(t *lease.Table) {
 			t.Granted[s] -= t.Wait
 		}
 	}
+}
+
+// begunDepartures breaks the leader's wait for read leases.
+func (r simRule) begunDepartures(d *lease.Departures) {
+	if r == breakReadWait {
+		d.Wait /= 2
+	}
+}
+
+// coversReads reports whether the node believes that its in-sync copies may answer reads.
+func (r simRule) coversReads(n *simNode, l lease.Lease) bool {
+	switch r {
+	case breakReadMap:
+		l.Read.MapVersion = 0
+	case breakReadTime:
+		l.Read.Until = l.Until
+	}
+	return l.CoversReadsIn(n.m, n.clock())
 }
 
 // sessionOf returns the session that a companion's report ends.
@@ -104,6 +126,11 @@ func (r simRule) apply(c state.Command, m *topology.Map, term uint64) (*topology
 	case state.Acknowledge:
 		if now, ok := m.CurrentMember(&m.Partitions[c.Partition], c.Member.Node); ok && r == breakAssignment {
 			c.Member = now
+		}
+		return state.Apply(c, m, term)
+	case state.ConfirmDepartures:
+		if r == breakDeparture {
+			c.MapVersion = m.Version
 		}
 		return state.Apply(c, m, term)
 	case state.Drain:

@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // This file contains what a node does for its session and its roles. It follows
@@ -68,7 +69,7 @@ func (n *simNode) open() {
 // self returns the node as it sees itself. It may have read this in the log,
 // about an earlier node with the same ID.
 func (n *simNode) self(incarnation uint64) topology.Node {
-	self := topology.Node{ID: n.name, Store: n.store, RaftID: n.raftID, RaftAddr: n.name + ":1", Incarnation: incarnation, Process: n.processID()}
+	self := topology.Node{ID: n.name, Store: n.store, RaftID: n.raftID, RaftAddr: n.name + ":1", Incarnation: incarnation, Process: n.processID(), Protocol: protocol.Latest}
 	if zones := n.w.opt.zones; zones != "" {
 		self.Zone = string(zones[n.id%len(zones)])
 	}

@@ -164,4 +164,5 @@ func (c *simCounts) add(o simCounts) {
 	c.lost += o.lost
 	c.rises += o.rises
 	c.falls += o.falls
+	c.expiredDepartures += o.expiredDepartures
 }

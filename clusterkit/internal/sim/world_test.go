@@ -89,6 +89,8 @@ type simResult struct {
 
 type simCounts struct {
 	elections, epochs, endings, handOvers, copies, crashes, pauses, wipes, rollbacks, goodbyes, cuts, orders, reports, acked, lost int
+	// expiredDepartures counts the departures that the leader has ended.
+	expiredDepartures int
 	// rises and falls are those of MinInSync.
 	rises, falls int
 }

@@ -79,6 +79,7 @@ const (
 	kindMinInSync
 	kindRaiseEpochs
 	kindSkipToProtocol
+	kindConfirmDepartures
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -151,6 +152,8 @@ func Decode(data []byte) (Command, error) {
 		return decodeBody[RaiseEpochs](data[2:])
 	case kindSkipToProtocol:
 		return decodeBody[SkipToProtocol](data[2:])
+	case kindConfirmDepartures:
+		return decodeBody[ConfirmDepartures](data[2:])
 	default:
 		return nil, fmt.Errorf("decode command: unknown kind %d: upgrade this node", kind)
 	}

@@ -37,6 +37,7 @@ func (e *edit) result() *topology.Map {
 	next.Partitions = e.partitions
 	settleMinInSync(e.base, &next)
 	settleRecovered(&next)
+	settleDepartures(e.base, &next)
 	return &next
 }
 

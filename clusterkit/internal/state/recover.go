@@ -93,6 +93,7 @@ func (r Recovery) partition(last *topology.Map, p *topology.Partition) {
 		p.Forced++
 	}
 	p.Epoch, p.Primary, p.InSync = r.Epoch, "", copies
+	p.Departures = nil
 	p.Recovered = len(copies) < last.Config.MinInSync
 	p.Desired = nil
 	for _, c := range copies {
