@@ -110,6 +110,9 @@ func (m *machine[S]) Replaced() {
 // AfterApplied implements [engine.State].
 func (m *machine[S]) AfterApplied(f func()) { m.queue.add(f) }
 
+// Logged implements [engine.State]. Only the primary answers views, so it has nothing to do.
+func (m *machine[S]) Logged([]partition.Entry) {}
+
 // Deposed implements [engine.State]. The next commits show what becomes of ahead.
 func (m *machine[S]) Deposed() {}
 

@@ -21,6 +21,7 @@ type Cluster interface {
 	// Returning reports whether the node was a member before this process started.
 	Returning() bool
 	HoldsLease() bool
+	LeasedMap() *clusterkit.Map
 	CheckMajority() error
 	SlowNodes() []string
 

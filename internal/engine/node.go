@@ -66,6 +66,8 @@ type Options struct {
 	// MayLead reports whether the copy of a partition on another node could serve. The node
 	// prefers such copies when it hands a partition over. It must not block. Default: all could.
 	MayLead func(partition uint32, node string) bool
+	// FollowersRead is for an application whose followers answer reads: see [Replica.Current].
+	FollowersRead bool
 	// Machine has the disk of the log. Default: the real one.
 	Machine machine.Machine
 }
@@ -90,6 +92,10 @@ type Node struct {
 	started time.Time
 	// client makes all calls to other nodes.
 	client *peer.Client
+
+	followersRead bool
+	// notices fires when the notices of commits have waited long enough for another message.
+	notices *time.Timer
 
 	mayLead    func(partition uint32, node string) bool
 	storage    Storage
@@ -186,6 +192,8 @@ func Open(opts Options) (*Node, error) {
 	n.metrics = newMetrics()
 	n.space = newSpaceWatch(n)
 	n.peers = newPeers(n)
+	n.followersRead = opts.FollowersRead
+	n.notices = time.AfterFunc(noticeDelay, n.peers.flushNotices)
 	n.proposals = proposals.NewQueue(n.cluster, n.self.Node, n.log)
 	n.comparisons = newComparisons(n)
 	n.copies = newCopies(n, opts.Migration)
@@ -357,6 +365,11 @@ func (n *Node) newReplica(id uint32, rec partition.Recovered) (*Replica, error) 
 			_ = r.settle(n.ctx) // the context ends only if the node fails, see Failure
 		}
 	}
+	if len(rec.Uncommitted) > 0 {
+		r.mu.Lock()
+		r.state.Logged(rec.Uncommitted)
+		r.mu.Unlock()
+	}
 	r.do(func(*partition.Replica) {})
 	n.mu.Lock()
 	n.replicas[id] = r
@@ -510,6 +523,7 @@ func (n *Node) endGoroutines() {
 	n.cancel()
 	n.wg.Wait()
 	n.receiver.Close()
+	n.notices.Stop()
 	n.peers.close()
 	n.copies.Close()
 	n.comparisons.Close()

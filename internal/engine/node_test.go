@@ -27,6 +27,8 @@ func (*slowApplication) Damaged(uint32) error    { return nil }
 func (a *slowApplication) Attach(*Replica) State { return a }
 func (a *slowApplication) Busy() bool            { return a.busy }
 
+func (*slowApplication) Logged([]partition.Entry) {}
+
 func (a *slowApplication) Commit(entries []partition.Entry) {
 	if a.busy {
 		a.t.Errorf("entry %d is committed while the application is busy", entries[0].LSN)

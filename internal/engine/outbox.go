@@ -26,6 +26,10 @@ type Outbox struct {
 	// entries of clients were committed.
 	clients   int
 	committed bool
+	// noticed is set when there are notices of commits.
+	noticed bool
+	// released is the first of the fences that are to be removed, or nil.
+	released *fence
 }
 
 // Join adds another Outbox to o and empties the other one.
@@ -35,6 +39,10 @@ func (o *Outbox) Join(other *Outbox) {
 	o.received = o.received || other.received
 	o.clients += other.clients
 	o.committed = o.committed || other.committed
+	o.noticed = o.noticed || other.noticed
+	for other.released != nil {
+		o.release(other.takeReleased())
+	}
 	*other = Outbox{}
 }
 
@@ -55,6 +63,9 @@ func (o *Outbox) gather(out *partition.Output, role partition.Role) {
 	if len(out.Messages) > 0 {
 		o.said = true
 	}
+	if len(out.Notices) > 0 {
+		o.noticed = true
+	}
 	if role == partition.Serving && len(out.Committed) > 0 {
 		o.committed = true
 	}
@@ -64,6 +75,12 @@ func (o *Outbox) gather(out *partition.Output, role partition.Role) {
 // again. The caller must not hold the lock of a replica, because the senders
 // take it.
 func (n *Node) Flush(o *Outbox) {
+	for o.released != nil {
+		o.takeReleased().remove(o)
+	}
+	if o.noticed {
+		n.notices.Reset(noticeDelay)
+	}
 	if o.committed {
 		n.commitLog.batches.Committed(time.Now())
 	}

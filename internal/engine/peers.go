@@ -74,6 +74,19 @@ func (p *peers) send(part uint32, m partition.Message) {
 	}
 }
 
+func (p *peers) notify(part uint32, m partition.Message) {
+	if s := p.sender(m.To); s != nil {
+		s.Notify(replication.Envelope{Partition: part, Message: m})
+	}
+}
+
+// flushNotices is like flush for the messages of notify.
+func (p *peers) flushNotices() {
+	for _, s := range *p.senders.Load() {
+		s.FlushNotices()
+	}
+}
+
 func (p *peers) ready(part uint32, to partition.Member) {
 	if s := p.sender(to); s != nil {
 		s.Ready(part)

@@ -51,11 +51,13 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 				n.metrics.stale.Inc()
 			}
 			sm.Step(e.Message)
-			wasDeferred = r.logDeferred
-			r.logDeferred = asksEarlyAck
+			if e.Message.Kind != partition.Committed {
+				wasDeferred = r.logDeferred
+				r.logDeferred = asksEarlyAck
+			}
 		})
 		if asksEarlyAck {
-			output = Outbox{received: true}
+			output = Outbox{received: true, released: output.released}
 		} else if wasDeferred {
 			output.wrote = true
 		}

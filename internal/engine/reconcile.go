@@ -102,6 +102,7 @@ func (n *Node) followPartition(m *clusterkit.Map, p *clusterkit.Partition) error
 	self, assigned := m.CurrentMember(p, n.self.Node)
 	assigned = assigned && self.Store == n.self.Store
 	view := viewOf(m, p)
+	n.addReaders(&view, m, p)
 	n.discardLost(id, self, assigned)
 	r := n.Replica(id)
 	if assigned && n.unusable(r, id, self) {

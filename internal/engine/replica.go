@@ -53,6 +53,8 @@ type Replica struct {
 	// serving is the epoch in which this replica serves as primary, 0 if it
 	// does not.
 	serving atomic.Uint64
+	// completeIn is the result of [partition.Replica.CompleteIn].
+	completeIn atomic.Uint64
 
 	mu sync.Mutex
 	sm *partition.Replica
@@ -61,6 +63,8 @@ type Replica struct {
 	nextTick time.Duration
 	writes   []writeWaiter // sorted by LSN
 	reads    map[uint64]chan bool
+	// fences are those that other partitions keep until an entry of this one is committed.
+	fences []*fence
 	// earlyAcks wait for [Replica.Received].
 	earlyAcks []writeWaiter
 	// logDeferred is set on a follower whose last message asked for an early acknowledgement. The entries of that
@@ -240,6 +244,7 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 		r.serving.Store(0) // first, so that no read is served after another node learns that this one stopped
 	}
 	o.gather(&out, role)
+	r.followLog(out.Writes)
 	if len(out.Writes) > 0 {
 		n.commitLog.enqueue(r, out.Writes)
 	}
@@ -252,6 +257,12 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 	if len(out.Committed) > 0 {
 		r.state.Commit(out.Committed)
 		r.answerWrites(out.Committed[len(out.Committed)-1].LSN, nil)
+	}
+	for _, m := range out.Notices { // after Commit, so that no follower shows a write before this node does
+		n.peers.notify(r.id, m)
+	}
+	if len(r.fences) > 0 {
+		r.releaseFences(o)
 	}
 	if len(r.earlyAcks) > 0 {
 		r.answerEarlyAcks()

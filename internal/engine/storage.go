@@ -44,9 +44,13 @@ type Storage interface {
 	Busy() bool
 }
 
-// State is the application's side of one replica. Commit and Deposed are called
+// State is the application's side of one replica. Logged, Commit and Deposed are called
 // with the replica locked. They must not block, nor call the replica.
 type State interface {
+	// Logged receives entries that have entered the log and are not known to be committed,
+	// before the replica acknowledges them. They replace any earlier ones from their first
+	// LSN on. An application needs them only if its followers read.
+	Logged(entries []partition.Entry)
 	// Commit receives committed entries, in order, each once in the life of the
 	// State. An entry without data is a mark, at which copies are compared. The
 	// application calls [Replica.Stored] when the effects are on disk. After a

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"hash/maphash"
 	"net"
 	"net/http"
 	"slices"
@@ -25,6 +26,9 @@ type binaryConns struct {
 	ring *endpoints
 	// offered is set when a node has said that it accepts binary connections.
 	offered *atomic.Bool
+	// zone is [Config.Zone].
+	zone     string
+	readKeys readKeys
 	// endpoints has the endpoint for the ID of a node, where one is known.
 	endpoints sync.Map
 	// waiters has unused waiters. Clients do not share them, because a channel must stay in the
@@ -32,8 +36,9 @@ type binaryConns struct {
 	waiters sync.Pool
 }
 
-func newBinaryConns(t *transport) *binaryConns {
-	s := &binaryConns{ring: t.ring, offered: t.offered}
+func newBinaryConns(t *transport, zone string) *binaryConns {
+	s := &binaryConns{ring: t.ring, offered: t.offered, zone: zone}
+	s.readKeys.seed = maphash.MakeSeed()
 	s.waiters.New = newWaiter
 	s.pool = binaryconn.Pool{
 		Dial:     t.http.DialContext,
@@ -67,6 +72,17 @@ func (s *binaryConns) to(key string) (conn *binaryconn.Conn, partition int) {
 		conn, _ = s.pool.Get(addr)
 	}
 	return conn, partition
+}
+
+// forBatch returns the connection for a batch with a key, or nil.
+func (s *binaryConns) forBatch(op *operation, key string) (conn *binaryconn.Conn) {
+	if op.write || op.id != nil { // a read with an ID ends a reservation on the primary
+		s.readKeys.written(key)
+		conn, _ = s.to(key)
+	} else {
+		conn, _ = s.toRead(key)
+	}
+	return conn
 }
 
 // homeKey returns a key in the highest partition of a batch. The primary of that partition
@@ -249,7 +265,7 @@ func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
 func (c *Client) overBinary(
 	ctx context.Context, op *operation, key string, commands ...api.Command,
 ) (_ []api.Result, done bool, err error) {
-	conn, _ := c.binary.to(key)
+	conn := c.binary.forBatch(op, key)
 	if conn == nil || ctx.Err() != nil || !fitsBinary(commands) {
 		c.binary.fallBack(op)
 		return nil, false, nil //nolint:nilerr // HTTP reports the error
@@ -291,7 +307,7 @@ func (c *Client) mgetOverBinary(ctx context.Context, op *operation, keys []strin
 	byPartition := map[int]*exchange{}
 	ofKey := make([]*exchange, len(keys))
 	for i, key := range keys {
-		conn, partition := c.binary.to(key)
+		conn, partition := c.binary.toRead(key)
 		if conn == nil || partition < 0 || len(keys) > limits.Small.Batch.Commands {
 			return nil
 		}

@@ -8,6 +8,9 @@
 // goroutines share these connections and their system calls, so share one Client. Behind an HTTP
 // proxy, and with nodes of older releases, it keeps using HTTP.
 //
+// Every in-sync copy answers reads, and none is ever stale. The client spreads the reads of a busy key
+// over all copies, and prefers those in [Config.Zone].
+//
 // The client retries failures with jittered backoff until the deadline of the
 // operation. It retries a write only if the error proves that the write was not
 // executed. A write therefore has three possible outcomes:
@@ -98,6 +101,9 @@ type Config struct {
 	// Lifetime limits how long the client renews its locks. When it ends, so does the context of
 	// each [Lock]. Default: a lock is renewed until Unlock, also after [Client.Close].
 	Lifetime context.Context
+	// Zone is the zone of the client, as nodes name theirs. The client then reads keys from a copy in
+	// that zone, if there is one. Such a read is as current as one from the primary. Default: none.
+	Zone string
 }
 
 // Retry describes an operation whose attempts have failed so far.
@@ -217,7 +223,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), config: &cfg}
 	c.largeTimeout = largeTimeout
-	c.binary = newBinaryConns(transport)
+	c.binary = newBinaryConns(transport, cfg.Zone)
 	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg)
 	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg)
 	return c, nil

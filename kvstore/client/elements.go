@@ -77,6 +77,7 @@ func (c *Client) elementPage(ctx context.Context, key, cursor string, limit int)
 		return json.Unmarshal(body, &page)
 	}
 	op := &operation{want: wantBody, maxAnswer: api.MaxLargeReplyJSON, decode: decode}
+	op.near = c.binary.nearAddress(key)
 	_, err := c.do(ctx, c.reads, http.MethodGet, path, nil, op)
 	// All releases use these words for a path that they do not know.
 	if errors.Is(err, api.ErrNotFound) && strings.Contains(err.Error(), "no such endpoint") {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -8,6 +9,9 @@ import (
 
 // recentAnswer is the time after an answer in which a node is assumed to be responsive.
 const recentAnswer = 3 * time.Second
+
+// outsideRing is the place of an address that need not be an endpoint. Its failure does not move the ring.
+const outsideRing = math.MaxUint64
 
 // endpoints is the ring of node addresses. All operations start at the current one.
 // It is safe for concurrent use.

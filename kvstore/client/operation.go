@@ -51,6 +51,8 @@ type operation struct {
 	large bool
 	// decode decodes the body of a successful answer. It may be nil.
 	decode func(body []byte) error
+	// near, if set, is the node for the next attempt over HTTP, in place of the current endpoint.
+	near string
 	// place and addr are the endpoint of the current attempt.
 	place uint64
 	addr  string

@@ -56,6 +56,7 @@ func (c *Client) sendCommands(ctx context.Context, commands [][]string) ([]api.R
 		}
 		_, err = c.write(ctx, http.MethodPost, api.PathCommands, body, op)
 	} else {
+		op.near = c.binary.nearAddress(firstKey(commands))
 		_, err = c.do(ctx, c.reads, http.MethodPost, api.PathCommands, body, op)
 	}
 
@@ -112,6 +113,22 @@ func wantReplies(n int) (*operation, *[]api.Reply) {
 
 func isScript(args []string) bool {
 	return len(args) > 0 && strings.HasPrefix(strings.ToLower(args[0]), "eval")
+}
+
+// firstKey returns the argument that is the first key in most commands, or "".
+func firstKey(commands [][]string) string {
+	if len(commands) == 0 {
+		return ""
+	}
+	args := commands[0]
+	at := 1
+	if isScript(args) {
+		at = 3
+	}
+	if at >= len(args) {
+		return ""
+	}
+	return args[at]
 }
 
 func mayWrite(args []string) bool {

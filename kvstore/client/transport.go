@@ -63,6 +63,10 @@ func (t *transport) CloseIdleConnections() { t.http.CloseIdleConnections() }
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	op := operationOf(req.Context())
 	op.sent.Store(false)
+	if op.near != "" {
+		op.place, op.addr, op.near = outsideRing, op.near, ""
+		return t.http.RoundTrip(t.addressed(req, op.addr))
+	}
 	op.place, op.addr = t.ring.pick()
 	if op.probe && !t.ring.answeredRecently(op.place) {
 		if err := t.probe(req.Context(), op.addr); err != nil {

@@ -48,6 +48,8 @@ func (r *Replica) Obstacle() string {
 		return "the new primary brings the other copies up to date"
 	case r.handover.draining:
 		return "the primary role is being transferred to " + r.handover.to.Node
+	case len(r.view.Departing) > 0 && (r.stalled() || r.commitsLate()):
+		return "writes wait until " + r.view.Departing[0].Node + " has learned that its copy is no longer in sync"
 	case r.commitsLate():
 		if waitsFor := r.names(lags); waitsFor != "" {
 			return "writes wait for " + waitsFor

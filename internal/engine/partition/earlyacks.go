@@ -8,7 +8,8 @@ package partition
 // For example, a client sends SET data and SET ready in one pipeline. Its node is the primary for
 // data, and forwards ready to another node. If it did so at once and then crashed, ready could survive
 // without data. So it first waits for the early acknowledgements for data, which takes a round trip
-// but no fsync.
+// but no fsync. It also waits before it reads another key elsewhere, because a follower without the entry
+// would still answer with the old value of data.
 //
 // An early acknowledgement costs no write to a disk, because the followers do not hurry to write such
 // entries. They do so with the primary's next ordinary message.
@@ -26,7 +27,7 @@ func (r *Replica) Received() uint64 {
 		return r.commit
 	}
 	through := r.log.last
-	r.ackSet(func(m Member) {
+	r.awaited(func(m Member) {
 		if p := r.peer(m); p != nil {
 			through = min(through, max(p.match, p.received))
 		} else if m != r.self {

@@ -79,6 +79,7 @@ func (r *Replica) stepAppend(m Message) {
 	if m.Commit <= r.matched && r.log.epochAt(m.Commit) == m.Epoch {
 		r.proven = true // the primary serves, so it has every entry committed before
 	}
+	r.noteComplete(m)
 	if m.AsksEarlyAck() {
 		r.send(Message{Kind: AppendReply, Status: Received, From: m.To, To: m.From, Epoch: m.Epoch, Durable: through})
 	}

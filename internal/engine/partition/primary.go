@@ -1,6 +1,9 @@
 package partition
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // ErrNotServing is returned when the replica cannot accept the request. It is not
 // the primary, or it is recovering, handing over, or waiting for missing in-sync
@@ -37,7 +40,7 @@ func (r *Replica) Writable() bool {
 // stalled reports whether the primary can commit nothing at the moment, because a
 // member that must acknowledge is silent or there are too few in-sync members.
 func (r *Replica) stalled() bool {
-	stalled := !r.enoughInSync()
+	stalled := !r.enoughInSync() || slices.ContainsFunc(r.view.Departing, r.isSilentPeer)
 	r.ackSet(func(m Member) {
 		if m != r.self {
 			p := r.peer(m)
@@ -69,14 +72,15 @@ func (r *Replica) ackSet(f func(Member)) {
 	}
 }
 
-// tryCommit commits the entries that every member of the acknowledgement set has on
-// disk. A recovering primary starts to serve when its no-op is committed.
+// tryCommit commits the entries that every member of the acknowledgement set, and every
+// departing copy, has on disk. A recovering primary starts to serve when its no-op is
+// committed.
 func (r *Replica) tryCommit() {
 	if r.role != Recovering && r.role != Serving || !r.enoughInSync() {
 		return
 	}
-	through := r.log.last
-	r.ackSet(func(m Member) {
+	through := r.unfenced()
+	r.awaited(func(m Member) {
 		if m == r.self {
 			through = min(through, r.synced)
 		} else if p := r.peer(m); p != nil {
@@ -85,6 +89,9 @@ func (r *Replica) tryCommit() {
 			through = 0
 		}
 	})
+	if through > r.commit {
+		r.announceCommit(through)
+	}
 	marked := r.commit >= r.mark
 	if r.advance(through); !marked && r.commit >= r.mark {
 		for _, p := range r.peers {

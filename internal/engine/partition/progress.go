@@ -124,7 +124,7 @@ func (r *Replica) NextAppend(to Member) (m Message, load, ok bool) {
 	if p == nil || !p.wantsAppend(r) {
 		return Message{}, false, false
 	}
-	m = Message{Kind: Append, From: r.self, To: to, Epoch: r.epoch, Commit: r.commit}
+	m = Message{Kind: Append, From: r.self, To: to, Epoch: r.epoch, Commit: r.commit, Hint: r.log.lastPosition()}
 	m.Durable = p.match
 	if slices.Contains(r.view.InSync, to) {
 		m.Durable = max(p.match, r.commit)
@@ -169,6 +169,7 @@ func (r *Replica) Loaded(m Message, entries []Entry) (Message, bool) {
 		return m, false
 	}
 	m.Entries = entries
+	m.Hint = r.log.lastPosition()
 	p.sent(entries)
 	return m, true
 }

@@ -98,7 +98,10 @@ type Replica struct {
 	matched      uint64
 	leaderCommit uint64
 	replies      []pendingReply
-	fetching     bool
+	// completeIn is the last epoch in which the log has reached the end of the primary's.
+	// See followerreads.go.
+	completeIn uint64
+	fetching   bool
 	// full is set by SetFull. starving is set after the replica has refused data for that
 	// reason, until there is space or another epoch.
 	full, starving bool
@@ -109,7 +112,8 @@ type Replica struct {
 	proposedAt time.Duration
 	reads      confirmation
 	handover   handover
-	tickets    uint64 // the last ticket issued for a comparison
+	tickets    uint64   // the last ticket issued for a comparison
+	fences     []uint64 // in ascending order: see [Replica.Fence]
 
 	// slowNodes is the argument of SetSlow.
 	slowNodes []string
@@ -228,7 +232,8 @@ func (r *Replica) Configure(v View) {
 	}
 	r.welcome(v.Absent)
 	if v.Version == r.view.Version {
-		r.view.Absent = v.Absent
+		r.view.Absent, r.view.FollowersRead, r.view.Departing = v.Absent, v.FollowersRead, v.Departing
+		r.tryCommit()
 		return
 	}
 	if v.Epoch > r.view.Epoch {
@@ -286,6 +291,7 @@ func (r *Replica) activate() {
 	r.matched, r.leaderCommit = 0, 0
 	r.noop = 0
 	r.wantsEarlyAcks = 0
+	r.fences = nil
 	r.peers, r.proposal, r.handover = nil, nil, handover{}
 	r.writeState(State{Promise: r.epoch, Incarnation: r.self.Incarnation})
 	if r.proven {
@@ -445,6 +451,8 @@ func (r *Replica) Step(m Message) {
 		r.stepRequest(m)
 	case AppendReply, ConfirmReply:
 		r.stepReply(m)
+	case Committed:
+		r.stepCommitted(m)
 	}
 }
 

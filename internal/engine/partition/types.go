@@ -44,6 +44,11 @@ type View struct {
 	// silent without waiting for a timeout. Absent may change while Version does
 	// not.
 	Absent []Member
+	// FollowersRead is set if the in-sync followers answer reads. Departing are then the
+	// copies that have left InSync, and may still answer some. They need not be members
+	// any more. Both may change while Version does not.
+	FollowersRead bool
+	Departing     []Member
 	// MinInSync is the minimum number of in-sync members. With fewer, nothing is
 	// committed.
 	MinInSync int
@@ -109,6 +114,9 @@ type Output struct {
 	Writes []Write
 	// Messages may be sent at once. They may be lost, repeated or reordered.
 	Messages []Message
+	// Notices are messages that should be sent within a few milliseconds, at best
+	// together with others. They may be lost too.
+	Notices []Message
 	// Ready are the peers for which [Replica.NextAppend] has a message.
 	Ready []Member
 	// Committed are the newly committed entries, in order.

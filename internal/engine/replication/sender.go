@@ -58,10 +58,12 @@ type Sender struct {
 	source   Source
 	log      *slog.Logger
 
-	mu     sync.Mutex
-	queue  []Envelope
-	ready  []uint32
-	marked map[uint32]struct{}
+	mu    sync.Mutex
+	queue []Envelope
+	// notices wait for a frame that is sent anyway, or for FlushNotices.
+	notices []Envelope
+	ready   []uint32
+	marked  map[uint32]struct{}
 	// due: the next frame has the messages of the ready partitions.
 	due    bool
 	holder holder
@@ -118,6 +120,31 @@ func (s *Sender) Send(e Envelope) {
 	if len(s.queue) < maxQueued {
 		s.queue = append(s.queue, e)
 	}
+}
+
+// Notify queues a message that goes with the next frame, but causes none. It never blocks.
+func (s *Sender) Notify(e Envelope) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.notices) < maxQueued {
+		s.notices = append(s.notices, e)
+	}
+}
+
+// FlushNotices sends the messages of [Sender.Notify] that no frame has taken along yet. It is like
+// Flush otherwise.
+func (s *Sender) FlushNotices() {
+	s.mu.Lock()
+	s.queueNotices()
+	s.mu.Unlock()
+	s.Flush(false)
+}
+
+// queueNotices moves the notices to the queue, as far as that has room. The caller holds mu.
+func (s *Sender) queueNotices() {
+	room := max(0, maxQueued-len(s.queue))
+	s.queue = append(s.queue, s.notices[:min(room, len(s.notices))]...)
+	s.notices = recycled(s.notices)
 }
 
 // Ready reports that the source has messages of a partition for the peer. The next
@@ -236,7 +263,7 @@ func (s *Sender) run(ctx context.Context) {
 // are outdated.
 func (s *Sender) drop() {
 	s.mu.Lock()
-	s.queue = nil
+	s.queue, s.notices = nil, nil
 	s.mu.Unlock()
 }
 
@@ -409,6 +436,7 @@ func (s *Sender) continueLarge(buf []byte) []byte {
 func (s *Sender) take() (queue []Envelope, ready []uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.queueNotices()
 	queue, s.queue = s.queue, s.emptyQueue[:0]
 	if s.due {
 		ready, s.ready = s.ready, s.emptyReady[:0]

@@ -48,7 +48,7 @@ func onceEvaluated(change string) Edit {
 const checkLease = "a.leased = a.result.IsRead() && a.Log.Leased(a.epoch)"
 
 // Rules are all rules that tests break.
-var Rules = slices.Concat(partitionRules, transactionRules(), largeRules())
+var Rules = slices.Concat(partitionRules, transactionRules(), largeRules(), readRules())
 
 // partitionRules are the rules of one partition.
 var partitionRules = []Rule{

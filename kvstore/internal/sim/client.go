@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 const (
@@ -29,6 +30,15 @@ type operation struct {
 	// stale marks a read that any node may answer. scan marks a read of all keys
 	// of the unit, one key per page.
 	single, stale, scan bool
+	// anyCopy marks a read that goes to any node, and to the primary only if that node cannot answer.
+	anyCopy bool
+
+	// pipelined marks a write of a pipeline. follows is the one before it, or nil. entry is set, and placed
+	// is called, when it is in a log. overtaken is set if the next one has stopped waiting for it.
+	pipelined, overtaken bool
+	follows              *operation
+	entry                *entryOf
+	placed               func()
 
 	// appended has the positions of the log entries that this operation created.
 	// The client does not know them.
@@ -109,6 +119,28 @@ type client struct {
 
 func newClient(w *world, id int) *client { return &client{w: w, id: id, seen: map[string]seen{}} }
 
+// browse reads from any node without a pause for failures, so that reads go on while the other clients wait.
+func (w *world) browse() {
+	if w.healing {
+		return
+	}
+	w.after(w.between(0, 2*thinking), w.browse)
+	u, n := pick(w, w.units...), pick(w, w.nodes...)
+	op := &operation{unit: u, call: w.now}
+	for cell := range u.keys {
+		op.steps = append(op.steps, u.get(cell))
+		op.batch.Commands = append(op.batch.Commands, u.get(cell).Command)
+	}
+	n.later(0, func() {
+		n.spawn(func(t *task) {
+			if replies, ok := t.readCopies(w.parse(op)); ok {
+				op.results, op.end = message.Results(replies), w.now
+				w.history = append(w.history, op)
+			}
+		})
+	})
+}
+
 // act begins an operation, unless the cluster is healing.
 func (c *client) act() {
 	if !c.w.healing {
@@ -127,7 +159,8 @@ func (c *client) draw() *operation {
 		return u.scan()
 	}
 	op.single = len(op.steps) == 1 && op.isRead() && w.chance(0.7)
-	if w.chance(0.35) {
+	op.anyCopy = op.isRead() && w.chance(0.5)
+	if !op.anyCopy && w.chance(0.35) {
 		c.seq++
 		op.batch.ID = &api.RequestID{Client: string(rune('a' + c.id)), Seq: c.seq}
 	}
@@ -192,7 +225,7 @@ func (n *node) take(op *operation, answer func([]api.Result, error)) {
 		answer(n.stale(op.steps[0].Key), nil)
 		return
 	}
-	if n.servingEpoch() == 0 { // most attempts during a fault end here, and need no task
+	if n.servingEpoch() == 0 && !op.anyCopy { // most attempts during a fault end here, and need no task
 		answer(nil, errNotServing)
 		return
 	}
@@ -201,7 +234,7 @@ func (n *node) take(op *operation, answer func([]api.Result, error)) {
 
 // target chooses the node for the next attempt.
 func (c *client) target() *node {
-	if c.op.stale {
+	if c.op.stale || c.op.anyCopy {
 		return pick(c.w, c.w.nodes...)
 	}
 	return c.w.guessPrimary()

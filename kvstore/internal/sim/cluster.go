@@ -72,6 +72,8 @@ type trouble struct {
 	// hot, unless 0, restricts the tellers to this many keys, each in another partition.
 	hot                           int
 	deleting, expiring, reserving float64 // probabilities for each write
+	// pipelining is the probability that a teller sends a pipeline.
+	pipelining float64
 	// large is the probability that a request runs as a large one.
 	large   float64
 	backups bool
@@ -155,6 +157,7 @@ func (c *cluster) drawTrouble() trouble {
 	t.preempt = pick(w, 0, 0.02, 0.2)
 	t.echo = pick(w, 0, 0, 0, 0.3)
 	t.leaving = pick(w, 0, 0, 0.2)
+	t.pipelining = pick(w, 0, 0, 0.15)
 	t.nemesis = pick(w, 0, 0, 0.3, 0.7)
 	t.timeout = pick(w, 30*time.Millisecond, 100*time.Millisecond, 200*time.Millisecond, operationTimeout)
 	t.patience = pick(w, 20*time.Millisecond, 100*time.Millisecond, attemptTimeout)

@@ -31,6 +31,9 @@ type control struct {
 	incarnation uint64 // the last one that was given to a member
 	// pendingMinInSync replaces that of the view when enough members are in sync.
 	pendingMinInSync int
+	// wereInSync is the in-sync set of the last version.
+	wereInSync []partition.Member
+	departures []departure
 }
 
 // session is the control plane's record of a node's session.
@@ -60,6 +63,8 @@ func (c *control) bootstrap() {
 	c.view.Absent = c.view.Members
 	c.view.Epoch, c.view.Version, c.view.MinInSync = 1, 1, c.w.opt.MinInSync
 	c.view.Primary = c.view.Members[0]
+	c.view.FollowersRead = true
+	c.wereInSync = c.view.InSync
 	c.elected = 1
 	c.w.after(0, c.watch)
 }
@@ -72,6 +77,7 @@ func (c *control) watch() {
 			s.open = false
 			c.w.note("deposed", i, s.incarnation, 0, 0)
 			c.sessionsChanged()
+			c.endDeparturesOf(i, c.view.Version)
 		}
 	}
 	c.elect()
@@ -119,6 +125,7 @@ func (c *control) lead(m partition.Member) {
 func (c *control) changed() {
 	c.view.Version++
 	c.raiseMinInSync()
+	c.noteDepartures()
 	c.sessionsChanged()
 	c.w.note("view", nodeOf(c.view.Primary), c.view.Epoch, c.view.Version, uint64(len(c.view.InSync)))
 	for _, n := range c.w.nodes {
@@ -146,6 +153,7 @@ func (c *control) register(n *node, store string, incarnation uint64) {
 	if old, ok := c.memberOn(n); ok && old.Store != store {
 		c.replace(old, store)
 	}
+	c.endDeparturesOf(n.id, c.view.Version)
 	c.elect()
 	c.push(n)
 }

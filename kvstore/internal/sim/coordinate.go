@@ -55,7 +55,12 @@ func (t *task) serveTeller(o *operation, deadline time.Duration) ([]message.Repl
 		return message.FromResults(results), err
 	}
 	request := t.w.parse(o)
-	if request.Reserves || !t.c.chance(t.c.trouble.large) {
+	if o.anyCopy {
+		if replies, ok := t.readCopies(request); ok {
+			return replies, nil
+		}
+	}
+	if request.Reserves || o.pipelined || !t.c.chance(t.c.trouble.large) {
 		return t.serveRequest(request, o, deadline)
 	}
 	return t.serveLarge(request, o, deadline)
@@ -84,6 +89,9 @@ func (t *task) coordinate(request *command.Request, o *operation, deadline time.
 	}
 	group := command.NewGroup(request)
 	if !request.Writes {
+		if o.anyCopy && !request.Large {
+			s.copies = t.newReader()
+		}
 		answers, err := table.Read(s, group)
 		if err == nil {
 			c.count(freeReads)

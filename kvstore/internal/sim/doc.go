@@ -1,7 +1,7 @@
 // Package sim runs complete clusters in simulated time, to find bugs in the
 // replication protocol. The nodes run the same code as the server: the protocol
-// of package partition, and the write procedure of package primary with the
-// commands below it. The simulator has its own control plane, leases, storage
+// of package partition, the write procedure of package primary with the commands
+// below it, and the reads of package settled. The simulator has its own control plane, leases, storage
 // and pages of scans.
 //
 // Each request runs on a coroutine that stands for a goroutine of the server.
@@ -16,7 +16,7 @@
 // leases. Clocks run at different rates and start at different times.
 //
 // Meanwhile, clients read, write, compare and set, count, append, expire
-// values, write batches and repeat requests. One seed determines the whole
+// values, write batches and repeat requests. Many reads go to any node. One seed determines the whole
 // schedule, so that the same seed replays it exactly.
 //
 // A run fails in each of these cases:
@@ -36,7 +36,7 @@
 // request gets its turn.
 //
 // Clients transfer amounts, read and write several keys, repeat requests, reserve
-// keys, scan, and take backups. Their requests form groups, which some leave early.
+// keys, scan, send pipelines, and take backups. Their requests form groups, which some leave early.
 // In some runs, requests are large ones, each of whose writes is staged as a piece.
 // The checks from [Serializability] on belong to these runs.
 package sim

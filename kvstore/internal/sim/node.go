@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/settled"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
 )
@@ -50,9 +51,11 @@ type node struct {
 	marks     map[uint64]uint64 // digests of the storage at empty entries, by LSN
 
 	primary *primary.Partition
-	expiry  expiryClock
-	waiting []waiter // sorted by LSN
-	reads   []waiter // sorted by ticket
+	// unfinished has the keys for which the node cannot answer a read as a follower.
+	unfinished *settled.Unfinished
+	expiry     expiryClock
+	waiting    []waiter // sorted by LSN
+	reads      []waiter // sorted by ticket
 	// beginning are the requests within [primary.Attempt.Begin], the earliest one first.
 	beginning []*env
 	// recovering is set while a task recovers transactions.
@@ -62,8 +65,11 @@ type node struct {
 
 	leaseEnd time.Duration // on the node's clock
 	leaseFor uint64        // session incarnation
-	view     partition.View
-	viewOf   uint64 // highest session incarnation that a received view includes
+	// The read lease lasts until readLeaseEnd, and counts from the version readLeaseView on.
+	readLeaseEnd  time.Duration
+	readLeaseView uint64
+	view          partition.View
+	viewOf        uint64 // highest session incarnation that a received view includes
 	// born is the first session incarnation of this process. The process ignores
 	// older views, because the primary that they name may be an earlier process of
 	// this node.
@@ -98,13 +104,16 @@ func (n *node) start() {
 	n.leaseEnd, n.leaseFor, n.viewOf, n.view, n.stalled = 0, 0, 0, partition.View{}, false
 	n.expiry = n.timeOfDay()
 	n.primary = primary.NewPartition(w.partition, new(primary.Absences), latchOf)
+	n.unfinished = settled.NewUnfinished(latchOf)
+	n.readLeaseEnd, n.readLeaseView = 0, 0
 	n.beginning = nil
 	n.recovering = false
 	n.members = nil
 	cfg := partition.DefaultConfig(n.name, n.disk.Store)
 	cfg.SilentAfter, cfg.SurveyTimeout = 300*time.Millisecond, 5*time.Second
 	cfg.TailBytes, cfg.MaxBatchBytes = 60, 200
-	r, err := partition.New(cfg, n.disk.Recover())
+	recovered := n.disk.Recover()
+	r, err := partition.New(cfg, recovered)
 	if err != nil {
 		w.violate(Start, "%s does not start: %v", n.name, err)
 	}
@@ -115,6 +124,7 @@ func (n *node) start() {
 		entries := n.disk.Read(n.committed + 1)
 		n.commit(entries[:min(uint64(len(entries)), through-n.committed)])
 	}
+	n.logged(recovered.Uncommitted)
 	n.incarnation++
 	n.born = n.incarnation
 	w.note("start", n.id, n.committed, n.incarnation, 0)
@@ -165,23 +175,26 @@ func (n *node) tick() {
 func (n *node) renew() {
 	c, inc, process, s := n.w.control, n.incarnation, n.process, n.clock()
 	n.w.toControl(n, func() {
-		open := c.renew(n, inc)
+		open, version := c.renew(n, inc), c.view.Version
 		c.push(n)
 		n.w.toNode(controlPlane, n, func() {
 			if process == n.process {
-				n.renewed(inc, s, open)
+				n.renewed(inc, s, open, version)
 			}
 		})
 	})
 	n.later(renewal, n.renew)
 }
 
-// renewed handles the answer to a renewal that was sent at s.
-func (n *node) renewed(incarnation uint64, s time.Duration, open bool) {
+// renewed handles the answer to a renewal that was sent at s. The control plane then had a version of the view.
+func (n *node) renewed(incarnation uint64, s time.Duration, open bool, version uint64) {
 	switch {
 	case incarnation != n.incarnation:
 	case open:
 		n.leaseEnd, n.leaseFor = max(n.leaseEnd, s+lease), incarnation
+		if s+readLease > n.readLeaseEnd {
+			n.readLeaseEnd, n.readLeaseView = s+readLease, version
+		}
 	case n.viewOf >= incarnation: // the session was open before
 		n.incarnation++
 		n.register()
@@ -209,6 +222,7 @@ func (n *node) learn(v partition.View, incarnation uint64) {
 	if n.discard() {
 		return
 	}
+	n.confirmDepartures()
 	if n.w.chance(n.w.plan.preempt) && !n.w.healing {
 		n.stall(n.w.between(0, n.w.plan.lasting))
 	}
@@ -225,6 +239,9 @@ func (n *node) carryOut(out partition.Output) {
 	if out.Fatal != nil {
 		w.violate(Agreement, "%s: %v", n.name, out.Fatal)
 	}
+	for i := range out.Writes {
+		n.logged(out.Writes[i].Entries)
+	}
 	n.unsynced = append(n.unsynced, out.Writes...)
 	n.sync()
 	for _, m := range out.Messages {
@@ -234,6 +251,9 @@ func (n *node) carryOut(out partition.Output) {
 		n.sendAppends(to)
 	}
 	n.commit(out.Committed)
+	for _, m := range out.Notices {
+		n.send(m)
+	}
 	for _, c := range out.Confirmed {
 		n.confirmed(c)
 	}
@@ -382,6 +402,7 @@ func (n *node) show(entries []partition.Entry) {
 		n.observe(c.clock)
 		n.items.Take(c.effects)
 		n.primary.Committed(e.LSN)
+		n.unfinished.Committed(e.LSN)
 		n.answerThrough(e.LSN)
 	}
 }
@@ -435,6 +456,7 @@ func (n *node) fetch(from partition.Member) {
 		stored := n.disk.Storage.Clone()
 		n.marks = map[uint64]uint64{}
 		n.items, n.committed = stored.Items, stored.At.LSN
+		n.unfinished.Replaced()
 		n.w.note("snapshot", n.id, n.committed, uint64(src.id), 0)
 		n.replica.SnapshotLoaded(stored.At)
 	})

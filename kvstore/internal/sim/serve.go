@@ -69,8 +69,15 @@ func (t *task) execute(plan *command.Plan, step *txn.Step, o *operation, deadlin
 	e := newEnv(t.node, t, deadline)
 	e.attempt.Plan = plan
 	e.attempt.Step = step
+	if o != nil && o.follows != nil {
+		e.follows = o.follows
+		e.attempt.FollowsWrite = true
+	}
 	if err := e.begin(o); err != nil {
 		return nil, err
+	}
+	if o != nil && o.pipelined {
+		e.place(o)
 	}
 	if e.attempt.AwaitsCommit() {
 		t.ambush(step, beforeCommit)
@@ -207,7 +214,13 @@ func (t *task) serve(op *operation) ([]api.Result, error) {
 		n.w.count(expirations)
 		n.w.ambush(expiring, n)
 	}
-	replies, err := t.execute(new(n.w.parse(op).Plan()), nil, op, forever)
+	request := n.w.parse(op)
+	if op.anyCopy {
+		if replies, ok := t.readCopies(request); ok {
+			return message.Results(replies), nil
+		}
+	}
+	replies, err := t.execute(new(request.Plan()), nil, op, forever)
 	if err != nil {
 		return nil, err
 	}

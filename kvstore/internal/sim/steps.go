@@ -2,8 +2,10 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/settled"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -13,12 +15,22 @@ type handler func(t *task, deadline time.Duration) ([]message.Reply, error)
 
 // ask sends a message to a node that may be the primary of a partition, and returns its answer, or
 // errLost. The network delivers the message twice only if it is repeatable.
-func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve handler) (replies []message.Reply, err error) {
+func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve handler) ([]message.Reply, error) {
+	return t.askNode(t.guessHome(part), timeout, repeatable, serve)
+}
+
+// guessHome returns a node that may be the primary of a partition.
+func (t *task) guessHome(part uint32) *node {
 	c := t.c
-	n := t.c.parts[part].leader()
 	if !c.healing && c.chance(c.trouble.astray) {
-		n = n.w.guessPrimary()
+		return c.parts[part].guessPrimary()
 	}
+	return c.parts[part].leader()
+}
+
+// askNode is like [task.ask] for a given node.
+func (t *task) askNode(n *node, timeout time.Duration, repeatable bool, serve handler) (replies []message.Reply, err error) {
+	c := t.c
 	if !n.up {
 		return nil, errNotServing
 	}
@@ -69,6 +81,9 @@ type sender struct {
 	home *node
 	// group has the requests that are coordinated with locks.
 	group *txn.Group
+	// copies, if set, answers the Read steps for settled keys. asked are the partitions where it has not.
+	copies *settled.Reader
+	asked  []uint32
 	// sent are the messages so far.
 	sent []envelope
 }
@@ -113,6 +128,7 @@ func (s *sender) echo() {
 func (*sender) PartitionOf(key []byte) uint32 { return partitionOf(key) }
 
 func (s *sender) Do(steps ...*txn.Step) {
+	steps = slices.DeleteFunc(slices.Clone(steps), s.answerFromCopy)
 	if len(steps) == 0 {
 		return
 	}
@@ -128,6 +144,19 @@ func (s *sender) Do(steps ...*txn.Step) {
 	steps[0].Answered(s.send(s.task, steps[0]))
 	s.task.await(forever, func() bool { return left == 0 })
 	s.task.preempt()
+}
+
+// answerFromCopy reports whether it has answered a step, as the server's router does.
+func (s *sender) answerFromCopy(step *txn.Step) bool {
+	if s.copies == nil || step.Kind != txn.Read || slices.Contains(s.asked, step.Partition) {
+		return false
+	}
+	if _, err := s.copies.Read(&step.Plan, nil); err != nil {
+		s.asked = append(s.asked, step.Partition)
+		return false
+	}
+	s.task.c.count(copiedSteps)
+	return true
 }
 
 // send executes a step, and repeats it as its kind allows.

@@ -33,7 +33,12 @@ func (l *teller) work(t *task) {
 			l.repeat(t, pick(c.world, answered...))
 			continue
 		}
+		if !c.trouble.calm && c.chance(c.trouble.pipelining) {
+			l.pipeline(t)
+			continue
+		}
 		o := l.draw()
+		o.anyCopy = o.isRead() && !o.scan && c.chance(0.5)
 		if !o.isRead() && c.chance(0.5) {
 			l.identify(o)
 			if c.chance(c.trouble.reserving) {
@@ -55,6 +60,7 @@ func (l *teller) probe(t *task) {
 	c := l.c
 	for !c.healing {
 		o := &operation{unit: c.keys, steps: []step{c.keys.get(c.rng.IntN(len(c.keys.keys)))}, call: c.now}
+		o.anyCopy = c.chance(0.5)
 		if results, err := l.send(t, o, 5*time.Millisecond); err == nil {
 			o.results = results
 			o.end = c.now
@@ -143,7 +149,11 @@ func (l *teller) send(t *task, o *operation, timeout time.Duration) ([]api.Resul
 	if l.c.trouble.anyHome && o.batch.ID == nil && !o.scan && len(o.steps) > 1 {
 		home = uint32(l.c.rng.IntN(len(l.c.parts)))
 	}
-	replies, err := t.ask(home, timeout, o.batch.ID != nil, func(t *task, deadline time.Duration) ([]message.Reply, error) {
+	n := t.guessHome(home)
+	if o.anyCopy && !l.c.trouble.calm && l.c.chance(0.7) {
+		n = pick(n.w, n.w.nodes...)
+	}
+	replies, err := t.askNode(n, timeout, o.batch.ID != nil, func(t *task, deadline time.Duration) ([]message.Reply, error) {
 		return t.serveTeller(o, deadline)
 	})
 	if txn.IsBehindLarge(err) {

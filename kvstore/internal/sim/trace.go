@@ -60,6 +60,9 @@ const (
 	rises
 	falls
 	releases
+	followerReads
+	unsettledReads
+	departedCopies
 
 	// Only runs with transactions have the counts from here on.
 	transactions
@@ -82,6 +85,8 @@ const (
 	stagedPieces
 	tornSnapshots
 	ambushes
+	pipelines
+	copiedSteps
 	numCounts
 )
 
@@ -90,9 +95,11 @@ var countNames = [numCounts]string{
 	"epochs", "snapshots", "wiped disks", "forgetful logs", "lost logs", "restored disks", "hand-overs", "confirmed reads", "in-sync changes", "abdications",
 	"equal copies", "damaged copies", "replaced copies", "losses noticed",
 	"scans", "rises of min-in-sync", "falls of min-in-sync", "released copies",
+	"reads on followers", "reads left to the primary", "departures",
 	"committed transactions", "reads without locks", "reads with locks", "busy locks", "waits for keys", "decisions of unknown outcome",
 	"recovered effects", "inquiries", "repeated finishes", "equal answers", "reservations", "groups", "members that gave up",
 	"backups", "broken pauses", "equal marks", "scans behind a barrier", "staged pieces", "torn snapshots", "ambushes",
+	"pipelines", "steps answered by copies",
 }
 
 func (c Counts) String() string {

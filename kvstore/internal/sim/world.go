@@ -124,7 +124,8 @@ const (
 	Serializability Check = "serializability"
 	// Atomicity: the committed logs have all writes of a request once, or none.
 	Atomicity Check = "atomicity"
-	// Expiry: a value is deleted for its age only when it has expired and is not locked.
+	// Expiry: a value is deleted for its age only when it has expired and is not locked. No copy shows
+	// it after it has expired on the primary.
 	Expiry Check = "expiry"
 	// Repetition: a request with an ID always gets the same answer.
 	Repetition Check = "repetition"
@@ -193,12 +194,14 @@ func (w *world) run() {
 		w.after(w.between(0, thinking), c.act)
 	}
 	w.after(w.between(0, w.plan.every), w.nemesis)
+	w.browse()
 	if w.opt.Operator {
 		w.after(w.between(0, time.Second), w.operate)
 	}
 	w.runUntil(w.opt.Faults)
 	w.heal()
 	w.settle()
+	w.checkReaders()
 	w.readEverything()
 	w.checkEnd()
 }

@@ -164,6 +164,7 @@ type Handle struct {
 	id           string
 	Session      atomic.Uint64                  // the incarnation of the process
 	LeaseExpired atomic.Bool                    // the lease has expired
+	ReadsLeased  atomic.Bool                    // the node has a read lease
 	HasRun       bool                           // the node has been in the cluster before its start
 	Frozen       atomic.Pointer[clusterkit.Map] // if set, the node sees no later map
 	Past         []*clusterkit.Map              // shown before the current one
@@ -236,6 +237,15 @@ func (h *Handle) Self() clusterkit.Node {
 
 // HoldsLease is true unless the test has set LeaseExpired.
 func (h *Handle) HoldsLease() bool { return !h.LeaseExpired.Load() }
+
+// LeasedMap returns the map if the test has set ReadsLeased. This control plane has no departures, so
+// only a test that keeps the in-sync sets may do that.
+func (h *Handle) LeasedMap() *clusterkit.Map {
+	if !h.ReadsLeased.Load() || !h.HoldsLease() {
+		return nil
+	}
+	return h.Map()
+}
 
 // Returning is false unless the test has set HasRun. Most tests start nodes with empty disks in a
 // cluster that exists.

@@ -1,6 +1,9 @@
 package command
 
-import "slices"
+import (
+	"errors"
+	"slices"
+)
 
 // Plan is one piece of work for the primary of a partition, such as the request of a client or the
 // deletion of expired values. Every plan takes the same write procedure. The primary latches the
@@ -65,7 +68,13 @@ type Host struct {
 	// BeforeLarge is set while the cluster uses a protocol before 4. A request that exceeds the small
 	// limits is then refused, and not repeated as a large one.
 	BeforeLarge bool
+	// OnCopies is set if keys are read from other copies than the primary's. A command that needs the
+	// primary then ends the evaluation with [ErrNeedsPrimary].
+	OnCopies bool
 }
+
+// ErrNeedsPrimary ends an evaluation with [Host.OnCopies]. Nothing was executed.
+var ErrNeedsPrimary = errors.New("the command needs the primary of its key")
 
 // Requests yields the requests of clients that the plan executes: one for a [Request], the members
 // of a [Group], and none for the store's own work.

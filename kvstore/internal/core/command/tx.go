@@ -70,7 +70,7 @@ type Want struct {
 }
 
 // Source is where a [Tx] reads the keys that it has not written itself. For a client's request, that
-// is the partition on its primary. The methods get stored keys (see [StoredKey]), and must not keep
+// is the partition on its primary, or the copies of a node. The methods get stored keys (see [StoredKey]), and must not keep
 // them after they return.
 type Source interface {
 	// Item returns the state of a key. An error ends the evaluation.

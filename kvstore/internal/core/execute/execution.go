@@ -43,6 +43,9 @@ type Execution struct {
 // Evaluator evaluates one batch at a time. The zero value is ready to use. It can be used again
 // when the effects of its last batch have been copied.
 type Evaluator struct {
+	// SeesPending makes even a read of one key see the pending writes.
+	SeesPending bool
+
 	tx      command.Tx
 	pending *Pending
 	// Source is the committed state.
@@ -64,7 +67,7 @@ func (e *Evaluator) Evaluate(b *command.Plan, now command.Time, p *Pending, comm
 // write from there to the committed state.
 func (e *Evaluator) Item(key []byte, want command.Want) (command.Item, error) {
 	w, pending, placed := e.pending.last(key)
-	if !pending || !want.Latest && !placed {
+	if !pending || !want.Latest && !placed && !e.SeesPending {
 		// The deletion of an expired value would undo the pending write.
 		if item, err := e.Source.Item(key, want); err != nil || !pending || !item.Expired(e.clock) {
 			return item, err

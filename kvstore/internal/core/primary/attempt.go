@@ -26,6 +26,9 @@ type Attempt struct {
 	Step *txn.Step
 	// Replies is a buffer for the replies, which saves an allocation. It may be nil.
 	Replies []message.Reply
+	// FollowsWrite is set if the request comes after a write of the same pipeline in another partition,
+	// which some copy may not have received yet: see [Log.CommitAfterPipeline].
+	FollowsWrite bool
 
 	// epoch is the period of this node as the primary in which the attempt began. The attempt fails
 	// if that ends, because another primary may then have changed the keys.
@@ -70,6 +73,11 @@ func (a *Attempt) Begin() error {
 		return err
 	}
 
+	if a.FollowsWrite {
+		// The request takes effect when that write is committed. So it must see all writes that are in this
+		// log now, and no later one may be committed before.
+		a.Log.CommitAfterPipeline(a.epoch)
+	}
 	evaluator := newEvaluator(a)
 	defer evaluator.close()
 	for {

@@ -42,6 +42,10 @@ type Log interface {
 	// request's [Task] is woken, so the caller sleeps on that and not on the channel.
 	WaitFor(lsn uint64) <-chan error
 
+	// CommitAfterPipeline keeps the entries that are appended from now on from being committed before
+	// the last write of the request's pipeline. The caller must not hold the lock.
+	CommitAfterPipeline(epoch uint64)
+
 	// Leased reports whether this node's lease is valid, which proves that no other node has become
 	// the primary since the given epoch began. It sends no message.
 	Leased(epoch uint64) bool

@@ -34,6 +34,7 @@ func (e *evaluator) close() {
 func (e *evaluator) evaluate() (execute.Execution, error) {
 	a := e.attempt
 	now := command.Time{Clock: a.Clock.Now(), DayOffset: a.Clock.DayOffset(), Seed: a.Partition.nextSeed(a.epoch)}
+	e.commands.SeesPending = a.FollowsWrite
 	return e.commands.Evaluate(a.Plan, now, &a.Partition.pending, e, a.Replies)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
@@ -40,6 +41,9 @@ type Job struct {
 	// is then held back until [Node.FlushPipelines], so that all of them share one write to the
 	// disks.
 	Pipelined bool
+	// Follows, if it is set, is the last write of the client's pipeline, in another partition of this
+	// node. The request takes effect only when that is committed.
+	Follows engine.Appended
 	// Replies is a buffer for the replies, which saves an allocation. It may be nil.
 	Replies []message.Reply
 }
@@ -79,13 +83,14 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 	job.Plan.Host.BeforeLarge = version < protocol.LargeRequests
 	r.node.listeners.announceRequest(job.Plan)
 
-	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task, plan: job.Plan}
+	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task, plan: job.Plan, follows: job.Follows}
 	a.Attempt = primary.Attempt{
-		Env:       a.env.interfaces(),
-		Partition: r.requests,
-		Plan:      job.Plan,
-		Step:      job.Step,
-		Replies:   job.Replies,
+		Env:          a.env.interfaces(),
+		Partition:    r.requests,
+		Plan:         job.Plan,
+		Step:         job.Step,
+		Replies:      job.Replies,
+		FollowsWrite: job.Follows.Replica != nil,
 	}
 	if err := a.Begin(); err != nil {
 		return err
@@ -100,6 +105,11 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 
 // Deadline returns the time at which the attempt gives up.
 func (a *Attempt) Deadline() time.Time { return a.env.deadline }
+
+// Entry returns the log entry whose commit the request waits for.
+func (a *Attempt) Entry() engine.Appended {
+	return engine.Appended{Replica: a.env.Replica.Replica, Position: partition.Position{Epoch: a.Epoch(), LSN: a.Result().After}}
+}
 
 // Received reports whether the request's entry would survive a crash of this node, because the
 // other in-sync replicas have it in memory. That is so earlier than the commit, which also needs

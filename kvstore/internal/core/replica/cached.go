@@ -37,21 +37,17 @@ func (o *overlay) keep(key []byte, item command.Item, before uint64) {
 }
 
 // cacheTable updates the cache with the writes of a [table] that has just moved from the [overlay]
-// to the storage. On the primary it also adds keys that the cache does not have, if there is free
-// room. Other replicas serve no reads, so they only update what is cached already. It needs no
+// to the storage. It also adds keys that the cache does not have, if there is free room. It needs no
 // lock, because nothing changes the table any more.
-func (o *overlay) cacheTable(owner cache.Owner, t *table, primary bool) {
+func (o *overlay) cacheTable(owner cache.Owner, t *table) {
 	var key []byte
 	for name, c := range t.keys {
 		key = append(key[:0], name...)
 		item := forCache(c.item())
-		switch {
-		case !item.Found:
-			o.cache.Remove(owner, key)
-		case primary:
+		if item.Found {
 			o.cache.Offer(owner, key, item)
-		default:
-			o.cache.Update(owner, key, item)
+		} else {
+			o.cache.Remove(owner, key)
 		}
 	}
 }

@@ -29,6 +29,8 @@ type env struct {
 	// write to the disk and send to the other replicas. [Attempt.Start] passes it to the node's
 	// [outbox].
 	appended engine.Outbox
+	// follows is [Job.Follows].
+	follows engine.Appended
 	// reads counts the keys that the request has read.
 	reads int
 }
@@ -70,6 +72,8 @@ func (e *env) Append(entry []byte) (partition.Position, error) {
 }
 
 func (e *env) WaitFor(lsn uint64) <-chan error { return e.Replica.WaitFor(lsn, e.task.Wake) }
+
+func (e *env) CommitAfterPipeline(epoch uint64) { e.CommitAfter(epoch, e.follows) }
 
 func (e *env) Confirm(epoch uint64) error {
 	e.task.Leave()

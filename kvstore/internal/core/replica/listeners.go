@@ -48,8 +48,8 @@ func (l *listeners) current() []Listener {
 	return nil
 }
 
-// OnRequest sets the function that sees the plan of each request before this node executes it as a
-// primary, for example to find busy keys. That includes the steps of transactions, and requests of
+// OnRequest sets the function that sees the plan of each request that this node executes as a
+// primary or answers from its copies, for example to find busy keys. That includes the steps of transactions, and requests of
 // the store itself, such as the deletion of expired values. The function must not block or keep the
 // plan.
 func (n *Node) OnRequest(observe func(*command.Plan)) { n.listeners.onRequest.Store(&observe) }

@@ -26,7 +26,7 @@ import (
 // Options configures a [Node].
 type Options struct {
 	// Engine configures the log and the replication. Its Dir, Cluster, Dial, Logger and Registerer
-	// are required. [Open] sets Storage and Clock.
+	// are required. [Open] sets Storage, Clock and FollowersRead.
 	Engine engine.Options
 	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, Logger, CountBelow and OwnerOf.
 	Storage storage.Options
@@ -103,6 +103,7 @@ func Open(opts Options) (*Node, error) {
 
 	opts.Engine.Storage = engineStorage{store, n}
 	opts.Engine.Clock = n.clock
+	opts.Engine.FollowersRead = true
 	n.engine, err = engine.Open(opts.Engine)
 	if err != nil {
 		return nil, errors.Join(err, n.closeData())

@@ -234,8 +234,8 @@ func (o *overlay) pruned() uint64 {
 	return o.prunes
 }
 
-// stored removes the oldest table, which is now in the storage. The cache gets the states of the
-// keys that it has, and on a primary also of the others. No older state can replace them later,
+// stored removes the oldest table, which is now in the storage. The cache gets the states of its
+// keys, on a primary and on a follower that was read. No older state can replace them later,
 // because keep rejects what was read from the storage before.
 //
 // A key that is also in a newer table stays in the overlay, and the cache may hold an
@@ -250,7 +250,7 @@ func (o *overlay) stored(t *table, primary bool) {
 	caches, owner := o.caches, o.owner
 	o.mu.Unlock()
 	if caches {
-		o.cacheTable(owner, t, primary)
+		o.cacheTable(owner, t)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

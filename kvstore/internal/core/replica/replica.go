@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/expiry"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/settled"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -38,7 +39,9 @@ type Replica struct {
 	// requests is what the requests share while this replica is the primary: the latches on keys,
 	// the writes that are not committed yet, and the table of transactions.
 	requests *primary.Partition
-	// decoded is the buffer into which Commit decodes the effects of an entry. It saves an
+	// unfinished has the keys for which this replica cannot answer a read by itself.
+	unfinished *settled.Unfinished
+	// decoded is the buffer into which Logged and Commit decode the effects of an entry. It saves an
 	// allocation for entries with few effects.
 	decoded [4]effect.Effect
 }
@@ -49,11 +52,12 @@ func latchHash(key []byte) uint64 { return maphash.Bytes(latchSeed, key) }
 
 func newReplica(n *Node, r *engine.Replica) *Replica {
 	return &Replica{
-		Replica:  r,
-		node:     n,
-		overlay:  overlay{limits: n.storage.Limits(), cache: n.cache, owner: n.cache.NewOwner()},
-		expiries: n.expirer.NewSchedule(),
-		requests: primary.NewPartition(r.ID(), &n.absences, latchHash),
+		Replica:    r,
+		node:       n,
+		overlay:    overlay{limits: n.storage.Limits(), cache: n.cache, owner: n.cache.NewOwner()},
+		expiries:   n.expirer.NewSchedule(),
+		requests:   primary.NewPartition(r.ID(), &n.absences, latchHash),
+		unfinished: settled.NewUnfinished(latchHash),
 	}
 }
 
@@ -62,6 +66,22 @@ func newReplica(n *Node, r *engine.Replica) *Replica {
 func Of(r *engine.Replica) *Replica {
 	state, _ := r.State().(*Replica)
 	return state
+}
+
+// Logged implements [engine.State]. The engine calls it on every replica with the entries that have
+// just entered the log. Their keys are not settled until the commit.
+func (r *Replica) Logged(entries []partition.Entry) {
+	defer clear(r.decoded[:])
+	for _, e := range entries {
+		decoded, err := effect.DecodeInto(r.decoded[:], e.Data)
+		if err == nil {
+			err = r.unfinished.Logged(e.LSN, decoded.Effects)
+		}
+		if err != nil {
+			r.Fail(err)
+			return
+		}
+	}
 }
 
 // Commit implements [engine.State]. The engine calls it on every replica, primary or not, with the
@@ -100,7 +120,9 @@ func (r *Replica) Commit(entries []partition.Entry) {
 			listener(int(r.ID()), decoded.Effects)
 		}
 	}
-	r.requests.Committed(entries[len(entries)-1].LSN)
+	last := entries[len(entries)-1].LSN
+	r.requests.Committed(last)
+	r.unfinished.Committed(last)
 	r.node.committed.Announce()
 }
 
@@ -116,6 +138,7 @@ func (r *Replica) AfterApplied(f func()) { r.node.applier.between(r, f) }
 // outdated.
 func (r *Replica) Replaced() {
 	r.node.applier.clear(r)
+	r.unfinished.Replaced()
 	r.expiries.Reset()
 	r.node.stored.Announce()
 }

@@ -65,7 +65,11 @@ type call struct {
 	pipelined bool
 	// repeats is set if [call.Wait] may make further attempts. In a pipeline with an order it may not,
 	// because a repetition would overtake later requests.
-	repeats         bool
+	repeats bool
+	// fromCopies is set if this node's copies have answered the call, and leftNode if another node was asked.
+	fromCopies, leftNode bool
+	// hasReaders is set for a pipelined request on this node, if other copies of its partition answer reads.
+	hasReaders      bool
 	elsewhere       Elsewhere
 	start, deadline time.Time
 	// route is the search for the primary.
@@ -117,11 +121,14 @@ func (c *call) setRoute(deadline time.Time) {
 // begin makes attempts until one is under way, or until the request has its answer or a final error.
 func (c *call) begin() {
 	for c.err == nil {
-		if !c.route.Next() {
+		switch {
+		case c.readCopies():
+		case c.route.Next():
+			c.err = c.attempt()
+		default:
 			c.err = unavailable(c.route.Err())
 			return
 		}
-		c.err = c.attempt()
 		if !c.retry() {
 			return
 		}
@@ -191,6 +198,7 @@ func (c *call) answer() ([]message.Reply, error) {
 		took := time.Since(c.start)
 		c.caller.Answered = c.start.Add(took)
 		c.router.observe(c.request.Label, c.partition, c.caller.Forwarded, took, c.outcome())
+		c.countRead(&c.request)
 		c.reportRefusal(&c.request, c.err)
 	}
 	return c.replies, c.err

@@ -37,6 +37,9 @@ type Caller struct {
 	// the keys of a large one. A caller without a Timeout is always patient.
 	Patient   bool
 	Elsewhere Elsewhere
+	// ReadsFollowers is set for a Redis Cluster client that has sent READONLY. A node with an in-sync copy
+	// then answers its reads, or forwards them, and does not redirect them.
+	ReadsFollowers bool
 	// Forwarded is set if the caller is another node, which sends steps of transactions or the requests of
 	// its own clients. That node reports their latency, so this one does not.
 	Forwarded bool

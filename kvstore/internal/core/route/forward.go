@@ -57,6 +57,7 @@ func (c *call) forward() error {
 	}
 
 	c.state = runningRemotely
+	c.leftNode = true
 	c.remote = remote
 	if c.pipelined && !slices.Contains(c.caller.conns, conn) {
 		c.caller.conns = append(c.caller.conns, conn)

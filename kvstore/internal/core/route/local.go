@@ -21,6 +21,9 @@ func (c *call) startLocally(r *replica.Replica) error {
 		Pipelined: c.pipelined,
 		Replies:   c.oneReply[:0],
 	}
+	if last := c.lastWrite(); last != nil && last.partition != c.partition && c.step == nil {
+		job.Follows = last.local.Entry()
+	}
 	if c.step != nil {
 		job.Plan = &c.step.Plan
 		// Values expire by the cluster's clock, which is not the time of day. To convert a date such as that

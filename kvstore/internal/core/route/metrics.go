@@ -19,7 +19,10 @@ type metrics struct {
 	duration *prometheus.HistogramVec
 	// succeeded holds the metrics for successful requests, by operation.
 	succeeded map[string]succeeded
-	panics    prometheus.Counter
+	// reads counts the reads of this node's clients. readsHere and readsElsewhere are its two series.
+	reads                     *prometheus.CounterVec
+	readsHere, readsElsewhere prometheus.Counter
+	panics                    prometheus.Counter
 	// panicLog limits the stacks in the log, because clients repeat a request that fails.
 	panicLog rate.Sometimes
 
@@ -48,6 +51,10 @@ func newMetrics() *metrics {
 			Help:    "Request latency by operation.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 18),
 		}, []string{"op"}),
+		reads: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "reads_total",
+			Help: "Reads that clients sent to this node, by whether it answered them alone (here) or asked another node (elsewhere).",
+		}, []string{"answered"}),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "request_panics_total",
 			Help: "Requests that failed because of a bug in this node. The log has the stack.",
@@ -55,6 +62,8 @@ func newMetrics() *metrics {
 		panicLog: rate.Sometimes{First: 10, Interval: time.Second},
 		slowLog:  rate.Sometimes{Interval: time.Second},
 	}
+	m.readsHere = m.reads.WithLabelValues("here")
+	m.readsElsewhere = m.reads.WithLabelValues("elsewhere")
 	for _, op := range append([]api.Op{"batch", command.OpCall, command.OpScript}, command.Operations...) {
 		m.succeeded[string(op)] = succeeded{m.requests.WithLabelValues(string(op), "ok"), m.duration.WithLabelValues(string(op))}
 	}
@@ -67,7 +76,7 @@ func (rt *Router) registerMetrics(to prometheus.Registerer) error {
 		Help: "Transactions that have kept keys of this node locked for more than a second.",
 	}, rt.stuckTransactions)
 	m := rt.metrics
-	return errors.Join(to.Register(m.requests), to.Register(m.duration), to.Register(m.panics), to.Register(stuck))
+	return errors.Join(to.Register(m.requests), to.Register(m.duration), to.Register(m.reads), to.Register(m.panics), to.Register(stuck))
 }
 
 // SetSlowRequest sets the time from which on a request is logged as slow, at most one per
@@ -92,6 +101,18 @@ func (rt *Router) Declare(op string) {
 // count their requests themselves.
 func (rt *Router) Observe(op string, partition int, forwarded bool, start time.Time, err error) {
 	rt.observe(op, partition, forwarded, time.Since(start), err)
+}
+
+// countRead counts a request of the call if it is a client's read. One that is invalid or was redirected
+// is none.
+func (c *call) countRead(request *command.Request) {
+	switch {
+	case c.caller.Forwarded || request.Writes && !request.ProbablyReads:
+	case c.leftNode:
+		c.router.metrics.readsElsewhere.Inc()
+	case c.fromCopies || c.err == nil:
+		c.router.metrics.readsHere.Inc()
+	}
 }
 
 func (rt *Router) observe(op string, partition int, forwarded bool, took time.Duration, err error) {

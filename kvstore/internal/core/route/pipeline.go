@@ -34,7 +34,9 @@ type Pipeline struct {
 	// may return only the first ones. The next request then starts alone.
 	Prepare func(*Caller, []message.Request) []message.Request
 
-	pace pace
+	// continues is set if further requests may follow that are not in Requests.
+	continues bool
+	pace      pace
 	// failure is the error of the last group.
 	failure error
 }
@@ -83,7 +85,7 @@ func (rt *Router) Place(caller *Caller, p *Pipeline, dst []Placed) []Placed {
 		c.repeats = true
 		c.begin()
 	} else {
-		c.beginInOrder()
+		c.beginInOrder(len(p.Requests) > 0 || p.continues)
 	}
 	return append(dst, c)
 }
@@ -93,7 +95,7 @@ func (rt *Router) Place(caller *Caller, p *Pipeline, dst []Placed) []Placed {
 func PlaceOne(e Executor, caller *Caller, request message.Request) Placed {
 	one := &caller.pipelineOfOne
 	one.requests[0] = request
-	one.pipeline = Pipeline{Requests: one.requests[:]}
+	one.pipeline = Pipeline{Requests: one.requests[:], continues: true}
 	placed := e.Place(caller, &one.pipeline, one.placed[:0])[0]
 	*one = pipelineOfOne{} // an idle caller keeps no request alive
 	return placed
@@ -108,15 +110,18 @@ type pipelineOfOne struct {
 
 // beginInOrder makes attempts until the request is in the log of its primary, or has ended. From then
 // on, all reads of its keys wait for its commit, so later requests of the pipeline cannot overtake it.
-func (c *call) beginInOrder() {
-	c.pipelined = !c.coordinated
+//
+// If none follows, the request only has to be sent. It is written at once, and can be repeated.
+func (c *call) beginInOrder(hasSuccessor bool) {
+	c.pipelined = !c.coordinated && hasSuccessor
+	c.repeats = !hasSuccessor
 	waits := !c.followsOutage()
 	if !waits {
 		c.setRoute(c.start) // a deadline that has passed allows just one attempt
 	}
 	for {
 		c.begin()
-		if c.place() {
+		if c.state != idle && !hasSuccessor || c.place() {
 			return
 		}
 		c.await()
@@ -140,10 +145,11 @@ func (c *call) place() bool {
 		if _, err := c.local.Result().Answer(); err != nil && command.Outgrown(err) {
 			return false // it will be repeated as a large request
 		}
-		if !c.local.Result().IsRead() {
-			c.caller.localWrites = append(c.caller.localWrites, c)
+		if !c.local.Place() {
+			return false
 		}
-		return c.local.Place()
+		c.noteLocalWrite()
+		return true
 	default:
 		return false
 	}

@@ -70,34 +70,57 @@ func stall(nodes map[string]*storetest.Node) { nodes["c"].Deafen() }
 
 // A client that has seen a later command of a pipeline must not miss an earlier one.
 func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
-	for _, entry := range []string{"a", "b"} {
-		t.Run("through "+entry, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := storetest.NewControl(t, 1, "a", "b", "c")
-				c.KeepInSync.Store(true)
-				nodes := storetest.Start(t, c, "a", "b", "c")
-				nodes["b"].Set("k", "old")
-				stall(nodes)
-				writer, reader := nodes[entry].Redis(), nodes["a"].Redis()
-				reader.Timeout = 50 * time.Millisecond
-				reader.Want("outcome_unknown", "SET k alone")
-				reader.Want("old", "GET k")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(t, 1, "a", "b", "c")
+		c.KeepInSync.Store(true)
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes["b"].Set("k", "old")
+		stall(nodes)
+		writer, reader := nodes["a"].Redis(), nodes["a"].Redis()
+		reader.Timeout = 50 * time.Millisecond
+		reader.Want("outcome_unknown", "SET k alone")
+		reader.Want("old", "GET k")
 
-				set, get := writer.Place("SET k placed"), writer.Place("GET k")
-				if set.Done() || get.Done() || get.Size() < len("placed") {
-					t.Errorf("through %s: done %v and %v, with %d bytes", entry, set.Done(), get.Done(), get.Size())
-				}
-				reader.Want("unavailable", "GET k")
-				reader.Want("nil", "GET other")
+		set, get := writer.Place("SET k placed"), writer.Place("GET k")
+		if set.Done() || get.Done() || get.Size() < len("placed") {
+			t.Errorf("done %v and %v, with %d bytes", set.Done(), get.Done(), get.Size())
+		}
+		reader.Want("unavailable", "GET k")
+		reader.Want("nil", "GET other")
 
-				// When the role ends, nothing is repeated: it would overtake later commands.
-				c.Elect(t, "b")
-				if got := storetest.Show(set.Wait()) + " " + storetest.Show(get.Wait()); got != "outcome_unknown unavailable" {
-					t.Errorf("through %s: %s", entry, got)
-				}
-			})
-		})
-	}
+		// When the role ends, nothing is repeated: it would overtake later commands.
+		c.Elect(t, "b")
+		if got := storetest.Show(set.Wait()) + " " + storetest.Show(get.Wait()); got != "outcome_unknown unavailable" {
+			t.Error(got)
+		}
+	})
+}
+
+// The next command may go to any node, and a follower without the write would answer with the old value.
+func TestAForwardedWriteHasItsPlaceWhenAllFollowersHaveIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(t, 1, "a", "b", "c")
+		c.KeepInSync.Store(true)
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		r := nodes["b"].Redis()
+		r.Want("OK", "SET k old")
+		set := r.Place("SET k new")
+		if set.Done() {
+			t.Error("the place has waited for the commit")
+		}
+		if got := storetest.Show(set.Wait()); got != "OK" {
+			t.Error(got)
+		}
+
+		stall(nodes)
+		r.Timeout = 200 * time.Millisecond
+		if set = r.Place("SET k again"); !set.Done() {
+			t.Error("the write has its place while a follower lacks it")
+		}
+		if got := storetest.Show(set.Wait()); got != "outcome_unknown" {
+			t.Error(got)
+		}
+	})
 }
 
 // If the client's node crashed, it would lose a write that the other replicas lack, without an error.
@@ -117,9 +140,10 @@ func TestWriteLeavesTheNodeAfterEarlierOnesThere(t *testing.T) {
 		stall(nodes)
 		r.Timeout = 200 * time.Millisecond
 		data = r.Place("SET " + here + " again")
-		if r.Place("GET " + there).Wait(); data.Done() { //nolint:errcheck // only the order counts
-			t.Error("a read has waited for the earlier write")
+		if r.Place("GET " + there); !data.Done() {
+			t.Error("a read was sent while a follower lacked the earlier write")
 		}
+		data = r.Place("SET " + here + " and-again")
 		if r.Place("SET " + there + " again"); !data.Done() {
 			t.Error("the second write was sent while a replica lacked the first")
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
@@ -40,8 +41,8 @@ type Options struct {
 	Large memory.Large
 }
 
-// Router executes a request for any key, on any node. If this node is not the
-// primary of the key, the router forwards the request to the primary. During a
+// Router executes a request for any key, on any node. It answers a read from this
+// node's copies if it can, and otherwise takes the request to the primary. During a
 // failover it waits for the new primary, up to a timeout. All methods may be
 // called concurrently. Their errors are those of package api.
 type Router struct {
@@ -154,6 +155,7 @@ func (rt *Router) PartitionOfPrefix(prefix []byte) (int, error) {
 // code that prepares requests and then passes them on to the router.
 type Executor interface {
 	Do(caller *Caller, r message.Request) ([]message.Reply, error)
+	ReadHere(caller *Caller, r message.Request) (command.Answer, bool)
 	Place(caller *Caller, p *Pipeline, dst []Placed) []Placed
 	EndPipeline(caller *Caller)
 	Refused(database int, commands []message.Args, err error)

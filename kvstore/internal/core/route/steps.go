@@ -36,6 +36,10 @@ type stepSender struct {
 	// uncancelled is the caller of the steps that must go on if the client disconnects, such as those that
 	// release locks. Its context ends only when the router is closed.
 	uncancelled Caller
+	// copies answers the steps that only read, if it can.
+	copies stepReader
+	// leftNode is set once a step was sent to another node.
+	leftNode bool
 	// calls is the memory for the steps that are under way.
 	calls []call
 }
@@ -59,6 +63,7 @@ func (rt *Router) newSender(caller *Caller, home *replica.Replica, deadline time
 // close lets another transaction use the sender. The caller skips it after a panic, which may
 // leave calls in use.
 func (s *stepSender) close() {
+	s.copies.close()
 	calls := s.calls
 	if cap(calls) > keptCalls {
 		calls = nil
@@ -91,12 +96,15 @@ func (s *stepSender) Do(steps ...*txn.Step) {
 	}
 	for i, step := range steps {
 		c := &calls[i]
-		if step.Kind.Local() {
+		switch {
+		case c.fromCopies: // the answer is in the step
+		case step.Kind.Local():
 			c.await()
 			step.Answered(c.replies, c.err)
-		} else {
+		default:
 			step.Answered(c.finish())
 		}
+		s.leftNode = s.leftNode || c.leftNode
 	}
 	clear(calls)
 	s.calls = memory
@@ -115,6 +123,8 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 
 	patience := engine.RouteTimeout
 	switch {
+	case s.copies.answer(c):
+		return
 	case step.Kind.Local():
 		s.beginLocally(c)
 		return
@@ -146,6 +156,7 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 func (s *stepSender) beginLocally(c *call) {
 	plan := &c.step.Plan
 	plan.Host.Scripts = (*scripts)(c)
+	plan.Host.OnCopies = s.copies.used
 	// A group that only reads may find keys of this partition locked. It waits for them no longer than for
 	// those of other partitions.
 	readsGroup := c.step.Kind == txn.Decide && !plan.Writes && !isLone(plan)

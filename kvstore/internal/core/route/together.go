@@ -31,12 +31,15 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 	waiting := p.Requests
 	candidates := p.pace.candidates(waiting)
 	gains := c.elsewhere == Forward && c.router.gainsTogether(candidates)
+	if p.Prepare != nil && (gains || p.Grouped) {
+		prepared := p.Prepare(c.caller, candidates)
+		// Only the text of a script shows that it reads.
+		gains = gains && (len(prepared) < len(candidates) || c.router.gainsTogether(prepared))
+		candidates = prepared
+	}
 	if !gains && !p.Grouped {
 		p.pace.alone = len(candidates)
 		return dst
-	}
-	if p.Prepare != nil {
-		candidates = p.Prepare(c.caller, candidates)
 	}
 	members, outgrown := parseMembers(c.caller, candidates)
 	if len(members) == 0 && p.Grouped {
@@ -71,6 +74,7 @@ func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
 	for i, answer := range c.answers {
 		if answer.Err == nil || !IsRepeatAsLarge(answer.Err) {
 			c.router.observe(members[i].Label, c.partition, c.caller.Forwarded, took, answer.Err)
+			c.countRead(members[i])
 			c.reportRefusal(members[i], answer.Err)
 		}
 		dst = append(dst, Ended(answer))
@@ -155,20 +159,25 @@ func (rt *Router) gainsTogether(requests []message.Request) bool {
 	return false
 }
 
-// leavesNode reports whether a request has a key whose primary is another node.
+// leavesNode reports whether a request needs another node: it reads a key of which this node has no copy, or
+// it writes and has a key whose primary is another node.
 func (rt *Router) leavesNode(m *clusterkit.Map, request message.Request) bool {
+	writes, follows := false, false
 	for _, args := range request.Commands {
 		spec := command.Lookup(args[0])
 		if spec == nil || !spec.Takes(len(args)) {
 			return false
 		}
+		writes = writes || spec.Writes() && !request.ProbablyReads
 		for key := range spec.KeysOf(args) {
-			if m.Partitions[rt.partitionOf(key)].Primary != rt.id {
+			partition := int(rt.partitionOf(key))
+			if !rt.hasCopy(m, partition) {
 				return true
 			}
+			follows = follows || m.Partitions[partition].Primary != rt.id
 		}
 	}
-	return false
+	return writes && follows
 }
 
 // parseMembers parses the requests that will form a group, its members. It takes as many from the start

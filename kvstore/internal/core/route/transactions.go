@@ -47,8 +47,12 @@ func (c *call) reserve() error {
 // read executes requests that do not write, on the task of the caller and without locks: see
 // [txn.Table.Read]. If that cannot succeed, it goes on with a transaction.
 func (c *call) read() error {
+	c.awaitLocalWrites()
 	requests := c.requests()
-	answers, err := c.readOnce(requests)
+	answers, err := c.readOnce(requests, !requests.Large && requests.Owner() == "")
+	if errors.Is(err, command.ErrNeedsPrimary) {
+		answers, err = c.readOnce(requests, false)
+	}
 
 	// A script has used keys that it has not declared, so it must run again with these. That needs locks:
 	// otherwise a value could change between the runs, and lead the script to yet other keys.
@@ -62,7 +66,8 @@ func (c *call) read() error {
 	return c.setAnswers(answers, err)
 }
 
-func (c *call) readOnce(requests *command.Group) ([]command.Answer, error) {
+// readOnce makes one try. With usesCopies, it reads the settled keys of other partitions on this node.
+func (c *call) readOnce(requests *command.Group, usesCopies bool) ([]command.Answer, error) {
 	home := c.replica()
 	table, err := home.Transactions(c.caller.Task)
 	if err != nil {
@@ -83,7 +88,11 @@ func (c *call) readOnce(requests *command.Group) ([]command.Answer, error) {
 	if !requests.Lone() && !requests.Large {
 		sender.limitPatience()
 	}
+	if usesCopies {
+		sender.copies.reader = c.router.replicas.NewReader(c.router, c.caller.Task, c.deadline)
+	}
 	answers, err := table.Read(sender, requests)
+	c.leftNode = c.leftNode || sender.leftNode
 	sender.close()
 	return answers, err
 }
@@ -93,6 +102,7 @@ func (c *call) readOnce(requests *command.Group) ([]command.Answer, error) {
 // same keys. [Router.startGroup] goes on from there.
 func (c *call) transact() error {
 	c.awaitLocalWrites()
+	c.leftNode = true
 	home := c.replica()
 	table, err := home.Transactions(c.caller.Task)
 	if err != nil {

@@ -9,8 +9,7 @@ const indexBytes = 32
 type admission int
 
 const (
-	never admission = iota
-	ifRoom
+	ifRoom admission = iota
 	always
 )
 
@@ -79,7 +78,7 @@ func (s *shard) put(n name, item Item, admit admission) {
 	role := firstUnread
 	if old, _, ok := s.find(n); ok {
 		role = s.pool.cells[old].role
-	} else if admit == never || admit == ifRoom && s.size()+size > s.limit() {
+	} else if admit == ifRoom && s.size()+size > s.limit() {
 		return
 	}
 	if old, ok := s.index[n.hash]; ok {

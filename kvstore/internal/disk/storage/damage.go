@@ -31,7 +31,11 @@ type damage struct {
 // Snapshots are refused. Undamaged values can still be read, unless writes were lost. The
 // damage stays recorded across restarts, until a [Loader] replaces the data or
 // [Store.Drop] deletes them.
+// It takes no lock in a store without damage.
 func (s *Store) Damaged(partition uint32) error {
+	if !s.hadDamage.Load() {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.damaged[partition].cause
@@ -62,8 +66,8 @@ func (s *Store) notice(g layout.Generation, err error) error {
 	}
 	d := s.damaged[g.Partition]
 	d.cause = cmp.Or(d.cause, err)
+	s.hadDamage.Store(true)
 	if errors.Is(err, errIncomplete) && !errors.Is(d.incomplete, errLostWrites) {
-		s.hadIncomplete.Store(true)
 		d.incomplete = err
 	}
 	s.damaged[g.Partition] = d
@@ -75,7 +79,7 @@ func (s *Store) notice(g layout.Generation, err error) error {
 
 // incomplete returns an error if the partition may lack keys.
 func (s *Store) incomplete(partition uint32) error {
-	if !s.hadIncomplete.Load() {
+	if !s.hadDamage.Load() {
 		return nil
 	}
 	s.mu.Lock()
@@ -84,7 +88,7 @@ func (s *Store) incomplete(partition uint32) error {
 }
 
 // MayLackKeys reports whether the partition was found to have lost keys or writes. What earlier
-// reads have returned may then be wrong. It takes no lock in a store without such damage.
+// reads have returned may then be wrong. It takes no lock in a store without damage.
 func (s *Store) MayLackKeys(partition uint32) bool { return s.incomplete(partition) != nil }
 
 // MarkCorrupt marks a generation of the partition's data as damaged, because they
@@ -178,6 +182,7 @@ func (s *Store) surveyDamage(it *badger.Iterator) error {
 			if bytes.HasPrefix(why, []byte(misreadByProtocol0)) {
 				return nil
 			}
+			s.hadDamage.Store(true)
 			s.damaged[binary.BigEndian.Uint32(key)] = damage{cause: fmt.Errorf("%w: found before the start: %s", ErrCorrupt, why), marked: true}
 			return nil
 		})
@@ -191,6 +196,7 @@ func (s *Store) surveyDamage(it *badger.Iterator) error {
 // lose records that the checkpoint of a partition is damaged, or that no checkpoint
 // or mark refers to some generations of its data.
 func (s *Store) lose(partition uint32, cause error, generations ...uint64) {
+	s.hadDamage.Store(true)
 	d, known := s.damaged[partition]
 	if !known {
 		d.cause = cause

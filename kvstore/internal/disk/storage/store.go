@@ -102,8 +102,8 @@ type Store struct {
 	// recent describes the items of recently written keys. Its user holds writeLock.
 	recent *recent.Cache[current]
 
-	// hadIncomplete is set before the first partition is found to be incomplete.
-	hadIncomplete atomic.Bool
+	// hadDamage is set before the first partition is found to be damaged.
+	hadDamage atomic.Bool
 	// recording is held while damage is recorded and reported.
 	recording sync.Mutex
 

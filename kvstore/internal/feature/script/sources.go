@@ -17,10 +17,13 @@ type Source struct {
 	Text []byte
 	// MayPublish is false if the text shows that the script never publishes.
 	MayPublish bool
+	// MayWrite is false if the text shows that the script only reads.
+	MayWrite bool
 }
 
 func newSource(text []byte) Source {
-	return Source{Text: bytes.Clone(text), MayPublish: mayPublish(text)}
+	tokens := tokensOf(text)
+	return Source{Text: bytes.Clone(text), MayPublish: mayCall(tokens, publishes), MayWrite: mayCall(tokens, writes)}
 }
 
 // Sources has the scripts that the clients of one node have sent, by their digests. Requests carry
@@ -56,7 +59,7 @@ func (s *Sources) Load(t *task.Task, deadline time.Time, source []byte) (digest 
 // Remember adds a script that a client is about to run, and returns it.
 func (s *Sources) Remember(text []byte) Source {
 	if len(text) > sandbox.MaxSource { // the compiler refuses it
-		return Source{Text: text}
+		return Source{Text: text, MayWrite: true}
 	}
 	digest := digestOf(text)
 	source, known := s.Find([]byte(digest))

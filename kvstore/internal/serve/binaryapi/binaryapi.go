@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
@@ -195,17 +196,32 @@ func (c *client) Ping(version uint64, idle bool) *binaryconn.Routes {
 	return routesOf(m)
 }
 
-// routesOf returns what a client needs to send each request to its primary.
+// routesOf returns what a client needs to send each request to a node that can answer it.
 func routesOf(m *clusterkit.Map) *binaryconn.Routes {
 	routes := &binaryconn.Routes{Version: m.Version, Cluster: m.ClusterUUID, Hash: m.Config.Hash}
 	for _, n := range m.Nodes {
-		routes.Nodes = append(routes.Nodes, binaryconn.Node{ID: n.ID, Addr: n.IP, Alive: n.Alive})
+		routes.Nodes = append(routes.Nodes, binaryconn.Node{ID: n.ID, Addr: n.IP, Alive: n.Alive, Zone: n.Zone})
 	}
 	for _, p := range m.Partitions {
 		primary := slices.IndexFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == p.Primary })
 		routes.Primaries = append(routes.Primaries, primary)
+		if m.Protocol >= protocol.FollowerReads {
+			routes.Followers = append(routes.Followers, followersOf(m, &p))
+		}
 	}
 	return routes
+}
+
+// followersOf returns the indexes of the nodes that have an in-sync copy of a partition, are not its
+// primary, and are not about to stop.
+func followersOf(m *clusterkit.Map, p *clusterkit.Partition) []int {
+	followers := []int{}
+	for _, member := range p.InSync {
+		if member.Node != p.Primary && m.Present(member) && !m.Node(member.Node).Stopping {
+			followers = append(followers, slices.IndexFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == member.Node }))
+		}
+	}
+	return followers
 }
 
 // EndPipeline tells the router that no more pipelined requests follow for now.

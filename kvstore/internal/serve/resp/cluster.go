@@ -99,6 +99,8 @@ func (c *client) cluster(a args) (reply, error) {
 	}
 	c.clustered = true
 	switch {
+	case command.Is(a[1], "SLOTS") && c.usesFollowers(m, v):
+		return v.slotsWithFollowers(m, c.server.opts.Primary), nil
 	case command.Is(a[1], "SLOTS"):
 		return v.slots(), nil
 	case command.Is(a[1], "SHARDS"):
@@ -127,14 +129,19 @@ func viewOf(m *clusterkit.Map, self string, a layout.Arrival, primary PrimaryFun
 	return v
 }
 
-// slots lists only primaries, because other replicas do not serve clients.
+// slots lists only primaries: see [client.usesFollowers].
 func (v view) slots() reply {
 	all := message.List()
 	for _, r := range v.ranges {
-		e := v.Endpoint(r.primary)
-		all.Items = append(all.Items, replyOf(r.first, r.last, replyOf(e.Host, e.Port, idOf(r.primary.ID))))
+		all.Items = append(all.Items, replyOf(r.first, r.last, v.address(r.primary)))
 	}
 	return all
+}
+
+// address returns a node as CLUSTER SLOTS lists it.
+func (v view) address(n *clusterkit.Node) reply {
+	e := v.Endpoint(n)
+	return replyOf(e.Host, e.Port, idOf(n.ID))
 }
 
 func (v view) shards() reply {

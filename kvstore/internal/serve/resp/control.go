@@ -46,6 +46,7 @@ func (c *client) reset(args) (reply, error) {
 	c.stopTracking()
 	c.subscriptions.Clear()
 	c.caller.Database = 0
+	c.caller.ReadsFollowers = false
 	c.version3 = false
 	c.name = ""
 	c.logOut()
@@ -137,9 +138,10 @@ func (c *client) setName(name []byte) error {
 	return nil
 }
 
-// readMode implements READONLY and READWRITE. They have no effect, because only
-// primaries answer, always with committed data.
-func (c *client) readMode(args) (reply, error) {
+// readMode implements READONLY and READWRITE. After READONLY, a follower answers the reads of a cluster
+// client, and does not redirect them. They are as current as those of the primary.
+func (c *client) readMode(a args) (reply, error) {
+	c.caller.ReadsFollowers = command.Is(a[0], "readonly")
 	c.clustered = true // only clients that know the slots send these commands
 	return message.OK, nil
 }

@@ -64,6 +64,9 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 		return c.block(cmd, a)
 	case cmd.Keys.Apart && (batch.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		if c.inPipeline() && !batch.IsLarge(a) && !c.needsOneSlot() {
+			if c.readHere(cmd, a, answer{}) {
+				return reply{}, errSubmitted
+			}
 			return reply{}, c.submit(c.gathered.keep(a), answer{divisible: true})
 		}
 		c.settle()
@@ -128,11 +131,28 @@ func (c *client) submitAlone(cmd *row, a args) error {
 		return err
 	}
 	pending := answer{key: cmd.FirstKey(a), publishes: cmd.Op == command.OpScript}
-	if c.inPipeline() {
-		return c.submit(c.gathered.keep(a), pending)
+	if !c.inPipeline() {
+		c.single[0] = a
+		return c.submit(c.single[:], pending)
+	}
+	if c.readHere(cmd, a, pending) {
+		return errSubmitted
+	}
+	return c.submit(c.gathered.keep(a), pending)
+}
+
+// readHere answers a read of a pipeline from this node's copies, if no earlier command waits. It reports
+// whether it has. A pipeline of such reads needs no memory for its commands.
+func (c *client) readHere(cmd *row, a args, pending answer) bool {
+	if len(c.answers) > 0 || cmd.Writes() || cmd.Op == command.OpScript {
+		return false
 	}
 	c.single[0] = a
-	return c.submit(c.single[:], pending)
+	known, ok := c.server.opts.Store.ReadHere(&c.caller, message.Request{Commands: c.single[:]})
+	if ok {
+		c.queue(c.complete(pending, known.Replies, known.Err))
+	}
+	return ok
 }
 
 // inPipeline reports whether other commands have arrived with the current one, and it may run

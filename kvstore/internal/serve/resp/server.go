@@ -5,7 +5,7 @@
 //
 // The store has stronger guarantees than Redis, which leads to these differences:
 //
-//   - Reads are linearizable and come from primaries only. READONLY has no effect.
+//   - Reads are linearizable, also those that a follower answers after READONLY.
 //   - A transaction is executed as a whole or not at all. An error of one command
 //     is the error of EXEC.
 //   - If it is unknown whether a write was executed, the answer is the error

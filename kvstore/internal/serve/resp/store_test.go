@@ -160,6 +160,10 @@ func (s *store) Do(by *route.Caller, m message.Request) ([]reply, error) {
 	return s.place(by, m).Wait()
 }
 
+func (*store) ReadHere(*route.Caller, message.Request) (command.Answer, bool) {
+	return command.Answer{}, false
+}
+
 func (*store) EndPipeline(*route.Caller) {}
 
 func (*store) Refused(int, []message.Args, error) {}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
 )
@@ -30,7 +31,7 @@ var binaryProtocol = upgrade.Protocol{Name: Protocol, Method: http.MethodGet, Pa
 // Identity names the node at the end of a binary connection.
 type Identity struct{ Cluster, Node string }
 
-// Routes tell a client which node is the primary of a key.
+// Routes tell a client which node is the primary of a key, and which others answer its reads.
 type Routes struct {
 	Version uint64 `json:"version"`
 	Cluster string `json:"cluster"`
@@ -38,6 +39,19 @@ type Routes struct {
 	Nodes   []Node `json:"nodes"`
 	// Primaries has an index in Nodes for each partition, or -1.
 	Primaries []int `json:"primaries"`
+	// Followers has, for each partition, the indexes of the other nodes that answer reads by themselves.
+	// It is empty before protocol 4.
+	Followers [][]int `json:"followers,omitempty"`
+}
+
+// isValid reports whether a client can use all indexes.
+func (r *Routes) isValid() bool {
+	if len(r.Primaries) == 0 || slices.Max(r.Primaries) >= len(r.Nodes) {
+		return false
+	}
+	isUnknown := func(node int) bool { return node < 0 || node >= len(r.Nodes) }
+	hasUnknown := func(nodes []int) bool { return slices.ContainsFunc(nodes, isUnknown) }
+	return len(r.Followers) == 0 || len(r.Followers) == len(r.Primaries) && !slices.ContainsFunc(r.Followers, hasUnknown)
 }
 
 // Node is a member of the cluster, with its HTTP address.
@@ -45,6 +59,7 @@ type Node struct {
 	ID    string `json:"id"`
 	Addr  string `json:"addr"`
 	Alive bool   `json:"alive"`
+	Zone  string `json:"zone,omitempty"`
 }
 
 // handshake asks the node to switch a new connection to the binary protocol. The node sends

@@ -161,8 +161,7 @@ func (p *Pool) routesVersion(from *Conn) uint64 {
 // learn keeps the routes that a node has sent, if they are valid and wanted.
 func (p *Pool) learn(from *Conn, r *Routes) {
 	old := p.Routes()
-	valid := len(r.Primaries) > 0 && slices.Max(r.Primaries) < len(r.Nodes)
-	if valid && r.Version > p.routesVersion(from) {
+	if r.isValid() && r.Version > p.routesVersion(from) {
 		p.routes.CompareAndSwap(old, r)
 	}
 }

@@ -35,6 +35,9 @@ type Request struct {
 	// Large makes the request run within the larger of the two sets of limits: see package limits. The
 	// router sets it when the request has exceeded the smaller one. It needs protocol 4.
 	Large bool
+	// ProbablyReads is set if only scripts could write, and their texts name no command that does. The
+	// request is then first tried as a read. It is not sent to other nodes.
+	ProbablyReads bool
 }
 
 // Limits returns the limits of the request. A node with little memory has lower ones for a large request.

@@ -128,9 +128,11 @@ func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Reques
 		defer caller.Task.Return()
 	}
 	commands := slices.Clone(r.Commands)
-	publishes := false
+	publishes, writes := false, false
 	for i, a := range commands {
 		if !isScript(a) {
+			spec := command.Lookup(a[0])
+			writes = writes || spec == nil || spec.Writes()
 			continue
 		}
 		spec := command.Lookup(a[0])
@@ -151,10 +153,12 @@ func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Reques
 			a[0] = evalReadOnly
 		} else {
 			publishes = publishes || source.MayPublish
+			writes = writes || source.MayWrite
 		}
 		commands[i] = a
 	}
 	r.Commands = commands
+	r.ProbablyReads = !writes
 	shareSources(&r)
 	if publishes {
 		r.Channels = s.announcedChannels(caller)

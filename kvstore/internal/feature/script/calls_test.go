@@ -12,7 +12,7 @@ func TestAScriptThatNamesAllItsCommandsCannotPublish(t *testing.T) {
 		`local observer, redis_key = {server = 1}, KEYS[1] return observer.server`,
 		`redis.log(redis.LOG_DEBUG, 'publish') return pcall(redis.error_reply, 'no')`,
 	} {
-		if mayPublish([]byte(source)) {
+		if newSource([]byte(source)).MayPublish {
 			t.Errorf("%s may publish", source)
 		}
 	}
@@ -35,7 +35,7 @@ func TestAnyOtherScriptMayPublish(t *testing.T) {
 		`return 'x'..redis.call('publish', 'c', 1)`,
 		`return redis..setmetatable({}, {__concat = f})`,
 	} {
-		if !mayPublish([]byte(source)) {
+		if !newSource([]byte(source)).MayPublish {
 			t.Errorf("%s cannot publish", source)
 		}
 	}

@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
+
+// Appended names an entry that a primary on this node has appended.
+type Appended struct {
+	Replica *Replica
+	partition.Position
+}
+
+// fence is a [partition.Replica.Fence] that lasts until an entry of another partition is committed.
+type fence struct {
+	// in has the fence, with the epoch and the number that name it there.
+	in         *Replica
+	epoch, lsn uint64
+	// awaited is the entry in the other partition.
+	awaited partition.Position
+	// next links the fences of an [Outbox].
+	next *fence
+}
+
+// CommitAfter keeps the entries that this primary appends from now on from being committed before
+// an entry of another partition. Both are still written and sent at once, so they share the writes to
+// the disks. An entry can only wait for an earlier one, so there is no deadlock.
+//
+// The order ends if the wait for the other entry ends with ErrOutcomeUnknown. That also happens
+// after a few seconds in which its partition commits nothing, so that this one does not stop too.
+// The caller holds no lock of a replica.
+func (r *Replica) CommitAfter(epoch uint64, earlier Appended) {
+	other := earlier.Replica
+	r.mu.Lock()
+	if _, _, err := r.Last(epoch); err != nil {
+		r.mu.Unlock()
+		return
+	}
+	f := &fence{in: r, epoch: epoch, lsn: r.sm.Fence(), awaited: earlier.Position}
+	r.mu.Unlock()
+
+	other.mu.Lock()
+	waits := !other.hasDecided(f.awaited)
+	if waits {
+		other.fences = append(other.fences, f)
+	}
+	other.mu.Unlock()
+	if !waits {
+		var o Outbox
+		f.remove(&o)
+		r.node.Flush(&o)
+	}
+}
+
+// hasDecided reports whether an entry that this node has appended as the primary is committed, or
+// its outcome is unknown. The caller holds the lock.
+func (r *Replica) hasDecided(entry partition.Position) bool {
+	_, epoch := r.sm.Role()
+	return epoch != entry.Epoch || r.sm.Commit() >= entry.LSN
+}
+
+// releaseFences passes the fences that need not wait any longer to an outbox. They cannot be removed
+// here, because that takes the locks of other replicas. The caller holds the lock.
+func (r *Replica) releaseFences(o *Outbox) {
+	stuck := r.sm.Stuck()
+	r.fences = slices.DeleteFunc(r.fences, func(f *fence) bool {
+		switch {
+		case r.hasDecided(f.awaited):
+		case stuck:
+			r.answerWrites(f.awaited.LSN, ErrOutcomeUnknown)
+		default:
+			return false
+		}
+		o.release(f)
+		return true
+	})
+}
+
+// remove lets the partition with the fence commit again. The caller holds no lock of a replica.
+func (f *fence) remove(o *Outbox) {
+	f.in.during(o, func(sm *partition.Replica) { sm.Unfence(f.epoch, f.lsn) })
+}
+
+func (o *Outbox) release(f *fence) {
+	f.next = o.released
+	o.released = f
+}
+
+func (o *Outbox) takeReleased() *fence {
+	f := o.released
+	o.released = f.next
+	return f
+}

@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
+
+// noticeDelay is how long after the last commit its notices wait for another message to the same
+// nodes. A client that writes without a pause then causes no further frames.
+const noticeDelay = 3 * time.Millisecond
+
+// Current reports whether this replica has every entry that was committed before the call: it has
+// passed each to [State.Commit], or at least to [State.Logged]. So a value that the caller has read
+// before is the current one, unless such an entry has changed it since, or is about to.
+//
+// That is true for a primary with its lease. With [Options.FollowersRead], it is also true for an
+// in-sync follower with a read lease. Current takes no lock, and sends no message.
+func (r *Replica) Current() bool {
+	if epoch := r.serving.Load(); epoch != 0 {
+		return r.Leased(epoch)
+	}
+	m := r.node.cluster.LeasedMap()
+	if m == nil {
+		return false
+	}
+	p := &m.Partitions[r.id]
+	// The map comes first. A replica that is complete afterwards is the one that the map means, and not
+	// an earlier copy of the partition.
+	return r.node.isInSync(p) && r.completeIn.Load() == p.Epoch
+}
+
+// MayBeCurrent reports whether [Replica.Current] could be true. It reads no clock, and lets a caller
+// skip a read that would be in vain.
+func (r *Replica) MayBeCurrent() bool {
+	if !r.node.clock.IsSet() {
+		return false
+	}
+	if r.serving.Load() != 0 {
+		return true
+	}
+	m := r.node.cluster.Map()
+	return r.completeIn.Load() != 0 && r.node.FollowsInSync(m, &m.Partitions[r.id])
+}
+
+// FollowsInSync reports whether this node has a copy of the partition that may answer reads, by a map.
+func (n *Node) FollowsInSync(m *clusterkit.Map, p *clusterkit.Partition) bool {
+	return n.readsOnFollowers(m) && n.isInSync(p)
+}
+
+// HasReaders reports whether another copy than the primary's may answer reads of the partition, now or
+// soon. It ignores the protocol version, which another node may already know to be higher.
+func (n *Node) HasReaders(p *clusterkit.Partition) bool {
+	return n.followersRead && len(p.Members)+len(p.Departures) > 1
+}
+
+func (n *Node) readsOnFollowers(m *clusterkit.Map) bool {
+	return n.followersRead && m.Protocol >= protocol.FollowerReads
+}
+
+func (n *Node) isInSync(p *clusterkit.Partition) bool {
+	for i := range p.InSync {
+		if member := &p.InSync[i]; member.Node == n.self.Node {
+			return member.Store == n.self.Store
+		}
+	}
+	return false
+}
+
+// addReaders tells a view which copies answer reads.
+func (n *Node) addReaders(view *partition.View, m *clusterkit.Map, p *clusterkit.Partition) {
+	if !n.readsOnFollowers(m) {
+		return
+	}
+	view.FollowersRead = true
+	for _, departure := range p.Departures {
+		view.Departing = append(view.Departing, partition.Member(departure.Member))
+	}
+}
+
+// followLog passes new entries of the log to the application, and then publishes whether the log is
+// complete. The caller holds the lock, and has not acknowledged the entries yet.
+func (r *Replica) followLog(writes []partition.Write) {
+	for i := range writes {
+		if entries := writes[i].Entries; len(entries) > 0 {
+			r.state.Logged(entries)
+		}
+	}
+	if epoch := r.sm.CompleteIn(); epoch != r.completeIn.Load() {
+		r.completeIn.Store(epoch)
+	}
+}

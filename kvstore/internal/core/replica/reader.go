@@ -1,0 +1,115 @@
+package replica
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/settled"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// Reader is a [settled.Reader] on the real replicas of this node, for one request.
+type Reader struct {
+	reader settled.Reader
+	env    readerEnv
+}
+
+// Partitioner returns the partition of a client's key.
+type Partitioner interface {
+	Partition(key []byte) (int, error)
+}
+
+// readers has unused readers, whose buffers are large compared with a small request.
+var readers = sync.Pool{New: func() any { return new(Reader) }}
+
+// NewReader returns a reader for a request that runs on a task, and gives up at the deadline. The
+// caller closes it.
+func (n *Node) NewReader(keys Partitioner, t *task.Task, deadline time.Time) *Reader {
+	r, _ := readers.Get().(*Reader)
+	r.env = readerEnv{node: n, keys: keys, task: t, deadline: deadline}
+	r.reader.Env = &r.env
+	return r
+}
+
+// Read is [settled.Reader.Read].
+func (r *Reader) Read(plan *command.Plan, dst []message.Reply) (command.Outcome, error) {
+	n := r.env.node
+	version := n.cluster.Map().Protocol
+	plan.Host.BeforeCollections = version < protocol.Collections
+	plan.Host.BeforeLarge = version < protocol.LargeRequests
+	outcome, err := r.reader.Read(plan, dst)
+	if err == nil {
+		n.listeners.announceRequest(plan)
+	}
+	return outcome, err
+}
+
+// Close lets another request use the reader. The replies stay valid.
+func (r *Reader) Close() {
+	r.reader.Reset()
+	r.env = readerEnv{}
+	readers.Put(r)
+}
+
+// Unfinished implements [settled.Copy].
+func (r *Replica) Unfinished() *settled.Unfinished { return r.unfinished }
+
+// Current implements [settled.Copy].
+func (r *Replica) Current() bool {
+	return r.Replica.Current() && r.node.storage.Damaged(r.ID()) == nil
+}
+
+// readerEnv implements [settled.Env].
+type readerEnv struct {
+	node     *Node
+	keys     Partitioner
+	task     *task.Task
+	deadline time.Time
+	// reads counts the keys that the request has read.
+	reads int
+}
+
+func (e *readerEnv) Copy(name []byte) settled.Copy {
+	partition, err := e.keys.Partition(name)
+	if err != nil {
+		return nil
+	}
+	r := e.node.Replica(partition)
+	if r == nil || !r.MayBeCurrent() {
+		return nil
+	}
+	return r
+}
+
+func (e *readerEnv) Item(c settled.Copy, key []byte, want command.Want) (command.Item, error) {
+	e.reads++
+	if e.reads%readsPerRound == 0 {
+		e.task.Yield()
+		if time.Now().After(e.deadline) {
+			return command.Item{}, settled.ErrUnsettled
+		}
+	}
+	r, _ := c.(*Replica) // all copies come from Copy
+	return r.Item(e.task, key, want)
+}
+
+func (e *readerEnv) Each(c settled.Copy, space byte, f func(key, value []byte, version partition.Position) error) error {
+	r, _ := c.(*Replica)
+	return r.Each(space, f)
+}
+
+func (e *readerEnv) Leave() { e.task.Leave() }
+
+func (e *readerEnv) Return() { e.task.Return() }
+
+func (e *readerEnv) Time() command.Time {
+	clock := e.node.clock
+	return command.Time{Clock: clock.Now(), DayOffset: clock.DayOffset(), Seed: rand.Uint64()} //nolint:gosec // SRANDMEMBER needs no secret
+}
+
+func (e *readerEnv) ClockTolerance() uint64 { return settled.ClockTolerance }

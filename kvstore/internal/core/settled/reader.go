@@ -1,0 +1,192 @@
+package settled
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
+)
+
+// ErrUnsettled is returned if this node cannot answer a read by itself. Nothing was executed, and the
+// read goes to the primary. So no rule of this package can make a request fail.
+var ErrUnsettled = errors.New("only the primary can answer this read")
+
+// Copy is this node's copy of one partition. It may be the primary.
+type Copy interface {
+	// Unfinished returns its keys that are not settled.
+	Unfinished() *Unfinished
+	// Current reports whether the copy has every entry that was committed before the call, at least in
+	// its log, and is not known to be damaged.
+	Current() bool
+}
+
+// Env is everything outside this package that a read needs. The server passes the real node, and the
+// simulator its own.
+type Env interface {
+	// Copy returns the copy of the partition that has a client's key, or nil if there is none that could
+	// be current.
+	Copy(name []byte) Copy
+	// Item returns the committed state of a stored key.
+	Item(c Copy, key []byte, want command.Want) (command.Item, error)
+	// Each calls f for all committed keys whose first byte is space. Like the wait for a mutex, it must
+	// come between Leave and Return.
+	Each(c Copy, space byte, f func(key, value []byte, version partition.Position) error) error
+	Leave()
+	Return()
+	// Time returns the present moment, with a new seed.
+	Time() command.Time
+	// ClockTolerance returns by how many milliseconds the clocks of two nodes can differ.
+	ClockTolerance() uint64
+}
+
+// ClockTolerance is the [Env.ClockTolerance] of a real cluster.
+const ClockTolerance = uint64(clocksync.Tolerance / clocksync.Millisecond)
+
+// Reader answers reads from the copies of a node. The zero value with an Env is ready to use. It is
+// not safe for concurrent use.
+type Reader struct {
+	Env Env
+
+	tx command.Tx
+	// marks has the keys that were read since the last Reset.
+	marks []mark
+}
+
+// mark says that a key was settled before it was read.
+type mark struct {
+	copy       Copy
+	unfinished *Unfinished
+	stamp      stamp
+}
+
+// Read evaluates a plan, and appends its replies to dst. The keys may be in any partitions. If it
+// succeeds, all keys that this Reader has read since the last Reset had their values at one moment
+// during the call. The only error is [ErrUnsettled].
+//
+//  1. Before it reads a key, it checks that the key is settled.
+//  2. It gives up if the commands would write, or have read a value that is about to expire.
+//  3. It checks that each copy is current. So their logs have every write that was committed by then.
+//  4. It checks that no write of the keys has entered these logs since step 1.
+func (r *Reader) Read(plan *command.Plan, dst []message.Reply) (command.Outcome, error) {
+	earlier := len(r.marks)
+	plan.Host.OnCopies = true
+	outcome, err := r.tx.Evaluate(plan, r.Env.Time(), (*source)(r), dst)
+	plan.Host.OnCopies = false
+
+	if err != nil || !r.mayAnswer(&outcome) || !areCurrent(r.marks[earlier:]) || !areUnchanged(r.marks) {
+		r.forget(earlier)
+		return command.Outcome{}, ErrUnsettled
+	}
+	return outcome, nil
+}
+
+// keptMarks limits the memory that a Reader keeps for its next use.
+const keptMarks = 1024
+
+// Reset forgets the keys that were read.
+func (r *Reader) Reset() {
+	r.forget(0)
+	if cap(r.marks) > keptMarks {
+		r.marks = nil
+	}
+}
+
+func (r *Reader) forget(from int) { r.marks = slices.Delete(r.marks, from, len(r.marks)) }
+
+// mayAnswer reports whether an outcome needs nothing of the primary. That deletes expired values, and
+// its clock decides when a value expires. A scan there may already have left out a value that is still
+// alive by the clock of this node.
+func (r *Reader) mayAnswer(outcome *command.Outcome) bool {
+	if len(outcome.Effects) > 0 {
+		return false
+	}
+	return outcome.ValidUntil == math.MaxUint64 || outcome.ValidUntil > r.Env.Time().Clock+r.Env.ClockTolerance()
+}
+
+func areCurrent(marks []mark) bool {
+	var last Copy
+	for i := range marks {
+		if marks[i].copy != last && !marks[i].copy.Current() {
+			return false
+		}
+		last = marks[i].copy
+	}
+	return true
+}
+
+func areUnchanged(marks []mark) bool {
+	for i := range marks {
+		if m := &marks[i]; !m.unfinished.unchanged(&m.stamp) {
+			return false
+		}
+	}
+	return true
+}
+
+// source implements [command.Source] for the commands of a [Reader].
+type source Reader
+
+func (s *source) Item(key []byte, want command.Want) (command.Item, error) {
+	m, err := s.markOf(key)
+	if err != nil {
+		return command.Item{}, err
+	}
+	item, err := s.Env.Item(m.copy, key, want)
+	if pagekey.Is(key) && !m.unfinished.unchanged(&m.stamp) {
+		return command.Item{}, ErrUnsettled // the page may not fit the head
+	}
+	return item, err
+}
+
+// markOf returns the mark under which a stored key is read. A page has that of its collection's head.
+func (s *source) markOf(key []byte) (*mark, error) {
+	clientKey := command.NameOf(key)
+	if clientKey == nil {
+		return nil, ErrUnsettled
+	}
+	c := s.Env.Copy(clientKey)
+	if c == nil {
+		return nil, ErrUnsettled
+	}
+	unfinished := c.Unfinished()
+	n := name(unfinished.hash(clientKey))
+	if pagekey.Is(key) {
+		for i := range slices.Backward(s.marks) {
+			if s.marks[i].stamp.name == n {
+				return &s.marks[i], nil
+			}
+		}
+	}
+
+	if !unfinished.loaded.Load() && s.loadIntents(c) != nil {
+		return nil, ErrUnsettled
+	}
+	stamp, isSettled := unfinished.stamp(n)
+	if !isSettled {
+		return nil, ErrUnsettled
+	}
+	s.marks = append(s.marks, mark{copy: c, unfinished: unfinished, stamp: stamp})
+	return &s.marks[len(s.marks)-1], nil
+}
+
+// loadIntents reads the stored intents of a copy, before its first read.
+func (s *source) loadIntents(c Copy) error {
+	if !c.Current() { // the storage may still have the data of an earlier copy
+		return ErrUnsettled
+	}
+	s.Env.Leave()
+	defer s.Env.Return()
+	return c.Unfinished().load(func(f func(key, value []byte) error) error {
+		return s.Env.Each(c, txn.IntentSpace, func(key, value []byte, _ partition.Position) error { return f(key, value) })
+	})
+}
+
+// Absence returns the stamp of a key that a [command.Fetch] does not find. It is always the same, because a
+// later Read of this Reader fails if the key was written meanwhile. No primary has this stamp.
+func (*source) Absence([]byte) string { return "settled" }
