@@ -76,6 +76,7 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 	f.IntVar(&o.Jobs, "jobs", 1_000_000, "number of jobs that pass through the queue of the row turnover")
 	f.DurationVar(&o.SpaceWait, "space-wait", 2*time.Minute, "time that the nodes get to free the space of these jobs")
 	f.StringVar(&o.Binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
+	f.StringVar(&o.Earlier, "earlier", "", "path of another kvnode program: compare each load of the rows with the same load there")
 	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
 	f.StringVar(&o.Profiles, "profiles", "", "run each load once more, and write CPU profiles of the nodes and of loadtest to this directory")
 	f.StringVar(&o.Dir, "dir", "", "directory for data and logs, on the disk to measure (default: a temporary directory)")
@@ -130,6 +131,9 @@ func (o *compareOptions) check() error {
 		return err
 	}
 	if o.Etcd, err = findPeer("etcd", o.Etcd, "etcd"); err != nil {
+		return err
+	}
+	if o.Earlier, err = findPeer("earlier", o.Earlier, "kvnode"); err != nil {
 		return err
 	}
 	if o.Redis, err = findRedis(o.Redis); err != nil {

@@ -38,6 +38,10 @@ func (w *world) stayAway() {
 	if w.control.view.MinInSync < 2 || len(w.nodes) <= max(w.control.view.MinInSync, w.control.pendingMinInSync) || len(inSync) < 2 || !w.disksKnown() || w.lossy() || !w.chance(0.6) {
 		return
 	}
+	isWiped := func(m partition.Member) bool { return w.nodes[nodeOf(m)].disk.Store != m.Store }
+	if slices.ContainsFunc(w.control.view.Members, isWiped) {
+		return // the primary may have compared that copy before, and still take it for in sync
+	}
 	w.away = w.nodes[nodeOf(pick(w, inSync...))]
 	if w.apart = w.chance(0.5); w.apart {
 		w.away = pick(w, w.away, w.leader())

@@ -104,6 +104,9 @@ func goCaller(ctx context.Context, c *client.Client, cmd command, keys *keySpace
 	if cmd == increments {
 		return transferCaller(ctx, a, kvBank{c}.increment)
 	}
+	if cmd == mostlyGet {
+		return goMixCaller(ctx, c, keys)
+	}
 	if cmd == set {
 		values := keys.newValueBuffer()
 		return func() (int, error) {
@@ -112,17 +115,19 @@ func goCaller(ctx context.Context, c *client.Client, cmd command, keys *keySpace
 			return 1, err
 		}
 	}
-	return func() (int, error) {
-		key := keys.random()
-		value, err := c.Get(ctx, key)
-		switch {
-		case err == nil:
-			return 1, checkValue(keys, key, value.Data)
-		case errors.Is(err, api.ErrNotFound):
-			return 1, errMissing
-		default:
-			return 1, err
-		}
+	return func() (int, error) { return 1, goGet(ctx, c, keys, keys.random()) }
+}
+
+// goGet reads a key with the Go client, and checks its value.
+func goGet(ctx context.Context, c *client.Client, keys *keySpace, key string) error {
+	value, err := c.Get(ctx, key)
+	switch {
+	case err == nil:
+		return checkValue(keys, key, value.Data)
+	case errors.Is(err, api.ErrNotFound):
+		return errMissing
+	default:
+		return err
 	}
 }
 
@@ -133,6 +138,8 @@ func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *co
 		return setCaller(keys, l.access.depth(), connOf), nil
 	case get:
 		return getCaller(keys, l.access.depth(), connOf), nil
+	case mostlyGet:
+		return mixCaller(keys, l.access.depth(), connOf), nil
 	case mset:
 		return msetCaller(keys, keysAtOnce, connOf), nil
 	case mget:

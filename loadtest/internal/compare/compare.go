@@ -23,6 +23,9 @@ import (
 type Options struct {
 	// Binary is the path of kvnode.
 	Binary string
+	// Earlier, if not "", is the path of another kvnode. Each load on the store is then compared with the
+	// same load on that program, and with nothing else.
+	Earlier string
 	// Valkey is the path of valkey-server. If it is "", the rows with Valkey are not run.
 	Valkey string
 	// Etcd is the path of etcd. If it is "", the rows with etcd are not run.

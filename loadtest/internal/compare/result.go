@@ -39,9 +39,12 @@ type Result struct {
 }
 
 func newResult(o Options, keys int) *Result {
+	selected := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !slices.Contains(o.Groups, r.group) })
+	if o.Earlier != "" {
+		selected = againstEarlier(selected)
+	}
 	return &Result{
-		options: o, keys: keys,
-		rows:  slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !slices.Contains(o.Groups, r.group) }),
+		options: o, keys: keys, rows: selected,
 		turns: map[load][]turn{}, memory: map[system][]memory{}, libraries: map[*workers.Library]foundLibrary{},
 	}
 }

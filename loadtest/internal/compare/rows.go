@@ -3,6 +3,7 @@ package compare
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // system is a cluster under test.
@@ -12,7 +13,10 @@ const (
 	kvstore system = "kvstore"
 	// secured is kvstore with TLS and users, for clients and between the nodes.
 	secured system = "kvstore-tls"
-	valkey  system = "valkey"
+	// oneCopy is a single node, and fiveNodes a cluster in which each node lacks two fifths of the keys.
+	oneCopy   system = "kvstore-one-node"
+	fiveNodes system = "kvstore-five-nodes"
+	valkey    system = "valkey"
 	// singleValkey is one primary with two replicas, for clients that know no cluster.
 	singleValkey system = "valkey-single"
 	etcd         system = "etcd"
@@ -21,6 +25,15 @@ const (
 	// oneRedis is a Redis server without replicas.
 	oneRedis system = "redis"
 )
+
+// earlierSuffix marks a system that runs [Options.Earlier].
+const earlierSuffix = "-earlier"
+
+// kind returns the system without that mark, and whether it has had one.
+func (s system) kind() (kind system, isEarlier bool) {
+	name, isEarlier := strings.CutSuffix(string(s), earlierSuffix)
+	return system(name), isEarlier
+}
 
 func (s system) isValkey() bool { return s == valkey || s == singleValkey }
 
@@ -71,6 +84,8 @@ const (
 	incr        command = "INCR"
 	incrByFloat command = "INCRBYFLOAT"
 	dbSize      command = "DBSIZE"
+	// mostlyGet is 95 % GETs and 5 % SETs, of which a few keys get many.
+	mostlyGet command = "MOSTLY-GET"
 	// setOnPrimary is a SET on Valkey that waits for the disk of the primary, and for no replica.
 	setOnPrimary command = "SET-NO-WAIT"
 	// increments is a transfer with one request.
@@ -176,6 +191,16 @@ var rows = []row{
 	withSingleValkey("50 × pipelines of 16", manyPipelines, set),
 	withSingleValkey("50 × pipelines of 16", manyPipelines, setOnPrimary),
 	withSingleValkey("50 × pipelines of 16", manyPipelines, get),
+	withNodes("one-node", "three nodes to one", load{kvstore, oneConnection, get}, oneCopy),
+	withNodes("one-node", "three nodes to one", load{kvstore, manyPipelines, get}, oneCopy),
+	withNodes("one-node", "three nodes to one", load{kvstore, manyPipelines, set}, oneCopy),
+	withNodes("five-nodes", "five nodes to three", load{fiveNodes, plainClient, get}, kvstore),
+	withNodes("five-nodes", "five nodes to three", load{fiveNodes, manyPipelines, get}, kvstore),
+	withNodes("five-nodes", "five nodes to three", load{fiveNodes, manyPipelines, set}, kvstore),
+	withSkewedKeys(goClient),
+	withSkewedKeys(clusterClient),
+	withSkewedKeys(plainClient),
+	withSkewedKeys(manyPipelines),
 	{"transfer", "Go client: transfer by increments to SET", load{kvstore, goClient, increments}, load{kvstore, goClient, set}},
 	{"transfer", "Go client: the same without request ID to SET", load{kvstore, withoutIDs, increments}, load{kvstore, goClient, set}},
 	{"transfer", "Go client: transfer by read and write to SET", load{kvstore, goClient, swap}, load{kvstore, goClient, set}},
@@ -216,6 +241,37 @@ func onOneCollection(c command) row {
 func onManyCollections(c command) row {
 	title := printer.Sprintf("%s on %d keys to SET", c, spreadKeys)
 	return row{"collections", title, load{kvstore, clusterClient, c + spreadSuffix}, load{kvstore, clusterClient, set}}
+}
+
+// accessNames are for the titles of rows.
+var accessNames = map[access]string{
+	goClient: "Go client", clusterClient: "cluster client", plainClient: "plain client",
+	oneConnection: "one connection", manyPipelines: "50 × pipelines of 16",
+}
+
+// withNodes returns a row that compares a load with the same on another number of nodes.
+func withNodes(group, nodes string, l load, other system) row {
+	title := fmt.Sprintf("%s: %s, %s", l.command, accessNames[l.access], nodes)
+	return row{group, title, l, load{other, l.access, l.command}}
+}
+
+func withSkewedKeys(a access) row {
+	return row{"skewed", accessNames[a] + ": 95 % GETs of skewed keys to GETs", load{kvstore, a, mostlyGet}, load{kvstore, a, get}}
+}
+
+// againstEarlier returns a row for each load of some rows on the store, which compares it with the same
+// load on the earlier program.
+func againstEarlier(selected []row) (compared []row) {
+	for _, r := range selected {
+		for _, l := range r.loads() {
+			earlier := load{l.system + earlierSuffix, l.access, l.command}
+			isKnown := slices.ContainsFunc(compared, func(other row) bool { return other.load == l })
+			if slices.Contains([]system{kvstore, secured, oneCopy, fiveNodes}, l.system) && !isKnown {
+				compared = append(compared, row{r.group, l.String() + " to the earlier program", l, earlier})
+			}
+		}
+	}
+	return compared
 }
 
 func withTLS(name string, a access, c command) row {
@@ -267,7 +323,7 @@ func Groups() []string {
 // GroupsToRepeat returns those of the groups that are worth measuring again with another
 // number of keys.
 func GroupsToRepeat(groups []string) []string {
-	once := []string{"plain-valkey", "counter", "busy", "script", "one-collection", "collections", "sidekiq", "celery", turnoverGroup, sizesGroup, idleGroup}
+	once := []string{"plain-valkey", "one-node", "five-nodes", "skewed", "counter", "busy", "script", "one-collection", "collections", "sidekiq", "celery", turnoverGroup, sizesGroup, idleGroup}
 	repeated := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
 	if slices.Equal(repeated, []string{latencyGroup}) {
 		return nil // no load is left

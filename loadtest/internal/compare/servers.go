@@ -15,6 +15,9 @@ import (
 
 const startWithin = time.Minute
 
+// nodeCounts has the systems that have another number of nodes than three.
+var nodeCounts = map[system]int{oneCopy: 1, fiveNodes: 5}
+
 // servers are the running processes of a system.
 type servers struct {
 	// nodes is empty for Valkey and etcd.
@@ -72,7 +75,12 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 		return &servers{etcd: e, pids: e.PIDs(), close: e.Close}, nil
 	}
 	options := localcluster.Options{Binary: o.Binary, Dir: dir, Env: o.Env, Pprof: true}
-	if sys == secured {
+	kind, isEarlier := sys.kind()
+	if isEarlier {
+		options.Binary = o.Earlier
+	}
+	options.Nodes = nodeCounts[kind]
+	if kind == secured {
 		options.JoinToken, options.Env = identity.NewToken(), slices.Concat(o.Env, []string{"ANONYMOUS=false"})
 	}
 	c, err := localcluster.Start(ctx, options)
@@ -83,7 +91,7 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 	for _, n := range s.nodes {
 		s.pids = append(s.pids, n.PID())
 	}
-	if err = c.WaitEven(ctx); err == nil && sys == secured {
+	if err = c.WaitEven(ctx); err == nil && kind == secured {
 		s.login, err = c.CreateUser(ctx, "compare")
 	}
 	if err != nil {
