@@ -305,6 +305,8 @@ type (
 	Partition = clusterkit.Partition
 	// Member is one copy of a partition.
 	Member = clusterkit.Member
+	// Departure is a copy that has left an in-sync set, and may still answer reads.
+	Departure = clusterkit.Departure
 	// Health summarizes the state of the cluster according to its map.
 	Health = clusterkit.Health
 	// HealthStatus is the overall status in a Health.

@@ -121,6 +121,10 @@ func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.R
 		if !raftnode.NodeIDPattern.MatchString(c.Node.ID) || c.Node.Store == "" || c.Node.RaftAddr == "" || !strings.HasPrefix(c.Node.RaftID, raftnode.ServerID(c.Node.ID, "")) {
 			return state.Result{}, fmt.Errorf("%w: a registration needs the node's ID, store, Raft ID and address", fault.ErrBadRequest)
 		}
+	case state.ConfirmDepartures:
+		if c.Store == "" {
+			return state.Result{}, fmt.Errorf("%w: only the leader can end the departures of all nodes", fault.ErrBadRequest)
+		}
 	case state.EndSession:
 		if c.Term != 0 {
 			return state.Result{}, fmt.Errorf("%w: only the leader can end the session of another node", fault.ErrBadRequest)

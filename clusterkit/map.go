@@ -19,6 +19,8 @@ type (
 	// Member identifies one copy of a partition: its node, its store, and the assignment
 	// of the partition to that node.
 	Member = topology.Member
+	// Departure is a copy that has left an in-sync set, and may still answer reads.
+	Departure = topology.Departure
 	// Move is one pending change that brings a partition closer to its planned nodes.
 	Move = topology.Move
 )
