@@ -204,7 +204,8 @@ func tally(servers []Server) votes {
 }
 
 // NeedsVote returns an error that matches [ErrRefused] if the node cannot be removed
-// now: it is a voter, and fewer than a quorum of the others are up.
+// now: it is a voter, and fewer than a quorum of the others are up. Or it is one of three voters and
+// drains, and another node is about to take its vote. Until then, none of the two others could fail.
 func NeedsVote(m *topology.Map, servers []raft.Server, nodeID string) error {
 	voters, live, votes := 0, 0, false
 	for _, s := range servers {
@@ -224,7 +225,23 @@ func NeedsVote(m *topology.Map, servers []raft.Server, nodeID string) error {
 	if needed := quorum(voters - 1); votes && live < needed {
 		return fmt.Errorf("%w: %s is a Raft voter, and of the other %d voters only %d are up, but %d are needed: start them first, or wait until another node is a voter", fault.ErrRefused, nodeID, voters-1, live, needed)
 	}
+	if n := m.Node(nodeID); votes && voters == fewVoters && n.Alive && n.Draining {
+		if successor := awaitedVoter(m, servers); successor != "" {
+			return fmt.Errorf("%w: %s is one of three Raft voters: wait a few seconds, until %s has taken its vote", fault.ErrRefused, nodeID, successor)
+		}
+	}
 	return nil
+}
+
+// awaitedVoter returns a node that is up, does not drain and has no vote yet, or "".
+func awaitedVoter(m *topology.Map, servers []raft.Server) string {
+	voting := NodeIDs(m, servers)
+	for _, n := range m.Nodes {
+		if n.Alive && !n.Draining && !slices.Contains(voting, n.ID) {
+			return n.ID
+		}
+	}
+	return ""
 }
 
 // quorum is the majority of the given number of voters.

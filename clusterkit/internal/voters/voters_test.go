@@ -284,6 +284,7 @@ func TestANeededVoteIsNotTaken(t *testing.T) {
 	m := statetest.Apply(t, statetest.ThreeNodes(t), statetest.Register("n4", "s4", 1))
 	voters := []raft.Server{{ID: "n1/s1"}, {ID: "n2/s2"}, {ID: "n3/s3"}}
 	follower := raft.Server{ID: "n4/s4", Suffrage: raft.Nonvoter}
+	draining := statetest.Apply(t, m, state.Drain{Node: "n3", Drain: true})
 	tests := []struct {
 		name    string
 		m       *topology.Map
@@ -296,6 +297,8 @@ func TestANeededVoteIsNotTaken(t *testing.T) {
 		{"one of three while another is away", statetest.Lose(m, t, "n2"), voters, "n3", true},
 		{"one of three while another is being removed", statetest.Apply(t, statetest.Lose(m, t, "n2"), state.Remove{Node: "n2"}), voters, "n3", true},
 		{"one of three whose disk was lost before", statetest.Apply(t, statetest.Lose(m, t, "n3"), statetest.Register("n3", "new", 2)), voters, "n3", false},
+		{"a draining one of three, while another waits for its vote", draining, append(voters[:3:3], follower), "n3", true},
+		{"a draining one of three, while that other is away", statetest.Lose(draining, t, "n4"), append(voters[:3:3], follower), "n3", false},
 		{"one of two", m, voters[:2], "n2", false},
 		{"a follower", statetest.Lose(m, t, "n2"), append(voters[:3:3], follower), "n4", false},
 		{"nobody", m, voters, "n9", false},
