@@ -168,9 +168,15 @@ func (t *Table) Ending(m *topology.Map, now time.Duration) (state.EndSession, bo
 // maxUnheard limits how long [Table.SpareUnheard] keeps a session without a renewal.
 const maxUnheard = 8 * time.Second
 
+// maxConnecting limits how long a node that runs may take for its first renewal with a new leader. On a slow
+// link with TLS, the connections in both directions take longer than a lease.
+const maxConnecting = 2 * time.Second
+
 // SpareUnheard extends the sessions of the nodes that run and do not renew, if they are at least
 // half of all. Then this leader is probably the one that cannot be reached, and will step down.
 // Ending their sessions would give it every partition. Extending a session is always safe.
+//
+// At the beginning of a term, it also extends that of a single node that runs and has not renewed yet.
 func (t *Table) SpareUnheard(now time.Duration, answers func(state.Session) bool) {
 	var unheard []state.Session
 	for s := range t.Granted {
@@ -179,11 +185,12 @@ func (t *Table) SpareUnheard(now time.Duration, answers func(state.Session) bool
 			unheard = append(unheard, s)
 		}
 	}
-	if 2*len(unheard) < len(t.Granted) {
-		return
-	}
+	areMany := 2*len(unheard) >= len(t.Granted)
 	for _, s := range unheard {
-		t.Granted[s] = max(t.Granted[s], now-t.Wait/2)
+		_, hasRenewed := t.renewedAt[s]
+		if areMany || !hasRenewed && now < t.began+maxConnecting {
+			t.Granted[s] = max(t.Granted[s], now-t.Wait/2)
+		}
 	}
 }
 
