@@ -145,3 +145,35 @@ func TestValuesDoNotCompress(t *testing.T) {
 		t.Errorf("%d bytes became %d, error %v", count*size, compressed.Len(), err)
 	}
 }
+
+func TestEachLoadOfTheStoreIsComparedOnceWithTheEarlierProgram(t *testing.T) {
+	r := newResult(Options{Groups: []string{"valkey", "plain", "five-nodes"}, Earlier: "kvnode"}, 1)
+	seen := map[load]bool{}
+	for _, row := range r.rows {
+		loads := row.loads()
+		kind, isEarlier := loads[1].system.kind()
+		if !isEarlier || (load{kind, loads[1].access, loads[1].command}) != loads[0] || kind == valkey || seen[loads[0]] {
+			t.Errorf("the row %q compares %v", row.title, loads)
+		}
+		seen[loads[0]] = true
+	}
+	if !seen[load{fiveNodes, plainClient, get}] || !seen[load{kvstore, clusterClient, set}] {
+		t.Errorf("only %v are compared", seen)
+	}
+}
+
+func TestSkewedKeys(t *testing.T) {
+	const draws = 20_000
+	keys := newKeySpace(100_000, 1)
+	counts := map[string]int{}
+	for range draws {
+		counts[keys.skewed()]++
+	}
+	firstTen := 0
+	for i := range 10 {
+		firstTen += counts[keys.at(i)]
+	}
+	if share := float64(firstTen) / draws; share < 0.18 || share > 0.24 || len(counts) < draws/5 {
+		t.Errorf("the first ten keys get %.2f of the requests, and %d keys get any", share, len(counts))
+	}
+}

@@ -5,6 +5,7 @@
 // how long the cluster was unavailable. The second one records each of its
 // operations on a few keys, and the recorded history must be linearizable. It
 // includes transactions across partitions, and backups are taken while they run.
+// Each node is asked for what it has just written, also one that a fault has hit.
 // Producers and consumers of job queues run beside both.
 //
 // When the faults are over and the cluster has recovered, the campaign reads
@@ -142,6 +143,11 @@ func (r *Result) run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer func() { _ = recorded.Close() }()
+	witnesses, err := openWitnesses(ctx, o.Cluster, o.Target)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = witnesses.Close() }()
 
 	if err := r.planTransactions(ctx, o, recorded); err != nil {
 		return err
@@ -149,7 +155,7 @@ func (r *Result) run(ctx context.Context, o Options) error {
 	if err := r.planQueues(ctx, o); err != nil {
 		return err
 	}
-	h, err := newRecording(o, recorded, r.NoTransactions == "")
+	h, err := newRecording(o, recorded, witnesses, r.NoTransactions == "")
 	if err != nil {
 		return err
 	}
@@ -259,7 +265,7 @@ type recording struct {
 	done     chan struct{}
 }
 
-func newRecording(o Options, store target.Target, transactions bool) (*recording, error) {
+func newRecording(o Options, store, witnesses target.Target, transactions bool) (*recording, error) {
 	f, err := os.Create(filepath.Join(o.Dir, "history.jsonl"))
 	if err != nil {
 		return nil, err
@@ -267,6 +273,7 @@ func newRecording(o Options, store target.Target, transactions bool) (*recording
 	h := &recording{file: f, recorder: history.NewRecorder(f), done: make(chan struct{})}
 	cfg := history.Defaults(store, fmt.Sprintf("campaign-%d", time.Now().UnixNano()))
 	cfg.Think, cfg.Seed = o.Think, o.Plan.Seed
+	cfg.Witnesses = target.EachNode(witnesses)
 	if !transactions {
 		cfg = cfg.WithoutTransactions()
 	}

@@ -7,16 +7,31 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/history"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 // open returns the cluster as a store with a protocol of package target.
 func open(ctx context.Context, c Cluster, protocol string, ids client.RequestIDs) (target.Target, error) {
-	endpoints := c.Endpoints()
-	if protocol == target.RESP || protocol == target.RESPCluster {
-		endpoints = c.RedisEndpoints()
+	return target.Open(ctx, protocol, target.Options{Endpoints: endpointsFor(c, protocol), Timeout: operationWithin, RequestIDs: ids})
+}
+
+func endpointsFor(c Cluster, protocol string) []string {
+	if isRedis(protocol) {
+		return c.RedisEndpoints()
 	}
-	return target.Open(ctx, protocol, target.Options{Endpoints: endpoints, Timeout: operationWithin, RequestIDs: ids})
+	return c.Endpoints()
+}
+
+func isRedis(protocol string) bool { return protocol == target.RESP || protocol == target.RESPCluster }
+
+// openWitnesses returns the store for [history.Config.Witnesses], beside a load with a protocol.
+func openWitnesses(ctx context.Context, c Cluster, protocol string) (target.Target, error) {
+	plain := target.HTTP
+	if isRedis(protocol) {
+		plain = target.RESP
+	}
+	return target.Open(ctx, plain, target.Options{Endpoints: endpointsFor(c, plain), Timeout: history.WitnessTimeout})
 }
 
 // openRecorded returns the store for the recorded load. With the Go client, half of the

@@ -29,6 +29,9 @@ type Config struct {
 	// Pause, if set, replaces Think and Rate. It returns when a client may begin its next
 	// operation, or when the context ends.
 	Pause func(ctx context.Context, rng *rand.Rand) `json:"-"`
+	// Witnesses has a target for each node, or is empty. After each write, its keys are read through some of
+	// them. They should give up after [WitnessTimeout], so that a node that hangs still gets new reads.
+	Witnesses []target.Target `json:"-"`
 	// Keys is the number of keys, or groups of keys, that each workload uses at a
 	// time. A small number causes contention.
 	Keys int

@@ -16,6 +16,8 @@ type Load struct {
 	target target.Target
 	record *Recorder
 	units  []*units // of each workload
+
+	witnesses []witness
 }
 
 // New returns a load that has not begun. It returns an error only if the
@@ -24,7 +26,7 @@ func New(cfg Config, t target.Target, r *Recorder) (*Load, error) {
 	if err := cfg.Validate(t); err != nil {
 		return nil, err
 	}
-	l := &Load{cfg: cfg, target: t, record: r}
+	l := &Load{cfg: cfg, target: t, record: r, witnesses: newWitnesses(cfg.Witnesses)}
 	for _, name := range cfg.Workloads {
 		w, _ := workloadOf(name)
 		l.units = append(l.units, newUnits(w, cfg))
@@ -54,6 +56,9 @@ func (l *Load) Run(ctx context.Context) {
 				c.operate(ctx)
 			}
 		})
+	}
+	for _, w := range l.witnesses {
+		clients.Go(func() { w.run(ctx, l.record) })
 	}
 	clients.Wait()
 }
@@ -94,7 +99,7 @@ const readAgainAfter = 20 * time.Millisecond
 func (l *Load) readUnit(ctx context.Context, client int, op target.Op) bool {
 	for ctx.Err() == nil {
 		o := Operation{Client: client, Op: op, Final: true}
-		if l.do(ctx, &o); o.Outcome == target.OK {
+		if do(ctx, l.target, l.record, &o); o.Outcome == target.OK {
 			l.record.Add(&o)
 			return true
 		}
@@ -104,11 +109,11 @@ func (l *Load) readUnit(ctx context.Context, client int, op target.Op) bool {
 }
 
 // do executes an operation and stores its result and outcome in o.
-func (l *Load) do(ctx context.Context, o *Operation) {
+func do(ctx context.Context, store target.Target, record *Recorder, o *Operation) {
 	var err error
-	o.Call = l.record.Now()
-	o.Result, err = l.target.Do(ctx, o.Op)
-	o.Return = l.record.Now()
+	o.Call = record.Now()
+	o.Result, err = store.Do(ctx, o.Op)
+	o.Return = record.Now()
 	if o.Outcome = target.OutcomeOf(err); o.Outcome == target.Unknown {
 		o.Return = Forever
 	}
@@ -146,12 +151,15 @@ func (c *client) operate(ctx context.Context) {
 	u := c.units.take(c.rng)
 	o := c.units.workload.next(c, u)
 	o.Client = c.id
-	c.load.do(context.WithoutCancel(ctx), &o)
+	do(context.WithoutCancel(ctx), c.load.target, c.load.record, &o)
 	c.units.give(u, o.Outcome)
 	c.load.record.Add(&o)
 	if o.Outcome == target.Unknown {
 		c.renew()
 		return
+	}
+	if o.Outcome == target.OK && !o.Op.IsRead() {
+		c.load.callWitnesses(c.units.workload.last(u), c.rng)
 	}
 	c.learn(&o)
 }

@@ -148,6 +148,7 @@ func (c charge) round(t *testing.T, s suspect, round int, dir string) (*check.Ve
 	recorder := history.NewRecorder(file)
 	cfg := history.Defaults(store, fmt.Sprint("round-", round))
 	cfg.Clients, cfg.Keys, cfg.Think, cfg.Seed = 5*len(cfg.Workloads), 4, 2*time.Millisecond, uint64(round)
+	cfg.Witnesses = target.EachNode(store)
 	load, err := history.New(cfg, store, recorder)
 	if err != nil {
 		return nil, err

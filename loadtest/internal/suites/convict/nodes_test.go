@@ -57,6 +57,7 @@ func nodes() []charge {
 		kvnode("reads need neither lease nor confirmation", "pause a primary", "read-without-lease", pausePrimary),
 		network("nothing", "cut a node off, by the network", "", "partition:halves"),
 		network("entries of a deposed primary are accepted", "cut a node off, by the network", "accept-lower-epochs", "partition:halves"),
+		network("a follower reads without its read lease", "cut a node off, by the network", "copy-without-lease", "partition:halves"),
 		kvnode("a read, or a failed condition, is answered from uncommitted state", "strand a primary", "answer-uncommitted", strandPrimary),
 		behindClient("a client that sends writes of unknown outcome again", "kill a primary", killPrimary,
 			func(t target.Target) target.Target { return again{t} }),

@@ -25,6 +25,8 @@ const (
 	healthyWithin = 2 * time.Minute
 	// requestWithin limits one operation of a client.
 	requestWithin = 4 * time.Second
+	// slowestClock and fastestClock are the limits for the rate of a clock.
+	slowestClock, fastestClock = 0.99, 1.01
 )
 
 // campaign is one run. Only the goroutine of the test uses rng and changes the cluster.
@@ -69,6 +71,11 @@ func (c *campaign) run() {
 	c.story.begin()
 	c.t.Cleanup(func() { c.story.report(c.t) })
 	c.fleet = newFleet(c.t, c.shape, c.story)
+	if c.shape.drift {
+		for _, id := range c.members {
+			c.cluster.Clock(id).SetRate(oneOf(c.rng, slowestClock, fastestClock))
+		}
+	}
 	c.client = c.newClient(servedWithin)
 	c.startWorkloads()
 	for number := range c.shape.episodes {

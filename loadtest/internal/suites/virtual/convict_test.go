@@ -25,7 +25,7 @@ var (
 const seedsOfCI = 200
 
 // protocolRules are rules of the simulator that show whether the checkers notice wrong answers.
-var protocolRules = []string{"no-wait-for-intents", "unknown-as-not-executed", "read-without-lease"}
+var protocolRules = []string{"no-wait-for-intents", "unknown-as-not-executed", "read-without-lease", "copy-without-lease", "copy-departure-ignored", "copy-unfinished"}
 
 const tableHead = `# Faults that the campaigns find
 

@@ -38,6 +38,7 @@ func newRecordedLoad(c *campaign) *recordedLoad {
 	config.PerKey = opsPerKey
 	config.Pause = c.pulse.pause
 	config.Seed = c.seed
+	config.Witnesses = openWitnesses(c)
 	var err error
 	r.load, err = history.New(config, r.ways, r.recorder)
 	if err != nil {

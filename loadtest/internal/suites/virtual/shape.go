@@ -25,7 +25,9 @@ type shape struct {
 	// slowCopies makes the copy of a partition last long enough for a fault to hit it.
 	slowCopies bool
 	// backoff makes connections as slow to recover from a cut as those of Linux.
-	backoff  bool
+	backoff bool
+	// drift lets each clock run as much too fast or too slow as leases allow.
+	drift    bool
 	episodes int
 }
 
@@ -57,6 +59,7 @@ func chooseShape(rng *rand.Rand) shape {
 		s.zones = []string{"a", "b", "c"}
 	}
 	s.backoff = rng.IntN(2) == 0
+	s.drift = rng.IntN(2) == 0
 	return s
 }
 
@@ -74,6 +77,9 @@ func (s shape) String() string {
 	}
 	if s.backoff {
 		text += ", TCP backoff"
+	}
+	if s.drift {
+		text += ", drifting clocks"
 	}
 	if s.secure {
 		text += ", TLS"

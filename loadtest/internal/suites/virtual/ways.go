@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/history"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
@@ -33,18 +34,8 @@ const maxConnections = 2 * recordedClients
 func openWays(c *campaign) *ways {
 	w := &ways{rng: c.newRNG()}
 	open := func(name, protocol string, addressOf func(string) string, o target.Options) {
-		o.Endpoints = c.endpoints(addressOf)
 		o.Timeout = requestWithin
-		o.Connections = maxConnections
-		o.Login = c.login
-		o.Dial = c.dial
-		store, err := target.Open(c.t.Context(), protocol, o)
-		if err != nil {
-			c.t.Fatalf("open %s: %v", name, err)
-		}
-		c.t.Cleanup(func() { _ = store.Close() }) // the nodes may have closed its connections
-		isRedis := protocol == target.RESP || protocol == target.RESPCluster
-		w.all = append(w.all, way{name, store, isRedis})
+		w.all = append(w.all, openWay(c, name, protocol, addressOf, o))
 	}
 	open("the Go client", target.Client, kvtest.HTTPAddr, target.Options{RequestIDs: client.OnNoWrite})
 	open("the Go client with request IDs", target.Client, kvtest.HTTPAddr, target.Options{RequestIDs: client.OnAllWrites})
@@ -54,6 +45,40 @@ func openWays(c *campaign) *ways {
 	open("Redis Cluster", target.RESPCluster, kvtest.RedisClusterAddr, target.Options{})
 	w.all = append(w.all, way{name: "an embedded client", Target: &embedded{fleet: c.fleet, rng: c.newRNG()}})
 	return w
+}
+
+func openWay(c *campaign, name, protocol string, addressOf func(string) string, o target.Options) way {
+	o.Endpoints = c.endpoints(addressOf)
+	o.Connections = maxConnections
+	o.Login = c.login
+	o.Dial = c.dial
+	store, err := target.Open(c.t.Context(), protocol, o)
+	if err != nil {
+		c.t.Fatalf("open %s: %v", name, err)
+	}
+	c.t.Cleanup(func() { _ = store.Close() }) // the nodes may have closed its connections
+	isRedis := protocol == target.RESP || protocol == target.RESPCluster
+	return way{name, store, isRedis}
+}
+
+// openWitnesses returns a store for each node, with the ways in that a client can send there.
+func openWitnesses(c *campaign) []target.Target {
+	quick := target.Options{Timeout: history.WitnessTimeout}
+	scripts := target.Options{Timeout: history.WitnessTimeout, Scripts: true}
+	toAll := []way{
+		openWay(c, "HTTP", target.HTTP, kvtest.HTTPAddr, quick),
+		openWay(c, "Redis", target.RESP, kvtest.RedisAddr, quick),
+		openWay(c, "Redis scripts", target.RESP, kvtest.RedisAddr, scripts),
+	}
+	var witnesses []target.Target
+	for i := range c.allIDs() {
+		toOne := &ways{rng: c.newRNG()}
+		for _, w := range toAll {
+			toOne.all = append(toOne.all, way{w.name, target.EachNode(w.Target)[i], w.redis})
+		}
+		witnesses = append(witnesses, toOne)
+	}
+	return witnesses
 }
 
 func (*ways) Supports(kind target.Kind) bool { return kind != target.Scan }

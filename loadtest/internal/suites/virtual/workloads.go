@@ -11,6 +11,7 @@ func (c *campaign) startWorkloads() {
 	c.recorded = newRecordedLoad(c)
 	startDocuments(c)
 	startExpiry(c)
+	startLastMoments(c)
 	startWatch(c)
 	startLocks(c)
 	startPipelines(c)
