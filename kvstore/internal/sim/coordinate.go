@@ -128,9 +128,14 @@ func (t *task) transact(submission *txn.Submission, alone bool, deadline time.Du
 		answers, done, err = waitlist.Result(submission)
 		return done
 	}
-	if alone {
+	switch {
+	case alone:
 		waitlist.StartAlone(submission)
-	} else {
+	case len(submission.Requests) > 1 && c.chance(0.5):
+		waitlist.Gather(submission)
+		t.await(min(deadline, c.now+c.someTime()), isDone) // the end of the round
+		waitlist.Flush()
+	default:
 		waitlist.Join(submission)
 	}
 	if !c.healing && c.chance(c.trouble.leaving) {

@@ -14,9 +14,10 @@ import "slices"
 // before these writes.
 
 // noteLocalWrite remembers a pipelined request on this node that waits for a commit, so that later requests
-// do not overtake it. A read counts like the write that it has seen.
+// do not overtake it. A read counts like the write that it has seen. The steps of transactions have no
+// order: they are only pipelined to share a write to the disks.
 func (c *call) noteLocalWrite() {
-	if !c.local.AwaitsCommit() {
+	if !c.local.AwaitsCommit() || c.step != nil {
 		return
 	}
 	caller := c.caller

@@ -134,10 +134,15 @@ func (c *call) transact() error {
 	// wait for the reservation to end, which happens only when this request has run. And during an
 	// upgrade, nodes of release 0.2.0 cannot take part in a group of several. A large request leaves
 	// no room for others.
-	if requests.Large || table.HasReserved(requests) || c.router.cluster.Map().Protocol < protocol.Groups {
-		c.router.waitlist.StartAlone(submission)
-	} else {
-		c.router.waitlist.Join(submission)
+	waitlist := c.router.waitlist
+	switch {
+	case requests.Large || table.HasReserved(requests) || c.router.cluster.Map().Protocol < protocol.Groups:
+		waitlist.StartAlone(submission)
+	case len(requests.Members) > 1 && !requests.Extends: // a slow script would delay the other pipelines
+		waitlist.Gather(submission)
+		c.caller.Task.Defer(waitlist)
+	default:
+		waitlist.Join(submission)
 	}
 	return c.setAnswers(c.awaitSubmission(submission))
 }

@@ -67,6 +67,15 @@ func (g *Group) accepts(s *Submission) bool {
 	return true
 }
 
+// maxSharedKeys limits a group of gathered submissions. A larger one would gain little, and would more
+// often meet the locks of another node's group.
+const maxSharedKeys = 256
+
+// mayShare reports whether a submission may join the group, although they have no key in common.
+func (g *Group) mayShare(s *Submission) bool {
+	return s.shares && g.Submissions[0].shares && g.keys+len(s.keys) <= maxSharedKeys && g.accepts(s)
+}
+
 func (g *Group) add(s *Submission) {
 	s.group = g
 	g.Submissions = append(g.Submissions, s)

@@ -34,6 +34,9 @@ type Submission struct {
 	keysOutsideHome []uint64
 	// bytes is the size of the requests.
 	bytes int
+	// shares is set if the submission may share a group with others that have none of its keys: see
+	// [Waitlist.Gather].
+	shares bool
 
 	// The mutex of the waitlist guards the remaining fields.
 

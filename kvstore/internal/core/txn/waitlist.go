@@ -49,6 +49,8 @@ type Waitlist struct {
 	// waiting has the submissions without a group, in the order of their arrival. One that is sent
 	// back by [Group.requeue] goes first.
 	waiting []*Submission
+	// gathered has the submissions of [Waitlist.Gather] since the last [Waitlist.Flush].
+	gathered []*Submission
 }
 
 // NewWaitlist returns an empty waitlist. It calls start for each group that is ready to run, while
@@ -68,6 +70,41 @@ func NewWaitlist(start func(*Group), partitionOf func(key []byte) uint32) *Waitl
 // earlier submission waits for one. Otherwise it waits, and runs in a later group. The caller waits
 // for [Submission.Wake], and then calls [Waitlist.Result].
 func (w *Waitlist) Join(s *Submission) {
+	w.describe(s)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.begin(w.place(s, nil))
+}
+
+// Gather is like [Waitlist.Join], but the submission waits for the next [Waitlist.Flush]. The gathered
+// submissions then share groups, even if they have no key in common.
+//
+// It is for pipelines. A transaction costs two log entries in each partition, however many keys it has
+// there. Fifty pipelines of 16 keys would make a thousand entries, and in groups of twenty they make a hundred.
+func (w *Waitlist) Gather(s *Submission) {
+	w.describe(s)
+	s.shares = true
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.gathered = append(w.gathered, s)
+}
+
+// Flush starts the gathered submissions, as far as their keys are free.
+func (w *Waitlist) Flush() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var forming []*Group
+	for _, s := range w.gathered {
+		if !s.ended {
+			forming = w.place(s, forming)
+		}
+	}
+	w.gathered = nil
+	w.begin(forming)
+}
+
+// describe notes the keys and the size of a new submission.
+func (w *Waitlist) describe(s *Submission) {
 	for _, request := range s.Requests {
 		s.bytes += message.RequestBytes(request.Request)
 		for _, key := range request.Keys {
@@ -84,9 +121,6 @@ func (w *Waitlist) Join(s *Submission) {
 	if len(s.Requests) == 1 && s.Requests[0].Extends {
 		s.keys = append(s.keys, maphash.Bytes(w.seed, s.Requests[0].FirstScript()))
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.begin(w.place(s, nil))
 }
 
 // StartAlone is like [Waitlist.Join], but starts the submission at once, in a group of its own. It
@@ -142,14 +176,18 @@ func (w *Waitlist) regroup() {
 
 // place finds the place for a submission. forming are the new groups that have not started yet, and
 // so can still grow. place returns them, with any that it adds.
-//   - If no key of the submission is claimed or waited for, it begins a new group.
+//   - If no key of the submission is claimed or waited for, it begins a new group. A gathered one
+//     joins the last forming group instead, if that began with a gathered one too.
 //   - If its claimed keys all belong to one forming group, and that accepts it, it joins that
 //     group.
 //   - Otherwise it waits.
 func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 	g, several := w.claimant(s)
+	isFree := g == nil && !w.isWanted(s.keys)
 	switch {
-	case g == nil && !w.isWanted(s.keys):
+	case isFree && len(forming) > 0 && forming[len(forming)-1].mayShare(s):
+		g = forming[len(forming)-1]
+	case isFree:
 		g = &Group{Home: s.Home, waitlist: w, hasClaims: true}
 		forming = append(forming, g)
 	case g == nil, several, !slices.Contains(forming, g), !g.accepts(s):
