@@ -28,7 +28,7 @@ type fence struct {
 // the disks. An entry can only wait for an earlier one, so there is no deadlock.
 //
 // The order ends if the wait for the other entry ends with ErrOutcomeUnknown. That also happens
-// after a few seconds in which its partition commits nothing, so that this one does not stop too.
+// after two seconds in which its partition commits nothing, so that this one does not stop too.
 // The caller holds no lock of a replica.
 func (r *Replica) CommitAfter(epoch uint64, earlier Appended) {
 	other := earlier.Replica

@@ -10,7 +10,7 @@ import (
 
 // noticeDelay is how long after the last commit its notices wait for another message to the same
 // nodes. A client that writes without a pause then causes no further frames.
-const noticeDelay = 3 * time.Millisecond
+const noticeDelay = 10 * time.Millisecond
 
 // Current reports whether this replica has every entry that was committed before the call: it has
 // passed each to [State.Commit], or at least to [State.Logged]. So a value that the caller has read

@@ -96,8 +96,8 @@ func (r *Replica) unfenced() uint64 {
 }
 
 // stuckAfter is how long a primary may fail to commit before it counts as stuck, in multiples of
-// SilentAfter. The removal of a silent member takes less.
-const stuckAfter = 3
+// SilentAfter. The removal of a silent member takes less, and the requests behind a fence wait longer.
+const stuckAfter = 2
 
 // Stuck reports whether the next entry has waited for its commit for so long that no other
 // partition should wait for it any more. An entry that only waits for a fence does not count.

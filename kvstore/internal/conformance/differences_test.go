@@ -213,7 +213,7 @@ var differences = []difference{{
 		return x.is("cluster") && x.ours.Raw[0] != '-' && x.theirs.Text == noCluster
 	},
 }, {
-	doc:     "**`READONLY`** and `READWRITE` only mark the connection as that of a [cluster client](#plain-clients-and-cluster-clients). Primaries answer all reads.",
+	doc:     "**`READONLY`** gives [reads from replicas](#plain-clients-and-cluster-clients) that are never stale.",
 	example: "READONLY",
 	effect:  otherData,
 	excuses: func(x exchange) bool {

@@ -67,10 +67,10 @@ func listOnce(t *testing.T, w *world) {
 func goesToPrimaries(t *testing.T, w *world) {
 	ctx := t.Context()
 	cl, key := w.clientFrom(0), keyWithPrimary(w, "node-2")
-	_, err := cl.Set(ctx, key, []byte("value"))
-	must(t, "set", err)
 	await.True(t, "reads do not pass the first endpoint", func() bool {
 		before := w.metric("node-1", "kvstore_requests_total")
+		_, err := cl.Set(ctx, key, []byte("value")) // a key that is only read would become busy
+		must(t, "set", err)
 		for range 20 {
 			_, err := cl.Get(ctx, key)
 			must(t, "get", err)

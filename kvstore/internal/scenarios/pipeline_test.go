@@ -81,7 +81,7 @@ func countRoundTrips(t *testing.T, w *world) {
 		}
 	}
 	w.wantRoundTrips("a pipeline of 100 SETs", 3, wantAll(forKeys(100, "SET", value), "OK"))
-	w.wantRoundTrips("a pipeline of 100 GETs", 2, wantAll(forKeys(100, "GET"), value))
+	w.wantRoundTrips("a pipeline of 100 GETs", 0, wantAll(forKeys(100, "GET"), value))
 
 	var keys []string
 	var pairs []any
@@ -90,7 +90,7 @@ func countRoundTrips(t *testing.T, w *world) {
 		pairs = append(pairs, keys[i], value)
 	}
 	w.wantRoundTrips("MSET of 100 keys", 4, func() { must(t, "MSET", r.MSet(t.Context(), pairs...).Err()) })
-	w.wantRoundTrips("MGET of 100 keys", 2, func() { must(t, "MGET", r.MGet(t.Context(), keys...).Err()) })
+	w.wantRoundTrips("MGET of 100 keys", 0, func() { must(t, "MGET", r.MGet(t.Context(), keys...).Err()) })
 
 	second, third := keyWithPrimary(w, "node-2"), keyWithPrimary(w, "node-3")
 	w.wantRoundTrips("MULTI on two other nodes", 4, func() { must(t, "EXEC", incrementAll(t, r, second, third)) })
@@ -101,7 +101,7 @@ func countRoundTrips(t *testing.T, w *world) {
 		return commands
 	}
 	w.wantRoundTrips("a pipeline of 50 DELs of two keys", 3, wantAll(twoKeys("DEL"), "0"))
-	w.wantRoundTrips("a pipeline of 50 MGETs of two keys", 2, wantAll(twoKeys("MGET"), "[<nil> <nil>]"))
+	w.wantRoundTrips("a pipeline of 50 MGETs of two keys", 0, wantAll(twoKeys("MGET"), "[<nil> <nil>]"))
 	oneKey := make([][]any, 100)
 	for i := range oneKey {
 		oneKey[i] = []any{"SET", second, i}

@@ -1,7 +1,7 @@
 // Package command has the commands of the store, and evaluates them. From a request and the state of
 // its keys, it computes the replies for the client and the effects: the writes for the log. For
 // example, if n is 5, "INCR n" has the reply 6 and the effect "n is 6". The package uses no clock
-// and no I/O. Only the primary of a partition runs commands; the other replicas apply the effects.
+// and no I/O. Only the primary of a partition runs writes; the other replicas apply the effects.
 //
 // Each command is one function over a [Tx], and one row of the table in command.go, a [Spec].
 // Routing, rights, the need for disk space, metrics and the answer to COMMAND follow from that row.

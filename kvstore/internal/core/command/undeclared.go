@@ -48,11 +48,19 @@ const reasonUndeclared = "undeclared_keys"
 var ErrUnsettled = refuse("the script keeps using other keys than it has declared, so it was not executed: pass them in KEYS").
 	With("reason", reasonUndeclared)
 
+// AsksForRepetition returns err if it is [ErrUnsettled] with any details, and otherwise nil.
+func AsksForRepetition(err error) *api.Error {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == reasonUndeclared {
+		return e
+	}
+	return nil
+}
+
 // unsettledDetail returns a decoder for a detail of [ErrUnsettled], which is in base64. The decoder is
 // empty for any other error.
 func unsettledDetail(err error, name string) message.Decoder {
 	var detail []byte
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == reasonUndeclared {
+	if e := AsksForRepetition(err); e != nil {
 		detail, _ = base64.StdEncoding.DecodeString(e.Details[name]) // after an error, the decoder fails
 	}
 	return message.NewDecoder(detail)

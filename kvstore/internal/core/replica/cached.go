@@ -36,18 +36,29 @@ func (o *overlay) keep(key []byte, item command.Item, before uint64) {
 	}
 }
 
+// noteRead records that a client reads from this replica.
+func (o *overlay) noteRead() {
+	if !o.wasRead.Load() {
+		o.wasRead.Store(true)
+	}
+}
+
 // cacheTable updates the cache with the writes of a [table] that has just moved from the [overlay]
-// to the storage. It also adds keys that the cache does not have, if there is free room. It needs no
-// lock, because nothing changes the table any more.
-func (o *overlay) cacheTable(owner cache.Owner, t *table) {
+// to the storage. On a replica that clients use, it also adds keys that the cache does not have, if
+// there is free room. The others only update what is cached already. It needs no lock, because nothing
+// changes the table any more.
+func (o *overlay) cacheTable(owner cache.Owner, t *table, isUsed bool) {
 	var key []byte
 	for name, c := range t.keys {
 		key = append(key[:0], name...)
 		item := forCache(c.item())
-		if item.Found {
-			o.cache.Offer(owner, key, item)
-		} else {
+		switch {
+		case !item.Found:
 			o.cache.Remove(owner, key)
+		case isUsed:
+			o.cache.Offer(owner, key, item)
+		default:
+			o.cache.Update(owner, key, item)
 		}
 	}
 }

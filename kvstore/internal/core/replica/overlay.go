@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
@@ -24,6 +25,9 @@ import (
 // writes v to the storage and removes it from here. After a crash, the overlay is rebuilt from the
 // log.
 type overlay struct {
+	// wasRead is set if a client has read from the replica since the last table was stored.
+	wasRead atomic.Bool
+
 	mu sync.RWMutex
 	// tables are sorted by age. The last one may be active: it takes new writes. The
 	// others are being stored.
@@ -234,9 +238,9 @@ func (o *overlay) pruned() uint64 {
 	return o.prunes
 }
 
-// stored removes the oldest table, which is now in the storage. The cache gets the states of its
-// keys, on a primary and on a follower that was read. No older state can replace them later,
-// because keep rejects what was read from the storage before.
+// stored removes the oldest table, which is now in the storage. The cache gets the states of the
+// keys that it has. On a primary, and on a follower that is being read, it also gets the others.
+// No older state can replace them later, because keep rejects what was read from the storage before.
 //
 // A key that is also in a newer table stays in the overlay, and the cache may hold an
 // older state of it. That is safe for both kinds of readers. One that checks the overlay
@@ -244,13 +248,14 @@ func (o *overlay) pruned() uint64 {
 // was the newest, or it was cached later. One that checks the overlay afterwards finds
 // the key there, or sees that the overlay was pruned.
 func (o *overlay) stored(t *table, primary bool) {
+	isUsed := o.wasRead.Swap(false) || primary
 	o.mu.Lock()
 	o.prunes++
-	o.caches = o.caches || primary
+	o.caches = o.caches || isUsed
 	caches, owner := o.caches, o.owner
 	o.mu.Unlock()
 	if caches {
-		o.cacheTable(owner, t)
+		o.cacheTable(owner, t, isUsed)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

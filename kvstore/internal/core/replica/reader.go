@@ -95,6 +95,7 @@ func (e *readerEnv) Item(c settled.Copy, key []byte, want command.Want) (command
 		}
 	}
 	r, _ := c.(*Replica) // all copies come from Copy
+	r.overlay.noteRead()
 	return r.Item(e.task, key, want)
 }
 

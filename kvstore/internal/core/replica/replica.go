@@ -41,9 +41,6 @@ type Replica struct {
 	requests *primary.Partition
 	// unfinished has the keys for which this replica cannot answer a read by itself.
 	unfinished *settled.Unfinished
-	// decoded is the buffer into which Logged and Commit decode the effects of an entry. It saves an
-	// allocation for entries with few effects.
-	decoded [4]effect.Effect
 }
 
 var latchSeed = maphash.MakeSeed()
@@ -71,9 +68,10 @@ func Of(r *engine.Replica) *Replica {
 // Logged implements [engine.State]. The engine calls it on every replica with the entries that have
 // just entered the log. Their keys are not settled until the commit.
 func (r *Replica) Logged(entries []partition.Entry) {
-	defer clear(r.decoded[:])
+	decoder := effect.NewDecoder()
+	defer decoder.Close()
 	for _, e := range entries {
-		decoded, err := effect.DecodeInto(r.decoded[:], e.Data)
+		decoded, err := decoder.Decode(e.Data)
 		if err == nil {
 			err = r.unfinished.Logged(e.LSN, decoded.Effects)
 		}
@@ -89,9 +87,10 @@ func (r *Replica) Logged(entries []partition.Entry) {
 // reads find them, and from where the [applier] later moves them to the storage.
 func (r *Replica) Commit(entries []partition.Entry) {
 	applier := r.node.applier
-	defer clear(r.decoded[:])
+	decoder := effect.NewDecoder()
+	defer decoder.Close()
 	for _, e := range entries {
-		decoded, err := effect.DecodeInto(r.decoded[:], e.Data)
+		decoded, err := decoder.Decode(e.Data)
 		if err != nil {
 			r.Fail(err)
 			return

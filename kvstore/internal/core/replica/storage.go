@@ -100,8 +100,9 @@ func (s engineStorage) Resume(partition uint32) (engine.Loader, error) {
 }
 
 func (s engineStorage) Check(entry []byte) error {
-	var few [4]effect.Effect
-	decoded, err := effect.DecodeInto(few[:], entry)
+	decoder := effect.NewDecoder()
+	defer decoder.Close()
+	decoded, err := decoder.Decode(entry)
 	if err != nil {
 		return err
 	}

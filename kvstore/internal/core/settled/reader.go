@@ -78,6 +78,9 @@ func (r *Reader) Read(plan *command.Plan, dst []message.Reply) (command.Outcome,
 	plan.Host.OnCopies = true
 	outcome, err := r.tx.Evaluate(plan, r.Env.Time(), (*source)(r), dst)
 	plan.Host.OnCopies = false
+	if repeat := command.AsksForRepetition(err); repeat != nil { // a script has found undeclared keys
+		outcome, err = command.Outcome{Refused: repeat, ValidUntil: math.MaxUint64}, nil
+	}
 
 	if err != nil || !r.mayAnswer(&outcome) || !areCurrent(r.marks[earlier:]) || !areUnchanged(r.marks) {
 		r.forget(earlier)

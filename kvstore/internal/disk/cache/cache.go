@@ -91,11 +91,17 @@ func (c *Cache) Put(owner Owner, key []byte, item Item) {
 	s.put(n, item, always)
 }
 
-// Offer replaces the item of a cached key, and adds another key if there is room for it. So a flood of
-// writes cannot displace the keys that are read.
+// Offer is like [Cache.Update], but also adds a key if there is room for it. So a flood of writes
+// cannot displace the keys that are read.
 func (c *Cache) Offer(owner Owner, key []byte, item Item) {
 	s, n := c.locate(owner, key)
 	s.put(n, item, ifRoom)
+}
+
+// Update replaces the item of a key if the key is cached.
+func (c *Cache) Update(owner Owner, key []byte, item Item) {
+	s, n := c.locate(owner, key)
+	s.put(n, item, never)
 }
 
 // Remove forgets a key.

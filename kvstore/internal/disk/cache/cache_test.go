@@ -45,12 +45,12 @@ func TestShardForgetsButNeverLies(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) {
 				n, item := drawName(t), drawItem(t, cells*cellBytes)
-				admit := rapid.SampledFrom([]admission{ifRoom, always}).Draw(t, "admission")
+				admit := rapid.SampledFrom([]admission{never, ifRoom, always}).Draw(t, "admission")
 				_, _, had := s.find(n)
 				s.put(n, item, admit)
 				given[fmt.Sprint(n)] = item
 				_, _, has := s.find(n)
-				if !has && admit == always && len(item.Data) < 4*cellData {
+				if has && !had && admit == never || !has && admit == always && len(item.Data) < 4*cellData {
 					t.Fatalf("the key was cached: %t, and is now: %t", had, has)
 				}
 			},

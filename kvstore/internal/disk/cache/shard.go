@@ -9,7 +9,8 @@ const indexBytes = 32
 type admission int
 
 const (
-	ifRoom admission = iota
+	never admission = iota
+	ifRoom
 	always
 )
 
@@ -78,7 +79,7 @@ func (s *shard) put(n name, item Item, admit admission) {
 	role := firstUnread
 	if old, _, ok := s.find(n); ok {
 		role = s.pool.cells[old].role
-	} else if admit == ifRoom && s.size()+size > s.limit() {
+	} else if admit == never || admit == ifRoom && s.size()+size > s.limit() {
 		return
 	}
 	if old, ok := s.index[n.hash]; ok {

@@ -1,6 +1,6 @@
 // Package busy tells operators which partitions and keys get the most requests.
 //
-// Each node samples the commands that it executes as a primary, and keeps the last seconds. A
+// Each node samples the commands that it executes, and keeps the last seconds. A
 // transaction counts on its home, for the partitions of all its keys. The node that a user asks adds
 // up the reports of all nodes, and leaves out the keys that the user may not read.
 package busy

@@ -40,3 +40,16 @@ func TestAnyOtherScriptMayPublish(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichScriptsMayWrite(t *testing.T) {
+	for source, want := range map[string]bool{
+		`return redis.call('get', KEYS[1]) .. redis.pcall('HLEN', KEYS[2])`: false,
+		`if ARGV[1] then redis.call('Del', KEYS[1]) end`:                    true,
+		`redis.call('publish', 'c', 1)`:                                     true,
+		`return redis.call(ARGV[1], KEYS[1])`:                               true,
+	} {
+		if got := newSource([]byte(source)).MayWrite; got != want {
+			t.Errorf("%s may write: %v", source, got)
+		}
+	}
+}

@@ -144,7 +144,7 @@ func (c *client) submitAlone(cmd *row, a args) error {
 // readHere answers a read of a pipeline from this node's copies, if no earlier command waits. It reports
 // whether it has. A pipeline of such reads needs no memory for its commands.
 func (c *client) readHere(cmd *row, a args, pending answer) bool {
-	if len(c.answers) > 0 || cmd.Writes() || cmd.Op == command.OpScript {
+	if len(c.answers) > 0 || cmd.Writes() {
 		return false
 	}
 	c.single[0] = a

@@ -91,7 +91,8 @@ func (c *client) enqueue(cmd *row, a args) error {
 		if c.needsOneSlot() && !inSlot(cmd, a, t.key) {
 			return errCrossSlot
 		}
-		if err := c.elsewhere(t.key); err != nil {
+		mayStay := c.caller.ReadsFollowers && !cmd.Writes() // EXEC is redirected if this node has no copy
+		if err := c.elsewhere(t.key); err != nil && !mayStay {
 			return err
 		}
 	}

@@ -184,10 +184,10 @@ func uvarintLen(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }
 // Decode returns the entry encoded in b, which is empty if b is. Keys and
 // values point into b. Decode validates b before it allocates memory, so
 // invalid input cannot exhaust it. Errors wrap [ErrInvalid].
-func Decode(b []byte) (Entry, error) { return DecodeInto(nil, b) }
+func Decode(b []byte) (Entry, error) { return decodeInto(nil, b) }
 
-// DecodeInto is like [Decode], but uses the memory of effects if the effects fit.
-func DecodeInto(effects []Effect, b []byte) (Entry, error) {
+// decodeInto is like [Decode], but uses the memory of effects if the effects fit.
+func decodeInto(effects []Effect, b []byte) (Entry, error) {
 	if len(b) == 0 {
 		return Entry{}, nil
 	}

@@ -52,6 +52,14 @@ func (s *Store) Do(caller *route.Caller, r message.Request) ([]message.Reply, er
 	return s.execute(caller, r, caller.Timeout, send)
 }
 
+// ReadHere implements [route.Executor]. A script may need its source and repetitions, so it takes the usual way.
+func (s *Store) ReadHere(caller *route.Caller, r message.Request) (command.Answer, bool) {
+	if hasScripts(r.Commands) {
+		return command.Answer{}, false
+	}
+	return s.Executor.ReadHere(caller, r)
+}
+
 // Place implements [route.Executor].
 func (s *Store) Place(caller *route.Caller, p *route.Pipeline, dst []route.Placed) []route.Placed {
 	switch {
