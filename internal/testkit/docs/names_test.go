@@ -32,8 +32,8 @@ var (
 	// Names of other projects, of HTTP, and of the manual's own examples.
 	foreignPackages = []string{"errors", "json", "os", "signal", "time"}
 	foreignNames    = []string{
-		"ClusterStateReloadInterval", "ErrFunds", "Host", "Is", "LimitCORE",
-		"MarshalText", "MaxRedirects", "RunValueLogGC",
+		"ClusterStateReloadInterval", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
+		"MarshalText", "MaxRedirects", "ReadOnly", "RouteByLatency", "RouteRandomly", "RunValueLogGC",
 	}
 )
 
