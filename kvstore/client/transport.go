@@ -64,7 +64,9 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	op := operationOf(req.Context())
 	op.sent.Store(false)
 	if op.near != "" {
-		op.place, op.addr, op.near = outsideRing, op.near, ""
+		op.place = outsideRing
+		op.addr = op.near
+		op.near = "" // a further attempt goes to the endpoints
 		return t.http.RoundTrip(t.addressed(req, op.addr))
 	}
 	op.place, op.addr = t.ring.pick()

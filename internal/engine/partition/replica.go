@@ -232,7 +232,9 @@ func (r *Replica) Configure(v View) {
 	}
 	r.welcome(v.Absent)
 	if v.Version == r.view.Version {
-		r.view.Absent, r.view.FollowersRead, r.view.Departing = v.Absent, v.FollowersRead, v.Departing
+		r.view.Absent = v.Absent
+		r.view.FollowersRead = v.FollowersRead
+		r.view.Departing = v.Departing
 		r.tryCommit()
 		return
 	}

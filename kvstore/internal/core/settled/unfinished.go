@@ -155,7 +155,9 @@ func (u *Unfinished) Committed(lsn uint64) {
 	u.intentChanges = slices.Delete(u.intentChanges, 0, n)
 
 	if len(u.open) == 0 && u.mostOpen > keptNames {
-		u.open, u.writes, u.mostOpen = map[name]int32{}, nil, 0
+		u.open = map[name]int32{}
+		u.writes = nil
+		u.mostOpen = 0
 	}
 }
 
