@@ -77,7 +77,6 @@ func (s *binaryConns) to(key string) (conn *binaryconn.Conn, partition int) {
 // forBatch returns the connection for a batch with a key, or nil.
 func (s *binaryConns) forBatch(op *operation, key string) (conn *binaryconn.Conn) {
 	if op.write || op.id != nil { // a read with an ID ends a reservation on the primary
-		s.readKeys.written(key)
 		conn, _ = s.to(key)
 	} else {
 		conn, _ = s.toRead(key)
@@ -187,6 +186,9 @@ func (s *binaryConns) run(ctx context.Context, deadline time.Time, repeatable bo
 			x.err = x.await(ctx, w, deadline, repeatable)
 		}
 		x.finish()
+		for i := range x.results {
+			s.readKeys.answered(x.batch.Commands[i].Key, x.results[i].Version)
+		}
 	}
 }
 

@@ -67,43 +67,55 @@ func (s *binaryConns) nearAddress(key string) string {
 }
 
 // busyReads is how many reads a key must be ahead of the others in its slot to count as busy.
-const busyReads = 32
+const busyReads = 100
 
-// readKeys guesses which keys a client reads again and again. It is safe for concurrent use, and may
-// then lose a count.
+// readKeys guesses which keys a client reads again and again, and finds unchanged. A key that changes often
+// stays on its primary, because a follower would pass most of its reads on.
+//
+// It is safe for concurrent use, and may then lose a count.
 type readKeys struct {
 	seed maphash.Seed
-	// slots is a small hash table. A slot has the hash of a key in its upper bytes, and a count in the lowest.
+	// slots is a small hash table. A slot has the hash of a key, the hash of its last version, and a count.
 	// A read of that key raises the count, and one of another key lowers it. At 0, the other key takes the slot.
 	slots [256]atomic.Uint64
 }
 
-const countMask = 0xff
+// The parts of a slot.
+const (
+	keyMask     = 0xffffffff_000000_00
+	versionMask = 0x00000000_ffffff_00
+	countMask   = 0x00000000_000000_ff
+)
 
 // read counts a read of a key, and reports whether the key is busy.
 func (k *readKeys) read(key string) bool {
-	slot, tag := k.slotOf(key)
+	slot, tag := k.slotOf(maphash.String(k.seed, key))
 	state := slot.Load()
 	count := state & countMask
 	switch {
 	case count == 0:
 		slot.Store(tag + 1)
-	case state-count != tag:
+	case state&keyMask != tag:
 		slot.Store(state - 1)
 	case count < 2*busyReads:
 		slot.Store(state + 1)
 	}
-	return state-count == tag && count >= busyReads
+	return state&keyMask == tag && count >= busyReads
 }
 
-// written makes a key count as not busy. A follower would have to pass the next reads on to the primary.
-func (k *readKeys) written(key string) {
-	if slot, tag := k.slotOf(key); slot.Load()&^countMask == tag {
-		slot.Store(0)
+// answered takes the version that a key has after a read or a write. A new one starts its count again.
+func (k *readKeys) answered(key []byte, version string) {
+	slot, tag := k.slotOf(maphash.Bytes(k.seed, key))
+	state := slot.Load()
+	if state&keyMask != tag {
+		return
+	}
+	if hash := maphash.String(k.seed, version) & versionMask; state&versionMask != hash {
+		slot.Store(tag + hash + 1)
 	}
 }
 
-func (k *readKeys) slotOf(key string) (slot *atomic.Uint64, tag uint64) {
-	hash := maphash.String(k.seed, key)
-	return &k.slots[hash%uint64(len(k.slots))], hash &^ countMask
+// slotOf returns the slot for the hash of a key, and the part of the hash that the slot keeps.
+func (k *readKeys) slotOf(hash uint64) (slot *atomic.Uint64, tag uint64) {
+	return &k.slots[hash%uint64(len(k.slots))], hash & keyMask
 }

@@ -313,6 +313,16 @@ func TestTheGoClientChoosesItsCopy(t *testing.T) {
 		if got := read(connected("nowhere"), 600, busy); slices.Min(got) < 100 {
 			t.Errorf("the nodes answer %v reads of a busy key", got)
 		}
+		changing := func(i int) string {
+			if i%20 == 0 {
+				_, err := near.Set(ctx, "changing", nil)
+				must(t, "set", err)
+			}
+			return "changing"
+		}
+		if got := read(connected("nowhere"), 600, changing); slices.Max(got) != 600 {
+			t.Errorf("the nodes answer %v reads of a busy key that another client changes, want all on its primary", got)
+		}
 		w.Kill("node-2")
 		w.kv = near
 		w.wantAll("key-", "value")
