@@ -144,10 +144,10 @@ planted: ## break one rule at a time, and record which check finds it and how so
 	$(SUITE) planted ./clusterkit/internal/sim
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
-convict: ## test stores that are known to be wrong, and record which check finds it (five minutes)
+convict: ## test stores that are known to be wrong, and record which check finds it (ten minutes)
 	$(SUITE) convict ./loadtest/internal/suites/convict -v -timeout 30m -table ../../../CONVICTED.md
 
-convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (ten minutes)
+convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (20 minutes)
 	$(SUITE) convict ./loadtest/internal/suites/virtual -v -timeout 0 -table CONVICTED.md
 
 FAULTS ?= all
