@@ -47,13 +47,16 @@ func TestLargeRequestsNeitherStarveAPauseNorMakeItLong(t *testing.T) {
 
 		began := time.Now()
 		for {
-			_, err := nodes["a"].Router.BetweenTransactions(t.Context(), func(context.Context) error { return nil })
+			err := nodes["a"].Router.HoldLarge(t.Context())
 			if err == nil {
 				break
 			}
 			if !txn.IsBehindLarge(err) || time.Since(began) > 10*time.Second {
 				t.Fatalf("after %v: %v", time.Since(began), err)
 			}
+		}
+		if _, err := nodes["a"].Router.BetweenTransactions(t.Context(), func(context.Context) error { return nil }); err != nil {
+			t.Errorf("after the hold: %v", err)
 		}
 		if waited := time.Since(began); waited < 7*time.Second {
 			t.Errorf("the pause came after %v of virtual time, before the end of the second request", waited)
@@ -72,7 +75,7 @@ func TestABackupThatGivesUpHoldsLargeRequestsOnlyBriefly(t *testing.T) {
 		defer clients.Wait()
 		clients.Go(func() { patientClient(nodes["a"]).Want("OK", "EVAL slow 1 first") })
 		<-time.After(9 * time.Second)
-		_, err := nodes["a"].Router.BetweenTransactions(t.Context(), func(context.Context) error { return nil })
+		err := nodes["a"].Router.HoldLarge(t.Context())
 		if !txn.IsBehindLarge(err) {
 			t.Errorf("during a large request: %v", err)
 		}

@@ -88,7 +88,7 @@ func (s *Service) localCut(ctx context.Context) (api.Cut, error) {
 	if _, _, err := s.logEnds(ctx, bulkLogs); err != nil {
 		return api.Cut{}, err
 	}
-	return s.pacer.do(ctx, func() (c api.Cut, err error) {
+	return s.pacer.do(ctx, s.core.Router.HoldLarge, func() (c api.Cut, err error) {
 		c.Mark, err = s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
 			c.Positions, _, err = s.logEnds(ctx, urgentLogs)
 			return err

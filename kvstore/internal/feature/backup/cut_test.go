@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,12 +22,13 @@ func TestClientsThatRepeatCutsLeaveMostTimeToTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pause, clients, cuts = 50 * time.Millisecond, 20, 10
 		p, began, taken := newPacer(), time.Now(), 0
+		noLargeRequests := func(context.Context) error { return nil }
 		var asking sync.WaitGroup
 		for range clients {
 			asking.Go(func() {
 				for range cuts {
 					asked := time.Now()
-					c, err := p.do(t.Context(), func() (api.Cut, error) {
+					c, err := p.do(t.Context(), noLargeRequests, func() (api.Cut, error) {
 						taken++
 						defer func() { <-time.After(pause) }()
 						return api.Cut{Mark: time.Now().Format(time.RFC3339Nano)}, nil

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
 // After a cut, transactions run restFactor times as long as it took, within these bounds.
@@ -31,8 +30,12 @@ type pacer struct {
 
 func newPacer() *pacer { return &pacer{mutex: make(chan struct{}, 1)} }
 
-// do returns the result of a call of take, or of another caller's, that began after do.
-func (p *pacer) do(ctx context.Context, take func() (api.Cut, error)) (api.Cut, error) {
+// do returns the result of a call of take, or of another caller's, that began after do. It calls hold
+// right before take, to wait for large requests.
+//
+// No rest follows a hold that fails, whatever its error. Nothing was paused, and a rest may be longer
+// than the hold lasts, so that the next large request would begin.
+func (p *pacer) do(ctx context.Context, hold func(context.Context) error, take func() (api.Cut, error)) (api.Cut, error) {
 	asked := time.Now()
 	select {
 	case p.mutex <- struct{}{}:
@@ -48,11 +51,11 @@ func (p *pacer) do(ctx context.Context, take func() (api.Cut, error)) (api.Cut, 
 	case <-ctx.Done():
 		return api.Cut{}, ctx.Err()
 	}
+	if err := hold(ctx); err != nil {
+		return api.Cut{}, err
+	}
 	begun := time.Now()
 	c, err := take()
-	if txn.IsBehindLarge(err) {
-		return c, err // nothing was paused, and a rest would let the next large request begin
-	}
 	rest := min(max(minRest, restFactor*time.Since(begun)), maxRest)
 	p.next = time.Now().Add(rest)
 	if err == nil {
