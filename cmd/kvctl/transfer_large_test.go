@@ -192,6 +192,12 @@ func TestTheLargestValueReachesABackupThroughTheLog(t *testing.T) {
 // Each request gives four keys of one partition the same value. On a slow disk, that takes longer than --timeout.
 func TestAnExportOutlastsLargeRequestsAndHasEachWhole(t *testing.T) {
 	short.Heavy(t)
+	t.Run("from a copy", func(t *testing.T) { exportBesideLargeRequests(t, "all.jsonl") })
+	// For CSV, the export also has to find out whether there are collections.
+	t.Run("directly", func(t *testing.T) { exportBesideLargeRequests(t, "all.csv", "--split-transactions") })
+}
+
+func exportBesideLargeRequests(t *testing.T, name string, flags ...string) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := nodeForLargeRequests(t, 16)
 		cluster.Disk("node-1").SetDelay(600 * time.Millisecond)
@@ -215,8 +221,8 @@ func TestAnExportOutlastsLargeRequestsAndHasEachWhole(t *testing.T) {
 		})
 		await.True(t, "the keys exist", func() bool { return rounds.Load() > 0 })
 
-		file := filepath.Join(t.TempDir(), "all.jsonl")
-		said := operatorOf(t, cluster).run("export", file, "--timeout", "4s")
+		file := filepath.Join(t.TempDir(), name)
+		said := operatorOf(t, cluster).run(append([]string{"export", file, "--timeout", "4s"}, flags...)...)
 		values := exportedValues(t, file)
 		if len(values) != 4 || len(slices.Compact(values)) != 1 || strings.Contains(said, "half a transaction") {
 			t.Errorf("the export has %d values, which are not from one request:\n%s", len(values), said)

@@ -127,7 +127,7 @@ func fakeCluster(t *testing.T, answer func(*http.Request) (json.Marshaler, api.C
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	return &Cluster{Partitions: 1, client: c}
+	return &Cluster{Partitions: 1, OutlastLarge: readOnce, client: c}
 }
 
 func TestScanReturnsEachKeyOnceWhenItsSnapshotEnds(t *testing.T) {

@@ -22,6 +22,9 @@ type Cluster struct {
 	HasCollections bool
 	// HasLargeValues is false if it has only small ones: see [Record.HasLargeValue].
 	HasLargeValues bool
+	// OutlastLarge calls read, and may repeat it if the large request of another client has made it fail.
+	// The default calls it once.
+	OutlastLarge func(ctx context.Context, read func() error) error
 
 	client *client.Client
 	// The cluster's clock showed remote when this machine's clock showed local.
@@ -42,9 +45,12 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 		UUID: status.ClusterUUID, Partitions: status.PartitionCount, HasDatabases: status.Protocol >= protocol.Databases,
 		HasCollections: status.Protocol >= protocol.Collections,
 		HasLargeValues: status.Protocol >= protocol.LargeRequests,
+		OutlastLarge:   readOnce,
 		client:         c.Database(0), remote: cmp.Or(status.Time, now), local: now,
 	}, nil
 }
+
+func readOnce(_ context.Context, read func() error) error { return read() }
 
 // Now returns the time of the cluster. If the clock of this machine decided and was wrong, values
 // would be omitted as expired.
@@ -126,9 +132,9 @@ func (c *Cluster) Scan(ctx context.Context, database int, prefix string, use fun
 			}
 			return nil
 		}
-		err := attempt()
+		err := c.OutlastLarge(ctx, attempt)
 		for n := 1; n < SnapshotAttempts && errors.Is(err, api.ErrSnapshotGone); n++ {
-			err = attempt()
+			err = c.OutlastLarge(ctx, attempt)
 		}
 		if err != nil {
 			return err
@@ -172,12 +178,28 @@ func (c *Cluster) AnyCollection(ctx context.Context, database int, prefix string
 		return false, nil
 	}
 	o := client.ScanOptions{KeysOnly: true, Newer: true, PageItems: api.MaxScanItems}
-	for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
-		if err != nil || item.Type != "" {
-			return err == nil, err
+	isCollection := func(item client.Item) bool { return item.Type != "" }
+	_, found, err := c.find(ctx, database, prefix, o, isCollection)
+	return found, err
+}
+
+// find returns the first key of a scan for which wanted is true.
+func (c *Cluster) find(
+	ctx context.Context, database int, prefix string, o client.ScanOptions, wanted func(client.Item) bool,
+) (key string, found bool, err error) {
+	err = c.OutlastLarge(ctx, func() error {
+		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
+			if err != nil {
+				return err
+			}
+			if wanted(item) {
+				key, found = item.Key, true
+				break
+			}
 		}
-	}
-	return false, nil
+		return nil
+	})
+	return key, found, err
 }
 
 // CheckRights returns [api.ErrForbidden] if a key is outside the prefixes or the databases of the

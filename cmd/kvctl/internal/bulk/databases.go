@@ -42,15 +42,14 @@ func (c *Cluster) FirstKeys(ctx context.Context, prefix string) (first []Record,
 	for database := range databases {
 		// A sorted scan takes one request for each node, but earlier releases have none.
 		o := client.ScanOptions{Limit: 1, Sorted: c.HasDatabases, KeysOnly: c.HasDatabases}
-		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
-			switch {
-			case err == nil:
-				first = append(first, Record{Database: database, Key: item.Key})
-			case errors.Is(err, api.ErrForbidden) && forbidden+1 < databases:
-				forbidden++
-			default:
-				return nil, err
-			}
+		key, found, err := c.find(ctx, database, prefix, o, func(client.Item) bool { return true })
+		switch {
+		case found:
+			first = append(first, Record{Database: database, Key: key})
+		case errors.Is(err, api.ErrForbidden) && forbidden+1 < databases:
+			forbidden++
+		case err != nil:
+			return nil, err
 		}
 	}
 	return first, nil

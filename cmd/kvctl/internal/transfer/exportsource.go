@@ -27,6 +27,7 @@ func (ex *exporter) openSource(ctx context.Context, c backup.Cluster) (exportSou
 	if err != nil {
 		return nil, err
 	}
+	cluster.OutlastLarge = c.OutlastLarge
 	keys := bulk.Selection{Database: api.AllDatabases, Prefix: ex.prefix}
 	if ex.Database.Given {
 		keys.Database = ex.Database.Number
