@@ -196,7 +196,7 @@ func summary(v *check.Verdict) string {
 // found lists the kinds of findings with their numbers.
 func found(v *check.Verdict) string {
 	var parts []string
-	for _, k := range []check.Kind{check.Lost, check.Duplicated, check.Stale, check.Torn, check.Unbalanced, check.Corrupt, check.Phantom, check.TwoPrimaries, check.Crashed, check.NotLinearizable, jobs.Reordered, jobs.InDoubt} {
+	for _, k := range []check.Kind{check.Lost, check.Duplicated, check.Stale, check.Torn, check.Unbalanced, check.Corrupt, check.Phantom, check.TwoPrimaries, check.Crashed, check.Diverged, check.NotLinearizable, jobs.Reordered, jobs.InDoubt} {
 		if n := v.Counts[k]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, k))
 		}

@@ -4,6 +4,8 @@ package convict
 
 import (
 	"context"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/driver"
@@ -12,8 +14,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
-// parted is a cluster of nodes in network namespaces. A nemesis cuts the links
-// between them.
+// parted is a cluster whose faults a nemesis injects. For example, it cuts the
+// links between nodes in network namespaces.
 type parted struct {
 	*driver.Processes
 	faults []nemesis.Strike
@@ -24,20 +26,21 @@ type parted struct {
 // the node can still acknowledge pending writes when the link works again.
 var severed = nemesis.Span{Min: 1500 * time.Millisecond, Max: 2200 * time.Millisecond}
 
-func startParted(ctx context.Context, rule, dir, faults string) (suspect, error) {
+// startParted sets the binary in o, and starts the cluster.
+func startParted(ctx context.Context, rule, faults string, o driver.Options) (*parted, error) {
 	strikes, err := nemesis.Parse(faults)
 	if err != nil {
 		return nil, err
 	}
-	binary, err := build(ctx, dir, rule)
+	o.Binary, err = build(ctx, o.Dir, rule)
 	if err != nil {
 		return nil, err
 	}
-	p, err := driver.Start(ctx, driver.Options{Binary: binary, Dir: dir, Namespaces: true})
+	p, err := driver.Start(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	return parted{p, strikes}, nil
+	return &parted{p, strikes}, nil
 }
 
 func (p parted) close() { _ = p.Close() }
@@ -86,7 +89,25 @@ func addLogs(v *check.Verdict, logs map[string]string) error {
 			return err
 		}
 		v.Add(crashed...)
+		diverged, err := contradictions(node, file)
+		if err != nil {
+			return err
+		}
+		v.Add(diverged...)
 	}
 	v.Add(check.Epochs(served)...)
 	return nil
+}
+
+// contradictions returns a finding for each copy whose primary has tried to replace a committed entry.
+// The node replaces such a copy, so clients may notice nothing. But no disk forgets synced data here, so
+// only a wrong store gets that far.
+func contradictions(node, file string) (found []check.Finding, err error) {
+	log, err := os.ReadFile(file)
+	for line := range strings.Lines(string(log)) {
+		if strings.Contains(line, "this copy contradicts the primary") {
+			found = append(found, check.Finding{Kind: check.Diverged, Unit: node, Detail: strings.TrimSpace(line)})
+		}
+	}
+	return found, err
 }

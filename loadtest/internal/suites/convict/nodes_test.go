@@ -46,12 +46,13 @@ func nodes() []charge {
 	}
 	network := func(what, faults, rule, strikes string) charge {
 		return charge{what: what, faults: faults, right: rule == "", needs: driver.NamespacesLack, start: func(ctx context.Context, dir string) (suspect, error) {
-			return startParted(ctx, rule, dir, strikes)
+			return startParted(ctx, rule, strikes, driver.Options{Dir: dir, Namespaces: true})
 		}}
 	}
 	return []charge{
 		kvnode("nothing", "kill a primary, pause a primary, kill all, strand a primary", "", killPrimary, pausePrimary, killAll, strandPrimary),
-		kvnode("replicas answer before the disk has the entries", "kill all", "ack-before-fsync", killAll),
+		onSlowDisks("nothing", ""),
+		onSlowDisks("replicas answer before the disk has the entries", "ack-before-fsync"),
 		kvnode("a primary serves before its no-op is committed", "kill a primary", "serve-early", killPrimary),
 		kvnode("a new epoch drops what is not known to be committed", "kill a primary", "truncate-to-commit", killPrimary),
 		kvnode("reads need neither lease nor confirmation", "pause a primary", "read-without-lease", pausePrimary),
