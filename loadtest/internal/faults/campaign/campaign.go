@@ -241,6 +241,13 @@ func (r *Result) judge(ctx context.Context, o Options, h *recording) error {
 		if !r.mayEnd(node) {
 			r.Verdict.Add(crashes...)
 		}
+		contradictions, err := check.ContradictionsFile(node, file)
+		if err != nil {
+			return err
+		}
+		if !r.hasLostDisk() {
+			r.Verdict.Add(contradictions...)
+		}
 	}
 	r.Epochs = len(tenures)
 	r.Verdict.Add(check.Epochs(tenures)...)
@@ -254,6 +261,13 @@ var endings = []string{"diskfull", "fsync-error", "failed-table", "corrupt"}
 func (r *Result) mayEnd(node string) bool {
 	return slices.ContainsFunc(r.Windows, func(w Window) bool {
 		return slices.Contains(w.Nodes, node) && slices.ContainsFunc(w.Names, func(name string) bool { return slices.Contains(endings, name) })
+	})
+}
+
+// hasLostDisk reports whether a fault has made a node lose data that it had synced.
+func (r *Result) hasLostDisk() bool {
+	return slices.ContainsFunc(r.Windows, func(w Window) bool {
+		return w.NotRun == "" && slices.ContainsFunc(w.Names, nemesis.LosesDisk)
 	})
 }
 

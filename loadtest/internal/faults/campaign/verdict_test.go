@@ -131,6 +131,16 @@ func TestOnlyBadDisksExcuseAStop(t *testing.T) {
 	}
 }
 
+func TestOnlyALostDiskExcusesACopyThatContradictsItsPrimary(t *testing.T) {
+	r := passing()
+	for name, want := range map[string]bool{"partition": false, "powercut": false, "rollback": true, "lost-majority": true} {
+		r.Windows[1].Names = []string{"kill", name}
+		if r.hasLostDisk() != want {
+			t.Errorf("%s excuses it: %v, want %v", name, !want, want)
+		}
+	}
+}
+
 func TestTable(t *testing.T) {
 	r := passing()
 	down := window("kill", 50, 55, 58)

@@ -54,6 +54,12 @@ func Names() []string {
 	return names
 }
 
+// LosesDisk reports whether the fault with this name makes a node lose data that it had synced.
+func LosesDisk(name string) bool {
+	f, ok := faultOf(name)
+	return ok && f.losesDisk
+}
+
 // Catalogue returns a line for each fault: its name, its variants, and what it
 // does.
 func Catalogue() []string {

@@ -4,8 +4,6 @@ package convict
 
 import (
 	"context"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/driver"
@@ -89,7 +87,7 @@ func addLogs(v *check.Verdict, logs map[string]string) error {
 			return err
 		}
 		v.Add(crashed...)
-		diverged, err := contradictions(node, file)
+		diverged, err := check.ContradictionsFile(node, file)
 		if err != nil {
 			return err
 		}
@@ -97,17 +95,4 @@ func addLogs(v *check.Verdict, logs map[string]string) error {
 	}
 	v.Add(check.Epochs(served)...)
 	return nil
-}
-
-// contradictions returns a finding for each copy whose primary has tried to replace a committed entry.
-// The node replaces such a copy, so clients may notice nothing. But no disk forgets synced data here, so
-// only a wrong store gets that far.
-func contradictions(node, file string) (found []check.Finding, err error) {
-	log, err := os.ReadFile(file)
-	for line := range strings.Lines(string(log)) {
-		if strings.Contains(line, "this copy contradicts the primary") {
-			found = append(found, check.Finding{Kind: check.Diverged, Unit: node, Detail: strings.TrimSpace(line)})
-		}
-	}
-	return found, err
 }
