@@ -12,7 +12,7 @@
 //	}
 //
 // A [Cluster] is a [clustertest.Cluster] with a [kvstore.Store] on each node, so it has the same
-// faults and waits. docs/use/testing.md in the repository has complete examples.
+// faults and waits. docs/store/testing.md in the repository has complete examples.
 //
 // # The application
 //

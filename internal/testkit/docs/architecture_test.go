@@ -17,7 +17,7 @@ import (
 
 const (
 	guide    = "ARCHITECTURE.md"
-	glossary = "docs/internals/glossary.md"
+	glossary = "kvstore/GLOSSARY.md"
 )
 
 // codeLink matches a link to a Go file whose text is a name in backquotes.

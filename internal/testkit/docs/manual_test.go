@@ -37,7 +37,8 @@ func TestPagesThatTheCodeNamesExist(t *testing.T) {
 // manual returns the pages that describe today's product to its users.
 func manual(t *testing.T) []string {
 	t.Helper()
-	return append(pagesBelow(t, repository, "docs"), "README.md", "CONTRIBUTING.md", "loadtest/README.md")
+	besideTheCode := []string{"README.md", "CONTRIBUTING.md", "loadtest/README.md", "replicated/README.md", glossary}
+	return append(pagesBelow(t, repository, "docs"), besideTheCode...)
 }
 
 // pagesBelow returns the Markdown files in a directory and its subdirectories.

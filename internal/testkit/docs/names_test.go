@@ -28,11 +28,11 @@ var (
 	codePath = regexp.MustCompile("(?:`|\\./)((?:cmd|docker|examples|internal|kvstore|loadtest|packaging|replicated)/[\\w/-]*\\w(?:\\.(?:go|yaml|json))?)[` ]")
 
 	// pagesOfOtherNames name what is gone, foreign or internal.
-	pagesOfOtherNames = []string{releasesPage, glossary, "docs/use/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md"}
+	pagesOfOtherNames = []string{releasesPage, glossary, "docs/store/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md"}
 	// Names of other projects, of HTTP, and of the manual's own examples.
 	foreignPackages = []string{"errors", "json", "os", "signal", "time"}
 	foreignNames    = []string{
-		"ClusterStateReloadInterval", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
+		"Allow", "ClusterStateReloadInterval", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
 		"MarshalText", "MaxRedirects", "ReadOnly", "RouteByLatency", "RouteRandomly", "RunValueLogGC",
 	}
 )

@@ -13,7 +13,7 @@ var (
 )
 
 func TestThePageOnTestingShowsOnlyCodeOfItsTests(t *testing.T) {
-	const page = "docs/use/testing.md"
+	const page = "docs/store/testing.md"
 	text := read(t, repository, page)
 	var tests strings.Builder
 	for _, link := range testLink.FindAllStringSubmatch(text, -1) {

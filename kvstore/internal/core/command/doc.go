@@ -5,7 +5,7 @@
 //
 // Each command is one function over a [Tx], and one row of the table in command.go, a [Spec].
 // Routing, rights, the need for disk space, metrics and the answer to COMMAND follow from that row.
-// docs/internals/glossary.md defines the words of the store, such as latch, intent and page.
+// kvstore/GLOSSARY.md defines the words of the store, such as latch, intent and page.
 //
 // # Where to begin
 //

@@ -76,7 +76,7 @@ func runCommandsOfTheDocumentation(t *testing.T, ctx context.Context, c *localcl
 	if run < 15 {
 		t.Errorf("only %d commands were found", run)
 	}
-	runProgramOf(t, ctx, "../../../../docs/use/transactions.md", addresses)
+	runProgramOf(t, ctx, "../../../../docs/store/transactions.md", addresses)
 }
 
 // runProgramOf runs the Go program of a document. It must print what the comments of its Println calls say.
