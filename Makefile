@@ -154,8 +154,8 @@ FAULTS ?= all
 TARGET ?= client
 MAX_UNAVAILABLE ?= 7s
 INJECT = bin/loadtest faults --target $(TARGET) --faults $(FAULTS) --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json
-# The documentation shows the table of the default target.
-FAULTS_TABLE = $(if $(filter client,$(TARGET)),docs/reference/faults.md,bin/faults-$(TARGET).md)
+# docs/reference/faults.md sums up the table of the default target.
+FAULTS_TABLE = bin/faults-$(TARGET).md
 faults: build ## inject every fault three times under load, with all checks (ten minutes, FAULTS=all TARGET=client)
 	$(INJECT) --rounds 3 --table $(FAULTS_TABLE)
 
