@@ -8,6 +8,9 @@ const PathHistory = "/v1/history"
 // QueryCluster is "true" to get the requests to all nodes from [PathHistory].
 const QueryCluster = "cluster"
 
+// QueryByNode is "true" to get [History.Nodes] too. It needs [QueryCluster].
+const QueryByNode = "by_node"
+
 // History has the requests and events of the last hour. It is lost when the node restarts.
 type History struct {
 	Node string `json:"node"`
@@ -18,6 +21,9 @@ type History struct {
 	// or run release 0.1.0. The samples lack some or all of the requests to them.
 	Cluster bool     `json:"cluster,omitempty"`
 	Missing []string `json:"missing,omitempty"`
+	// Nodes has the samples of each node, by its ID, if the request has [QueryByNode]. A node has
+	// no sample for an interval in which it was down.
+	Nodes map[string][]Sample `json:"nodes,omitempty"`
 }
 
 // Sample describes the requests that ended in one interval. Each counts on the node that the

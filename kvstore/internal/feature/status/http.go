@@ -1,8 +1,10 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -12,6 +14,7 @@ import (
 
 // Routes returns the routes for operators. Those that tell what is wrong answer on a starting node too.
 func (s *Service) Routes() []rest.Route {
+	historyParameters := []string{api.QueryCluster, api.QueryByNode}
 	return []rest.Route{
 		{
 			Path:          api.PathPartitionStates,
@@ -21,7 +24,7 @@ func (s *Service) Routes() []rest.Route {
 		},
 		{
 			Path:          api.PathHistory,
-			Methods:       []rest.Method{rest.Get(s.getHistory, api.QueryCluster), rest.Head(s.getHistory, api.QueryCluster)},
+			Methods:       []rest.Method{rest.Get(s.getHistory, historyParameters...), rest.Head(s.getHistory, historyParameters...)},
 			Timeout:       rest.NodeTimeout,
 			WhileStarting: true,
 		},
@@ -35,13 +38,28 @@ func (s *Service) getPartitionStates(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Service) getHistory(w http.ResponseWriter, r *http.Request) {
-	ofCluster, err := rest.Boolean(r.URL.Query(), api.QueryCluster, false)
+	ofCluster, byNode, err := historyRequest(r.URL.Query())
 	if err != nil {
 		rest.Fail(w, err)
 		return
 	}
+	hour := s.History(r.Context(), ofCluster)
+	if byNode {
+		hour.Nodes = s.history.SamplesByNode()
+	}
 	w.Header().Set("Cache-Control", "no-store")
-	rest.WriteJSON(w, s.History(r.Context(), ofCluster))
+	rest.WriteJSON(w, hour)
+}
+
+// historyRequest reads the query of a request for the history.
+func historyRequest(query url.Values) (ofCluster, byNode bool, err error) {
+	ofCluster, badCluster := rest.Boolean(query, api.QueryCluster, false)
+	byNode, badByNode := rest.Boolean(query, api.QueryByNode, false)
+	err = cmp.Or(badCluster, badByNode)
+	if err == nil && byNode && !ofCluster {
+		err = api.Errorf(api.CodeBadRequest, "query %s: it divides the history of the cluster: add %s=true", api.QueryByNode, api.QueryCluster)
+	}
+	return ofCluster, byNode, err
 }
 
 // verifier compares the copies of a partition, which may take minutes. Its

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -39,5 +40,16 @@ func TestVerifyRoute(t *testing.T) {
 	}
 	if len(asked) != 1 {
 		t.Errorf("compared %q", asked)
+	}
+}
+
+func TestHistoryByNodeNeedsTheCluster(t *testing.T) {
+	_, byNode, err := historyRequest(url.Values{"cluster": {"true"}, "by_node": {"true"}})
+	if err != nil || !byNode {
+		t.Errorf("with the cluster: %v, %v", byNode, err)
+	}
+	_, _, err = historyRequest(url.Values{"by_node": {"true"}})
+	if err == nil || !strings.Contains(err.Error(), "add cluster=true") {
+		t.Errorf("without the cluster: %v", err)
 	}
 }

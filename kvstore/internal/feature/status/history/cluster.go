@@ -69,3 +69,26 @@ func (h *Recorder) ClusterHour() api.History {
 	}
 	return hour
 }
+
+// SamplesByNode returns the samples of [Recorder.ClusterHour] for each node, the oldest first.
+func (h *Recorder) SamplesByNode() map[string][]api.Sample {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	byNode := map[string][]api.Sample{}
+	add := func(node string, c Counts) {
+		if time.Since(c.Time) >= settleTime {
+			byNode[node] = append(byNode[node], c.sample())
+		}
+	}
+	for _, c := range h.counts {
+		add(h.Node, c)
+	}
+	for from, c := range h.learned {
+		c.Time = time.Unix(from.end, 0).UTC()
+		add(from.node, c)
+	}
+	for _, samples := range byNode {
+		slices.SortFunc(samples, func(a, b api.Sample) int { return a.Time.Compare(b.Time) })
+	}
+	return byNode
+}

@@ -8,7 +8,7 @@ import (
 
 func TestClusterHourAddsNodesWithOtherClocksAndKeepsTheirPast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, there := new(Recorder), new(Recorder)
+		here, there := &Recorder{Node: "here"}, new(Recorder)
 		go here.Run(t.Context(), nil)
 		<-time.After(3 * time.Second)
 		go there.Run(t.Context(), nil)
@@ -30,6 +30,12 @@ func TestClusterHourAddsNodesWithOtherClocksAndKeepsTheirPast(t *testing.T) {
 		}
 		if got := here.Hour().Samples; len(got) != 1 || got[0].Requests != 60 {
 			t.Errorf("the node has the samples %+v", got)
+		}
+		for node, requests := range map[string]uint64{"here": 60, "there": 40} {
+			got := here.SamplesByNode()[node]
+			if len(got) != 1 || got[0].Requests != requests || !got[0].Time.Equal(here.Hour().Samples[0].Time) {
+				t.Errorf("the part of %s has the samples %+v", node, got)
+			}
 		}
 		<-time.After(historyAge)
 		for _, s := range here.ClusterHour().Samples {
