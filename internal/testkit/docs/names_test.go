@@ -33,7 +33,7 @@ var (
 	foreignPackages = []string{"errors", "json", "os", "signal", "time"}
 	foreignNames    = []string{
 		"Allow", "ClusterStateReloadInterval", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
-		"MarshalText", "MaxRedirects", "ReadOnly", "RouteByLatency", "RouteRandomly", "RunValueLogGC",
+		"MarshalText", "MaxRedirects", "ReadOnly", "RouteByLatency", "RouteRandomly",
 	}
 )
 
@@ -65,8 +65,10 @@ func TestTestsAndPathsOfTheManualExist(t *testing.T) {
 		}
 	}
 	for _, page := range manual(t) {
+		// The tutorial and other examples declare their tests on the page.
+		declared := tests.String() + read(t, repository, page)
 		for _, name := range testName.FindAllString(read(t, repository, page), -1) {
-			if !strings.Contains(tests.String(), "func "+name) && name != "TestLedger" { // an example
+			if !strings.Contains(declared, "func "+name) {
 				t.Errorf("%s: the test %s does not exist", page, name)
 			}
 		}
