@@ -2,14 +2,16 @@
 # Usage: manual.sh DIR COMMIT
 # Copies the manual into DIR, with the files that it tells operators to use. Links to
 # anything else, such as the code, then lead to that commit of the repository on the web.
+# The README of the repository needs the source, so archive.md takes its place.
 set -euo pipefail
 target=$(cd "${1:?name a directory}" && pwd)
 web=https://github.com/skshohagmiah/clusterkit/blob/${2:?name a commit}
 cd "$(dirname "$0")/.."
 
-mapfile -t files < <(find LICENSE README.md CHANGELOG.md docs \
+mapfile -t files < <(find LICENSE CHANGELOG.md docs \
 	packaging/alerts.yaml packaging/dashboard.json packaging/kubernetes/kvnode.yaml -type f)
 cp --parents "${files[@]}" "$target"
+sed 's|](\.\./|](|g' packaging/archive.md >"$target/README.md"
 
 find "${files[@]}" -name '*.md' -print0 | xargs -0 awk -v target="$target" -v web="$web" -v files=" ${files[*]} " '
 	# resolve returns the path in the repository of a link on the current page.

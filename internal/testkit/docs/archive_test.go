@@ -1,17 +1,21 @@
 package docs
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"regexp"
 	"runtime"
+	"strings"
 	"testing"
 )
 
 // webLink matches the address of a file of this repository on the web.
 var webLink = regexp.MustCompile(`https://github\.com/skshohagmiah/clusterkit/blob/main/([^\s)]+)`)
 
-func TestLinksOfTheArchiveResolve(t *testing.T) {
+// manualOfTheArchive returns the files that make dist puts beside the programs.
+func manualOfTheArchive(t *testing.T) fs.FS {
+	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("the scripts of make dist need the GNU tools")
 	}
@@ -20,12 +24,33 @@ func TestLinksOfTheArchiveResolve(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	archive := os.DirFS(dir)
+	return os.DirFS(dir)
+}
+
+func TestLinksOfTheArchiveResolve(t *testing.T) {
+	archive := manualOfTheArchive(t)
 	for _, broken := range brokenLinks(t, archive) {
 		t.Error(broken)
 	}
 	for _, page := range pagesBelow(t, archive, ".") {
 		checkWebLinks(t, page, read(t, archive, page))
+	}
+}
+
+func TestREADMEOfTheArchiveNamesOnlyWhatItHas(t *testing.T) {
+	readme := read(t, manualOfTheArchive(t), "README.md")
+	if found := webLink.FindString(readme); found != "" {
+		t.Errorf("the archive lacks %s", found)
+	}
+	runsAProgram := regexp.MustCompile(`^(\w+=\S+ )*\./(kvnode|kvctl|loadtest)\b`)
+	blocks := codeBlock.FindAllString(readme, -1)
+	if len(blocks) == 0 {
+		t.Fatal("the README has no commands")
+	}
+	for line := range strings.Lines(strings.Join(blocks, "\n")) {
+		if !strings.HasPrefix(line, "```") && !runsAProgram.MatchString(line) {
+			t.Errorf("no program of the archive runs %q", line)
+		}
 	}
 }
 
