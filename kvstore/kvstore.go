@@ -10,7 +10,7 @@
 //
 // To use a cluster from outside, import
 // [github.com/skshohagmiah/clusterkit/kvstore/client]. To keep the state of your own
-// application on several nodes, import [github.com/skshohagmiah/clusterkit/replicated].
+// application on several nodes, import [github.com/skshohagmiah/clusterkit/kvstore/objects].
 package kvstore
 
 import (

@@ -1,5 +1,6 @@
-// Package replicated keeps the state of an application on several nodes. Import it
-// when your state fits into memory and no acknowledged change may be lost.
+// Package replicated keeps the state of an application on several nodes. It exists for the
+// programs that already use it, and gets only fixes. New programs take
+// [github.com/skshohagmiah/clusterkit/kvstore/objects], whose state need not fit into memory.
 //
 // The application implements a [StateMachine]: what a command does to the state, and
 // how the state is written to a file and read again. The package does the rest. It

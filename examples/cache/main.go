@@ -1,6 +1,9 @@
 // Command cache keeps values in memory on several nodes. Every node takes every
 // request. A value that was stored survives as long as one of its nodes does.
 //
+// It is built on package replicated, which gets only fixes. For a new program, begin with
+// examples/embedded or examples/bank.
+//
 //	go build ./examples/cache
 //	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 ./cache &
 //	NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=:9002 ./cache &

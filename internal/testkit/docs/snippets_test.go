@@ -12,8 +12,14 @@ var (
 	testLink = regexp.MustCompile(`\]\(([^)]+_test\.go)\)`)
 )
 
-func TestThePageOnTestingShowsOnlyCodeOfItsTests(t *testing.T) {
-	const page = "docs/store/testing.md"
+func TestThePagesOnTestingShowOnlyCodeOfTheirTests(t *testing.T) {
+	checkSnippets(t, "docs/library/testing.md")
+	checkSnippets(t, "docs/store/testing.md")
+}
+
+// checkSnippets checks that each block of Go on a page is part of a test that the page links to.
+func checkSnippets(t *testing.T, page string) {
+	t.Helper()
 	text := read(t, repository, page)
 	var tests strings.Builder
 	for _, link := range testLink.FindAllStringSubmatch(text, -1) {

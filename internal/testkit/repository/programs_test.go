@@ -21,10 +21,10 @@ import (
 
 // All nodes name the same owner: at first, while the owner is dead, and after node-1 has
 // lost its disk.
-func TestProgramOfTheREADME(t *testing.T) {
+func TestFirstProgramOnTheLibrary(t *testing.T) {
 	t.Parallel()
 	p := newProgram(t)
-	if got := p.pasteREADME("## Import the library", "hello"); !strings.HasPrefix(got, "hello from node-") {
+	if got := p.pasteProgram("docs/library/overview.md", "## A first program", "hello"); !strings.HasPrefix(got, "hello from node-") {
 		t.Fatalf("curl printed %q", got)
 	}
 	owner := strings.TrimSpace(strings.TrimPrefix(p.commonAnswer("/hello/ann"), "hello from "))
@@ -37,11 +37,11 @@ func TestProgramOfTheREADME(t *testing.T) {
 	p.commonAnswer("/hello/ann")
 }
 
-func TestApplicationOfTheREADME(t *testing.T) {
+func TestFirstApplicationOnObjects(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	p := newProgram(t)
-	if got := p.pasteREADME("## Write an application", "bank"); got != "1000\n200\n" {
+	if got := p.pasteProgram("docs/store/objects.md", "## Write an application", "bank"); got != "1000\n200\n" {
 		t.Errorf("curl printed %q", got)
 	}
 	status := func(request string) string {
@@ -58,9 +58,9 @@ func TestApplicationOfTheREADME(t *testing.T) {
 	}
 }
 
-// pasteREADME builds the program below a heading, and returns the output of its commands.
-func (p *program) pasteREADME(heading, name string) string {
-	_, text, _ := strings.Cut(p.read("README.md"), heading)
+// pasteProgram builds the program below a heading of a page, and returns the output of its commands.
+func (p *program) pasteProgram(page, heading, name string) string {
+	_, text, _ := strings.Cut(p.read(page), heading)
 	_, text, _ = strings.Cut(text, "```go\n")
 	source, text, _ := strings.Cut(text, "```")
 	_, text, _ = strings.Cut(text, "```bash\n")
@@ -122,7 +122,7 @@ func newProgram(t *testing.T) *program {
 	called := httptest.NewServer(http.NotFoundHandler()) // by the scheduler
 	t.Cleanup(called.Close)
 	pairs := []string{"http://localhost:3000", called.URL}
-	for _, port := range []string{":8000", ":8001", ":8002", ":8080", ":8081", ":8082", ":9001", ":9002", ":9003"} {
+	for _, port := range []string{":8000", ":8001", ":8002", ":8080", ":8081", ":8082", ":9000", ":9001", ":9002", ":9003"} {
 		pairs = append(pairs, port, strings.TrimPrefix(freeport.Addr(t), "127.0.0.1"))
 	}
 	p := &program{

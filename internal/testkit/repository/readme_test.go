@@ -1,85 +1,63 @@
 package repository_test
 
 import (
-	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
-// The commands are those of the README, with free ports and a longer file.
-func TestOneNodeOfTheREADMEGrowsAndIsKilled(t *testing.T) {
-	short.Skip(t)
+// The second run finds the data directory of the first.
+func TestProgramOfTheREADME(t *testing.T) {
 	t.Parallel()
 	p := newProgram(t)
-	must(t, os.Mkdir(filepath.Join(p.dir, "bin"), 0o700))
-	for _, name := range []string{"kvnode", "kvctl"} {
-		must(t, os.Symlink(gobuild.Program(t, "cmd/"+name), filepath.Join(p.dir, "bin", name)))
-	}
-	const rows = 1000
-	checkExport := func(export string) {
-		t.Helper()
-		want := map[string]string{"greeting": "hello", "ann": "1", "bob": "2"}
-		for i := 1; i <= rows; i++ {
-			want[fmt.Sprint("k", i)] = fmt.Sprint("v", i)
-		}
-		for key, value := range want {
-			if !strings.Contains(export, fmt.Sprintf(`{"key":%q,"value":%q}`, key, value)) {
-				t.Fatalf("%s is missing in %d lines", key, strings.Count(export, "\n"))
-			}
+	_, text, _ := strings.Cut(p.read("README.md"), "```go\n")
+	source, _, _ := strings.Cut(text, "```")
+	p.build("hello", map[string]string{"hello.go": source})
+	for range 2 {
+		if got := p.shell("./hello"); !regexp.MustCompile(`^partition-\d+ is on node-1\n$`).MatchString(got) {
+			t.Errorf("the program printed %q", got)
 		}
 	}
-	startFirst := func(settings string) {
-		p.commands["node-1"] = settings + p.ports.Replace(" HTTP_ADDR=:8080 RAFT_ADDR=:9001 bin/kvnode")
-		p.start("node-1")
-	}
+}
 
-	var pid, output string
-	text, _, _ := strings.Cut(p.read("README.md"), "## Three nodes with Docker")
-	for _, block := range regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(text, -1) {
-		for line := range strings.Lines(block[1]) {
-			switch node := nodeCommand.FindStringSubmatch(line); {
-			case strings.HasPrefix(line, "make "), strings.HasPrefix(line, "go test "):
-			case line == "go run ./cmd/kvnode\n":
-				startFirst("")
-				pid = p.awaitOutput("node-1", p.ports.Replace(`(?s)PID (\d+).*127.0.0.1:8080.*one copy`))
-			case node != nil:
-				p.commands[node[2]] = node[1]
-				p.start(node[2])
-			case strings.HasPrefix(line, "printf "):
-				p.shell(line + fmt.Sprintf("seq %d | sed 's/.*/k&,v&/' >> people.csv", rows))
-			default:
-				output = p.shell(strings.Replace(line, "PID", pid, 1))
-			}
-		}
+// One node stands in for the three of docker compose, which docker/compose_test.sh starts.
+// The demo of the load tester has a test of its own.
+func TestCommandsOfTheREADME(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	if _, err := exec.LookPath("redis-cli"); err != nil {
+		t.Skip("the README's commands need redis-cli")
 	}
-	checkExport(output)
-	p.shell("bin/kvctl set after 1")
-	if status := p.shell("bin/kvctl status || true"); !regexp.MustCompile(`(?s)replication factor 3, min in sync 2.*node-1 +\S+ +NO`).MatchString(status) {
-		t.Fatalf("the status is\n%s", status)
-	}
+	p := newProgram(t)
+	p.link("cmd/kvnode", "cmd/kvctl", "loadtest")
+	redisPort := strings.TrimPrefix(freeport.Addr(t), "127.0.0.1:")
+	readme := strings.NewReplacer("7001", redisPort, "--duration 10s", "--duration 1s").Replace(p.read("README.md"))
 
-	p.kill("node-1")
-	startFirst("REPLICATION_FACTOR=1 MIN_IN_SYNC=1 WEIGHT=2")
-	p.awaitOutput("node-1", `REPLICATION_FACTOR=1 is ignored.*kvctl cluster set --replication-factor`)
-	p.awaitOutput("node-1", `MIN_IN_SYNC=1 is ignored.*kvctl cluster set --min-in-sync`)
-	p.awaitOutput("node-1", `WEIGHT=2 is ignored.*kvctl node weight`)
-	advice := p.awaitOutput("node-1", `lost its disk: add (.*) to its settings`)
-	p.shell("bin/kvctl cluster wait --timeout 1m")
+	opensRedisPort := regexp.MustCompile(`RESP_ADDR=:\d+`).FindString(readme)
+	p.commands["node-1"] = opensRedisPort + p.ports.Replace(" HTTP_ADDR=:8080 RAFT_ADDR=:9001 bin/kvnode")
+	p.start("node-1")
+	p.awaitOutput("node-1", "redis-cli .*-p "+redisPort)
 
-	loseDisk := func() {
-		p.kill("node-1")
-		must(t, os.RemoveAll(filepath.Join(p.dir, "data")))
+	var printed strings.Builder
+	for _, line := range regexp.MustCompile(`(?m)^(bin/kvctl|redis-cli|bin/loadtest run) .*`).FindAllString(readme, -1) {
+		printed.WriteString(p.shell(line))
 	}
-	loseDisk()
-	startFirst("")
-	p.awaitOutput("node-1", "another cluster expects this node")
-	loseDisk()
-	startFirst(advice)
-	checkExport(p.shell(p.ports.Replace("bin/kvctl export --timeout 1m --endpoints 127.0.0.1:8080")))
+	if !regexp.MustCompile(`(?s)hello\nhello\n.*PASS`).MatchString(printed.String()) {
+		t.Errorf("the commands printed\n%s", &printed)
+	}
+}
+
+// link puts programs of this module into the directory bin, as make build does.
+func (p *program) link(dirs ...string) {
+	must(p.t, os.Mkdir(filepath.Join(p.dir, "bin"), 0o700))
+	for _, dir := range dirs {
+		must(p.t, os.Symlink(gobuild.Program(p.t, dir), filepath.Join(p.dir, "bin", filepath.Base(dir))))
+	}
 }

@@ -51,8 +51,8 @@ func runCommandsOfTheDocumentation(t *testing.T, ctx context.Context, c *localcl
 	_, noCurl := exec.LookPath("curl")
 	run, dir := 0, t.TempDir()
 	for _, page := range []string{
-		"reference/kvctl", "reference/http", "use/scans", "use/locks", "use/transactions",
-		"operate/migration", "operate/backup", "operate/alerts", "operate/cluster", "operate/upgrade",
+		"reference/kvctl", "reference/http", "store/keys", "store/scans", "store/locks", "store/transactions",
+		"operate/capacity", "operate/backup", "operate/alerts", "operate/cluster", "operate/upgrade",
 	} {
 	commands:
 		for _, command := range commandsIn(t, "../../../../docs/"+page+".md") {
@@ -76,6 +76,7 @@ func runCommandsOfTheDocumentation(t *testing.T, ctx context.Context, c *localcl
 	if run < 15 {
 		t.Errorf("only %d commands were found", run)
 	}
+	runProgramOf(t, ctx, "../../../../docs/store/keys.md", addresses)
 	runProgramOf(t, ctx, "../../../../docs/store/transactions.md", addresses)
 }
 

@@ -76,7 +76,7 @@ func startSecure(t *testing.T, ctx context.Context, binary string) (c *localclus
 }
 
 // TestAttacks sends what an attacker on the network could try to a cluster with users. The
-// rows follow docs/operate/security.md.
+// rows follow docs/reference/access.md.
 func TestAttacks(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
