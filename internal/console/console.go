@@ -19,10 +19,21 @@ const Path = "/console/"
 // retryScript gets the files of the page that have not arrived. A browser drops requests when the
 // network of its machine changes, as it does when a container starts or stops there. Only a reload
 // makes it ask for a module again. retryScript stands in the page, because a file could be dropped too.
+//
+// If the node falls silent before the files have arrived, retryScript says so. The browser draws
+// nothing while it waits for the style, but it does not wait for a copy of the link.
 const retryScript = `addEventListener('error', ({ target }) => {
   if (target.id === 'main-script') setTimeout(() => location.reload(), 1000)
   if (target.id === 'main-style') setTimeout(() => target.replaceWith(target.cloneNode()), 1000)
-}, { capture: true })`
+}, { capture: true })
+setTimeout(() => {
+  if (document.documentElement.classList.contains('started')) return
+  const summary = document.getElementById('summary')
+  summary.textContent = 'No answer from ' + location.host
+  summary.className = 'bad'
+  const style = document.getElementById('main-style')
+  if (!style.sheet) style.replaceWith(style.cloneNode())
+}, 4000)`
 
 // policy lets the page ask other nodes too when this one is gone. It uses no other server.
 var policy = "default-src 'none'; script-src 'self' " + allowInline(retryScript) +

@@ -1,8 +1,9 @@
 // Requests to the cluster. If the node that served the page does not answer, another one does.
 
-import { libraryOnly } from './page.js'
+import { fill, find, libraryOnly } from './page.js'
+import { Silent, transfer } from './transfer.js'
 
-const timeout = 4000
+const defaultPatience = 4000
 const headStart = 100
 let nodes = [location.origin]
 let token = sessionStorage.getItem('token')
@@ -17,53 +18,64 @@ export function know(addresses) {
 }
 
 // Refused is an error of a request that a node has refused, and Unreachable of one that no node
-// has answered.
+// has answered. Unready means that the nodes that have answered cannot serve it now.
 export class Refused extends Error {}
 export class Unreachable extends Error {}
+export class Unready extends Unreachable {}
 
 // login asks for the token of a user. why says what was wrong with the last one.
 async function login(why) {
-  const dialog = document.querySelector('#login')
-  dialog.querySelector('.why').textContent = token ? why : ''
+  const dialog = find('#login')
+  fill(dialog.querySelector('.why'), token ? why : '')
   if (!dialog.open) dialog.showModal()
   await new Promise((done) => dialog.addEventListener('close', done, { once: true }))
   token = dialog.querySelector('[name=token]').value.trim()
   sessionStorage.setItem('token', token)
 }
 
-// ask sends a request and returns the answer. It throws Refused or Unreachable. If the current node
-// fails, it tries the others that answer, unless once is set. An unrepeatable request is never sent
-// again after it may have arrived.
+// ask sends a request and returns the JSON of the answer. It throws Refused or Unreachable. If the
+// current node fails, it tries the others that answer. The options are those of transfer, and:
+//
+//   reads         the request changes nothing, although it is no GET
+//   once          only the current node gets the request
+//   unrepeatable  the request is never sent again after it may have arrived
+//   raw           ask returns the result of transfer
 export async function ask(path, options = {}) {
-  const { method = 'GET', body, raw, unrepeatable, once = unrepeatable, cache, within = timeout } = options
+  const { method = 'GET', reads = method === 'GET', unrepeatable, once = unrepeatable, raw } = options
+  const failed = []
   let why, unready
-  for (let node = nodes[0], failed = []; node; node = !once && !libraryOnly && await firstToAnswer(failed)) {
+  for (let node = nodes[0]; node; node = !once && !libraryOnly && await firstToAnswer(failed)) {
     failed.push(node)
     const sent = token
     let answer
+    if (!reads) changesOnTheWay++
     try {
-      answer = await send(node, path, { method, cache, body: body && JSON.stringify(body), signal: AbortSignal.timeout(within) }, unrepeatable)
+      answer = await send(node, path, options)
     } catch (error) {
       why = error.message
       continue
+    } finally {
+      if (!reads) changesOnTheWay--
     }
-    if (answer.status === (libraryOnly ? 403 : 401) && (method === 'GET' || !libraryOnly)) {
+    if (answer.status === (libraryOnly ? 403 : 401) && (reads || !libraryOnly)) {
       const refusal = libraryOnly ? libraryRefusal() : await reason(answer)
       if (location.protocol === 'http:') throw new Refused(refusal) // never send a token without TLS
       if (sent === token) await login(refusal) // otherwise the user has logged in since
       return ask(path, options)
     }
-    if (answer.status === 503 && method === 'GET') {
+    if (answer.status === 503 && reads) {
       unready = `${new URL(node).host} answers, but cannot serve this now: ${await reason(answer)}`
       continue
     }
     nodes = [node, ...nodes.filter((other) => other !== node)]
     if (!answer.ok) throw await refused(answer)
     if (raw) return answer
-    const text = await answer.text()
+    const text = await answer.body.text()
     return text && JSON.parse(text)
   }
-  throw new Unreachable(unready ?? `${libraryOnly ? `${location.host} does not answer` : 'No node answers'}: ${why}`)
+  if (unready) throw new Unready(unready)
+  const who = libraryOnly || once ? `${new URL(failed[0]).host} does not answer` : 'No node answers'
+  throw new Unreachable(`${who}: ${why}`)
 }
 
 function libraryRefusal() {
@@ -77,44 +89,53 @@ export const anotherNode = () => firstToAnswer([location.origin])
 // firstToAnswer returns a node that answers and has not failed, or undefined. It asks them with
 // short delays, so dead hosts cost one timeout together.
 function firstToAnswer(failed) {
-  const signal = AbortSignal.timeout(timeout)
-  return Promise.any(nodes.filter((node) => !failed.includes(node)).map(async (node, i) => {
-    await new Promise((done) => setTimeout(done, i * headStart))
-    if (!libraryOnly) await send(node, '/cluster', { method: 'GET', signal })
-    else if (!(await fetch(node + location.pathname, { signal, cache: 'no-store' })).ok) throw new Refused('it has no console')
-    return node
-  })).catch(() => undefined)
+  let found
+  const probes = nodes.filter((node) => !failed.includes(node)).map(async (node, i) => {
+    await new Promise((done) => setTimeout(done, Math.min(i * headStart, defaultPatience)))
+    if (!found) await probe(node)
+    found ??= node
+    return found
+  })
+  return Promise.any(probes).catch(() => undefined)
 }
 
-// send sends a request to one node. Unless it is unrepeatable, it does so again after a failure:
-// a browser drops requests when the network of its machine changes.
-async function send(node, path, options, unrepeatable) {
-  const attempt = (headers) => fetch(node + path, { ...options, headers: { ...authorization(), ...headers } })
+// probe throws an error unless a node answers.
+async function probe(node) {
+  if (!libraryOnly) return send(node, '/cluster', {})
+  const page = await transfer(node + location.pathname, { patience: defaultPatience, cache: 'no-store' })
+  if (!page.ok) throw new Refused('it has no console')
+}
+
+// send sends a request to one node. Unless it is unrepeatable, it does so again after a failed
+// connection: a browser drops requests when the network of its machine changes.
+async function send(node, path, { method, body, cache, limit, patience = defaultPatience, unrepeatable }) {
   const version = { 'Clusterkit-Api-Version': '1' }
-  let answer = attempt(version)
-  if (!unrepeatable) {
-    answer = answer.catch(() => attempt(version))
-    // Nodes of release 0.1.0 do not allow that header in requests from the page of another node.
-    if (node !== location.origin) answer = answer.catch(() => attempt({}))
+  const attempts = unrepeatable ? [version] : [version, version]
+  // Nodes of release 0.1.0 do not allow that header in requests from the page of another node.
+  if (!unrepeatable && node !== location.origin) attempts.push({})
+  for (;;) {
+    const headers = { ...authorization(), ...attempts.shift() }
+    try {
+      return await transfer(node + path, { method, headers, body: body && JSON.stringify(body), cache, limit, patience })
+    } catch (error) {
+      if (error instanceof Silent || !attempts.length) throw error
+    }
   }
-  if (options.method === 'GET') return answer
-  changesOnTheWay++
-  return answer.finally(() => changesOnTheWay--)
 }
 
-// awaitsChange reports whether a request other than a GET still waits for its answer.
+// awaitsChange reports whether a request that changes something still waits for its answer.
 export const awaitsChange = () => changesOnTheWay > 0
 
 const authorization = () => token ? { Authorization: `Bearer ${token}` } : {}
 
 // refused returns the error in an answer, with its details and its HTTP status.
-async function refused(answer) {
-  const text = await answer.text()
+async function refused({ body, status }) {
+  const text = await body.text()
   try {
     const { message, details } = JSON.parse(text).error
-    return Object.assign(new Refused(message), { details, status: answer.status })
+    return Object.assign(new Refused(message), { details, status })
   } catch {
-    return new Refused(text || answer.statusText)
+    return new Refused(text || `The answer has the status ${status}`)
   }
 }
 

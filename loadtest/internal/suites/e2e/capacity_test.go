@@ -134,14 +134,12 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 	must(t, "log in", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#login [name=token]"), token), chromedp.Click(chromedp.CSS("#login .do"))))
 	sees(t, page, "#total", "120 keys, 600")
 	sees(t, page, "#node-node-2 dl", "free of")
+	opensView(t, page, "activity")
 	sees(t, page, "#seen-by", "in the whole cluster")
 	if count(t, page, "#partitions tbody tr") != 4 || count(t, page, "#requests text.value") < 2 || count(t, page, "#latencies text.time") < 2 {
 		t.Error("the page lacks partitions, or labels of the axes")
 	}
-	press(t, page, "#find button[value=prefix]")
-	await.True(t, "the first page is full", func() bool { return count(t, page, "#found tbody tr") == 100 })
-	press(t, page, "#found button")
-	await.True(t, "all keys are listed", func() bool { return count(t, page, "#found tbody tr") == keys })
+	opensView(t, page, "cluster")
 
 	viewer := callerOf(t, c.Nodes()[0], identity.Login{Token: token})
 	await.True(t, "the history has the requests to all nodes", func() bool {
@@ -152,7 +150,7 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 		for _, s := range hour.Samples {
 			requests += s.Requests - s.Errors
 		}
-		if requests > keys*3/2 { // the console has added a few scans
+		if requests > keys*3/2 { // a few writes may have been repeated
 			t.Fatalf("%d writes count as %d requests", keys, requests)
 		}
 		return requests >= keys

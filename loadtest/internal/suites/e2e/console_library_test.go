@@ -96,18 +96,18 @@ func TestConsoleWithTheLibraryAlone(t *testing.T) {
 	defer finish()
 	app.add(func() { go keepCopying(copying.Done()) })
 
-	page := browser(t, ctx, "http://"+app.nodes[0].Self().IP+"/console")
+	page := browser(t, ctx, "http://"+app.nodes[0].Self().IP+"/console#data") // the library has no such view
 	sees(t, page, "#summary", "4 partitions have too few copies")
 	sees(t, page, "#moves", "keepCopying still works")
 	sees(t, page, "#warnings", "Warning from node-3: the hook has returned")
 	sees(t, page, "#moves", "with the source node-")
 	must(t, "look up a key", chromedp.Do(page,
-		chromedp.SendKeys(chromedp.CSS("#find input"), "ann"), chromedp.Click(chromedp.CSS("#find button[value=key]"))))
-	sees(t, page, "#found", "primary on node-")
+		chromedp.SendKeys(chromedp.CSS("#locate input"), "ann"), chromedp.Click(chromedp.CSS("#locate button"))))
+	sees(t, page, "#place", "primary on node-")
 	picture(t, page, "console-library.png")
 	text, err := chromedp.Run(page, chromedp.Evaluate[string]("document.body.innerText"))
 	must(t, "read the page", err)
-	for _, ofStore := range []string{"unknown", "Disk", "Requests per second", "by size", "Limit the speed", "prefix"} {
+	for _, ofStore := range []string{"unknown", "Disk", "Requests per second", "by size", "Limit the speed", "Activity", "Database"} {
 		if strings.Contains(text, ofStore) {
 			t.Errorf("the page says %q:\n%s", ofStore, text)
 		}
@@ -115,11 +115,7 @@ func TestConsoleWithTheLibraryAlone(t *testing.T) {
 
 	must(t, "use a phone", chromedp.Do(page, chromedp.EmulateViewport(360, 740)))
 	picture(t, page, "console-library-phone.png")
-	overflows, err := chromedp.Run(page, chromedp.Evaluate[bool](`[...document.querySelectorAll("html, #moves, #moves *")].some((e) => e.scrollWidth > e.clientWidth)`))
-	must(t, "measure", err)
-	if overflows {
-		t.Error("on a phone, a part of the moves is out of sight")
-	}
+	fitsTheScreen(t, page)
 
 	finish()
 	sees(t, page, "#summary", "All 4 partitions take writes and have all their copies")

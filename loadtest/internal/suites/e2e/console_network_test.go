@@ -131,7 +131,7 @@ func TestConsoleOutlastsLostRequests(t *testing.T) {
 	confirm := func() { press(t, page, "#ask .do") }
 
 	// The page gets the files that it lacks: its script, an import of that script, and its style.
-	for _, file := range []string{"main.js", "elements.js", "style.css"} {
+	for _, file := range []string{"main.js", "data/elements.js", "style.css"} {
 		lossy.during(open, "/console/"+file, dropped)
 		seesStyle(t, page)
 		sees(t, page, "#cluster", "seen through")

@@ -2,17 +2,14 @@ package e2e
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -20,89 +17,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
-
-var screenshots = flag.String("screenshots", "", "directory for pictures of the console")
-
-// browser opens a page in Chromium.
-func browser(t *testing.T, ctx context.Context, url string) context.Context {
-	t.Helper()
-	program := ""
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if path, err := exec.LookPath(name); err == nil {
-			program = path
-			break
-		}
-	}
-	if program == "" {
-		t.Skip("Chromium is not installed")
-	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.NoSandbox, chromedp.IgnoreCertErrors, chromedp.WindowSize(1280, 900))
-	options = append(options, chromedp.StartTimeout(2*time.Minute)) // a busy machine needs more than the default
-	// As in a browser without automation, a page that fails to load is tried again.
-	options = append(options, chromedp.Flag("enable-auto-reload", true))
-	// Browsers refuse port 10080 by default, but a node may get it.
-	options = append(options, chromedp.Flag("explicitly-allowed-ports", "10080"))
-	ctx, cancel := chromedp.NewExecAllocator(ctx, options...)
-	t.Cleanup(cancel)
-	ctx, cancel = chromedp.NewContext(ctx)
-	t.Cleanup(cancel)
-	must(t, "start Chromium", chromedp.Do(ctx))
-	visit(t, ctx, url)
-	return ctx
-}
-
-// visit opens an address. Tests that create networks change the addresses of this machine, and
-// Chromium then drops the requests that are connecting. So visit tries again after that error.
-func visit(t *testing.T, page context.Context, url string) {
-	t.Helper()
-	var err error
-	await.True(t, "a network that does not change", func() bool {
-		err = chromedp.Do(page, chromedp.Navigate(url))
-		return err == nil || !strings.Contains(err.Error(), "ERR_NETWORK_CHANGED")
-	})
-	must(t, "open "+url, err)
-}
-
-// sees waits until the visible text of an element contains a text.
-func sees(t *testing.T, page context.Context, selector, text string) {
-	t.Helper()
-	await.NoError(t, fmt.Sprintf("%s to say %q", selector, text), func() error {
-		shown, err := chromedp.Run(page, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector)))
-		if err != nil || strings.Contains(shown, text) {
-			return err
-		}
-		all, _ := chromedp.Run(page, chromedp.Evaluate[string]("document.body.innerText"))
-		address, _ := chromedp.Run(page, chromedp.Evaluate[string]("location.href"))
-		return fmt.Errorf("the page at %s says:\n%s", address, all)
-	})
-}
-
-// hostOf returns the address of the node that has served the page.
-func hostOf(t *testing.T, page context.Context) (host string) {
-	t.Helper()
-	await.NoError(t, "the address of the page", func() (err error) {
-		host, err = chromedp.Run(page, chromedp.Evaluate[string]("location.host")) // it fails while the page loads
-		return err
-	})
-	return host
-}
-
-// leaves waits until the page is no longer the one that host has served, and shows the cluster again.
-func leaves(t *testing.T, page context.Context, host string) {
-	t.Helper()
-	await.True(t, "the page of another node", func() bool { return hostOf(t, page) != host })
-	sees(t, page, "#cluster", "seen through")
-}
-
-func picture(t *testing.T, page context.Context, name string) {
-	t.Helper()
-	if *screenshots == "" {
-		return
-	}
-	image, err := chromedp.Run(page, chromedp.FullScreenshot(100))
-	must(t, "take a picture", err)
-	must(t, "write", os.WriteFile(filepath.Join(*screenshots, name), image, 0o644))
-}
 
 // TestConsole shows what a person sees while nodes die, return, are drained, leave and join.
 func TestConsole(t *testing.T) {
@@ -118,12 +32,9 @@ func TestConsole(t *testing.T) {
 
 	_, err := harness.ClientOf(t, c, 0).Set(ctx, "greeting", []byte("hello from the test"))
 	must(t, "set", err)
-	must(t, "look up a key", chromedp.Do(page,
-		chromedp.SendKeys(chromedp.CSS("#find input"), "greeting"), chromedp.Click(chromedp.CSS("#find button[value=key]"))))
-	sees(t, page, "#found", "hello from the test")
-	picture(t, page, "console.png")
+	opensView(t, page, "activity")
 	seesABusyKey(t, ctx, page, harness.ClientOf(t, c, 0))
-	seesCollections(t, page)
+	opensView(t, page, "cluster")
 
 	// The node that served the page dies. The page asks another one.
 	must(t, "kill", c.Kill9(ctx, 0))
@@ -135,6 +46,11 @@ func TestConsole(t *testing.T) {
 		return strings.Contains(text, "seen through "+c.Nodes()[1].HTTPAddr) || strings.Contains(text, "seen through "+c.Nodes()[2].HTTPAddr)
 	})
 	picture(t, page, "console-failover.png")
+	opensView(t, page, "data")
+	finds(t, page, "key", "greeting")
+	sees(t, page, "#found", "hello from the test")
+	sees(t, page, "#summary", "node-1 is down")
+	opensView(t, page, "cluster")
 	must(t, "restart", c.Restart(ctx, 0))
 	sees(t, page, "#summary", healthy)
 
@@ -158,78 +74,30 @@ func TestConsole(t *testing.T) {
 	sees(t, page, "#node-node-4", "up")
 	await.True(t, "node-4 has a primary", func() bool { return count(t, page, "#node-node-4 .primary") > 0 })
 	sees(t, page, "#summary", healthy)
+	opensView(t, page, "activity")
+	sees(t, page, "#events", "node-1 is down")
+	sees(t, page, "#series", "node-2")
 }
 
-// seesABusyKey writes a key until the page names it. Its name must stay text there.
+// seesABusyKey writes a key until the page names it. Its name must stay text there, and be escaped.
 func seesABusyKey(t *testing.T, ctx, page context.Context, kv *client.Client) {
 	t.Helper()
-	const key = "<b>busy</b>"
+	const key = "<b>busy</b>\u202e"
 	await.NoError(t, "the page to name the busy key", func() error {
 		if _, err := kv.Set(ctx, key, []byte("again")); err != nil {
 			return err
 		}
 		shown, err := chromedp.Run(page, chromedp.Evaluate[string](`document.querySelector("#busy-keys").innerText`))
-		if err != nil || strings.Contains(shown, key) {
+		if err != nil || strings.Contains(shown, strconv.Quote(key)) {
 			return err
 		}
 		return fmt.Errorf("it names: %s", shown)
 	})
 }
 
-// seesCollections stores collections with commands, and looks at them. Their elements must stay text.
-func seesCollections(t *testing.T, page context.Context) {
-	t.Helper()
-	runsCommand(t, page, "INCRBY large 9007199254740993", "9007199254740993")
-	runsCommand(t, page, `RPUSH c:list 'a`, "Argument 3 begins with a quote")
-	runsCommand(t, page, `EVAL 'for i = 1, 150 do redis.call("RPUSH", "c:list", "<b>" .. i) end return "pushed"' 0`, "pushed")
-	runsCommand(t, page, `XADD c:stream 7-1 "a\u0000" <i>`, "7-1")
-	runsCommand(t, page, "ZADD c:zset -inf low", "1")
-	runsCommand(t, page, "XRANGE c:stream - +", "<i>")
-	runsCommand(t, page, "HGET c:list field", "it holds a list")
-
-	look := func(what, key, want string) {
-		t.Helper()
-		must(t, "type a key", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#find input"), key)))
-		press(t, page, "#find button[value="+what+"]")
-		sees(t, page, "#found", want)
-	}
-	look("prefix", "c:", "c:zset\tzset")
-	look("key", "c:zset", "low\t-inf")
-	look("key", "c:stream", "7-1\tYQA= (base64): <i>")
-	look("key", "c:list", "list, 150 elements")
-	press(t, page, "#found button")
-	sees(t, page, "#found", "149\t<b>150")
-	picture(t, page, "console-collection.png")
-}
-
-func runsCommand(t *testing.T, page context.Context, line, reply string) {
-	t.Helper()
-	must(t, "type a command", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#command input"), line)))
-	press(t, page, "#command button")
-	sees(t, page, "#reply", reply)
-}
-
-func press(t *testing.T, page context.Context, selector string) {
-	t.Helper()
-	must(t, "press "+selector, chromedp.Do(page, chromedp.Click(chromedp.CSS(selector))))
-}
-
-// pressWithKeyboard is for a button that may move. A click could miss it.
-func pressWithKeyboard(t *testing.T, page context.Context, selector string) {
-	t.Helper()
-	must(t, "press "+selector, chromedp.Do(page, chromedp.SendKeys(chromedp.CSS(selector), kb.Enter)))
-}
-
-func count(t *testing.T, page context.Context, selector string) int {
-	t.Helper()
-	n, err := chromedp.Run(page, chromedp.Evaluate[int](fmt.Sprintf("document.querySelectorAll(%q).length", selector)))
-	must(t, "count "+selector, err)
-	return n
-}
-
-// checkConsoleLogin logs in as a read-only user, and sees the cluster.
+// checkConsoleLogin logs in as a read-only user with a prefix, and sees the cluster and those keys.
 func checkConsoleLogin(t *testing.T, ctx context.Context, c *localcluster.Cluster, joinToken string) {
-	user := exec.CommandContext(ctx, kvctl, "user", "create", "ann", "--role", "read-only", "--endpoints", c.Nodes()[0].HTTPAddr)
+	user := exec.CommandContext(ctx, kvctl, "user", "create", "ann", "--role", "read-only", "--prefix", "user:", "--endpoints", c.Nodes()[0].HTTPAddr)
 	user.Env = []string{"JOIN_TOKEN=" + joinToken, promptExit}
 	created, err := user.Output()
 	must(t, "create a user", err)
@@ -243,5 +111,11 @@ func checkConsoleLogin(t *testing.T, ctx context.Context, c *localcluster.Cluste
 	sees(t, page, "#summary", "All 4 partitions take writes")
 	press(t, page, `[data-action="Drain… node-3"]`)
 	sees(t, page, "#refusal", "ann")
+	opensView(t, page, "data")
+	sees(t, page, "#keys", `user ann may only use keys that begin with ["user:"]`)
+	finds(t, page, "prefix", "user:absent")
+	sees(t, page, "#keys", "No key in database 0 begins with user:absent")
 	runsCommand(t, page, "HSET user:1 name Ann", "user ann has the role read-only")
+	choosesDatabase(t, page, 1)
+	sees(t, page, "#keys", "user ann may only use database 0")
 }

@@ -1,8 +1,9 @@
 // The data on the move, and how an operator holds it back.
 
-import { ask } from './api.js'
+import { ask } from '../api.js'
+import { plural, size } from '../format.js'
+import { confirmed, element, fill, find, libraryOnly, say, table } from '../page.js'
 import { holds } from './capacity.js'
-import { bytes, confirmed, element, find, libraryOnly, plural, say, table } from './page.js'
 
 const megabyte = 1e6
 
@@ -13,10 +14,10 @@ let libraryThrottle
 
 // progressOf returns the cells for the progress, the rate and the time left of a copy.
 function progressOf(c) {
-  const rate = c?.rate >= 1 ? `${bytes(c.rate)}/s` : ''
-  if (c?.total) return [`${bytes(c.bytes)} of ${bytes(c.total)}`, rate, c.eta_seconds ? `${Math.ceil(c.eta_seconds)} s` : '']
+  const rate = c?.rate >= 1 ? `${size(c.rate)}/s` : ''
+  if (c?.total) return [`${size(c.bytes)} of ${size(c.total)}`, rate, c.eta_seconds ? `${Math.ceil(c.eta_seconds)} s` : '']
   if (c?.behind) return [`${plural(c.behind, 'entry', 'entries')} behind`, '', '']
-  return [c?.bytes ? bytes(c.bytes) : '', rate, '']
+  return [c?.bytes ? size(c.bytes) : '', rate, '']
 }
 
 const phaseOf = (c) => c.phase === 'in the hook' ? `in the hook for ${Math.floor(c.seconds)} s, from ${c.source}` : c.phase
@@ -78,13 +79,14 @@ export async function showPartition(id, state, act) {
   const [from, to] = [select(copies.map((c) => c.node)), select(others)]
   const result = element('p', { role: 'status' })
   const verify = element('button', { type: 'button', textContent: 'Compare the copies', onclick: async () => {
-    result.textContent = 'The nodes read their data. This can take minutes.'
+    fill(result, 'The nodes read their data. This can take minutes.')
     try {
-      const found = await ask(`/v1/partitions/${id}/verify`, { method: 'POST', within: 600e3 })
-      result.textContent = found.copies.map((c) => `${c.node}: ${c.state}, ${plural(c.items, 'item')}`).join('; ')
-      if (found.damaged_count) result.textContent += `. Damaged on all copies: ${plural(found.damaged_count, 'collection')}. kvctl partition verify names them.`
+      const found = await ask(`/v1/partitions/${id}/verify`, { method: 'POST', patience: 600e3 })
+      const states = found.copies.map((c) => `${c.node}: ${c.state}, ${plural(c.items, 'item')}`).join('; ')
+      const damage = found.damaged_count ? `. Damaged on all copies: ${plural(found.damaged_count, 'collection')}. kvctl partition verify names them.` : ''
+      fill(result, states, damage)
     } catch (error) {
-      result.textContent = error.message
+      fill(result, error.message)
     }
   } })
   const move = others.length ? element('p', {}, 'Move the copy of ', from, ' to ', to) : element('p', { textContent: 'Every node that is up has a copy, so none can be moved.' })

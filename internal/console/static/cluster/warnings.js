@@ -1,6 +1,6 @@
 // The warnings of the cluster and of its nodes.
 
-import { byID } from './page.js'
+import { byID } from '../format.js'
 
 // warningText has each warning once, with the nodes that give it.
 export function warningText(warnings, nodeCount) {

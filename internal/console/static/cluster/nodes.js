@@ -1,8 +1,10 @@
 // The picture of the nodes, and what an operator can do with them.
 
-import { ask } from './api.js'
+import { ask } from '../api.js'
+import { escapeText } from '../escape.js'
+import { plural } from '../format.js'
+import { confirmed, element, find, libraryOnly } from '../page.js'
 import { figures } from './capacity.js'
-import { confirmed, element, find, libraryOnly, plural } from './page.js'
 import { showPartition } from './moves.js'
 
 const words = { primary: 'primary', replica: 'replica', learner: 'incomplete copy' }
@@ -36,12 +38,12 @@ export function drawNodes(state, act) {
 function card(node, state, act) {
   const about = [node.condition, node.ip]
   if (node.name !== node.id) about.unshift(node.name)
-  if (node.id === state.cluster.leader) about.push('leads the cluster')
+  if (node.id === state.cluster.leader) about.push('leader')
   else if (node.votes) about.push('votes')
   if (node.draining) about.push('is being drained')
   const buttons = node.draining ? [button(node, 'Undrain…', () => undrain(act, node))] : [button(node, 'Drain…', () => drain(act, node))]
   if (node.draining && !node.copies.length) buttons.push(button(node, 'Remove…', () => remove(act, node)))
-  return element('article', { className: node.alive && !node.silent ? 'node' : 'node down', id: `node-${node.id}` },
+  return element('article', { className: node.alive && !node.silent ? 'node card' : 'node card down', id: `node-${node.id}` },
     element('h3', { textContent: node.id }),
     element('p', { textContent: about.join(' · ') }),
     element('dl'),
@@ -65,7 +67,7 @@ function copy({ partition, number, role, blocked, copying }, node, act) {
     title += `, ${Math.round(100 * share)} %`
   }
   if (blocked) title += `. It takes no writes: ${blocked}`
-  e.title = e.ariaLabel = title
+  e.title = e.ariaLabel = escapeText(title)
   e.dataset.action = `${partition} ${node.id}`
   return e
 }

@@ -1,7 +1,7 @@
 // What the answers of the cluster mean.
 
+import { byID, clock, plural } from '../format.js'
 import { isLow } from './capacity.js'
-import { byID, clock, plural } from './page.js'
 
 // understand combines the answers: each node gets its copies, and each partition says why it
 // takes no writes, if it does not.

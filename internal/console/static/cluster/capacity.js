@@ -1,6 +1,7 @@
 // What the nodes have left, and what the partitions hold.
 
-import { bytes, element, find, libraryOnly, number, plural, say, table } from './page.js'
+import { duration, number, plural, size } from '../format.js'
+import { element, find, libraryOnly, say, table, terms } from '../page.js'
 
 const unknown = 'unknown'
 let drawnRows
@@ -8,16 +9,16 @@ let drawnRows
 // figures returns the terms and descriptions that describe a node.
 export function figures({ zone, resources }) {
   const disk = resources?.disk
-  const limit = resources?.memory_limit_bytes ? ` of ${bytes(resources.memory_limit_bytes)}` : ''
+  const limit = resources?.memory_limit_bytes ? ` of ${size(resources.memory_limit_bytes)}` : ''
   const rows = libraryOnly ? { Zone: [zone || 'none'] } : {
-    Data: [disk ? bytes(disk.used_bytes) : unknown],
+    Data: [disk ? size(disk.used_bytes) : unknown],
     Disk: disk ? diskFigures(disk) : [unknown],
-    Memory: [resources ? bytes(resources.memory_bytes) + limit : unknown],
+    Memory: [resources ? size(resources.memory_bytes) + limit : unknown],
     Zone: [zone || 'none'],
-    Uptime: [resources ? uptime(resources.uptime_seconds) : unknown],
+    Uptime: [resources ? duration(resources.uptime_seconds) : unknown],
     Version: [resources?.version ?? unknown],
   }
-  return Object.entries(rows).flatMap(([term, parts]) => [element('dt', {}, term), element('dd', {}, ...parts)])
+  return terms(rows)
 }
 
 export const isLow = (disk) => disk !== undefined && disk.free_bytes < disk.low_bytes
@@ -26,17 +27,15 @@ export const isLow = (disk) => disk !== undefined && disk.free_bytes < disk.low_
 function diskFigures(disk) {
   const { free_bytes: free, total_bytes: total } = disk
   const full = element('meter', { max: total, value: total - free, high: total - disk.low_bytes, optimum: 0, ariaLabel: 'How full the disk is' })
-  return [element('span', { className: isLow(disk) ? 'low' : '' }, `${Math.round(100 * (total - free) / total)}\u00a0% full, ${bytes(free)} free of ${bytes(total)}`), full]
-}
-
-function uptime(seconds) {
-  const [days, hours, minutes] = [seconds / 86400, seconds / 3600 % 24, seconds / 60 % 60].map(Math.floor)
-  if (days) return `${days} d ${hours} h`
-  return hours ? `${hours} h ${minutes} min` : minutes ? `${minutes} min` : `${seconds} s`
+  const share = `${Math.round(100 * (total - free) / total)}\u00a0% full`
+  return [
+    element('span', { className: isLow(disk) ? 'fullness low' : 'fullness' }, share, full),
+    `${size(free)} free of ${size(total)}`,
+  ]
 }
 
 // holds says in words what a partition or the cluster holds.
-export const holds = (usage) => `${usage.behind ? 'about ' : ''}${plural(usage.keys, 'key')}, ${bytes(usage.bytes)}`
+export const holds = (usage) => `${usage.behind ? 'about ' : ''}${plural(usage.keys, 'key')}, ${size(usage.bytes)}`
 
 // drawPartitions lists the partitions, the largest first.
 export function drawPartitions(partitions) {
@@ -45,7 +44,7 @@ export function drawPartitions(partitions) {
   const rest = known.length < partitions.length ? ` in ${known.length} of ${partitions.length} partitions; the rest is unknown` : ''
   say('#total', known.length ? holds({ keys: sum('keys'), bytes: sum('bytes'), behind: known.some((p) => p.usage.behind) }) + rest : unknown)
   const rows = partitions.toSorted((a, b) => (b.usage?.bytes ?? -1) - (a.usage?.bytes ?? -1))
-    .map((p) => [p.partition, p.primary || 'none', ...p.usage ? [number(p.usage.keys), bytes(p.usage.bytes)] : [unknown, unknown]])
+    .map((p) => [p.partition, p.primary || 'none', ...p.usage ? [number(p.usage.keys), size(p.usage.bytes)] : [unknown, unknown]])
   if (drawnRows === JSON.stringify(rows)) return
   drawnRows = JSON.stringify(rows)
   find('#partitions').replaceChildren(table(['Partition', 'Primary', 'Keys', 'Size'], rows))

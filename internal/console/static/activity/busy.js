@@ -1,0 +1,51 @@
+// Which partitions and keys get the most requests.
+
+import { addressOf } from '../address.js'
+import { ask, Refused } from '../api.js'
+import { fromAPI } from '../bytes.js'
+import { shortName } from '../escape.js'
+import { number } from '../format.js'
+import { element, find, note, say, table, update } from '../page.js'
+
+const rateTitles = ['Reads/s', 'Writes/s', 'Share']
+
+const total = (rates) => rates.reads_per_second + rates.writes_per_second
+const perSecond = (rate) => rate > 0 && rate < 9.95 ? rate.toFixed(1) : number(Math.round(rate))
+
+// updateBusy asks for the rates and draws them. A node of an earlier release refuses the request.
+export async function updateBusy() {
+  try {
+    drawBusy(await ask('/v1/busy'))
+  } catch (error) {
+    if (error instanceof Refused) {
+      drawBusy({ partitions: [], keys: [] })
+      say('#busy-missing', `This node gives no figures. If it runs an earlier release, open the console of an upgraded one. It says: ${error.message}`)
+    } else {
+      say('#busy-missing', `The tables get no new figures. ${error.message}.`)
+    }
+  }
+}
+
+function drawBusy({ seconds, partitions, keys, missing = [] }) {
+  const all = partitions.reduce((sum, p) => sum + total(p), 0)
+  const cells = (rates) => [perSecond(rates.reads_per_second), perSecond(rates.writes_per_second), `${Math.round(100 * total(rates) / (all || 1))}\u00a0%`]
+  const unknown = rateTitles.map(() => 'unknown')
+  say('#busy-total', seconds ? `${perSecond(all)} requests per second in the last ${seconds} seconds` : '')
+  say('#busy-missing', missing.map((m) => `The figures lack the requests to ${m.node}: ${m.reason}.`).join(' '))
+  const partitionRows = partitions.map((p) => [p.partition, p.primary || 'none', ...p.unknown ? unknown : cells(p)])
+  const keyRows = keys.map((k) => [linkTo(k), k.db, k.partition, ...cells(k)])
+  drawTable('#busy-partitions', ['Partition', 'Primary', ...rateTitles], partitionRows, 'No figures.')
+  drawTable('#busy-keys', ['Key', 'Database', 'Partition', ...rateTitles], keyRows, 'No key that you may read stands out.')
+}
+
+// linkTo returns a link that opens a key. The node reports only the beginning of a long key, so that
+// link lists the keys that begin with it.
+function linkTo({ key, key_base64: base64, db, truncated }) {
+  const bytes = fromAPI(key, base64)
+  const href = addressOf('data', { db, prefix: bytes, key: truncated ? '' : bytes })
+  return element('a', { href, className: 'name' }, shortName(bytes))
+}
+
+function drawTable(selector, titles, rows, ifEmpty) {
+  update(find(selector), rows.length ? table(titles, rows) : note(ifEmpty))
+}

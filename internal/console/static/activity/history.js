@@ -1,0 +1,81 @@
+// The requests and events of the last hour. Each node knows only what it has seen since its start, so
+// the page adds every answer to what it already has. The past then stays when a node dies.
+
+import { ask, Refused } from '../api.js'
+import { poll } from '../poll.js'
+
+const every = 10e3
+const kept = 3600e3
+// Two nodes record the same event at most this far apart.
+const eventSpread = 5000
+// Nodes of earlier releases refuse the parameters that they do not know.
+const queries = ['?cluster=true&by_node=true', '?cluster=true', '']
+
+// hour is what the page knows. total, and each series in nodes, has samples by their time. All
+// times are in milliseconds. last is the latest answer, and error is set if the latest request has failed.
+export const hour = { total: new Map(), nodes: new Map(), events: [], last: undefined, error: undefined }
+
+// refreshHistory asks for the history at once.
+export let refreshHistory = () => {}
+
+// watchHistory keeps hour up to date, and calls onChange after each request.
+export function watchHistory(onChange) {
+  refreshHistory = poll(every, async () => {
+    try {
+      add(await askHistory())
+      hour.error = undefined
+    } catch (error) {
+      hour.error = error
+    }
+    onChange()
+  })
+}
+
+async function askHistory() {
+  for (const query of queries) {
+    try {
+      return await ask(`/v1/history${query}`)
+    } catch (error) {
+      if (!(error instanceof Refused) || query === queries.at(-1)) throw error
+    }
+  }
+}
+
+function add(answer) {
+  hour.last = answer
+  addSamples(hour.total, answer.samples)
+  for (const [node, samples] of Object.entries(answer.nodes ?? {})) {
+    if (!hour.nodes.has(node)) hour.nodes.set(node, new Map())
+    addSamples(hour.nodes.get(node), samples)
+  }
+  addEvents(answer.node, answer.events)
+  // The clock of the browser may differ from those of the nodes.
+  if (answer.samples.length) dropBefore(Date.parse(answer.samples.at(-1).time) - kept)
+}
+
+// addSamples keeps the larger of two samples for one time. The smaller one lacks a node.
+function addSamples(series, samples) {
+  for (const sample of samples) {
+    const time = Date.parse(sample.time)
+    if (sample.requests >= (series.get(time)?.requests ?? 0)) series.set(time, { ...sample, time })
+  }
+}
+
+function addEvents(seenBy, events) {
+  const isSame = (a, b) => a.text === b.text && Math.abs(a.time - b.time) <= (a.seenBy === b.seenBy ? 0 : eventSpread)
+  const seen = events.map(({ time, text }) => ({ time: Date.parse(time), text, seenBy }))
+  const added = seen.filter((event) => !hour.events.some((known) => isSame(known, event)))
+  hour.events = [...hour.events, ...added].sort((a, b) => a.time - b.time)
+}
+
+function dropBefore(oldest) {
+  for (const series of [hour.total, ...hour.nodes.values()]) {
+    for (const time of series.keys()) {
+      if (time < oldest) series.delete(time)
+    }
+  }
+  for (const [node, series] of hour.nodes) {
+    if (!series.size) hour.nodes.delete(node)
+  }
+  hour.events = hour.events.filter((event) => event.time >= oldest)
+}

@@ -1,0 +1,93 @@
+// The activity view: the requests of the last hour, the events, and what is busy now.
+
+import { addressOf } from '../address.js'
+import { byID, number, plural } from '../format.js'
+import { element, find, say, update } from '../page.js'
+import { poll } from '../poll.js'
+import { updateBusy } from './busy.js'
+import { drawChart } from './charts.js'
+import { drawEvents } from './events.js'
+import { hour, watchHistory } from './history.js'
+
+const busyEvery = 3000
+const shortestAxis = 5 * 60e3
+// colors is the number of classes color-0, color-1 and so on in the style.
+const colors = 8
+// eachNode is the choice that draws a line for each node. No node can have this ID.
+const eachNode = ':each'
+
+// choice says what the charts show: the whole cluster if it is '', or eachNode, or the ID of a node.
+let choice = ''
+let refreshBusy
+
+const isShown = () => !find('#view-activity').hidden
+
+export function startActivity() {
+  watchHistory(draw)
+  refreshBusy = poll(busyEvery, async () => isShown() && updateBusy())
+  addEventListener('resize', draw)
+}
+
+export function showActivity({ nodes, node = '' }) {
+  choice = nodes === 'each' ? eachNode : node
+  draw()
+  refreshBusy()
+}
+
+function draw() {
+  if (!isShown()) return // a hidden chart has no size
+  const ids = [...hour.nodes.keys()].sort(byID)
+  const colorOf = (id) => `color-${ids.indexOf(id) % colors}`
+  const shown = choice === eachNode ? ids : ids.filter((id) => id === choice)
+  const total = seriesOf(hour.total, '', 'the whole cluster')
+  const series = choice ? shown.map((id) => seriesOf(hour.nodes.get(id), colorOf(id), id)) : [total]
+  drawChoices(ids, colorOf)
+  drawCharts(series, timeAxis(total.samples))
+  drawFigures(choice === eachNode ? total.samples : series[0]?.samples ?? [], total.samples.at(-1)?.time)
+  drawEvents(hour.events)
+  say('#seen-by', hour.last ? coverage(hour.last) : '')
+  say('#history-missing', hour.error ? `The charts get no new figures. ${hour.error.message}.` : '')
+}
+
+const seriesOf = (byTime, color, title) => ({ samples: [...byTime.values()].sort((a, b) => a.time - b.time), color, title })
+
+function drawChoices(ids, colorOf) {
+  const link = (value, parameters, ...children) => {
+    return element('a', { href: addressOf('activity', parameters), ariaCurrent: String(value === choice) }, ...children)
+  }
+  update(find('#series'), element('div', { className: 'choices' },
+    link('', {}, 'Whole cluster'),
+    link(eachNode, { nodes: 'each' }, 'Each node'),
+    ...ids.map((id) => link(id, { node: id }, element('i', { className: colorOf(id) }), id))))
+}
+
+function timeAxis(samples) {
+  const to = Math.max(Date.now(), samples.at(-1)?.time ?? 0)
+  const from = Math.min(to - shortestAxis, samples[0]?.time ?? to)
+  return { from, to, events: hour.events.map((event) => event.time) }
+}
+
+function drawCharts(series, axis) {
+  const lines = (name, valueOf) => series.map(({ samples, color, title }) => ({ samples, valueOf, title, className: `${name} ${color}` }))
+  const latencies = (percentile) => lines(percentile, (s) => s.requests ? 1000 * s[percentile] : undefined)
+  drawChart(find('#requests'), axis, 'requests/s', lines('rate', (s) => s.requests / s.seconds))
+  drawChart(find('#latencies'), axis, 'ms', [...latencies('p99'), ...series.length === 1 ? latencies('p50') : []])
+}
+
+// drawFigures puts the sample of the latest time into words. A node that is down has none.
+function drawFigures(samples, latest) {
+  const now = samples.find((s) => s.time === latest)
+  const errors = samples.reduce((n, s) => n + s.errors, 0)
+  say('#rate', now ? `${number(Math.round(now.requests / now.seconds))} now` : '')
+  say('#failed', errors ? `Failed in the last hour: ${plural(errors, 'request')}` : '')
+  if (choice === eachNode) say('#latency', '99 % of the requests to each node')
+  else say('#latency', now?.requests ? `99 % within ${milliseconds(now.p99)} (solid), half within ${milliseconds(now.p50)} (dashed)` : '')
+}
+
+const milliseconds = (seconds) => `${Number((1000 * seconds).toPrecision(2))} ms`
+
+function coverage({ node, cluster, missing }) {
+  if (!cluster) return `as ${node} saw it`
+  if (choice && choice !== eachNode) return hour.nodes.has(choice) ? `on ${choice}` : `has no figures of ${choice}`
+  return `in the whole cluster${missing ? `, but requests to ${missing.join(', ')} may be missing` : ''}`
+}

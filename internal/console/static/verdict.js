@@ -1,0 +1,60 @@
+// The line above every view that says whether the cluster is healthy. It is green only while the
+// cluster answers.
+
+import { source, Unreachable, Unready } from './api.js'
+import { escapeText } from './escape.js'
+import { clock } from './format.js'
+import { find, say } from './page.js'
+
+// overdue is the time after which the page says that it has no answer. A node that waits for a
+// silent one needs a second.
+const overdue = 3000
+let clusterName = 'ClusterKit'
+// lastAnswer is the time of the state on the page. failedSince is set while no newer one arrives.
+let lastAnswer, failedSince
+
+// show sets the verdict. The mood is 'good', 'bad', or '' if the page cannot judge.
+function show(mood, text) {
+  say('#summary', text)
+  find('#summary').className = mood
+  document.body.classList.toggle('outdated', failedSince !== undefined)
+  document.title = escapeText(`${mood === 'bad' ? '⚠ ' : ''}${clusterName}`)
+}
+
+// showVerdict shows the summary of a state that has just arrived.
+export function showVerdict(name, { bad, text }) {
+  clusterName = name
+  lastAnswer = Date.now()
+  failedSince = undefined
+  say('#cluster', `${name}, seen through ${source()}`)
+  say('#trouble', '')
+  show(bad ? 'bad' : 'good', text)
+}
+
+// showFailure says why the page has no current state.
+export function showFailure(error) {
+  failedSince ??= Date.now()
+  const silent = error instanceof Unreachable && !(error instanceof Unready)
+  show('bad', silent ? `No answer from the cluster since ${clock(lastAnswer ?? failedSince)}` : 'The state of the cluster is unknown')
+  const age = lastAnswer ? ` The page shows the state of ${clock(lastAnswer)}, and` : ' The page'
+  say('#trouble', `${error.message}.${age} keeps trying.`)
+}
+
+// expectAnswer waits for a request, and changes the verdict if that takes too long.
+export async function expectAnswer(request) {
+  const timer = setInterval(showSilence, overdue)
+  try {
+    return await request
+  } finally {
+    clearInterval(timer)
+  }
+}
+
+function showSilence() {
+  if (find('#login').open) {
+    show('', 'Log in to see the cluster')
+  } else if (find('#trouble').hidden) { // otherwise the page already says more
+    failedSince ??= Date.now()
+    show('bad', `No answer from ${source()}`)
+  }
+}
