@@ -55,9 +55,9 @@ func TestCommandsOverHTTP(t *testing.T) {
 
 			commandCase{`{"commands":[["EVAL","return redis.call('PUBLISH','news','x')",0]]}`, 200, `[0]`},
 			commandCase{`{"commands":[["db.select","1"]]}`, 400, "unknown command"},
-			commandCase{`{"commands":[["FLUSHALL"]]}`, 400, "need the Redis port"},
-			commandCase{`{"commands":[[]]}`, 400, "one is empty"},
-			commandCase{`{}`, 400, "there are none"},
+			commandCase{`{"commands":[["FLUSHALL"]]}`, 400, "only the Redis port runs it"},
+			commandCase{`{"commands":[[]]}`, 400, "a command is empty"},
+			commandCase{`{}`, 400, "there are no commands"},
 			commandCase{`GET a`, 400, "send JSON like"},
 			commandCase{`{"commands":[["DEL"` + strings.Repeat(`,"a"`, api.MaxLargeCommandItems) + `]]}`, 413, "more than 1048576"},
 		)

@@ -149,7 +149,7 @@ func TestCollectionsOverHTTP(t *testing.T) {
 			"app:gone":               `"not_found"`,
 			"app:s":                  `"type":"string"`,
 			"app:h?cursor=list:1":    `"wrong_type"`,
-			"app:l?cursor=list:-1":   "query cursor: it is not valid",
+			"app:l?cursor=list:-1":   "query cursor is not valid",
 			"app:l?limit=1001":       "from 1 to 1000",
 			"other":                  `"forbidden"`,
 			"other?cursor=list:0":    `"forbidden"`,

@@ -80,9 +80,9 @@ func (j commandJSON) command() (Command, *Error) {
 	case j.Value != nil && j.ValueBase64 != nil:
 		return c, Errorf(CodeBadRequest, "value and value_base64: use only one of them")
 	case c.Key == nil:
-		return c, Errorf(CodeBadRequest, "key: it is missing: use key, or key_base64 for binary data")
+		return c, Errorf(CodeBadRequest, "key is missing: use key, or key_base64 for binary data")
 	case c.Value == nil && c.Op.TakesValue():
-		return c, Errorf(CodeBadRequest, "value: it is missing: use value, or value_base64 for binary data")
+		return c, Errorf(CodeBadRequest, "value is missing: use value, or value_base64 for binary data")
 	}
 	if j.Delta != nil {
 		c.Delta = *j.Delta

@@ -73,10 +73,10 @@ func TestFieldsForText(t *testing.T) {
 // are refused.
 func TestAmbiguousJSONIsRefused(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"commands":[{"op":"get"}]}`:                                                  "key: it is missing",
-		`{"commands":[{"op":"get","key":"a"},{"op":"get","key":null}]}`:                "key: it is missing",
+		`{"commands":[{"op":"get"}]}`:                                                  "key is missing",
+		`{"commands":[{"op":"get","key":"a"},{"op":"get","key":null}]}`:                "key is missing",
 		`{"commands":[{"op":"get","key":"a","key_base64":"YQ=="}]}`:                    "key and key_base64: use only one",
-		`{"commands":[{"op":"set","key":"a"}]}`:                                        "value: it is missing",
+		`{"commands":[{"op":"set","key":"a"}]}`:                                        "value is missing",
 		`{"commands":[{"op":"set","key":"a","value":"a","value_base64":""}]}`:          "value and value_base64: use only one",
 		`{"commands":[{"op":"set","key":"a","value_base64":"a"}]}`:                     "base64",
 		`{"commands":[{"op":"set","key":"a","vaule":"a"}]}`:                            `unknown field "vaule"`,

@@ -154,7 +154,7 @@ func (c *Client) GetAndSet(ctx context.Context, key string, value []byte) (befor
 // [Tx.MGet] and a [Client.Batch] of reads are.
 func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error) {
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("mget: %w", api.Errorf(api.CodeBadRequest, "keys: there are 0, use 1 to %d", api.MaxLargeBatchCommands))
+		return nil, fmt.Errorf("mget: %w", api.Errorf(api.CodeBadRequest, "there are no keys: use 1 to %d", api.MaxLargeBatchCommands))
 	}
 	request := api.Keys{Keys: make([][]byte, len(keys))}
 	for i, key := range keys {

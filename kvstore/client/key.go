@@ -1,11 +1,11 @@
 package client
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // CheckKey returns [api.ErrBadRequest] for an empty key and [api.ErrTooLarge]
@@ -36,15 +36,8 @@ func tooLarge(what string, limit int) error {
 		With("limit", strconv.Itoa(limit))
 }
 
-const quotedKeyBytes = 64
-
 // quote returns the key for an error message.
-func quote(key string) string {
-	if len(key) > quotedKeyBytes {
-		return fmt.Sprintf("%q... (%d bytes)", key[:quotedKeyBytes], len(key))
-	}
-	return strconv.Quote(key)
-}
+func quote(key string) string { return message.QuoteKey(key) }
 
 // keyPath returns the escaped path of a key. Dots are escaped if the key has
 // nothing else, because proxies would otherwise resolve it as a dot segment.

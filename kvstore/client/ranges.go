@@ -105,6 +105,9 @@ func (c *Client) DeleteRange(ctx context.Context, r Range, o DeleteRangeOptions)
 	}
 }
 
+// maxPlainPrefix is the longest prefix that a query has as text. A longer one is sent as base64.
+const maxPlainPrefix = 64
+
 // inSteps calls step with the query of each request, until it returns no cursor.
 func inSteps(r Range, step func(url.Values) (cursor string, err error)) error {
 	query, err := r.query()
@@ -112,7 +115,7 @@ func inSteps(r Range, step func(url.Values) (cursor string, err error)) error {
 		return err
 	}
 	query.Set(api.QueryLimit, stepKeys)
-	if len(r.Prefix) > quotedKeyBytes { // the cursor needs room, too
+	if len(r.Prefix) > maxPlainPrefix { // the cursor needs room, too
 		query.Del(api.QueryPrefix)
 		query.Set(api.QueryPrefix+api.Base64Suffix, base64.RawURLEncoding.EncodeToString([]byte(r.Prefix)))
 	}

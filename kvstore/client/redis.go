@@ -9,20 +9,23 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/rediscommand"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// Command executes a Redis command on keys, or EVAL, and returns its reply:
+// Command executes a Redis command and returns its reply:
 //
 //	reply, err := c.Command(ctx, "HSET", "user:1", "name", "Ann")
 //
-// The arguments may contain any bytes. A blocking command does not wait.
+// The arguments may contain any bytes. A blocking command does not wait. Beside the commands on keys
+// and EVAL, the node runs PING, ECHO, TIME, KEYS, PUBLISH and SPUBLISH, which count as scripts. For a
+// command that only the Redis port runs, such as SUBSCRIBE, the error says what to use instead.
 //
 // The package comment explains the errors. A write has a request ID unless [Config.RequestIDs] is
 // [OnNoWrite], so it is retried safely. A script has none, and is retried only if it was certainly not executed.
 func (c *Client) Command(ctx context.Context, args ...string) (api.Reply, error) {
 	if len(args) == 0 {
-		return api.Reply{}, api.Errorf(api.CodeBadRequest, "command: it is empty: pass its name and its arguments")
+		return api.Reply{}, api.Errorf(api.CodeBadRequest, "the command is empty: pass its name and its arguments")
 	}
 	replies, err := c.sendCommands(ctx, [][]string{args})
 	if err != nil {
@@ -51,7 +54,7 @@ func (c *Client) sendCommands(ctx context.Context, commands [][]string) ([]api.R
 	}
 	op, replies := wantReplies(len(commands))
 	if slices.ContainsFunc(commands, mayWrite) {
-		if c.ids.policy != OnNoWrite && !slices.ContainsFunc(commands, isScript) {
+		if c.ids.policy != OnNoWrite && !slices.ContainsFunc(commands, runsAsScript) {
 			op.id = c.ids.next()
 		}
 		_, err = c.write(ctx, http.MethodPost, api.PathCommands, body, op)
@@ -115,6 +118,15 @@ func isScript(args []string) bool {
 	return len(args) > 0 && strings.HasPrefix(strings.ToLower(args[0]), "eval")
 }
 
+// runsAsScript reports whether a command is a script, or the node makes one of it.
+func runsAsScript(args []string) bool {
+	if len(args) == 0 {
+		return false
+	}
+	_, scripted := rediscommand.Scripted(args[0])
+	return scripted || isScript(args)
+}
+
 // firstKey returns the argument that is the first key in most commands, or "".
 func firstKey(commands [][]string) string {
 	if len(commands) == 0 {
@@ -132,7 +144,13 @@ func firstKey(commands [][]string) string {
 }
 
 func mayWrite(args []string) bool {
-	return len(args) > 0 && !slices.Contains(readCommands, strings.ToLower(args[0]))
+	if len(args) == 0 {
+		return false
+	}
+	if script, ok := rediscommand.Scripted(args[0]); ok {
+		return script.Writes
+	}
+	return !slices.Contains(readCommands, strings.ToLower(args[0]))
 }
 
 // readCommands are known not to write. Any other command counts as a write, which is safe.

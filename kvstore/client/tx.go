@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // Tx is one attempt of a transaction of [Client.Update] or [Client.View]. It is valid until the
@@ -123,7 +124,7 @@ func (tx *Tx) Delete(key string) error {
 func (tx *Tx) Increment(key string, delta int64) (sum int64, err error) {
 	r, err := tx.get(key)
 	if err == nil {
-		sum, err = add(r, delta)
+		sum, err = add(key, r, delta)
 	}
 	if err == nil {
 		err = tx.write(key, api.Command{Op: api.OpSet, Value: strconv.AppendInt(nil, sum, 10), KeepTTL: true})
@@ -135,7 +136,7 @@ func (tx *Tx) Increment(key string, delta int64) (sum int64, err error) {
 }
 
 // add has the rules and the errors of [api.OpIncrement].
-func add(r api.Result, delta int64) (int64, error) {
+func add(key string, r api.Result, delta int64) (int64, error) {
 	if !r.Found {
 		return delta, nil
 	}
@@ -143,9 +144,9 @@ func add(r api.Result, delta int64) (int64, error) {
 	overflows := (n+delta < n) != (delta < 0)
 	switch {
 	case err != nil:
-		return 0, api.Errorf(api.CodeBadRequest, "the value is not a decimal number of 64 bits").With("reason", api.ReasonNotANumber)
+		return 0, message.ErrNotANumber(key)
 	case overflows:
-		return 0, api.Errorf(api.CodeBadRequest, "the sum does not fit into 64 bits").With("reason", api.ReasonOverflow)
+		return 0, message.ErrOverflow(key, n, delta)
 	}
 	return n + delta, nil
 }
@@ -294,7 +295,7 @@ func commandsOn(keys []string, op api.Op) []api.Command {
 func (tx *Tx) require(key string, condition api.Condition, version string) error {
 	switch {
 	case (condition == api.IfVersion) != (version != ""):
-		return tx.fail(api.Errorf(api.CodeBadRequest, "Version: it is required with IfVersion, and allowed only then"))
+		return tx.fail(api.Errorf(api.CodeBadRequest, "Version is required with IfVersion, and allowed only then"))
 	case condition == api.IfAny:
 		return nil
 	case condition != api.IfAbsent && condition != api.IfPresent && condition != api.IfVersion:
@@ -340,9 +341,9 @@ func (tx *Tx) checkWrite(c api.Command) error {
 	case tx.id == nil:
 		return errReadOnly
 	case c.TTL < 0 || c.TTL > api.MaxTTL:
-		return api.Errorf(api.CodeBadRequest, "TTL: it is out of range: use up to 100 years, or 0 for no expiry")
+		return api.Errorf(api.CodeBadRequest, "TTL is out of range: use up to 100 years, or 0 for no expiry")
 	case c.TTL != 0 && c.KeepTTL:
-		return api.Errorf(api.CodeBadRequest, "KeepTTL: it contradicts TTL: use only one of them")
+		return api.Errorf(api.CodeBadRequest, "KeepTTL contradicts TTL: use only one of them")
 	}
 	return CheckValue(c.Value)
 }

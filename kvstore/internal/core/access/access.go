@@ -378,7 +378,7 @@ func check(user api.User) error {
 	case !slices.Contains(api.Roles, user.Role):
 		return api.Errorf(api.CodeBadRequest, "role: %q is unknown: use read-only, read-write, operator or admin", user.Role)
 	case len(user.Prefixes) > maxPrefixes:
-		return api.Errorf(api.CodeBadRequest, "prefixes: there are %d: use at most %d", len(user.Prefixes), maxPrefixes)
+		return api.Errorf(api.CodeBadRequest, "there are %d prefixes: use at most %d", len(user.Prefixes), maxPrefixes)
 	}
 	for _, database := range user.Databases {
 		if database < 0 || database >= api.Databases {

@@ -18,7 +18,7 @@ import (
 // turn, and not for one in each partition.
 func (r *Runner) MGet(ctx context.Context, client route.Client, keys [][]byte) ([]api.Result, error) {
 	if len(keys) == 0 || len(keys) > api.MaxLargeBatchCommands {
-		return nil, api.Errorf(api.CodeBadRequest, "keys: there are %d, use 1 to %d", len(keys), api.MaxLargeBatchCommands)
+		return nil, api.Errorf(api.CodeBadRequest, "there are %d keys: use 1 to %d", len(keys), api.MaxLargeBatchCommands)
 	}
 	if len(keys) <= limits.Small.Batch.Commands {
 		results, err := r.mgetInParts(ctx, client, keys)

@@ -183,7 +183,7 @@ func (tx *Tx) readLatest(key string) ([]byte, error) {
 		tx.failure = err
 		return nil, err
 	}
-	return bytes.Clone(item.Data), item.need(valuetype.String)
+	return bytes.Clone(item.Data), item.need([]byte(key), valuetype.String)
 }
 
 // invoke runs a method on the object that is stored under a key, and records its writes in tx. The

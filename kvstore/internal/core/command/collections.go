@@ -29,7 +29,7 @@ func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, err
 	tx.latest = true
 	e := tx.entry(tx.space, key)
 	item := tx.read(e, true)
-	if err := item.need(kind); err != nil {
+	if err := item.need(key, kind); err != nil {
 		return nil, err
 	}
 	if !item.Found {
@@ -84,7 +84,7 @@ func (tx *Tx) noteFailure(err error) {
 	case errors.Is(err, collection.ErrDamaged):
 		tx.fail(errDamaged)
 	case errors.Is(err, collection.ErrLargeElement):
-		tx.refusal = api.Errorf(api.CodeTooLarge, "element: it has more than %d bytes with its field: store it in parts", tx.limits.Element)
+		tx.refusal = api.Errorf(api.CodeTooLarge, "an element has more than %d bytes with its field: store it in parts", tx.limits.Element)
 	case errors.Is(err, collection.ErrLargeChange):
 		tx.refusal = datatype.ErrLargeChange(tx)
 	case errors.Is(err, collection.ErrLargeRead):

@@ -106,12 +106,12 @@ func TestOperations(t *testing.T) {
 	step(`the value has another version`, with(command(api.OpSet, "two"), func(c *api.Command) { c.If, c.Version = api.IfVersion, "1.2" }))
 	step(`found=true value="one" number=0 version=1.7 ttl=0`, with(command(api.OpSet, "two"), func(c *api.Command) { c.If, c.Version, c.Report = api.IfVersion, "1.3", true }))
 	step(`found=true value="two+" number=0 version=1.8 ttl=0`, command(api.OpAppend, "+"))
-	step(`value: the stored value is not a 64-bit integer, so it cannot be incremented`, with(command(api.OpIncrement, ""), func(c *api.Command) { c.Delta = 1 }))
+	step(`the key "k" holds a string that is not a 64-bit integer: set it to one, or use another key`, with(command(api.OpIncrement, ""), func(c *api.Command) { c.Delta = 1 }))
 	step(`found=true value="two+" number=0 version= ttl=0`, with(command(api.OpDelete, ""), report))
 	step(`found=false value="" number=0 version= ttl=0`, with(command(api.OpDelete, ""), report))
 	step(`found=false value="5" number=5 version=1.12 ttl=0`, with(command(api.OpIncrement, ""), func(c *api.Command) { c.Delta = 5 }))
 	step(`found=true value="-2" number=-2 version=1.13 ttl=0`, with(command(api.OpIncrement, ""), func(c *api.Command) { c.Delta = -7 }))
-	step(`delta: the sum of -2 and -9223372036854775807 does not fit into a 64-bit integer`, with(command(api.OpIncrement, ""), func(c *api.Command) { c.Delta = -1<<63 + 1 }))
+	step(`the key "k" holds -2, and adding -9223372036854775807 would overflow a 64-bit integer: use another delta, or reset the key`, with(command(api.OpIncrement, ""), func(c *api.Command) { c.Delta = -1<<63 + 1 }))
 	step(`found=true value="" number=0 version=1.15 ttl=0`, with(command(api.OpExpire, ""), func(c *api.Command) { c.TTL = 50 }))
 	step(`found=true value="-2" number=0 version=1.15 ttl=50`, command(api.OpGet, ""))
 	step(`found=true value="" number=0 version=1.17 ttl=0`, with(command(api.OpSet, "3"), func(c *api.Command) { c.KeepTTL = true }))
@@ -298,22 +298,22 @@ func TestChecks(t *testing.T) {
 		batch api.Batch
 		want  string
 	}{
-		"no commands":     {api.Batch{}, "commands: there are 0"},
-		"too many":        {api.Batch{Commands: slices.Repeat([]api.Command{command(api.OpGet, "")}, limits.Small.Batch.Commands+1)}, "commands: there are 1025"},
+		"no commands":     {api.Batch{}, "there are 0 commands"},
+		"too many":        {api.Batch{Commands: slices.Repeat([]api.Command{command(api.OpGet, "")}, limits.Small.Batch.Commands+1)}, "there are 1025 commands"},
 		"unknown op":      {api.Batch{Commands: []api.Command{{Op: "sett", Key: long(1)}}}, `op: unknown operation "sett"`},
 		"no key":          {api.Batch{Commands: []api.Command{{Op: api.OpGet}}}, "key: must not be empty"},
 		"long key":        {api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: long(api.MaxKeyBytes + 1)}}}, "key: 4097 bytes"},
 		"long value":      {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Value: long(limits.Small.Value + 1)}}}, "value: 1048576 bytes"},
 		"negative ttl":    {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), TTL: -1}}}, "ttl_ms: -1"},
 		"two ttls":        {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), TTL: 1, KeepTTL: true}}}, "keep_ttl"},
-		"needless value":  {api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: long(1), Value: long(1)}}}, "value: increment does not support it"},
-		"needless delta":  {api.Batch{Commands: []api.Command{{Op: api.OpAppend, Key: long(1), Delta: 1}}}, "delta: append does not support it"},
-		"needless ttl":    {api.Batch{Commands: []api.Command{{Op: api.OpAppend, Key: long(1), TTL: 1}}}, "ttl_ms: append does not support it"},
-		"ttl of a get":    {api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: long(1), KeepTTL: true}}}, "keep_ttl: get does not support it"},
-		"needless report": {api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: long(1), Report: true}}}, "report: increment does not support it"},
+		"needless value":  {api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: long(1), Value: long(1)}}}, "increment does not support the field value"},
+		"needless delta":  {api.Batch{Commands: []api.Command{{Op: api.OpAppend, Key: long(1), Delta: 1}}}, "append does not support the field delta"},
+		"needless ttl":    {api.Batch{Commands: []api.Command{{Op: api.OpAppend, Key: long(1), TTL: 1}}}, "append does not support the field ttl_ms"},
+		"ttl of a get":    {api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: long(1), KeepTTL: true}}}, "get does not support the field keep_ttl"},
+		"needless report": {api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: long(1), Report: true}}}, "increment does not support the field report"},
 		"unknown if":      {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), If: "now"}}}, `if: unknown condition "now"`},
-		"no version":      {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), If: api.IfVersion}}}, "version: must not be empty"},
-		"useless version": {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Version: "1.1"}}}, "version: it is only allowed"},
+		"no version":      {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), If: api.IfVersion}}}, "version must not be empty"},
+		"useless version": {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Version: "1.1"}}}, "version is only allowed"},
 		"no client":       {api.Batch{ID: &api.RequestID{}, Commands: []api.Command{{Op: api.OpGet, Key: long(1)}}}, "id.client: 0 bytes"},
 		"too large":       {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Value: long(600 << 10)}, {Op: api.OpSet, Key: long(1), Value: long(600 << 10)}}}, "commands: the keys and values"},
 	} {

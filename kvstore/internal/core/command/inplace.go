@@ -16,7 +16,7 @@ func (tx *Tx) inspectString(key []byte) (Item, error) {
 	private := e.private
 	item := tx.read(e, true)
 	e.private = private
-	return item, item.need(valuetype.String)
+	return item, item.need(key, valuetype.String)
 }
 
 // EditString implements [datatype.Tx].
@@ -50,5 +50,5 @@ func (tx *Tx) EditString(key []byte, length int, edit func(value []byte) (change
 }
 
 func (tx *Tx) errGrown(length uint64) error {
-	return api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", length, tx.limits.Value)
+	return api.Errorf(api.CodeTooLarge, "the value would have %d bytes, at most %d are allowed", length, tx.limits.Value)
 }

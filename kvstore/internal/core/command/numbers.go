@@ -4,23 +4,22 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// sum adds delta to the number in an item. An absent key counts as 0.
-func sum(item Item, delta int64, parse func([]byte) (int64, error)) (int64, error) {
+// sum adds delta to the number in the item of a key. An absent key counts as 0.
+func sum(key []byte, item Item, delta int64, parse func([]byte) (int64, error)) (int64, error) {
 	var before int64
 	if item.Found {
 		var err error
 		before, err = parse(item.Data)
 		if err != nil {
-			return 0, refuse("value: the stored value is not a 64-bit integer, so it cannot be incremented").With("reason", api.ReasonNotANumber)
+			return 0, message.ErrNotANumber(key)
 		}
 	}
 	if delta > 0 && before > math.MaxInt64-delta || delta < 0 && before < math.MinInt64-delta {
-		return 0, refuse("delta: the sum of %d and %d does not fit into a 64-bit integer", before, delta).With("reason", api.ReasonOverflow)
+		return 0, message.ErrOverflow(key, before, delta)
 	}
 	return before + delta, nil
 }
@@ -49,7 +48,7 @@ func incrBy(sign int64) func(*Tx, args) (reply, error) {
 		if err != nil {
 			return reply{}, err
 		}
-		n, err := sum(item, delta, Integer)
+		n, err := sum(a[1], item, delta, Integer)
 		if err != nil {
 			return reply{}, err
 		}

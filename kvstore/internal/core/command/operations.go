@@ -52,7 +52,7 @@ func (tx *Tx) readBefore(op api.Op, c *api.Command, r *api.Result) error {
 	before := tx.read(tx.entry(tx.space, c.Key), depth == Whole)
 	r.Found = before.Found
 	if depth == Whole && op != api.OpExpire {
-		if err := before.need(valuetype.String); err != nil {
+		if err := before.need(c.Key, valuetype.String); err != nil {
 			return err
 		}
 	}
@@ -138,7 +138,7 @@ func opDelete(tx *Tx, c api.Command, r *api.Result) error {
 func opIncrement(tx *Tx, c api.Command, r *api.Result) error {
 	parse := func(b []byte) (int64, error) { return strconv.ParseInt(string(b), 10, 64) }
 	item := tx.Get(c.Key)
-	n, err := sum(item, c.Delta, parse)
+	n, err := sum(c.Key, item, c.Delta, parse)
 	if err != nil {
 		return err
 	}
@@ -212,27 +212,27 @@ func checkOperation(op api.Op, args message.Args, maxValue int) (api.Command, er
 	case c.If != api.IfAny && c.If != api.IfAbsent && c.If != api.IfPresent && c.If != api.IfVersion:
 		err = refuse("if: unknown condition %q: use absent, present or version", c.If)
 	case c.If != api.IfAny && op == api.OpReserve:
-		err = refuse("if: reserve does not support it")
+		err = refuse("reserve does not support the field if")
 	case len(c.Value) > 0 && !op.TakesValue():
-		err = refuse("value: %s does not support it", op)
+		err = refuse("%s does not support the field value", op)
 	case c.Delta != 0 && op != api.OpIncrement:
-		err = refuse("delta: %s does not support it, only increment does", op)
+		err = refuse("%s does not support the field delta, only increment does", op)
 	case c.TTL != 0 && op != api.OpSet && op != api.OpExpire:
-		err = refuse("ttl_ms: %s does not support it, only set and expire do", op)
+		err = refuse("%s does not support the field ttl_ms, only set and expire do", op)
 	case c.KeepTTL && op != api.OpSet:
-		err = refuse("keep_ttl: %s does not support it, only set does", op)
+		err = refuse("%s does not support the field keep_ttl, only set does", op)
 	case c.Report && op != api.OpSet && op != api.OpDelete:
-		err = refuse("report: %s does not support it, only set and delete do", op)
+		err = refuse("%s does not support the field report, only set and delete do", op)
 	case len(c.Value) > maxValue:
 		err = errValue(len(c.Value), maxValue)
 	case c.TTL < 0 || c.TTL > api.MaxTTL:
 		err = refuse("ttl_ms: %d is out of range: use 1 to %d, or 0 for no expiry", c.TTL, int64(api.MaxTTL))
 	case c.TTL != 0 && c.KeepTTL:
-		err = refuse("keep_ttl: it contradicts ttl_ms: use only one of them")
+		err = refuse("keep_ttl contradicts ttl_ms: use only one of them")
 	case c.If == api.IfVersion && c.Version == "":
-		err = refuse("version: must not be empty when if is version")
+		err = refuse("version must not be empty when if is version")
 	case c.If != api.IfVersion && c.Version != "":
-		err = refuse("version: it is only allowed when if is version")
+		err = refuse("version is only allowed when if is version")
 	}
 	return c, err
 }

@@ -12,7 +12,7 @@ var errBitOffset = refuse("bit offset is not an integer or out of range")
 
 func strlen(tx *Tx, a args) (reply, error) {
 	item := tx.Metadata(a[1])
-	return message.Number(len(item.Data) + item.Unread), item.need(valuetype.String)
+	return message.Number(len(item.Data) + item.Unread), item.need(a[1], valuetype.String)
 }
 
 // overwrite writes part into the string of a key from an offset on, as SETRANGE does, and replies with the
@@ -94,7 +94,7 @@ func getRange(tx *Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return message.Value(item.Data[from:max(0, to)]), item.need(valuetype.String)
+	return message.Value(item.Data[from:max(0, to)]), item.need(a[1], valuetype.String)
 }
 
 // bitAt parses the offset of a bit in GETBIT or SETBIT. It returns the index of the byte that has the

@@ -159,9 +159,9 @@ func (r *Request) checkSize() error {
 	}
 	switch {
 	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxLargeBatchCommands):
-		return refuse("commands: there are %d, use 1 to %d", len(r.Commands), api.MaxLargeBatchCommands)
+		return refuse("there are %d commands: use 1 to %d", len(r.Commands), api.MaxLargeBatchCommands)
 	case r.Operations && len(r.Commands) > r.limits.Batch.Commands:
-		return api.Errorf(api.CodeTooLarge, "commands: there are %d, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
+		return api.Errorf(api.CodeTooLarge, "there are %d commands, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
 	case size > limit:
 		return api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
 	default:
@@ -188,7 +188,7 @@ func (r *Request) checkID() error {
 // request's first command.
 func (r *Request) add(args message.Args, first bool, rights Rights) error {
 	if len(args) == 0 {
-		return refuse("commands: one is empty")
+		return refuse("a command is empty")
 	}
 	spec := Lookup(args[0])
 	if len(r.Commands) == 1 {

@@ -287,21 +287,7 @@ func (tx *Tx) Metadata(key []byte) Item { return tx.read(tx.entry(tx.space, key)
 // getString is like [Tx.Get], but returns the WRONGTYPE error if the key has a collection.
 func (tx *Tx) getString(key []byte) (Item, error) {
 	item := tx.Get(key)
-	return item, item.need(valuetype.String)
-}
-
-// need returns an error if the key has a value of another type.
-func (i Item) need(kind valuetype.Type) error {
-	if !i.Found || i.Type == kind {
-		return nil
-	}
-	return ErrWrongType(i.Type, kind)
-}
-
-// ErrWrongType returns the error for a key of another type than a command needs.
-func ErrWrongType(has, needs valuetype.Type) error {
-	return refuse("key: it holds a %s, and the command needs a %s", has, needs).
-		With("reason", api.ReasonWrongType).With("type", has.String())
+	return item, item.need(key, valuetype.String)
 }
 
 // Put gives a key a string value, without reading the old one. expires is a time on the cluster's

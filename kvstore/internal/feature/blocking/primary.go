@@ -55,7 +55,7 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (_ message.Re
 	}
 	found := sizes[0]
 	if !found.has(q.Type) {
-		return foundEmpty, found.check(q.Type, q.Place.Cycle == 0 || q.Begins)
+		return foundEmpty, found.check(q.Key, q.Type, q.Place.Cycle == 0 || q.Begins)
 	}
 	if hasTurn {
 		return s.executeSmall(ctx, request)
@@ -82,9 +82,9 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (_ message.Re
 // check returns WRONGTYPE if the key exists with another type than kind, but only if begins is set.
 // That means that the command has not waited yet. As in Redis, a command that already waits ignores
 // such a key.
-func (s size) check(kind valuetype.Type, begins bool) error {
+func (s size) check(key []byte, kind valuetype.Type, begins bool) error {
 	if begins && s.exists && s.kind != kind {
-		return command.ErrWrongType(s.kind, kind)
+		return command.ErrWrongType(key, s.kind, kind)
 	}
 	return nil
 }

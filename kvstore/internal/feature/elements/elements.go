@@ -33,7 +33,7 @@ type cursor struct{ kind, position string }
 
 func (c cursor) String() string { return c.kind + ":" + c.position }
 
-var errCursor = api.Errorf(api.CodeBadRequest, "query %s: it is not valid: use the cursor of the previous page", api.QueryCursor)
+var errCursor = api.Errorf(api.CodeBadRequest, "query %s is not valid: use the cursor of the previous page", api.QueryCursor)
 
 func parseCursor(text string) (cursor, error) {
 	kind, position, _ := strings.Cut(text, ":")
@@ -55,8 +55,8 @@ func (s *Service) firstPage(ctx context.Context, client route.Client, key []byte
 		return api.ElementPage{}, api.ErrNotFound
 	}
 	if head.Type == "" {
-		return api.ElementPage{}, api.Errorf(api.CodeBadRequest, "key: it holds a string, which has no elements: read its value").
-			With("reason", api.ReasonWrongType).With("type", api.TypeString)
+		err := api.Errorf(api.CodeBadRequest, "the key %s holds a string, which has no elements: read its value with a get", message.QuoteKey(key))
+		return api.ElementPage{}, err.With("reason", api.ReasonWrongType).With("type", api.TypeString)
 	}
 	page, err := s.page(ctx, client, key, cursor{head.Type, readers[head.Type].first}, limit)
 	if err == nil && page.Version == "" {

@@ -47,7 +47,7 @@ func withName(handle func(w http.ResponseWriter, r *http.Request, name string) (
 	return func(w http.ResponseWriter, r *http.Request) {
 		name, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathLocks))
 		if err != nil || name == "" {
-			rest.Fail(w, api.Errorf(api.CodeBadRequest, "name: it is missing or not percent-encoded"))
+			rest.Fail(w, api.Errorf(api.CodeBadRequest, "the name of the lock is missing or not percent-encoded"))
 			return
 		}
 		lock, err := handle(w, r, name)

@@ -43,7 +43,7 @@ func checkDeletion(query url.Values, h http.Header) error {
 	for name := range query {
 		// An unset variable in a script must not widen the range.
 		if name != api.QueryCursor && query.Get(name) == "" {
-			return api.Errorf(api.CodeBadRequest, "query %s: it is empty, and nothing was deleted: give a prefix, or both start and end", name)
+			return api.Errorf(api.CodeBadRequest, "query %s is empty, and nothing was deleted: give a prefix, or both start and end", name)
 		}
 	}
 	for _, name := range []string{"If-Match", "If-None-Match", api.HeaderClient, api.HeaderSeq} {
@@ -112,7 +112,7 @@ func keyParameter(query url.Values, name string) ([]byte, error) {
 	unpadded := strings.TrimRight(query.Get(encoded), "=")
 	key, err := base64.RawStdEncoding.Strict().DecodeString(standardBase64.Replace(unpadded))
 	if err != nil || len(key) == 0 {
-		return nil, api.Errorf(api.CodeBadRequest, "query %s: it is not base64: encode the bytes, or use %s", encoded, name)
+		return nil, api.Errorf(api.CodeBadRequest, "query %s is not base64: encode the bytes, or use %s", encoded, name)
 	}
 	return key, nil
 }

@@ -61,7 +61,7 @@ func (sc *Scanner) DeleteRange(ctx context.Context, keyRange Range, dryRun bool)
 
 func deleteRange(ctx context.Context, pages pager, store keyDeleter, keyRange Range, dryRun bool) (answer api.DeleteAnswer, err error) {
 	if len(keyRange.Prefix) == 0 && (len(keyRange.Start) == 0 || len(keyRange.End) == 0) {
-		return answer, api.Errorf(api.CodeBadRequest, "prefix: it is missing, and nothing was deleted: give a prefix, or both start and end")
+		return answer, api.Errorf(api.CodeBadRequest, "the prefix is missing, and nothing was deleted: give a prefix, or both start and end")
 	}
 	first := keyRange.firstPage()
 	if err := checkRights(keyRange.Rights, api.RoleReadWrite, first); err != nil {

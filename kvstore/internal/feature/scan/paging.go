@@ -157,7 +157,7 @@ func (sc *Scanner) localLaterPage(ctx context.Context, query Query, c cursor) (a
 // was the last page of this snapshot.
 func (sc *Scanner) pageOf(ctx context.Context, s *scan, query Query, c cursor) (answer api.ScanAnswer, ended bool, err error) {
 	if !bytes.Equal(s.prefix, c.prefix) || s.database != c.scope() || s.pieces != c.pieces {
-		return answer, false, api.Errorf(api.CodeBadRequest, "cursor: its snapshot belongs to another prefix or database")
+		return answer, false, api.Errorf(api.CodeBadRequest, "the snapshot of the cursor belongs to another prefix or database")
 	}
 	items, next, err := s.page(ctx, c.position(), query.Limit, query.KeysOnly)
 	if err != nil {

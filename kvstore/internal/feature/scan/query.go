@@ -103,10 +103,10 @@ func (query Query) cursor() (cursor, error) {
 	otherDatabase := query.Database != 0 && query.Database != c.scope()
 	otherPartition := query.Partition >= 0 && (!c.only || query.Partition != int(c.partition))
 	if otherPrefix || otherDatabase || otherPartition {
-		return cursor{}, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix, database or partition")
+		return cursor{}, api.Errorf(api.CodeBadRequest, "the cursor belongs to a scan with another prefix, database or partition")
 	}
 	if c.pieces && (query.Newer || query.KeysOnly) {
-		return cursor{}, api.Errorf(api.CodeBadRequest, "cursor: its scan has pieces of collections, which need their values and one snapshot: leave out %s and %s", api.QueryNewer, api.QueryValues)
+		return cursor{}, api.Errorf(api.CodeBadRequest, "the scan of the cursor has pieces of collections, which need their values and one snapshot: leave out %s and %s", api.QueryNewer, api.QueryValues)
 	}
 	return c, nil
 }
@@ -138,7 +138,7 @@ func (query Query) span() (span, error) {
 		return span{}, errBadCursor(err)
 	}
 	if !rest.continues(asked) {
-		return span{}, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix, range, direction, database or partition")
+		return span{}, api.Errorf(api.CodeBadRequest, "the cursor belongs to a scan with another prefix, range, direction, database or partition")
 	}
 	return rest, nil
 }
@@ -159,7 +159,7 @@ func (query Query) checkBounds() error {
 		}
 	}
 	if len(query.End) > 0 && bytes.Compare(query.Start, query.End) > 0 {
-		return api.Errorf(api.CodeBadRequest, "start: it is above end: start is the lower bound, also in reverse, so exchange them")
+		return api.Errorf(api.CodeBadRequest, "start is above end: start is the lower bound, also in reverse, so exchange them")
 	}
 	if query.Database == api.AllDatabases {
 		return api.Errorf(api.CodeBadRequest, "%s: a sorted scan reads one database: use its number", api.QueryDatabase)

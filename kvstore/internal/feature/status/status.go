@@ -46,6 +46,7 @@ func New(c *core.Core) (*Service, error) {
 		verifying: make(chan struct{}, 1),
 	}
 	s.history.Node = c.ID
+	s.history.HoldsLease = c.Cluster.HoldsLease
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ const (
 
 var (
 	errCursor = api.Errorf(api.CodeBadRequest,
-		"cursor: it is not from a watch of this cluster with this prefix and database")
+		"the cursor is not from a watch of this cluster with this prefix and database")
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 

@@ -9,7 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
@@ -95,7 +94,12 @@ func readCommands(w http.ResponseWriter, r *http.Request) (message.Request, erro
 		}
 	}
 	commands, err := publicCommands(c.Commands)
-	return message.Request{ID: access.From(r.Context()).Scope(c.ID), Commands: commands}, err
+	if err != nil {
+		return message.Request{}, err
+	}
+	request := message.Request{ID: access.From(r.Context()).Scope(c.ID), Commands: commands}
+	err = scriptKeyless(&request)
+	return request, err
 }
 
 // admitItems is like [admitLists], for the JSON of Redis commands.
@@ -112,7 +116,7 @@ func admitItems(r *http.Request, text []byte) error {
 // publicCommands converts commands, and refuses those that are not for clients.
 func publicCommands(commands [][]string) ([]message.Args, error) {
 	if len(commands) == 0 {
-		return nil, api.Errorf(api.CodeBadRequest, `commands: there are none: send at least one, like ["GET","greeting"]`)
+		return nil, api.Errorf(api.CodeBadRequest, `there are no commands: send at least one, like ["GET","greeting"]`)
 	}
 	converted := make([]message.Args, len(commands))
 	for i, words := range commands {
@@ -126,21 +130,6 @@ func publicCommands(commands [][]string) ([]message.Args, error) {
 		converted[i] = args
 	}
 	return converted, nil
-}
-
-func checkPublic(args message.Args) *api.Error {
-	if len(args) == 0 {
-		return api.Errorf(api.CodeBadRequest, `commands: one is empty: begin it with its name, like ["GET","greeting"]`)
-	}
-	spec := command.Lookup(args[0])
-	if spec == nil || spec.Internal() {
-		return api.Errorf(api.CodeBadRequest, "unknown command %.64q: use a Redis command on keys, or EVAL; "+
-			"those about connections, the server or all keys need the Redis port", args[0])
-	}
-	if !spec.Takes(len(args)) {
-		return api.Errorf(api.CodeBadRequest, "%v", command.ErrArity(spec.Name))
-	}
-	return nil
 }
 
 // publicReplies converts replies to those of package api.

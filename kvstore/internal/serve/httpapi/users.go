@@ -73,7 +73,7 @@ func readUser(w http.ResponseWriter, r *http.Request) (user api.User, err error)
 	if name := rest.PathValue(r, "name"); user.Name == "" {
 		user.Name = name
 	} else if user.Name != name {
-		return user, api.Errorf(api.CodeBadRequest, "name: it differs from the name in the path: leave it out")
+		return user, api.Errorf(api.CodeBadRequest, "the name in the body differs from the name in the path: leave it out")
 	}
 	return user, nil
 }

@@ -46,7 +46,7 @@ func operation(r *http.Request) (api.Command, error) {
 	c := api.Command{Op: api.Op(query.Get(api.QueryOp))}
 	switch {
 	case c.Op == "":
-		return c, api.Errorf(api.CodeBadRequest, "query %s: it is missing, use %s; or store a value with PUT", api.QueryOp, rest.OrList(command.Operations))
+		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s; or store a value with PUT", api.QueryOp, rest.OrList(command.Operations))
 	case !slices.Contains(command.Operations, c.Op):
 		return c, api.Errorf(api.CodeBadRequest, "query %s: unknown operation %q, use %s", api.QueryOp, c.Op, rest.OrList(command.Operations))
 	case r.ContentLength != 0 && !c.Op.TakesValue():
@@ -56,7 +56,7 @@ func operation(r *http.Request) (api.Command, error) {
 	case query.Has(api.QueryTTL) && c.Op != api.OpSet && c.Op != api.OpExpire:
 		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s and %s support it", api.QueryTTL, api.OpSet, api.OpExpire)
 	case c.Op == api.OpExpire && !query.Has(api.QueryTTL) && r.Header.Get(api.HeaderTTL) == "" && !rest.IsLegacy(r):
-		return c, api.Errorf(api.CodeBadRequest, "query %s: it is missing: use %s=30m, or %[1]s=0 for no expiry", api.QueryTTL, api.QueryTTL)
+		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s=30m, or %[1]s=0 for no expiry", api.QueryTTL, api.QueryTTL)
 	}
 	c.Report = c.Op == api.OpSet || c.Op == api.OpDelete
 	if c.Op != api.OpIncrement {

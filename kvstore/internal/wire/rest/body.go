@@ -24,7 +24,7 @@ const (
 
 var (
 	errLongBody = errors.New("the body is too long")
-	errSlowBody = api.Errorf(api.CodeTimeout, "body: it has not arrived within %v; the request was not executed", largeBodyTimeout)
+	errSlowBody = api.Errorf(api.CodeTimeout, "the body has not arrived within %v; the request was not executed", largeBodyTimeout)
 )
 
 // ReadBody reads a body in JSON of at most limit bytes, or fewer on a node with little memory. It waits

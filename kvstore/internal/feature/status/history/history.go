@@ -30,6 +30,9 @@ const (
 type Recorder struct {
 	// Node is the ID of the node.
 	Node string
+	// HoldsLease reports whether the node holds its lease. Before it first does, a starting node
+	// passes through the maps of the past, whose changes are no new events. Nil means always.
+	HoldsLease func() bool
 
 	counters counters
 
@@ -59,6 +62,7 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 	defer timer.Stop()
 	var before Counts
 	var known *clusterkit.Map
+	caughtUp := h.HoldsLease == nil
 	for {
 		select {
 		case <-ctx.Done():
@@ -67,11 +71,13 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 			if !open {
 				return
 			}
-			if known != nil {
+			caughtUp = caughtUp || h.HoldsLease()
+			if known != nil && caughtUp {
 				h.note(time.Now(), eventsBetween(known, m))
 			}
 			known = m
 		case <-timer.C:
+			caughtUp = caughtUp || h.HoldsLease()
 			counts := h.counters.since(&before)
 			counts.Time = time.Now().Round(sampleEvery).UTC()
 			h.add(counts)

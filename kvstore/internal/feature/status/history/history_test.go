@@ -2,6 +2,7 @@ package history
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +49,28 @@ func TestRecorder(t *testing.T) {
 		time.Sleep(2 * historyAge)
 		if got := h.Hour(); len(got.Samples) != int(historyAge/sampleEvery) || len(got.Events) != 0 {
 			t.Errorf("after two hours there are %d samples and %d events", len(got.Samples), len(got.Events))
+		}
+	})
+}
+
+func TestAStartingNodeDoesNotRecordThePastAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lease atomic.Bool
+		h := &Recorder{HoldsLease: lease.Load}
+		maps := make(chan *clusterkit.Map)
+		go h.Run(t.Context(), maps)
+		maps <- &clusterkit.Map{}
+		maps <- &clusterkit.Map{Nodes: []clusterkit.Node{{ID: "node-2", Alive: true}}}
+		synctest.Wait()
+
+		// Once it has had a lease, it also records what it sees without one.
+		lease.Store(true)
+		<-time.After(sampleEvery + time.Second)
+		lease.Store(false)
+		maps <- &clusterkit.Map{Nodes: []clusterkit.Node{{ID: "node-2"}}}
+		synctest.Wait()
+		if got := h.Hour().Events; len(got) != 1 || got[0].Text != "node-2 is down" {
+			t.Errorf("the events are %+v", got)
 		}
 	})
 }
