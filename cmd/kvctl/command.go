@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/admin"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/fromredis"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/keys"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
@@ -35,6 +36,10 @@ func run(ctx context.Context, args []string, getenv func(string) string, dial id
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	k.addCompletion(root) // after SetOut, because it keeps the writer
+	if err := fromredis.Check(root, args); err != nil {
+		fmt.Fprintln(stderr, "kvctl:", err)
+		return session.ExitUsage
+	}
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return session.ExitOK

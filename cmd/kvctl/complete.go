@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/internal/base/rediscommand"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -63,6 +64,8 @@ func (k *kvctl) complete(cmd *cobra.Command) {
 	nodes := func(ctx context.Context) []string { return k.listIDs(ctx, "nodes") }
 	partitions := func(ctx context.Context) []string { return k.listIDs(ctx, "partitions") }
 	switch _, arguments, _ := strings.Cut(cmd.Use, " "); {
+	case cmd.Name() == "run":
+		cmd.ValidArgsFunction = firstArgument(offerRedisCommands)
 	case strings.HasPrefix(arguments, "NODE"):
 		cmd.ValidArgsFunction = firstArgument(offer(nodes))
 	case strings.HasPrefix(arguments, "PARTITION"):
@@ -100,6 +103,20 @@ func offer(values func(context.Context) []string) cobra.CompletionFunc {
 		}
 		return offered, cobra.ShellCompDirectiveNoFileComp
 	}
+}
+
+// offerRedisCommands completes the name of a Redis command, in the case in which the user has begun it.
+func offerRedisCommands(_ *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	var offered []cobra.Completion
+	for _, name := range rediscommand.Runnable() {
+		if typed == strings.ToUpper(typed) {
+			name = strings.ToUpper(name)
+		}
+		if strings.HasPrefix(name, typed) {
+			offered = append(offered, name)
+		}
+	}
+	return offered, cobra.ShellCompDirectiveNoFileComp
 }
 
 // firstArgument offers nothing for later arguments.

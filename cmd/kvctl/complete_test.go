@@ -39,6 +39,9 @@ func TestCompletion(t *testing.T) {
 			"get k -o ":                           "raw json :4",
 			"export --format ":                    "jsonl csv :4",
 			"cluster wait --for ":                 "healthy balanced :4",
+			"run hgeta":                           "hgetall :4",
+			"run PIN":                             "PING :4",
+			"count --prefix ":                     ":4",
 			"get ":                                ":4",
 			"import ":                             ":0",
 		} {

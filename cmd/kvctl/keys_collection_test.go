@@ -50,8 +50,8 @@ func TestCollectionsOnTheCommandLine(t *testing.T) {
 		o.refused("--db comes after the name", "run", "RPUSH", "l", "a", "--db", "1")
 		o.refused("--timeout comes after the name", "run", "RPUSH", "l", "a", "--timeout=1s")
 		o.refused("NAME is missing", "run")
-		o.refused("unknown command", "run", "SUBSCRIBE", "news")
-		o.refused("it holds a list", "run", "HGET", "l", "f")
+		o.refused("only the Redis port runs it", "run", "SUBSCRIBE", "news")
+		o.refused(`the key "l" holds a list, not a hash`, "run", "HGET", "l", "f")
 
 		o.try(t.Context(), "\x1b[2J\x00", "run", "--stdin", "LSET", "l", "0")
 		var screen strings.Builder

@@ -146,7 +146,7 @@ func TestMisusedOperations(t *testing.T) {
 		{"", []string{"mget", "-o", "json", "a", ""}, session.ExitUsage, "key is empty"},
 		{"nonsense", []string{"batch"}, session.ExitUsage, "JSON"},
 		{`{"command":[]}`, []string{"batch"}, session.ExitUsage, "command"},
-		{`{"commands":[{"op":"set","key":"k"}]}`, []string{"batch"}, session.ExitUsage, "value: it is missing"},
+		{`{"commands":[{"op":"set","key":"k"}]}`, []string{"batch"}, session.ExitUsage, "value is missing"},
 		{`{"id":{"client":"me","seq":1},"commands":[]}`, []string{"batch"}, session.ExitUsage, "id: leave it out"},
 		{"{}", []string{"batch", "x"}, session.ExitUsage, "x"},
 	} {

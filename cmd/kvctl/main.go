@@ -3,10 +3,11 @@
 // This package has the root command, with the help and the completion for shells. The other
 // commands are below internal, by subject:
 //
-//	keys      get, set, scan, watch, lock, run and the other commands on keys
-//	admin     status, cluster, node, partition, migration and user
-//	transfer  import, export, backup and restore
-//	session   what all commands share: endpoints, login, output, exit codes and suggestions
+//	keys       get, set, scan, watch, lock, run and the other commands on keys
+//	admin      status, cluster, node, partition, migration and user
+//	transfer   import, export, backup and restore
+//	fromredis  the suggestion for a command line that was written as for redis-cli
+//	session    what all commands share: endpoints, login, output, exit codes and suggestions
 //
 // A test that runs whole command lines needs the root command, so it is in this package. The name of
 // its file begins with the subject, as in keys_lock_test.go. All of them use harness_test.go.

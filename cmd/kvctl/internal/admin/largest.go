@@ -38,12 +38,13 @@ func (k *kvctl) largestCommand() *cobra.Command {
 
 The size is that of MEMORY USAGE: the bytes of one copy, which is an estimate for a large collection.
 The command asks for the size of each key, and transfers no values. --timeout limits each request.`,
-		Example: "  kvctl largest\n  kvctl largest queue: --db 1 --limit 5 -o json",
-		Args:    session.Optional("PREFIX"),
+		Example: "  kvctl largest\n  kvctl largest --prefix queue: --db 1 --limit 5 -o json",
 	}
+	var prefix string
+	session.TakePrefix(cmd, &prefix)
 	o := session.OutputOf(cmd)
 	limit := cmd.Flags().Int("limit", defaultLargestKeys, "number of keys to show")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *limit < 1 || *limit > maxLargestKeys {
 			return fmt.Errorf("%w: --limit is %d: use 1 to %d", session.ErrUsage, *limit, maxLargestKeys)
 		}
@@ -52,7 +53,7 @@ The command asks for the size of each key, and transfers no values. --timeout li
 			return err
 		}
 		defer c.Close()
-		keys := bulk.Selection{Database: api.AllDatabases, Prefix: cmp.Or(args...)}
+		keys := bulk.Selection{Database: api.AllDatabases, Prefix: prefix}
 		if k.Database.Given {
 			keys.Database = k.Database.Number
 		}
@@ -63,6 +64,9 @@ The command asks for the size of each key, and transfers no values. --timeout li
 		}
 		if err != nil {
 			return err
+		}
+		if top.TotalKeys == 0 {
+			k.WarnOfPattern(prefix)
 		}
 		return k.Print(o, top, func() error { return top.print(k.Stdout) })
 	}

@@ -15,24 +15,25 @@ func (k *kvctl) countCommand() *cobra.Command {
 		Use:     "count [PREFIX]",
 		Short:   "Print the number of all keys, or of those with a prefix",
 		Long:    "Print the number of all keys, or of those with a prefix.\n--timeout limits each request, not the whole count.",
-		Example: "  kvctl count user:\n  kvctl count --start log/2025 --end log/2026",
-		Args:    session.Optional("PREFIX"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				keys.Prefix = args[0]
-			}
+		Example: "  kvctl count user:\n  kvctl count --prefix log/ --end log/2026",
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := k.NewClient(k.Timeout)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
 			n, err := c.Count(cmd.Context(), keys)
-			if err == nil {
-				_, err = fmt.Fprintln(k.Stdout, n)
+			if err != nil {
+				return rangeError(err)
 			}
-			return rangeError(err)
+			if n == 0 {
+				k.WarnOfPattern(keys.Prefix)
+			}
+			_, err = fmt.Fprintln(k.Stdout, n)
+			return err
 		},
 	}
+	session.TakePrefix(cmd, &keys.Prefix)
 	boundFlags(cmd, &keys.Start, &keys.End)
 	return cmd
 }

@@ -97,6 +97,9 @@ func (k *kvctl) deleteRange(ctx context.Context, d rangeDeletion) error {
 	} else if err != nil {
 		return rangeError(err)
 	}
+	if n == 0 {
+		k.WarnOfPattern(d.keys.Prefix)
+	}
 	if d.DryRun {
 		fmt.Fprintln(k.Stderr, "Dry run: nothing was deleted. The number of keys in the range is:")
 	}

@@ -21,8 +21,9 @@ func (k *kvctl) runCommand() *cobra.Command {
 	var lastFromInput bool
 	cmd := &cobra.Command{
 		Use:   "run [flags] NAME [ARGUMENT...]",
-		Short: "Run a Redis command on keys, such as HSET or LRANGE, and print its reply",
-		Long: "Run a Redis command on keys, or EVAL, and print its reply. A blocking command does not wait.\n\n" +
+		Short: "Run a Redis command, such as HSET, LRANGE or PING, and print its reply",
+		Long: "Run a Redis command on keys, or EVAL, PING, ECHO, TIME, KEYS or PUBLISH, and print its reply.\n" +
+			"A blocking command does not wait. For any other command, the error says what to use instead.\n\n" +
 			"Flags go before NAME, so that arguments may begin with a minus sign. The text has one line for each\n" +
 			"item of a list, and quotes what is not plain text.",
 		Example: "  kvctl run HSET user:1 name Ann\n  kvctl run -o json LRANGE jobs 0 -1\n  kvctl run --stdin RPUSH photos < photo.jpg",

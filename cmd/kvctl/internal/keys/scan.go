@@ -14,7 +14,7 @@ import (
 )
 
 func (k *kvctl) scanCommand() *cobra.Command {
-	var output string
+	var output, prefix string
 	var o client.ScanOptions
 	cmd := &cobra.Command{
 		Use:   "scan [PREFIX]",
@@ -23,21 +23,17 @@ func (k *kvctl) scanCommand() *cobra.Command {
 			"The scan reads one partition after the other, each from a consistent snapshot.\n" +
 			"With --sorted, --start, --end or --reverse, it merges all partitions in the order of the keys' bytes.\n" +
 			"--timeout limits each request, not the whole scan.",
-		Example: "  kvctl scan user:\n  kvctl scan --sorted --limit 10 user:\n  kvctl scan --reverse --start log/2025 --end log/2026",
-		Args: func(cmd *cobra.Command, args []string) error {
+		Example: "  kvctl scan user:\n  kvctl scan --sorted --limit 10 --prefix user:\n  kvctl scan --reverse --start log/2025 --end log/2026",
+		Args: func(*cobra.Command, []string) error {
 			switch {
 			case output != "keys" && output != "types" && output != "json":
 				return fmt.Errorf("--output is %q: use keys, types or json", output)
 			case o.Limit < 0:
 				return fmt.Errorf("--limit is %d: use 1 or more, or 0 for all keys", o.Limit)
 			}
-			return session.Optional("PREFIX")(cmd, args)
+			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			prefix := ""
-			if len(args) == 1 {
-				prefix = args[0]
-			}
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := k.NewClient(k.Timeout)
 			if err != nil {
 				return err
@@ -45,6 +41,7 @@ func (k *kvctl) scanCommand() *cobra.Command {
 			defer c.Close()
 			o.KeysOnly = output != "json"
 			o.Sorted = o.Sorted || cmd.Flags().Changed("start") || cmd.Flags().Changed("end")
+			found := false
 			for item, err := range c.Scan(cmd.Context(), prefix, o) {
 				if errors.Is(err, api.ErrSnapshotGone) {
 					return fmt.Errorf("%w: start again, or use --newer to continue with a newer snapshot", err)
@@ -54,6 +51,10 @@ func (k *kvctl) scanCommand() *cobra.Command {
 				if err := k.printItem(item, output); err != nil {
 					return err
 				}
+				found = true
+			}
+			if !found {
+				k.explainEmptyScan(prefix)
 			}
 			return nil
 		},
@@ -62,9 +63,18 @@ func (k *kvctl) scanCommand() *cobra.Command {
 	cmd.Flags().IntVar(&o.Limit, "limit", 0, "maximum number of keys to print, 0 for all")
 	cmd.Flags().BoolVar(&o.Sorted, "sorted", false, "print the keys of all partitions in order")
 	cmd.Flags().BoolVar(&o.Reverse, "reverse", false, "print the keys in descending order")
+	session.TakePrefix(cmd, &prefix)
 	boundFlags(cmd, &o.Start, &o.End)
 	cmd.Flags().BoolVar(&o.Newer, "newer", false, "continue with a newer snapshot if the current one is lost, for example because a partition moved")
 	return cmd
+}
+
+// explainEmptyScan warns if the prefix was probably meant as an argument of Redis's SCAN.
+func (k *kvctl) explainEmptyScan(prefix string) {
+	if prefix == "0" {
+		k.Notices.Printf(`no key begins with "0": the argument is a prefix, not a cursor, so leave it out to print all keys`)
+	}
+	k.WarnOfPattern(prefix)
 }
 
 // printItem prints a key of a scan. Only on a terminal does the plain list mark collections, because

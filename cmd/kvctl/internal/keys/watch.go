@@ -18,12 +18,12 @@ import (
 const lateWatch = time.Second
 
 func (k *kvctl) watchCommand() *cobra.Command {
-	var cursor, output string
+	var prefix, cursor, output string
 	cmd := &cobra.Command{
-		Use:   "watch [PREFIX]",
-		Short: "Print the changes of all keys with a prefix until interrupted",
-		Args:  session.Optional("PREFIX"),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		Use:     "watch [PREFIX]",
+		Short:   "Print the changes of all keys with a prefix until interrupted",
+		Example: "  kvctl watch user:\n  kvctl watch --prefix user: -o json",
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output != "text" && output != "json" {
 				return session.Usage(fmt.Errorf("--output is %q: use text or json", output))
 			}
@@ -50,10 +50,7 @@ func (k *kvctl) watchCommand() *cobra.Command {
 					k.Notices.Printf("the cluster is available again")
 				}
 			})()
-			prefix := ""
-			if len(args) > 0 {
-				prefix = args[0]
-			}
+			k.WarnOfPattern(prefix)
 			start, begun := time.Now(), cursor != ""
 			for event, err := range c.Watch(cmd.Context(), prefix, cursor) {
 				if err != nil && cmd.Context().Err() != nil {
@@ -86,6 +83,7 @@ func (k *kvctl) watchCommand() *cobra.Command {
 			return nil
 		},
 	}
+	session.TakePrefix(cmd, &prefix)
 	cmd.Flags().StringVar(&cursor, "cursor", "", "continue after the event with this cursor")
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "text, or json for one event with its cursor in each line")
 	return cmd

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/rediscommand"
 )
 
 // NeedsCommand returns an error for a command line without a valid subcommand.
@@ -40,7 +42,9 @@ func similarCommands(parent *cobra.Command, typed string) string {
 			continue
 		}
 		for _, name := range append([]string{c.Name()}, c.Aliases...) {
-			best.consider(name, fmt.Sprintf("%q", c.CommandPath()))
+			if maySuggest(parent, c, name, typed) {
+				best.consider(name, fmt.Sprintf("%q", c.CommandPath()))
+			}
 		}
 	}
 	if best.found != nil && best.distance == 0 {
@@ -48,12 +52,50 @@ func similarCommands(parent *cobra.Command, typed string) string {
 	}
 	for _, child := range parent.Commands() {
 		for _, c := range child.Commands() {
-			if c.Name() == typed || best.found == nil {
+			if c.Name() == typed || best.found == nil && maySuggest(parent, c, c.Name(), typed) {
 				best.consider(c.Name(), fmt.Sprintf("%q", c.CommandPath()))
 			}
 		}
 	}
+	if best.found == nil && !parent.HasParent() {
+		for name, kind := range rediscommand.All() {
+			if kind == rediscommand.Reads {
+				best.consider(name, fmt.Sprintf(`"kvctl run %s"`, strings.ToUpper(name)))
+			}
+		}
+	}
 	return best.String()
+}
+
+// destructive are the names of the commands that replace or delete something.
+var destructive = []string{"set", "del", "expire", "import", "restore", "remove", "decommission", "delete", "rotate"}
+
+// maySuggest reports whether cmd, under its name or an alias, may be suggested for a word that the user
+// has typed after parent. A destructive command must be the only likely meaning. For example, "sett" means
+// set. But "zset" is about another type of value, and "det" may as well mean get as del.
+func maySuggest(parent, cmd *cobra.Command, name, typed string) bool {
+	typed = strings.ToLower(typed)
+	if typed == name || !slices.Contains(destructive, cmd.Name()) {
+		return true
+	}
+	if !strings.HasPrefix(typed, name[:1]) {
+		return false
+	}
+	distance := typoDistance(typed, name)
+	for _, other := range parent.Commands() {
+		if other != cmd && typoDistance(typed, other.Name()) <= distance {
+			return false
+		}
+	}
+	if parent.HasParent() {
+		return true
+	}
+	for other := range rediscommand.All() {
+		if other != name && editDistance(typed, other) <= distance {
+			return false
+		}
+	}
+	return true
 }
 
 // FlagError rewrites a flag error so that it names the fix.
@@ -71,6 +113,9 @@ func FlagError(cmd *cobra.Command, err error) error {
 	best := closest{typed: missing.GetSpecifiedName()}
 	if letters := missing.GetSpecifiedShortnames(); letters != "" { // as in -ttl
 		best.typed, _, _ = strings.Cut(letters, "=")
+	}
+	if advice := flagAdvice(cmd, best.typed); advice != "" {
+		return fmt.Errorf("%w: %s", err, advice)
 	}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden {
@@ -122,12 +167,9 @@ type closest struct {
 
 // consider adds the suggestion if the typed word is a beginning of the name, or has few typos.
 func (c *closest) consider(name, suggestion string) {
-	const lettersPerTypo, minBeginning = 3, 3
+	const lettersPerTypo = 3
 	typed := strings.ToLower(c.typed)
-	distance := editDistance(typed, name)
-	if len(typed) >= minBeginning && strings.HasPrefix(name, typed) {
-		distance = min(distance, 1)
-	}
+	distance := typoDistance(typed, name)
 	switch {
 	case distance > max(1, len(typed)/lettersPerTypo), distance >= len(typed):
 	case c.found == nil, distance < c.distance:
@@ -139,6 +181,16 @@ func (c *closest) consider(name, suggestion string) {
 }
 
 func (c *closest) String() string { return strings.Join(c.found, " or ") }
+
+// typoDistance is like [editDistance], but counts the beginning of a name as one typo.
+func typoDistance(typed, name string) int {
+	const minBeginning = 3
+	distance := editDistance(typed, name)
+	if len(typed) >= minBeginning && strings.HasPrefix(name, typed) {
+		return min(distance, 1)
+	}
+	return distance
+}
 
 // editDistance counts the letters to add, drop, replace or swap with a neighbor to turn a into b.
 func editDistance(a, b string) int {

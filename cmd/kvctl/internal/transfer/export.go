@@ -80,6 +80,9 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 	case err != nil:
 		return fmt.Errorf("the export failed: %w", session.OrInterrupted(ctx, err))
 	}
+	if ex.keys == 0 {
+		ex.WarnOfPattern(ex.prefix)
+	}
 	ex.report.say(session.CountOf(ex.keys, "key") + " exported")
 	if ex.notes > 0 {
 		return fmt.Errorf("%w (warnings: %d): the export in %q lacks them, and has all other data: %s",
