@@ -90,7 +90,7 @@ func (l *commandList) UnmarshalJSON(b []byte) error {
 		}
 		items += 1 + len(args)
 		if items > MaxLargeCommandItems {
-			return Errorf(CodeTooLarge, "there are more than %d commands and arguments: split the request", MaxLargeCommandItems)
+			return Errorf(CodeTooLarge, "commands: there are more than %d commands and arguments: split the request", MaxLargeCommandItems)
 		}
 		*l = append(*l, args)
 	}

@@ -113,7 +113,7 @@ var differences = []difference{{
 	doc:     "**Sizes.** Keys, values, commands and transactions have lower [limits](limits.md).",
 	example: "SETRANGE {a}k 16777216 x",
 	effect:  otherData,
-	excuses: func(x exchange) bool { return x.fails("LIMIT the value would have") && x.usesNumberAbove(16_000_000) },
+	excuses: func(x exchange) bool { return x.fails("LIMIT value: it would have") && x.usesNumberAbove(16_000_000) },
 }, {
 	doc:     "**Expiry** beyond 100 years is shortened to 100 years.",
 	example: "SET {a}k x EX 99999999999999;TTL {a}k",

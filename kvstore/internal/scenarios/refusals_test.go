@@ -75,7 +75,7 @@ func TestAnOperatorLearnsOfRefusalsThatRepeat(t *testing.T) {
 			w.request("node-3", http.MethodPost, api.PathCommands+"?db=2", fmt.Sprintf(`{"commands":[["SETRANGE","web","%d","x"]]}`, beyondValues))
 		}
 		want := []string{
-			fmt.Sprintf(`SETRANGE on the key "%s" was refused 3 times, last 0s ago: the value would have 16777217 bytes, at most 16777216`, far),
+			fmt.Sprintf(`SETRANGE on the key "%s" was refused 3 times, last 0s ago: value: it would have 16777217 bytes, at most 16777216`, far),
 			fmt.Sprintf(`EVAL of the script %x on the key "queue" was refused 3 times`, sha1.Sum([]byte(script))),
 			`SETBIT on the key "bits" was refused 3 times`,
 			`SETRANGE on the key "web" in database 2 was refused 3 times`,

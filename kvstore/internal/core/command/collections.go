@@ -84,7 +84,7 @@ func (tx *Tx) noteFailure(err error) {
 	case errors.Is(err, collection.ErrDamaged):
 		tx.fail(errDamaged)
 	case errors.Is(err, collection.ErrLargeElement):
-		tx.refusal = api.Errorf(api.CodeTooLarge, "an element has more than %d bytes with its field: store it in parts", tx.limits.Element)
+		tx.refusal = api.Errorf(api.CodeTooLarge, "element: it has more than %d bytes with its field: store it in parts", tx.limits.Element)
 	case errors.Is(err, collection.ErrLargeChange):
 		tx.refusal = datatype.ErrLargeChange(tx)
 	case errors.Is(err, collection.ErrLargeRead):

@@ -299,7 +299,7 @@ func TestChecks(t *testing.T) {
 		want  string
 	}{
 		"no commands":     {api.Batch{}, "there are 0 commands"},
-		"too many":        {api.Batch{Commands: slices.Repeat([]api.Command{command(api.OpGet, "")}, limits.Small.Batch.Commands+1)}, "there are 1025 commands"},
+		"too many":        {api.Batch{Commands: slices.Repeat([]api.Command{command(api.OpGet, "")}, limits.Small.Batch.Commands+1)}, "commands: there are 1025"},
 		"unknown op":      {api.Batch{Commands: []api.Command{{Op: "sett", Key: long(1)}}}, `op: unknown operation "sett"`},
 		"no key":          {api.Batch{Commands: []api.Command{{Op: api.OpGet}}}, "key: must not be empty"},
 		"long key":        {api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: long(api.MaxKeyBytes + 1)}}}, "key: 4097 bytes"},

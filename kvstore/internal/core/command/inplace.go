@@ -50,5 +50,5 @@ func (tx *Tx) EditString(key []byte, length int, edit func(value []byte) (change
 }
 
 func (tx *Tx) errGrown(length uint64) error {
-	return api.Errorf(api.CodeTooLarge, "the value would have %d bytes, at most %d are allowed", length, tx.limits.Value)
+	return api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", length, tx.limits.Value)
 }

@@ -17,7 +17,7 @@ var shortAnswer = func() limits.Request {
 
 // errLongValue ends a request with these limits before it has read a longer value from the disk. Many such
 // reads at once would use up the time of their requests.
-var errLongValue = api.Errorf(api.CodeTooLarge, "the value has more than %d bytes, so only a large request may read it", maxShortAnswer)
+var errLongValue = api.Errorf(api.CodeTooLarge, "value: it has more than %d bytes, so only a large request may read it", maxShortAnswer)
 
 // GrowForLongAnswer makes a small request outgrow its limits if its answer is longer than
 // [maxShortAnswer]. Any number of small requests run at once, so a hundred GETs of 15 MiB would take

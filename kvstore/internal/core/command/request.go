@@ -161,7 +161,7 @@ func (r *Request) checkSize() error {
 	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxLargeBatchCommands):
 		return refuse("there are %d commands: use 1 to %d", len(r.Commands), api.MaxLargeBatchCommands)
 	case r.Operations && len(r.Commands) > r.limits.Batch.Commands:
-		return api.Errorf(api.CodeTooLarge, "there are %d commands, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
+		return api.Errorf(api.CodeTooLarge, "commands: there are %d, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
 	case size > limit:
 		return api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
 	default:

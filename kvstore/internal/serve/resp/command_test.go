@@ -170,7 +170,7 @@ func TestCommands(t *testing.T) {
 			GETRANGE k -100 -90 | "a"
 			SUBSTR k 0 0       | "a"
 			SETRANGE k -1 x    | -ERR offset is out of range
-			SETRANGE k 1048575 x | -LIMIT the value would have 1048576 bytes, at most 1048575 are allowed
+			SETRANGE k 1048575 x | -LIMIT value: it would have 1048576 bytes, at most 1048575 are allowed
 			SETBIT b 1 1       | :0
 			SETBIT b 7 1       | :0
 			GET b              | "A"

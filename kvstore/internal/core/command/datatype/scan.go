@@ -25,7 +25,7 @@ const (
 	smallLength = 512
 )
 
-var errLongPattern = api.Errorf(api.CodeTooLarge, "the pattern is too long for elements of this size: use a shorter one")
+var errLongPattern = api.Errorf(api.CodeTooLarge, "pattern: it is too long for elements of this size: use a shorter one")
 
 // scanner has what differs between HSCAN, SSCAN and ZSCAN. T is the type of one element.
 type scanner[T any] struct {
