@@ -57,7 +57,7 @@ func historyRequest(query url.Values) (ofCluster, byNode bool, err error) {
 	byNode, badByNode := rest.Boolean(query, api.QueryByNode, false)
 	err = cmp.Or(badCluster, badByNode)
 	if err == nil && byNode && !ofCluster {
-		err = api.Errorf(api.CodeBadRequest, "query %s: it divides the history of the cluster: add %s=true", api.QueryByNode, api.QueryCluster)
+		err = api.Errorf(api.CodeBadRequest, "query %s divides the history of the cluster: add %s=true", api.QueryByNode, api.QueryCluster)
 	}
 	return ofCluster, byNode, err
 }
