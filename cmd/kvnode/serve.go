@@ -104,6 +104,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	if cfg.store.Anonymous {
 		log.Info("clients need neither TLS nor a token, and have all rights", "to_change", cfg.howToSecure())
 	}
+	if cfg.store.RedisAddr == "" {
+		log.Info("the Redis port is off", "to_change", "set RESP_ADDR, such as RESP_ADDR=:6379")
+	}
 	log.Info("node is listening", "node", cfg.control.NodeID, "http", cfg.control.HTTPAddr, "resp", cfg.store.RedisAddr, "raft", cfg.control.RaftAddr, "data", cfg.control.DataDir)
 	reading, stop := context.WithCancel(ctx)
 	var following sync.WaitGroup

@@ -39,3 +39,12 @@ func TestTheWelcomeSaysHowToReachTheRedisPort(t *testing.T) {
 		}
 	}
 }
+
+// A node with cluster settings prints no welcome.
+func TestTheLogSaysThatTheRedisPortIsOff(t *testing.T) {
+	log, stop := start(t, valid(t).with("RESP_ADDR", ""))
+	defer stop()
+	if !strings.Contains(log.String(), `msg="the Redis port is off" to_change="set RESP_ADDR`) {
+		t.Errorf("the log has:\n%s", log)
+	}
+}

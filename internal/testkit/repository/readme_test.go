@@ -49,7 +49,7 @@ func TestCommandsOfTheREADME(t *testing.T) {
 	for _, line := range regexp.MustCompile(`(?m)^(bin/kvctl|redis-cli|bin/loadtest run) .*`).FindAllString(readme, -1) {
 		printed.WriteString(p.shell(line))
 	}
-	if !regexp.MustCompile(`(?s)hello\nhello\n.*PASS`).MatchString(printed.String()) {
+	if !regexp.MustCompile(`(?s)^hello\n?hello\n.*every acknowledged write is there`).MatchString(printed.String()) {
 		t.Errorf("the commands printed\n%s", &printed)
 	}
 }
