@@ -15,6 +15,9 @@ const queries = ['?cluster=true&by_node=true', '?cluster=true', '']
 // times are in milliseconds. last is the latest answer, and error is set if the latest request has failed.
 export const hour = { total: new Map(), nodes: new Map(), events: [], last: undefined, error: undefined }
 
+// eventsFrom is the time up to which earlier nodes have told the page the events.
+let eventsFrom = 0
+
 // refreshHistory asks for the history at once.
 export let refreshHistory = () => {}
 
@@ -42,13 +45,13 @@ async function askHistory() {
 }
 
 function add(answer) {
+  addEvents(answer)
   hour.last = answer
   addSamples(hour.total, answer.samples)
   for (const [node, samples] of Object.entries(answer.nodes ?? {})) {
     if (!hour.nodes.has(node)) hour.nodes.set(node, new Map())
     addSamples(hour.nodes.get(node), samples)
   }
-  addEvents(answer.node, answer.events)
   // The clock of the browser may differ from those of the nodes.
   if (answer.samples.length) dropBefore(Date.parse(answer.samples.at(-1).time) - kept)
 }
@@ -61,10 +64,14 @@ function addSamples(series, samples) {
   }
 }
 
-function addEvents(seenBy, events) {
+// addEvents takes the events of each time from one node. Another node may have seen the same ones much
+// later, for example after a pause.
+function addEvents({ node: seenBy, events }) {
+  const previous = hour.last
+  if (previous?.samples.length && previous.node !== seenBy) eventsFrom = Date.parse(previous.samples.at(-1).time)
   const isSame = (a, b) => a.text === b.text && Math.abs(a.time - b.time) <= (a.seenBy === b.seenBy ? 0 : eventSpread)
   const seen = events.map(({ time, text }) => ({ time: Date.parse(time), text, seenBy }))
-  const added = seen.filter((event) => !hour.events.some((known) => isSame(known, event)))
+  const added = seen.filter((event) => event.time >= eventsFrom && !hour.events.some((known) => isSame(known, event)))
   hour.events = [...hour.events, ...added].sort((a, b) => a.time - b.time)
 }
 

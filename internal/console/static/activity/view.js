@@ -76,7 +76,7 @@ function drawCharts(series, axis) {
 
 // drawFigures puts the sample of the latest time into words. A node that is down has none.
 function drawFigures(samples, latest) {
-  const now = samples.find((s) => s.time === latest)
+  const now = !hour.error && samples.find((s) => s.time === latest)
   const errors = samples.reduce((n, s) => n + s.errors, 0)
   say('#rate', now ? `${number(Math.round(now.requests / now.seconds))} now` : '')
   say('#failed', errors ? `Failed in the last hour: ${plural(errors, 'request')}` : '')

@@ -26,18 +26,25 @@ async function describe(db, key) {
   if (!found) return [element('dl', {}, ...terms({ Place: place })), note(`Database ${db} has no such key.`)]
 
   const isString = found.type === 'string'
-  const [[bytes], content] = await Promise.all([
-    read(db, ['MEMORY', 'USAGE', argument(key)]),
+  const [stored, content] = await Promise.all([
+    storedSize(db, key, isString).catch(() => 'unknown'),
     (isString ? stringValue(db, key) : elementPages(db, key)).catch(failure),
   ])
   const figures = terms({
     Type: typeBadge(found.type),
-    Size: bytes === null ? 'deleted' : `${isString ? '' : 'about '}${size(bytes)}`,
+    Size: stored,
     'Time to live': timeToLive(found.ttl_ms),
     Version: found.version,
     Place: place,
   })
   return [element('dl', {}, ...figures), content]
+}
+
+// storedSize says how much one copy of a key takes. The node estimates that for a collection.
+async function storedSize(db, key, isExact) {
+  const [bytes] = await read(db, ['MEMORY', 'USAGE', argument(key)])
+  if (bytes === null) return 'deleted'
+  return isExact ? size(bytes) : `about ${size(bytes)}`
 }
 
 // stringValue shows the beginning of a value, and offers all of it as a file.

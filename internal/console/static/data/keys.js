@@ -52,10 +52,11 @@ export async function showKeys(selection) {
   measureRows(selection.db, page.rows, isLatest)
 }
 
-// scrollToOpenKey moves the open key to the middle of the list. Without one, the list shows its beginning.
+// scrollToOpenKey shows the beginning of the list, unless the open key would be out of sight.
 function scrollToOpenKey(list) {
   const row = list.querySelector('[aria-current=true]')?.closest('tr')
-  list.scrollTop = row ? row.offsetTop - list.clientHeight / 2 : 0
+  const isFarDown = row && row.offsetTop + row.offsetHeight > list.clientHeight
+  list.scrollTop = isFarDown ? row.offsetTop - list.clientHeight / 2 : 0
 }
 
 // readPage reads one key more than a page has, which shows whether another page follows.

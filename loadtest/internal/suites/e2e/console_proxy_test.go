@@ -135,7 +135,8 @@ func (w consoleWorld) checkMessages(t *testing.T) {
 	}
 }
 
-// checkHistory lets node-1 answer first. Then node-2 answers, which knows nothing of the requests to node-1.
+// checkHistory lets node-1 answer first. Then node-2 answers, which knows nothing of the requests to
+// node-1, and has seen the same events later.
 func (w consoleWorld) checkHistory(t *testing.T) {
 	start := time.Now().Add(-2 * time.Minute)
 	samples := func(intervals int, requests uint64) (all []api.Sample) {
@@ -160,7 +161,7 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 	proxy.replace(map[string]http.HandlerFunc{api.PathHistory: answerWith(api.History{
 		Node: "node-2", Cluster: true, Samples: samples(5, 100),
 		Nodes:  map[string][]api.Sample{"node-2": samples(5, 100)},
-		Events: []api.Event{event(21, "node-3 is down"), event(30, "node-1 is down")},
+		Events: []api.Event{event(12, "node-2 has joined"), event(21, "node-3 is down"), event(30, "node-1 is down")},
 	})})
 	modules(t, w.page, "activity/history")
 	evaluate[bool](t, w.page, `modules["activity/history"].refreshHistory(), true`)
@@ -170,8 +171,8 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 		t.Errorf("the chart has lost the requests to node-1: its labels are %s", labels)
 	}
 	sees(t, w.page, "#events", "node-3 is down 2 times since")
-	if lines := count(t, w.page, "#events li"); lines != 4 {
-		t.Errorf("four different events have %d lines", lines)
+	if lines, repeated := count(t, w.page, "#events li"), count(t, w.page, "#events small"); lines != 4 || repeated != 1 {
+		t.Errorf("the events have %d lines, of which %d have a count, want 4 and 1", lines, repeated)
 	}
 
 	click(t, w.page, `#series a[href="#activity?nodes=each"]`)
