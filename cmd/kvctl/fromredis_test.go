@@ -40,6 +40,7 @@ func TestARedisCommandGetsASuggestionThatWorks(t *testing.T) {
 			"SET k -":                        "run SET k -",
 			"DEL x y":                        "run DEL x y",
 			"del x y":                        "run DEL x y",
+			"del prefix x":                   "del --prefix x --dry-run",
 			"EXPIRE k 10":                    "run EXPIRE k 10",
 			"keys *":                         "scan",
 			"--db 3 KEYS user:*":             "scan --db 3 --prefix user:",
@@ -112,4 +113,32 @@ func TestATypoSuggestsNothingDestructiveInDoubt(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAFlagAfterARedisCommandDeletesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := operatorOf(t, kvtest.New(t, singleNode(1)))
+		o.run("set", "k", "kept")
+		for _, typed := range []string{"run del k --dry-run", "run DEL --dry-run k", "run unlink --prefix k", "run DEL k --if-version=1.9"} {
+			o.refused("nothing was deleted", strings.Fields(typed)...)
+		}
+		o.says("get k", "kept")
+
+		o.says("run RPUSH q x --ttl 5s", "--ttl is sent as an argument")
+		o.run("run", "--", "SET", "--dry-run", "a key with an odd name")
+		if got := o.run("run", "--", "DEL", "--dry-run"); got != "1\n" {
+			t.Errorf("after --, DEL prints %q", got)
+		}
+	})
+}
+
+func TestHabitsOfRedisGetANotice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := operatorOf(t, kvtest.New(t, singleNode(1)))
+		o.run("set", "k", "v", "--ttl", "1h")
+		o.says("del k*", "KEY is not a pattern")
+		o.refused("with its unit", "expire", "k", "100")
+		o.refused("--endpoints", "-h", "127.0.0.1", "get", "k")
+		o.says("-h get", "Usage")
+	})
 }

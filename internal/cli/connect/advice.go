@@ -41,7 +41,7 @@ func (e Environment) tokenAdvice() string {
 	case "":
 		return logIn + " For the first user, set " + JoinTokenVar + " to the token of the cluster."
 	case savedSource:
-		return logIn + " A token is saved already: for a cluster without users, remove it with kvctl logout."
+		return "kvctl has used the token of an earlier login. For a cluster without users, remove it with kvctl logout. For another cluster with users, use kvctl login or " + TokenVar + "."
 	default:
 		return fmt.Sprintf("%s %s is set, and comes before a saved token: correct it, or unset it.", logIn, source)
 	}

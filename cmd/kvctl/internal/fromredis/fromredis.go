@@ -27,6 +27,9 @@ var clusterReports = []string{"INFO", "NODES", "SLOTS", "SHARDS"}
 
 // Check returns an error with a suggestion if the words are a Redis command, and no command of kvctl.
 func Check(root *cobra.Command, words []string) error {
+	if namesHost(words) {
+		return errors.New("-h shows the help: name a node with --endpoints HOST:PORT, with its HTTP port")
+	}
 	l := parse(subcommand(root, "run"), words)
 	if subcommand(root, l.name) != nil {
 		return checkOwn(l)
@@ -59,6 +62,14 @@ func Check(root *cobra.Command, words []string) error {
 	}
 }
 
+// namesHost reports whether the words begin with the flag -h of redis-cli, as in "-h 10.0.0.1 get k".
+func namesHost(words []string) bool {
+	if len(words) < 2 || words[0] != "-h" {
+		return false
+	}
+	return words[1] == "localhost" || strings.ContainsAny(words[1], ".:")
+}
+
 // checkOwn is [Check] for a command that both kvctl and Redis have, with arguments that only Redis takes.
 func checkOwn(l line) error {
 	switch {
@@ -66,6 +77,9 @@ func checkOwn(l line) error {
 		return nil
 	case l.name == "set" && len(l.args) > 2 && slices.Contains(setOptions, strings.ToUpper(l.args[2])):
 		return suggest("set takes flags, such as --ttl 30s and --if-absent. For the options of Redis, use", l.withRun())
+	case l.name == "del" && len(l.args) == 2 && l.args[0] == "prefix":
+		return suggest("--prefix has two dashes. To see how many keys it would delete, use",
+			commandLine("del", l.flagWords(), []string{"--prefix", l.args[1], "--dry-run"}))
 	case l.name == "del" && len(l.args) > 1 && !slices.ContainsFunc(l.args, looksLikeFlag):
 		return suggest("del takes one KEY, so quote a key that contains spaces. If each argument is a key to delete, use", l.withRun())
 	case l.name == "scan" && len(l.args) > 1 && isNumber(l.args[0]) && !slices.ContainsFunc(l.args, looksLikeFlag):

@@ -31,6 +31,9 @@ func (k *kvctl) delCommand() *cobra.Command {
 			if err := session.Usage(client.CheckKey(args[0])); err != nil {
 				return err
 			}
+			if strings.HasSuffix(args[0], "*") {
+				k.Notices.Printf("KEY is not a pattern, so this deletes only the key %q: use --prefix for many keys", args[0])
+			}
 			return k.WithClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
 				if version != "" {
 					return c.DeleteVersion(ctx, args[0], version)

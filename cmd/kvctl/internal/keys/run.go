@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -34,7 +35,10 @@ func (k *kvctl) runCommand() *cobra.Command {
 			if len(args) == 0 {
 				return errors.New("NAME is missing: name a Redis command, as in kvctl run HGETALL user:1")
 			}
-			return refuseLateFlags(cmd, args)
+			if err := refuseLateFlags(cmd, args); err != nil {
+				return err
+			}
+			return k.checkFlagsOfOtherCommands(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lastFromInput {
@@ -73,6 +77,29 @@ func refuseLateFlags(cmd *cobra.Command, args []string) error {
 		if word == "-o" || isLong && (name == "" || cmd.Flags().Lookup(name) != nil) {
 			return fmt.Errorf(`%s comes after the name of the command: put flags before it, or begin with "--" to pass %[1]s as an argument`, word)
 		}
+	}
+	return nil
+}
+
+// checkFlagsOfOtherCommands looks for arguments such as --dry-run and --ttl, which the user probably
+// means as flags. Redis commands have no flags, so "DEL k --dry-run" would delete k. A deletion is
+// refused. Other commands only get a notice, because such a word may be the user's data.
+func (k *kvctl) checkFlagsOfOtherCommands(cmd *cobra.Command, args []string) error {
+	if cmd.ArgsLenAtDash() == 0 {
+		return nil
+	}
+	name := strings.ToUpper(args[0])
+	for _, arg := range args[1:] {
+		word, _, _ := strings.Cut(arg, "=")
+		flag, isLong := strings.CutPrefix(word, "--")
+		if !isLong || len(session.CommandsWith(cmd.Root(), flag)) == 0 {
+			continue
+		}
+		if name == "DEL" || name == "UNLINK" {
+			return fmt.Errorf(`%s takes only keys, and nothing was deleted: use kvctl del for %s, or begin with "--" if a key has that name`, name, word)
+		}
+		k.Notices.Printf(`%s is sent as an argument, because Redis commands have no flags; begin with "--" to hide this notice`, word)
+		break
 	}
 	return nil
 }

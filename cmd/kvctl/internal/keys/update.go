@@ -76,7 +76,7 @@ func (k *kvctl) expireCommand() *cobra.Command {
 			}
 			ttl, err := notation.Duration(args[1])
 			if err != nil || ttl < 0 || ttl > 0 && ttl < time.Millisecond {
-				return fmt.Errorf("%w: TTL is %q: use a duration of 1ms or more, like 30m or 7d, or 0", session.ErrUsage, args[1])
+				return fmt.Errorf("%w: TTL is %q: use a duration of 1ms or more with its unit, like 90s, 30m or 7d, or 0", session.ErrUsage, args[1])
 			}
 			return k.WithClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
 				found, err := c.Expire(ctx, args[0], ttl)

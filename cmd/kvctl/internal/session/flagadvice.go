@@ -28,7 +28,7 @@ func flagAdvice(cmd *cobra.Command, flag string) string {
 	case selects && !cmd.HasParent():
 		return "it belongs to a command, and the command is missing or misspelled"
 	case selects:
-		return "only these commands on keys take it: " + strings.Join(commandsWith(cmd.Root(), flag), ", ")
+		return "only these commands on keys take it: " + strings.Join(CommandsWith(cmd.Root(), flag), ", ")
 	case !cmd.HasParent(), cmd.Flag("db") != nil: // only the commands on keys are like redis-cli
 		return redisFlags[flag]
 	default:
@@ -36,8 +36,8 @@ func flagAdvice(cmd *cobra.Command, flag string) string {
 	}
 }
 
-// commandsWith returns the names of the commands directly below root that have a flag.
-func commandsWith(root *cobra.Command, flag string) (names []string) {
+// CommandsWith returns the names of the commands directly below root that have a flag.
+func CommandsWith(root *cobra.Command, flag string) (names []string) {
 	for _, c := range root.Commands() {
 		if c.Flags().Lookup(flag) != nil {
 			names = append(names, c.Name())
