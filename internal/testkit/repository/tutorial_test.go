@@ -142,8 +142,7 @@ func newTerminal(t *testing.T) *terminal {
 	cmd := exec.Command("bash")
 	cmd.Stderr = t.Output()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	// The flags save the time for vet and for symbols, as in the other tests that build programs.
-	cmd.Env = append(cmd.Environ(), "XDG_CONFIG_HOME="+t.TempDir(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -vet=off -ldflags=-w")
+	cmd.Env = append(cmd.Environ(), "XDG_CONFIG_HOME="+t.TempDir())
 	input, err := cmd.StdinPipe()
 	must(t, err)
 	output, err := cmd.StdoutPipe()
@@ -155,6 +154,8 @@ func newTerminal(t *testing.T) *terminal {
 	})
 	shell := &terminal{t: t, input: input, output: bufio.NewReader(output)}
 	shell.run(fmt.Sprintf("trap 'printf %q' ERR\n", commandFailed))
+	// The flags save the time for vet and for symbols, as in the other tests that build programs.
+	shell.run(`export GOFLAGS="$GOFLAGS -vet=off -ldflags=-w"` + "\n")
 	return shell
 }
 
