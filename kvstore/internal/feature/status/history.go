@@ -37,19 +37,24 @@ func (s *Service) History(ctx context.Context, ofCluster bool) api.History {
 	}
 	shares := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (history.Share, error) {
 		if n.ID == c.ID {
-			return history.Share{}, nil
+			return s.history.Share(), nil
 		}
 		return historyEndpoint.Call(ctx, c.Engine.Peers(), n.IP, peer.None{})
 	})
 	var missing []string
+	var answers []history.Share
 	for _, share := range shares {
 		if share.Err != nil {
 			missing = append(missing, share.Node.ID)
-		} else if share.Node.ID != c.ID {
+			continue
+		}
+		answers = append(answers, share.Answer)
+		if share.Node.ID != c.ID {
 			s.history.Learn(share.Node.ID, share.Answer)
 		}
 	}
 	hour := s.history.ClusterHour()
+	hour.Events = history.EventsOf(answers)
 	hour.Cluster = true
 	hour.Missing = missing
 	return hour

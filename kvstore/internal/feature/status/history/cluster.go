@@ -8,24 +8,47 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// Share is the part that one node has in the requests of the last hour.
+// Share is the part that one node has in the history of the last hour.
 type Share struct {
 	// Now is the wall clock of the node, from which it also takes the times of the counts.
 	Now    time.Time `json:"now"`
 	Counts []Counts  `json:"counts"`
+	// Since is when the node has opened its session. Nodes up to release 0.3.0 send neither it nor Events.
+	Since  time.Time   `json:"since,omitzero"`
+	Events []api.Event `json:"events,omitempty"`
+}
+
+// skew returns by how much the clock of this node is ahead of the share's, in whole intervals.
+func (s Share) skew() time.Duration { return time.Since(s.Now).Round(sampleEvery) }
+
+// EventsOf returns the events of the cluster from the shares of its nodes, by the clock of this node.
+// So each node gives the same events, also one that was down or paused.
+func EventsOf(shares []Share) []api.Event {
+	witnesses := make([]witness, len(shares))
+	for i, share := range shares {
+		skew := share.skew()
+		if !share.Since.IsZero() {
+			witnesses[i].since = share.Since.Add(skew)
+		}
+		for _, event := range share.Events {
+			event.Time = event.Time.Add(skew)
+			witnesses[i].events = append(witnesses[i].events, event)
+		}
+	}
+	return mergeEvents(witnesses)
 }
 
 // Share returns the part of this node.
 func (h *Recorder) Share() Share {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return Share{Now: time.Now(), Counts: slices.Clone(h.counts)}
+	return Share{Now: time.Now(), Counts: slices.Clone(h.counts), Since: h.since, Events: slices.Clone(h.events)}
 }
 
 // Learn records the part of another node. The recorder keeps it for an hour, so the past does
 // not change when that node dies or restarts.
 func (h *Recorder) Learn(node string, s Share) {
-	skew := time.Since(s.Now).Round(sampleEvery)
+	skew := s.skew()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.learned == nil {

@@ -1,9 +1,13 @@
 package history
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestClusterHourAddsNodesWithOtherClocksAndKeepsTheirPast(t *testing.T) {
@@ -41,6 +45,47 @@ func TestClusterHourAddsNodesWithOtherClocksAndKeepsTheirPast(t *testing.T) {
 		for _, s := range here.ClusterHour().Samples {
 			if s.Requests > 0 {
 				t.Errorf("after an hour, there is still %+v", s)
+			}
+		}
+	})
+}
+
+func TestEventsComeFromTheNodeThatHasSeenThemInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		<-time.After(time.Minute)
+		at := func(seconds time.Duration) time.Time { return start.Add(seconds * time.Second) }
+		event := func(seconds time.Duration, text string) api.Event { return api.Event{Time: at(seconds), Text: text} }
+		const ahead = 3600 // seconds, on the clock of the steady node
+
+		paused := Share{Now: at(60), Since: at(41), Events: []api.Event{event(1, "joined"), event(40, "down"), event(41, "back")}}
+		restarted := Share{Now: at(60), Since: at(50)}
+		released := Share{Now: at(60)}
+		steady := Share{Now: at(ahead + 60), Since: at(ahead + 10), Events: []api.Event{event(ahead+20, "down"), event(ahead+41, "back")}}
+
+		want := []api.Event{event(1, "joined"), event(20, "down"), event(41, "back")}
+		for _, shares := range [][]Share{{paused, restarted, released, steady}, {steady, released, restarted, paused}} {
+			if got := EventsOf(shares); !slices.Equal(got, want) {
+				t.Errorf("the events are %v, want %v", got, want)
+			}
+		}
+	})
+}
+
+func TestANewSessionIsTheBeginningOfWhatANodeVouchesFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &Recorder{Node: "node-1"}
+		maps := make(chan *clusterkit.Map)
+		go h.Run(t.Context(), maps)
+		var opened time.Time
+		for i, incarnation := range []uint64{1, 2, 2} {
+			if i < 2 {
+				opened = time.Now()
+			}
+			maps <- &clusterkit.Map{Nodes: []clusterkit.Node{{ID: "node-1", Incarnation: incarnation}}}
+			<-time.After(time.Second)
+			if got := h.Share().Since; !got.Equal(opened) {
+				t.Errorf("after map %d, the session is from %v, want %v", i, got, opened)
 			}
 		}
 	})

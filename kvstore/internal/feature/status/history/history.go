@@ -4,10 +4,8 @@ package history
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -40,6 +38,9 @@ type Recorder struct {
 	counts  []Counts
 	learned map[source]Counts
 	events  []api.Event
+	// incarnation is that of this node in the latest map, and since is when it has changed.
+	incarnation uint64
+	since       time.Time
 }
 
 // Hour returns the last hour, with the requests to this node.
@@ -75,6 +76,7 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 			if known != nil && caughtUp {
 				h.note(time.Now(), eventsBetween(known, m))
 			}
+			h.noteSession(m)
 			known = m
 		case <-timer.C:
 			caughtUp = caughtUp || h.HoldsLease()
@@ -103,6 +105,16 @@ func (h *Recorder) note(now time.Time, texts []string) {
 	h.dropOld(now)
 }
 
+// noteSession records the time if the map shows that this node has opened a new session.
+func (h *Recorder) noteSession(m *clusterkit.Map) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if self := m.Node(h.Node); self != nil && self.Incarnation != h.incarnation {
+		h.incarnation = self.Incarnation
+		h.since = time.Now()
+	}
+}
+
 func (h *Recorder) dropOld(now time.Time) {
 	h.counts = slices.DeleteFunc(h.counts, func(c Counts) bool { return now.Sub(c.Time) >= historyAge })
 	maps.DeleteFunc(h.learned, func(from source, _ Counts) bool { return now.Sub(time.Unix(from.end, 0)) >= historyAge })
@@ -111,49 +123,4 @@ func (h *Recorder) dropOld(now time.Time) {
 		old++
 	}
 	h.events = slices.Delete(h.events, 0, old)
-}
-
-// eventsBetween describes how the cluster has changed from one map to a later one.
-func eventsBetween(before, after *clusterkit.Map) (events []string) {
-	for i := range after.Nodes {
-		n := &after.Nodes[i]
-		old := before.Node(n.ID)
-		switch {
-		case old == nil:
-			events = append(events, n.ID+" has joined")
-		case old.Alive && !n.Alive:
-			events = append(events, n.ID+" is down")
-		case !old.Alive && n.Alive:
-			events = append(events, n.ID+" is back")
-		}
-		if old != nil && old.Draining != n.Draining {
-			events = append(events, n.ID+map[bool]string{true: " is being drained", false: " takes copies again"}[n.Draining])
-		}
-	}
-	for i := range before.Nodes {
-		if after.Node(before.Nodes[i].ID) == nil {
-			events = append(events, before.Nodes[i].ID+" was removed")
-		}
-	}
-	type way struct{ from, to string }
-	moved := map[way]int{}
-	for i := range after.Partitions {
-		if i < len(before.Partitions) && before.Partitions[i].Primary != after.Partitions[i].Primary {
-			moved[way{before.Partitions[i].Primary, after.Partitions[i].Primary}]++
-		}
-	}
-	ways := slices.SortedFunc(maps.Keys(moved), func(a, b way) int { return slices.Compare([]string{a.from, a.to}, []string{b.from, b.to}) })
-	for _, w := range ways {
-		count := strconv.Itoa(moved[w]) + " partitions"
-		if moved[w] == 1 {
-			count = "1 partition"
-		}
-		switch {
-		case w.to == "":
-			events = append(events, w.from+" is no longer the primary of "+count)
-		case w.from != "":
-			events = append(events, fmt.Sprintf("%s took over %s from %s", w.to, count, w.from))
-		}
-	}
-	return events
 }
