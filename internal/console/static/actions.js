@@ -1,7 +1,7 @@
 // What the user asks the cluster to do, and how the page reports a failure.
 
 import { awaitsChange, Unreachable } from './api.js'
-import { say } from './page.js'
+import { find, say } from './page.js'
 
 const unknownOutcome = 'It is not known whether the cluster does this.'
 
@@ -21,7 +21,13 @@ export async function act(something) {
     lastOutcomeIsUnknown = error instanceof Unreachable || error.status === 504 // a node says so with 504
   }
   say('#refusal', failure)
+  if (failure) find('#refusal').scrollIntoView({ block: 'nearest' }) // the button may be far below it
   if (location.hash === warningFragment) history.replaceState(null, '', location.pathname)
+}
+
+// dropRefusal hides the failure of the last action. The warning of an unknown outcome stays.
+export function dropRefusal() {
+  if (!lastOutcomeIsUnknown) say('#refusal', '')
 }
 
 // fragmentForNextPage returns what the address of the page on another node must end in.

@@ -1,6 +1,6 @@
 // The page shows the view that its address names, and keeps asking the cluster.
 
-import { showWarningOfLastPage } from './actions.js'
+import { dropRefusal, showWarningOfLastPage } from './actions.js'
 import { showActivity, startActivity } from './activity/view.js'
 import { currentAddress, views } from './address.js'
 import { startCluster } from './cluster/view.js'
@@ -27,4 +27,5 @@ if (!libraryOnly) {
   startData()
 }
 addEventListener('hashchange', showView)
+addEventListener('hashchange', dropRefusal)
 showView()

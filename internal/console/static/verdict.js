@@ -4,7 +4,7 @@
 import { source, Unreachable, Unready } from './api.js'
 import { escapeText } from './escape.js'
 import { clock } from './format.js'
-import { find, say } from './page.js'
+import { element, find, say, update } from './page.js'
 
 // overdue is the time after which the page says that it has no answer. A node that waits for a
 // silent one needs a second.
@@ -26,9 +26,17 @@ export function showVerdict(name, { bad, text }) {
   clusterName = name
   lastAnswer = Date.now()
   failedSince = undefined
-  say('#cluster', `${name}, seen through ${source()}`)
+  showSource(name)
   say('#trouble', '')
   show(bad ? 'bad' : 'good', text)
+}
+
+// showSource names the node that answers. If another one has served the page, a reload would fail,
+// so the name links to the same view on this node.
+function showSource(name) {
+  const href = `${location.protocol}//${source()}${location.pathname}${location.hash}`
+  const node = source() === location.host ? source() : element('a', { href }, source())
+  update(find('#cluster'), element('span', {}, `${name}, seen through `, node))
 }
 
 // showFailure says why the page has no current state.

@@ -69,10 +69,15 @@ function addSamples(series, samples) {
 function addEvents({ node: seenBy, events }) {
   const previous = hour.last
   if (previous?.samples.length && previous.node !== seenBy) eventsFrom = Date.parse(previous.samples.at(-1).time)
-  const isSame = (a, b) => a.text === b.text && Math.abs(a.time - b.time) <= (a.seenBy === b.seenBy ? 0 : eventSpread)
-  const seen = events.map(({ time, text }) => ({ time: Date.parse(time), text, seenBy }))
-  const added = seen.filter((event) => event.time >= eventsFrom && !hour.events.some((known) => isSame(known, event)))
-  hour.events = [...hour.events, ...added].sort((a, b) => a.time - b.time)
+  // Each known event stands for at most one of the answer, so equal events keep their number.
+  const unmatched = [...hour.events]
+  for (const { text, time: timestamp } of events) {
+    const time = Date.parse(timestamp)
+    const match = unmatched.findIndex((known) => known.text === text && Math.abs(known.time - time) <= eventSpread)
+    if (match >= 0) unmatched.splice(match, 1)
+    else if (time >= eventsFrom) hour.events.push({ text, time })
+  }
+  hour.events.sort((a, b) => a.time - b.time)
 }
 
 function dropBefore(oldest) {

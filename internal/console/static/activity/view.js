@@ -1,7 +1,7 @@
 // The activity view: the requests of the last hour, the events, and what is busy now.
 
 import { addressOf } from '../address.js'
-import { byID, number, plural } from '../format.js'
+import { byID, clock, number, plural } from '../format.js'
 import { element, find, say, update } from '../page.js'
 import { poll } from '../poll.js'
 import { updateBusy } from './busy.js'
@@ -44,7 +44,7 @@ function draw() {
   drawChoices(ids, colorOf)
   drawCharts(series, timeAxis(total.samples))
   drawFigures(choice === eachNode ? total.samples : series[0]?.samples ?? [], total.samples.at(-1)?.time)
-  drawEvents(hour.events)
+  drawEvents(hour.events, Boolean(hour.last))
   say('#seen-by', hour.last ? coverage(hour.last) : '')
   say('#history-missing', hour.error ? `The charts get no new figures. ${hour.error.message}.` : '')
 }
@@ -78,7 +78,7 @@ function drawCharts(series, axis) {
 function drawFigures(samples, latest) {
   const now = !hour.error && samples.find((s) => s.time === latest)
   const errors = samples.reduce((n, s) => n + s.errors, 0)
-  say('#rate', now ? `${number(Math.round(now.requests / now.seconds))} now` : '')
+  say('#rate', now ? `${number(Math.round(now.requests / now.seconds))} at ${clock(now.time)}` : '')
   say('#failed', errors ? `Failed in the last hour: ${plural(errors, 'request')}` : '')
   if (choice === eachNode) say('#latency', '99 % of the requests to each node')
   else say('#latency', now?.requests ? `99 % within ${milliseconds(now.p99)} (solid), half within ${milliseconds(now.p50)} (dashed)` : '')

@@ -82,7 +82,7 @@ export async function showPartition(id, state, act) {
     fill(result, 'The nodes read their data. This can take minutes.')
     try {
       const found = await ask(`/v1/partitions/${id}/verify`, { method: 'POST', patience: 600e3 })
-      const states = found.copies.map((c) => `${c.node}: ${c.state}, ${plural(c.items, 'item')}`).join('; ')
+      const states = found.copies.map((c) => `${c.node}: ${c.state}, ${plural(c.items, 'stored record')}`).join('; ')
       const damage = found.damaged_count ? `. Damaged on all copies: ${plural(found.damaged_count, 'collection')}. kvctl partition verify names them.` : ''
       fill(result, states, damage)
     } catch (error) {

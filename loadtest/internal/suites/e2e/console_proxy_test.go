@@ -96,7 +96,7 @@ func (w consoleWorld) checkSilence(t *testing.T) {
 	// It falls silent later, within an answer.
 	proxy.replace(map[string]http.HandlerFunc{api.PathPartitionStates: stallInTheBody})
 	saysNoAnswer()
-	sees(t, w.page, "#trouble", "nothing has arrived for 4 seconds. The page shows the state of")
+	sees(t, w.page, "#trouble", "no answer within 4 seconds. The page shows the state of")
 	proxy.replace(nil)
 	sees(t, w.page, "#summary.good", "All 4 partitions take writes")
 }
@@ -155,24 +155,29 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 		Events: []api.Event{event(0, "node-2 has joined"), event(10, "node-3 is down"), event(11, "node-3 is back"), event(20, "node-3 is down")},
 	})})
 	w.load(t, proxy.URL+"/#activity")
-	sees(t, w.page, "#rate", "800 now")
+	sees(t, w.page, "#rate", "800 at ")
 
 	opensView(t, w.page, "cluster")
 	proxy.replace(map[string]http.HandlerFunc{api.PathHistory: answerWith(api.History{
 		Node: "node-2", Cluster: true, Samples: samples(5, 100),
-		Nodes:  map[string][]api.Sample{"node-2": samples(5, 100)},
-		Events: []api.Event{event(12, "node-2 has joined"), event(21, "node-3 is down"), event(30, "node-1 is down")},
+		Nodes: map[string][]api.Sample{"node-2": samples(5, 100)},
+		Events: []api.Event{
+			event(12, "node-2 has joined"), event(21, "node-3 is down"), event(30, "node-1 is down"),
+			event(31, "node-2 took over 1 partition from node-1"), event(32, "node-2 took over 1 partition from node-1"),
+			event(33, "node-2 took over 3 partitions from node-1"),
+		},
 	})})
 	modules(t, w.page, "activity/history")
 	evaluate[bool](t, w.page, `modules["activity/history"].refreshHistory(), true`)
 	opensView(t, w.page, "activity")
-	sees(t, w.page, "#rate", "10 now")
+	sees(t, w.page, "#rate", "10 at ")
 	if labels := evaluate[string](t, w.page, `document.querySelector("#requests").textContent`); !strings.Contains(labels, "800") {
 		t.Errorf("the chart has lost the requests to node-1: its labels are %s", labels)
 	}
 	sees(t, w.page, "#events", "node-3 is down 2 times since")
-	if lines, repeated := count(t, w.page, "#events li"), count(t, w.page, "#events small"); lines != 4 || repeated != 1 {
-		t.Errorf("the events have %d lines, of which %d have a count, want 4 and 1", lines, repeated)
+	sees(t, w.page, "#events", "node-2 took over 5 partitions from node-1 in 3 steps since")
+	if lines, repeated := count(t, w.page, "#events li"), count(t, w.page, "#events small"); lines != 5 || repeated != 2 {
+		t.Errorf("the events have %d lines, of which %d have a count, want 5 and 2", lines, repeated)
 	}
 
 	click(t, w.page, `#series a[href="#activity?nodes=each"]`)
