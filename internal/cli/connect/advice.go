@@ -53,5 +53,6 @@ func (e Environment) rotationAdvice(err error) string {
 	if source := e.source(); source != TokenVar && source != savedSource || !errors.As(err, new(x509.UnknownAuthorityError)) {
 		return ""
 	}
-	return "\nIf the token of the cluster was replaced, each user needs a new token: run kvctl user rotate NAME with the new " + JoinTokenVar + "."
+	return "\nIf the token of the cluster was replaced, each user needs a new token: run kvctl user rotate NAME with the new " + JoinTokenVar + "." +
+		"\nIf the node has a certificate of your own (TLS_CERT_FILE), name its authority in SSL_CERT_FILE."
 }
