@@ -207,7 +207,7 @@ var differences = []difference{{
 		return x.is("exec") && x.ours.IsNil() && x.uses(func(arg string) bool { return strings.EqualFold(arg, "FAIL") })
 	},
 }, {
-	doc:     "**Cluster mode** is always on, with 16 [databases](../use/databases.md). `CLUSTER` works on a single node too.",
+	doc:     "**Cluster mode** is always on, with 16 [databases](../store/keys.md#databases). `CLUSTER` works on a single node too.",
 	example: "CLUSTER MYID",
 	excuses: func(x exchange) bool {
 		return x.is("cluster") && x.ours.Raw[0] != '-' && x.theirs.Text == noCluster
