@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -56,7 +57,7 @@ func printBusy(w io.Writer, busy api.Busy, limit int) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(tw, "%s reads and %s writes per second in the last %d seconds\n", perSecond(all.Reads), perSecond(all.Writes), busy.Seconds)
 	printBusyPartitions(tw, busy.Partitions, all, limit)
-	printBusyKeys(tw, busy.Keys, all)
+	printBusyKeys(tw, w, busy.Keys, all)
 	return tw.Flush()
 }
 
@@ -76,7 +77,8 @@ func printBusyPartitions(w io.Writer, partitions []api.BusyPartition, all api.Ra
 	}
 }
 
-func printBusyKeys(w io.Writer, keys []api.BusyKey, all api.Rates) {
+// printBusyKeys prints the busiest keys to w, which is a table that ends up in destination.
+func printBusyKeys(w, destination io.Writer, keys []api.BusyKey, all api.Rates) {
 	if all.Total() == 0 {
 		return
 	}
@@ -86,7 +88,8 @@ func printBusyKeys(w io.Writer, keys []api.BusyKey, all api.Rates) {
 	}
 	fmt.Fprintln(w, "\nPARTITION\tDB\t"+rateTitles+"\tKEY")
 	for _, key := range keys {
-		fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", key.Partition, key.Database, rateCells(key.Rates, all), keyCell(string(key.Key), key.Truncated))
+		name := terminal.Name(destination, keyCell(string(key.Key), key.Truncated))
+		fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", key.Partition, key.Database, rateCells(key.Rates, all), name)
 	}
 }
 

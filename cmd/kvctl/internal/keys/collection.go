@@ -4,16 +4,18 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // collectionFormat is a way to print a collection while its pages arrive.
 type collectionFormat struct {
 	begin   func(key string, first api.ElementPage) []byte
-	element func(api.Element) []byte
+	element func(w io.Writer, kind string, e api.Element) []byte
 	// between separates the elements, and end follows the last.
 	between, end string
 }
@@ -45,7 +47,7 @@ func (k *kvctl) printCollection(ctx context.Context, key string, format collecti
 		changed = changed || page.Version != firstVersion
 		for _, element := range page.Elements {
 			out.WriteString(separator)
-			out.Write(format.element(element))
+			out.Write(format.element(k.Stdout, page.Type, element))
 			separator = format.between
 		}
 		if _, err := out.WriteTo(k.Stdout); err != nil {
@@ -65,24 +67,30 @@ func collectionTitle(_ string, first api.ElementPage) []byte {
 	return fmt.Appendf(nil, "(%s, %s)\n", first.Type, session.CountOf(int(first.Length), "element"))
 }
 
-func elementLine(e api.Element) []byte { return []byte(strings.Join(elementColumns(e), "\t") + "\n") }
+func elementLine(w io.Writer, kind string, e api.Element) []byte {
+	return []byte(strings.Join(elementColumns(w, kind, e), "\t") + "\n")
+}
 
-// elementColumns returns the parts that an element has.
-func elementColumns(e api.Element) (columns []string) {
+// elementColumns returns the parts that an element of a collection of some kind has, for w.
+func elementColumns(w io.Writer, kind string, e api.Element) (columns []string) {
 	if e.ID != "" {
 		columns = append(columns, e.ID)
 	}
 	if e.Field != nil {
-		columns = append(columns, column(string(e.Field)))
+		columns = append(columns, terminal.Name(w, column(string(e.Field))))
 	}
 	if e.Value != nil {
-		columns = append(columns, column(string(e.Value)))
+		value := column(string(e.Value))
+		if kind == api.TypeSet || kind == api.TypeSortedSet {
+			value = terminal.Name(w, value)
+		}
+		columns = append(columns, value)
 	}
 	if e.Score != nil {
 		columns = append(columns, api.FormatScore(*e.Score))
 	}
 	for _, field := range e.Fields {
-		columns = append(columns, elementColumns(field)...)
+		columns = append(columns, elementColumns(w, kind, field)...)
 	}
 	return columns
 }
@@ -95,7 +103,7 @@ func openCollectionJSON(key string, first api.ElementPage) []byte {
 	return fmt.Appendf(bytes.TrimSuffix(object, []byte("}")), `,"length":%d,"elements":[`, first.Length)
 }
 
-func elementJSON(e api.Element) []byte {
+func elementJSON(_ io.Writer, _ string, e api.Element) []byte {
 	object, _ := api.Marshal(e) // plain data can always be encoded
 	return object
 }

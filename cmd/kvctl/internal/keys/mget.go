@@ -68,7 +68,7 @@ func printValues(w io.Writer, keys []string, results []api.Result) error {
 		} else if results[i].Found {
 			value = readable(results[i].Value)
 		}
-		fmt.Fprintf(tw, "%s\t%s\n", readable([]byte(key)), value)
+		fmt.Fprintf(tw, "%s\t%s\n", terminal.Name(w, readable([]byte(key))), value)
 	}
 	return tw.Flush()
 }

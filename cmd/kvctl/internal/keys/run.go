@@ -104,23 +104,33 @@ func (k *kvctl) checkFlagsOfOtherCommands(cmd *cobra.Command, args []string) err
 	return nil
 }
 
-// printReply prints a line for each item of a list, and for each key of a map.
+// printReply prints a line for each item of a list, and for each key of a map. Those may be names,
+// unlike the values of a map and a reply of one string.
 func (k *kvctl) printReply(reply api.Reply) error {
 	out := new(strings.Builder)
 	switch reply.Kind {
 	case api.ReplyList:
 		for _, item := range reply.Items {
-			fmt.Fprintln(out, replyLine(item))
+			fmt.Fprintln(out, k.nameLine(item))
 		}
 	case api.ReplyMap:
 		for pair := range slices.Chunk(reply.Items, 2) {
-			fmt.Fprintln(out, replyLine(pair...))
+			fmt.Fprintln(out, k.nameLine(pair[0])+"\t"+replyLine(pair[1]))
 		}
 	default:
 		fmt.Fprintln(out, replyLine(reply))
 	}
 	_, err := fmt.Fprint(k.Stdout, out)
 	return err
+}
+
+// nameLine is like [replyLine], for a reply whose strings may be keys, fields or members.
+func (k *kvctl) nameLine(reply api.Reply) string {
+	cells := strings.Split(replyLine(reply), "\t") // a tab within a cell is escaped
+	for i, cell := range cells {
+		cells[i] = terminal.Name(k.Stdout, cell)
+	}
+	return strings.Join(cells, "\t")
 }
 
 // replyLine returns all values in some replies, with tabs between them.

@@ -3,6 +3,7 @@ package keys
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -70,13 +72,14 @@ func (k *kvctl) watchCommand() *cobra.Command {
 					continue
 				}
 				for _, change := range event.Changes {
+					name := terminal.Name(k.Stdout, strconv.Quote(change.Key))
 					switch {
 					case change.Deleted:
-						fmt.Fprintf(k.Stdout, "deleted %q\n", change.Key)
+						fmt.Fprintf(k.Stdout, "deleted %s\n", name)
 					case change.Type != "":
-						fmt.Fprintf(k.Stdout, "changed the %s %q\n", change.Type, change.Key)
+						fmt.Fprintf(k.Stdout, "changed the %s %s\n", change.Type, name)
 					default:
-						fmt.Fprintf(k.Stdout, "set %q to %q\n", change.Key, change.Data)
+						fmt.Fprintf(k.Stdout, "set %s to %q\n", name, change.Data)
 					}
 				}
 			}
