@@ -17,6 +17,13 @@ export function fromAPI(text, base64, limit = Infinity) {
   return atob(base64.slice(0, 4 * Math.ceil(limit / 3)))
 }
 
+// cutAt returns the first limit bytes, or up to three fewer, so that it does not divide a character.
+export function cutAt(bytes, limit) {
+  if (bytes.length <= limit) return bytes
+  const incompleteCharacter = /(?:[\xc2-\xdf]|[\xe0-\xef][\x80-\xbf]?|[\xf0-\xf4][\x80-\xbf]{0,2})$/
+  return bytes.slice(0, limit).replace(incompleteCharacter, '')
+}
+
 export const hex = (number, digits) => number.toString(16).padStart(digits, '0')
 
 // toURL encodes bytes for a path, a query or a fragment.

@@ -1,5 +1,5 @@
-// How the page shows what users have stored. The rules are those of kvctl: a character that is
-// invisible or changes the direction of text, and a byte that is not UTF-8, get the escapes of Go.
+// How the page shows what users have stored. The rules are those of kvctl on a terminal: a character that
+// is invisible or changes the direction of text, and a byte that is not UTF-8, get the escapes of Go.
 
 import { fromText, hex, toText } from './bytes.js'
 
@@ -9,9 +9,22 @@ export const nameLimit = 100
 const shortEscapes = { '\x07': 'a', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't', '\v': 'v', '"': '"', '\\': '\\' }
 const escapedBy = { '/': '/', ...Object.fromEntries(Object.entries(shortEscapes).map(([c, letter]) => [letter, c])) }
 
-// unsafeInQuotes matches what strconv.Quote escapes. unsafeInText leaves quotes, line ends, tabs and all blanks alone.
-const unsafeInQuotes = /["\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu
-const unsafeInText = /[^\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}\n\t]/gu
+// invisible matches characters that draw nothing, although Go counts some of them as printable.
+const invisible = /[\p{Default_Ignorable_Code_Point}\u2800]/u.source
+
+// withinEmoji matches at an invisible character that only shapes an emoji.
+const withinEmoji = [
+  /(?<=\p{Extended_Pictographic})\ufe0f/u, // it asks for the colored form
+  /(?<=[\d#*])\ufe0f\u20e3/u, // it is part of a keycap
+  /(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}\ufe0f])\u200d\p{Extended_Pictographic}/u, // it joins two emoji
+].map((form) => form.source).join('|')
+
+// unsafeInQuotes matches what strconv.Quote escapes, and all that is invisible. unsafeInText leaves
+// quotes, line ends, tabs, all blanks and emoji alone.
+const printable = '\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}'
+const unsafeInQuotes = new RegExp(`["\\\\]|[^${printable} ]|${invisible}`, 'gu')
+const unsafeInQuotedValue = new RegExp(`(?!${withinEmoji})(?:${unsafeInQuotes.source})`, 'gu')
+const unsafeInText = new RegExp(`(?!${withinEmoji})(?:[^${printable}\\p{Zs}\\n\\t]|${invisible})`, 'gu')
 
 // The forms of one character in UTF-8, without overlong forms and surrogates.
 const utf8Forms = [
@@ -34,26 +47,35 @@ function escapeCharacter(character) {
 }
 
 // decode turns bytes into text. It escapes the unsafe characters, and the bytes that are not UTF-8.
-function decode(bytes, unsafe) {
+// Each escape passes through mark.
+function decode(bytes, unsafe, mark = (escape) => escape) {
   return bytes.replace(textOrByte, (byte, valid) => {
-    if (valid === undefined) return `\\x${hex(byte.charCodeAt(0), 2)}`
-    return toText(valid).replace(unsafe, escapeCharacter)
+    if (valid === undefined) return mark(`\\x${hex(byte.charCodeAt(0), 2)}`)
+    return toText(valid).replace(unsafe, (character) => mark(escapeCharacter(character)))
   })
 }
 
 // escapeText makes a text safe to show. It does not change a text that is already escaped.
 export const escapeText = (text) => text.replace(unsafeInText, escapeCharacter)
 
-// escapeValue is like escapeText, for bytes.
-export const escapeValue = (bytes) => decode(bytes, unsafeInText)
+// splitAtEscapes is like escapeText, for bytes. It returns the result in parts: text at the even
+// indexes, and escapes at the odd ones. NUL can separate the parts, because it is always escaped itself.
+export function splitAtEscapes(bytes) {
+  const marked = decode(bytes, unsafeInText, (escape) => `\0${escape}\0`)
+  return marked.replaceAll('\0\0', '').split('\0')
+}
 
 // quote returns bytes as a string literal of Go.
 export const quote = (bytes) => `"${decode(bytes, unsafeInQuotes)}"`
 
+// quoteValue is like quote, but leaves emoji whole.
+export const quoteValue = (bytes) => `"${decode(bytes, unsafeInQuotedValue)}"`
+
 // wholeName returns a key, a field or a member. It has quotes unless it is one printable word.
+// A word that begins with an apostrophe has them too, because a command would take that for a quote.
 export function wholeName(bytes) {
   const quoted = quote(bytes)
-  return /^"[^\\ ]+"$/.test(quoted) ? quoted.slice(1, -1) : quoted
+  return /^"(?!')[^\\ ]+"$/.test(quoted) ? quoted.slice(1, -1) : quoted
 }
 
 // shortName is like wholeName, but shortens a long name. The dots follow the closing quote, so no

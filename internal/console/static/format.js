@@ -22,7 +22,7 @@ export function duration(seconds) {
   return minutes ? `${minutes} min` : `${seconds} s`
 }
 
-// timeToLive formats the milliseconds that a key has left, if it expires.
-export const timeToLive = (ms) => ms ? duration(Math.ceil(ms / 1000)) : 'no limit'
+// timeToLive formats the milliseconds that a key has left.
+export const timeToLive = (ms) => duration(Math.ceil(ms / 1000))
 
 export const clock = (time) => new Date(time).toLocaleTimeString([], { hourCycle: 'h23' })

@@ -14,20 +14,43 @@ const patience = 10000
 // command that may have changed the keys.
 export function watchCommand(database, afterRun) {
   const form = find('#command')
+  const { line } = form.elements
+  const button = form.querySelector('button')
+  line.addEventListener('paste', (event) => refuseLines(event, event.clipboardData))
+  line.addEventListener('drop', (event) => refuseLines(event, event.dataTransfer))
+  line.addEventListener('input', () => line.setCustomValidity(''))
   form.addEventListener('submit', async (event) => {
     event.preventDefault()
-    const button = form.querySelector('button')
-    button.disabled = true // that also keeps the Enter key from running it twice
+    if (button.ariaDisabled === 'true') return
+    button.ariaDisabled = true // a disabled button would lose the focus
+    const db = database()
     say('#reply', 'Running…')
+    let reply
     try {
-      say('#reply', await run(database(), split(form.elements.line.value)))
+      reply = await run(db, split(line.value))
       afterRun()
     } catch (error) {
-      say('#reply', error.message)
+      reply = error.message
     }
-    button.disabled = false
-    find('#reply').scrollIntoView({ block: 'nearest' })
+    button.ariaDisabled = false
+    showReply(db === database() ? reply : `In database ${db}: ${reply}`)
   })
+}
+
+function showReply(text) {
+  say('#reply', text)
+  find('#reply').scrollIntoView({ block: 'nearest' })
+}
+
+// refuseLines keeps a text of several lines out of the field, and shows it below. The browser would join
+// the lines, and so turn the second command into arguments of the first.
+function refuseLines(event, transfer) {
+  const lines = transfer.getData('text/plain').trim().split(/\r\n|\r|\n/)
+  if (lines.length === 1) return
+  event.preventDefault()
+  const refusal = `The field takes one command on one line, and your text has ${lines.length} lines. Nothing was pasted or run.`
+  event.target.setCustomValidity(`${refusal} Edit the field to go on.`) // otherwise Enter would run its old command
+  showReply(`${refusal} Copy one command at a time:\n\n${lines.join('\n')}`)
 }
 
 // run sends a command once, because a second node would execute it again.

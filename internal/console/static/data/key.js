@@ -1,41 +1,71 @@
 // The open key: its whole name, its figures, and its value or its elements.
 
+import { cutAt } from '../bytes.js'
 import { placeOf } from '../cluster/place.js'
-import { escapeValue, wholeName } from '../escape.js'
-import { plural, size, timeToLive } from '../format.js'
-import { element, failure, fill, find, note, say, terms } from '../page.js'
-import { elementPages, shownBytes } from './elements.js'
+import { splitAtEscapes, wholeName } from '../escape.js'
+import { clock, plural, size } from '../format.js'
+import { element, failure, fill, find, note, say, terms, update } from '../page.js'
+import { countdown } from './countdown.js'
+import { elementPages } from './elements.js'
 import { typeBadge } from './keys.js'
 import { latestOnly } from './latest.js'
+import { isTemporary, readFailure, retryLater } from './retry.js'
 import { argument, bytesOfReply, head, read, wholeValue } from './store.js'
+import { markedValue, shownBytes } from './value.js'
+
+const longestFileName = 60
 
 const beginKey = latestOnly()
+// bookmark names the open key. elementPages adds the page of a collection to it.
+let bookmark = {}
 
+// showKey reads a key and shows it. If the key is already open, a collection keeps its page.
 export async function showKey({ db, key }) {
   const isLatest = beginKey()
+  const pane = find('#found')
+  if (db !== bookmark.db || key !== bookmark.key) {
+    bookmark = { db, key }
+    fill(pane, note('Reading the key…'))
+  }
   find('#open-key').hidden = !key
   if (!key) return
   say('#key-name', wholeName(key))
-  fill(find('#found'), note('Reading the key…'))
-  const parts = await describe(db, key).catch((error) => [failure(error)])
-  if (isLatest()) fill(find('#found'), ...parts)
+  pane.ariaBusy = true
+  try {
+    const parts = await describe(bookmark)
+    if (isLatest()) fill(pane, ...parts)
+  } catch (error) {
+    if (isLatest()) update(pane, readFailure(error))
+    retryLater(error, isLatest, () => showKey({ db, key }))
+  }
+  if (isLatest()) pane.ariaBusy = false
 }
 
-async function describe(db, key) {
+// ifRefused returns a handler that replaces one part of the pane. A temporary error fails the whole
+// pane instead, so that showKey reads it again.
+const ifRefused = (replacement) => (error) => {
+  if (isTemporary(error)) throw error
+  return replacement(error)
+}
+
+async function describe(opened) {
+  const { db, key } = opened
   const [found, place] = await Promise.all([head(db, key), placeOf(key)])
-  if (!found) return [element('dl', {}, ...terms({ Place: place })), note(`Database ${db} has no such key.`)]
+  const readAt = clock(Date.now())
+  if (!found) return [element('dl', {}, ...terms({ Place: place, 'Read at': readAt })), note(`Database ${db} has no such key.`)]
 
   const isString = found.type === 'string'
   const [stored, content] = await Promise.all([
-    storedSize(db, key, isString).catch(() => 'unknown'),
-    (isString ? stringValue(db, key) : elementPages(db, key)).catch(failure),
+    storedSize(db, key, isString).catch(ifRefused(() => 'unknown')),
+    (isString ? stringValue(db, key) : elementPages(db, key, opened)).catch(ifRefused(failure)),
   ])
   const figures = terms({
     Type: typeBadge(found.type),
     Size: stored,
-    'Time to live': timeToLive(found.ttl_ms),
+    'Time to live': countdown(found.expiry),
     Version: found.version,
     Place: place,
+    'Read at': readAt,
   })
   return [element('dl', {}, ...figures), content]
 }
@@ -49,18 +79,25 @@ async function storedSize(db, key, isExact) {
 
 // stringValue shows the beginning of a value, and offers all of it as a file.
 async function stringValue(db, key) {
-  const [length, beginning] = await read(db, ['STRLEN', argument(key)], ['GETRANGE', argument(key), 0, shownBytes - 1])
+  const [length, beginning] = await read(db, ['STRLEN', argument(key)], ['GETRANGE', argument(key), 0, shownBytes])
   const about = length > shownBytes ? `The first ${size(shownBytes)} of ${size(length)}` : `Value of ${plural(length, 'byte')}`
   const status = element('span', {}, about)
   const button = element('button', {}, 'Download')
   button.onclick = () => download(db, key).catch((error) => fill(status, error.message))
   return element('div', {},
     element('div', { className: 'bar' }, status, button),
-    element('pre', { tabIndex: 0 }, escapeValue(bytesOfReply(beginning))))
+    element('pre', { tabIndex: 0 }, markedValue(cutAt(bytesOfReply(beginning), shownBytes))))
 }
 
 async function download(db, key) {
   const href = URL.createObjectURL(await wholeValue(db, key))
-  element('a', { href, download: 'value.bin' }).click()
+  element('a', { href, download: fileName(key) }).click()
   URL.revokeObjectURL(href)
+}
+
+// fileName returns the letters and digits of a key, such as user_7.bin for user:7. The key cannot
+// choose the directory or the type of the file.
+function fileName(key) {
+  const words = splitAtEscapes(cutAt(key, longestFileName)).join('').match(/[\p{L}\p{N}-]+/gu) ?? ['value']
+  return `${words.join('_')}.bin`
 }

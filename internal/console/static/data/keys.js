@@ -1,16 +1,20 @@
 // The list of keys, one page at a time.
 
 import { addressOf } from '../address.js'
-import { escapeValue, shortName } from '../escape.js'
-import { number, plural, size, timeToLive } from '../format.js'
-import { element, failure, fill, find, note, say, table } from '../page.js'
+import { nameLimit, quote, shortName, wholeName } from '../escape.js'
+import { clock, number, plural, size } from '../format.js'
+import { element, fill, find, note, say, table, update } from '../page.js'
+import { countdown } from './countdown.js'
 import { latestOnly } from './latest.js'
+import { isTemporary, readFailure, retryLater } from './retry.js'
 import { argument, bytesOfReply, count, read, scan } from './store.js'
+import { preview, previewBytes } from './value.js'
 
 const pageKeys = 50
 // A count reads every key that it counts.
 const mostCounted = 100_000
-const previewBytes = 100
+// endingBytes is how much the list shows of the end of a long key.
+const endingBytes = 16
 // A browser has six connections to a node, and the verdict needs some of them.
 const parallelRequests = 2
 const lengthCommands = { hash: 'HLEN', list: 'LLEN', set: 'SCARD', zset: 'ZCARD', stream: 'XLEN' }
@@ -20,33 +24,44 @@ const beginCount = latestOnly()
 // page has the rows on the screen, and the bounds of the pages next to it, if these exist.
 let page = { rows: [] }
 let selected
+// counting ends with the count that is on its way.
+let counting
 
+// showCount counts the keys with a prefix. It waits for an earlier count, so that a user who turns the
+// pages quickly does not start many at once.
 export async function showCount({ db, prefix }) {
   const isLatest = beginCount()
-  say('#key-count', '')
-  const keys = await count(db, prefix, mostCounted + 1).catch(() => undefined) // the list shows the error
-  if (!isLatest() || keys === undefined) return
-  say('#key-count', keys > mostCounted ? `${number(mostCounted)}+ keys` : plural(keys, 'key'))
+  await counting
+  if (!isLatest()) return
+  counting = count(db, prefix, mostCounted + 1).then(describeCount, (error) => {
+    retryLater(error, isLatest, () => showCount({ db, prefix }))
+    return '' // the list shows the error
+  })
+  const text = await counting
+  if (isLatest()) say('#key-count', text)
 }
+
+const describeCount = (keys) => keys > mostCounted ? `${number(mostCounted)}+ keys` : plural(keys, 'key')
 
 export async function showKeys(selection) {
   const isLatest = beginPage()
   const list = find('#keys')
   list.ariaBusy = true
-  if (!page.rows.length) fill(list, note('Reading the keys…'))
-  let loaded, content
+  if (!list.firstChild) fill(list, note('Reading the keys…'))
   try {
     const { items, ...neighbors } = await readPage(selection)
-    loaded = { rows: items.map(rowOf), ...neighbors }
-    content = items.length ? tableOf(loaded.rows) : note(whyEmpty(selection))
+    if (!isLatest()) return
+    page = { rows: items.map(rowOf), ...neighbors }
+    fill(list, items.length ? tableOf(page.rows) : note(whyEmpty(selection)))
+    say('#keys-read', `read at ${clock(Date.now())}`)
   } catch (error) {
-    loaded = { rows: [] }
-    content = failure(error)
+    if (!isLatest()) return
+    page = { rows: [] }
+    update(list, readFailure(error))
+    say('#keys-read', '')
+    retryLater(error, isLatest, () => showKeys(selection))
   }
-  if (!isLatest()) return
-  page = loaded
   linkKeys(selected)
-  fill(list, content)
   scrollToOpenKey(list)
   list.ariaBusy = false
   measureRows(selection.db, page.rows, isLatest)
@@ -73,18 +88,31 @@ async function readPage({ db, prefix, from, before }) {
 
 function whyEmpty({ db, prefix, from }) {
   if (from) return 'No more keys follow.'
-  return prefix ? `No key in database ${db} begins with ${shortName(prefix)}` : `Database ${db} has no keys.`
+  if (!prefix) return `Database ${db} has no keys.`
+  const hint = prefix.endsWith('*') ? '\nA prefix is no pattern: leave out the * at its end.' : ''
+  return `No key in database ${db} begins with ${shortName(prefix)}${hint}`
 }
 
 function rowOf(item) {
   const link = element('a', { className: 'name' }, shortName(item.key))
-  return { ...item, link, sizeCell: element('span', {}, '…'), valueCell: element('span') }
+  const nameCell = [link]
+  if (item.key.length > nameLimit) {
+    link.title = wholeName(item.key)
+    nameCell.push(lengthAndEnding(item.key))
+  }
+  return { ...item, link, nameCell, sizeCell: element('span', {}, '…'), valueCell: element('span') }
+}
+
+// lengthAndEnding tells long keys apart that have the same beginning.
+function lengthAndEnding(key) {
+  const ending = key.slice(-endingBytes).replace(/^[\x80-\xbf]{1,3}/, '') // that is the rest of a character
+  return element('small', {}, `${plural(key.length, 'byte')}, ends in `, element('span', { className: 'name' }, quote(ending)))
 }
 
 export const typeBadge = (type) => element('span', { className: `type ${type}` }, type)
 
 function tableOf(rows) {
-  const cells = (row) => [row.link, typeBadge(row.type), row.sizeCell, timeToLive(row.ttl_ms), row.valueCell]
+  const cells = (row) => [row.nameCell, typeBadge(row.type), row.sizeCell, countdown(row.expiry), row.valueCell]
   return table(['Key', 'Type', 'Size', 'Time to live', 'Value'], rows.map(cells))
 }
 
@@ -98,6 +126,7 @@ export function linkKeys(selection) {
   const linkPage = (selector, exists, bounds) => {
     if (exists) find(selector).href = addressOf('data', { ...selection, from: '', before: '', ...bounds })
     else find(selector).removeAttribute('href')
+    find(selector).ariaDisabled = !exists
   }
   linkPage('#previous-keys', page.previous, { before: page.previous })
   linkPage('#next-keys', page.next, { from: page.next })
@@ -105,26 +134,29 @@ export function linkKeys(selection) {
 
 // measureRows fills in what a scan does not return. Each key has its own request: one for all would be
 // a transaction, which locks its keys if they are being written.
-function measureRows(db, rows, isLatest) {
+async function measureRows(db, rows, isLatest) {
   const waiting = [...rows]
+  const failures = []
   async function work() {
-    while (waiting.length && isLatest()) await measure(db, waiting.shift())
+    while (waiting.length && isLatest()) {
+      const row = waiting.shift()
+      await measure(db, row).catch((error) => {
+        fill(row.sizeCell, 'unknown')
+        fill(row.valueCell, error.message)
+        if (isTemporary(error)) failures.push({ row, error })
+      })
+    }
   }
-  for (let i = 0; i < parallelRequests; i++) work()
+  await Promise.all(Array.from({ length: parallelRequests }, work))
+  if (!failures.length) return
+  retryLater(failures[0].error, isLatest, () => measureRows(db, failures.map(({ row }) => row), isLatest))
 }
 
 async function measure(db, { key, type, sizeCell, valueCell }) {
   const name = argument(key)
   const content = type === 'string' ? ['GETRANGE', name, 0, previewBytes] : [lengthCommands[type], name]
-  try {
-    const [bytes, reply] = await read(db, ['MEMORY', 'USAGE', name], content)
-    fill(sizeCell, bytes === null ? 'deleted' : size(bytes))
-    fill(valueCell, type === 'string' ? preview(bytesOfReply(reply)) : plural(reply, 'element'))
-    valueCell.className = type === 'string' ? 'name' : ''
-  } catch (error) {
-    fill(sizeCell, 'unknown')
-    fill(valueCell, error.message)
-  }
+  const [bytes, reply] = await read(db, ['MEMORY', 'USAGE', name], content)
+  fill(sizeCell, bytes === null ? 'deleted' : size(bytes))
+  fill(valueCell, type === 'string' ? preview(bytesOfReply(reply)) : plural(reply, 'element'))
+  valueCell.className = type === 'string' ? 'name' : ''
 }
-
-const preview = (bytes) => escapeValue(bytes.slice(0, previewBytes)) + (bytes.length > previewBytes ? '...' : '')

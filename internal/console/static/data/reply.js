@@ -1,46 +1,40 @@
 // The reply to a Redis command as text. It looks like JSON, with the escapes of the rest of the page.
 
-import { quote } from '../escape.js'
+import { fromText } from '../bytes.js'
+import { quote, quoteValue } from '../escape.js'
 import { size } from '../format.js'
-import { shownBytes } from './elements.js'
-import { bytesOfReply } from './store.js'
+import { Literal, parseInOrder } from './json.js'
+import { shownBytes } from './value.js'
 
 // longestAnswer is the most bytes that the page reads of an answer.
 export const longestAnswer = 256 << 10
 
-// Digits is a number as the node has written it. JavaScript would round a large one.
-class Digits {
-  constructor(text) {
-    this.text = text
-  }
-}
-
-const keepDigits = (_, value, context) => typeof value === 'number' ? new Digits(context?.source ?? String(value)) : value
-
-// formatReply returns the reply in an answer of the node. Of an answer that is cut, it returns the
-// beginning of the JSON.
+// formatReply returns the reply in an answer of the node, or the beginning of a long one.
 export async function formatReply({ body, cut }) {
-  const json = await body.text()
-  const text = cut ? json : format(JSON.parse(json, keepDigits).replies[0], '')
+  const [reply] = parseInOrder(await body.text()).get('replies')
+  const text = format(reply, '', quoteValue)
   if (!cut && text.length <= shownBytes) return text
-  return `The reply is long. These are about its first ${size(shownBytes)}:\n${text.slice(0, shownBytes)}...`
+  const beginning = text.slice(0, shownBytes).replace(/[\ud800-\udbff]$/, '') // that is half of a character
+  return `The reply is long. These are about its first ${size(shownBytes)}:\n${beginning}...`
 }
 
-function format(reply, indent) {
-  if (reply instanceof Digits) return reply.text
-  if (reply === null || typeof reply === 'boolean') return String(reply)
-  if (typeof reply === 'string' || onlyField(reply) === '$base64') return quote(bytesOfReply(reply))
-  if (onlyField(reply) === '$error') return `(error) ${reply.$error}`
+// format returns a reply as text, with quoteString if it is a string. The items of a list and the keys
+// of a map may be names, so they get the stricter quote.
+function format(reply, indent, quoteString) {
+  if (reply instanceof Literal) return reply.text
+  if (typeof reply === 'string') return quoteString(fromText(reply))
 
   const inner = `${indent}  `
   const block = (open, lines, close) => lines.length ? `${open}\n${inner}${lines.join(`,\n${inner}`)}\n${indent}${close}` : open + close
-  if (Array.isArray(reply)) return block('[', reply.map((item) => format(item, inner)), ']')
-  const pairs = onlyField(reply) === '$pairs' ? reply.$pairs : Object.entries(reply)
-  return block('{', pairs.map(([key, value]) => `${format(key, inner)}: ${format(value, inner)}`), '}')
+  if (Array.isArray(reply)) return block('[', reply.map((item) => format(item, inner, quote)), ']')
+  if (hasOnly(reply, '$base64')) return quoteString(decodeBase64(reply.get('$base64')))
+  if (hasOnly(reply, '$error')) return `(error) ${reply.get('$error')}`
+  const pairs = hasOnly(reply, '$pairs') ? reply.get('$pairs') : [...reply]
+  const line = ([key = '', value = '']) => `${format(key, inner, quote)}: ${format(value, inner, quoteValue)}` // a cut may leave half a pair
+  return block('{', pairs.map(line), '}')
 }
 
-// onlyField returns the name of the field of an object that has just one.
-function onlyField(object) {
-  const names = Object.keys(object)
-  return names.length === 1 ? names[0] : undefined
-}
+const hasOnly = (fields, name) => fields.size === 1 && fields.has(name)
+
+// decodeBase64 leaves out an incomplete group of four characters, which an answer that is cut may end with.
+const decodeBase64 = (text) => atob(text.slice(0, text.length - text.length % 4))

@@ -2,6 +2,7 @@
 
 import { ask, Refused } from '../api.js'
 import { fromAPI, toURL } from '../bytes.js'
+import { expiryOf } from './countdown.js'
 
 // A node may take ten seconds for a page of a sorted scan.
 const patience = 12e3
@@ -18,12 +19,12 @@ export async function read(db, ...commands) {
   return answer.replies
 }
 
-// head returns the type, the version and the time to live of a key, or undefined if it is absent.
+// head returns the type, the version and the expiry of a key, or undefined if it is absent.
 export async function head(db, key) {
   const body = { commands: [{ op: 'head', key_base64: btoa(key) }] }
   const answer = await ask(`/v1/batch?db=${db}`, { method: 'POST', body, reads: true, patience })
   const [result] = answer.results
-  return result.found ? { type: 'string', ...result } : undefined
+  return result.found ? { type: 'string', ...result, expiry: expiryOf(result) } : undefined
 }
 
 function rangeQuery(db, bounds) {
@@ -34,14 +35,16 @@ function rangeQuery(db, bounds) {
   return query
 }
 
-// scan returns up to limit keys in order, with their types and times to live. An answer of the node
+const scannedKey = (item) => ({ type: item.type ?? 'string', key: fromAPI(item.key, item.key_base64), expiry: expiryOf(item) })
+
+// scan returns up to limit keys in order, with their types and expiries. An answer of the node
 // may end early, so that can take several requests.
 export async function scan(db, { prefix, start, end, reverse = false }, limit) {
   const items = []
   let query = `${rangeQuery(db, { prefix, start, end })}&sorted=true&reverse=${reverse}`
   while (items.length < limit) {
     const answer = await ask(`/v1/scan?${query}&values=false&limit=${limit - items.length}`, { patience })
-    items.push(...answer.items.map((item) => ({ type: 'string', ...item, key: fromAPI(item.key, item.key_base64) })))
+    items.push(...answer.items.map(scannedKey))
     if (!answer.cursor) break
     query = new URLSearchParams({ db, cursor: answer.cursor })
   }

@@ -10,14 +10,17 @@ import { addressOf, currentAddress } from '../address.js'
 import { parseName, wholeName } from '../escape.js'
 import { element, fill, find, say } from '../page.js'
 import { watchCommand } from './command.js'
+import { startCountdowns } from './countdown.js'
 import { showKey } from './key.js'
 import { linkKeys, showCount, showKeys } from './keys.js'
 
 const databases = 16
 const form = find('#find')
 
-// shown is the selection on the page. A part of the view is only read again if its fields change.
+// shown is the selection on the page. A part of the view is read again if its fields change.
 let shown = {}
+// isStale makes the next showData read all parts, also those whose fields are the same.
+let isStale = false
 
 export function startData() {
   fill(form.elements.db, ...Array.from({ length: databases }, (_, db) => element('option', {}, db)))
@@ -27,7 +30,13 @@ export function startData() {
     submit(event.submitter?.value)
   })
   find('#refresh').addEventListener('click', refresh)
+  find('#keys').addEventListener('click', openClickedKey)
+  find('#close-key').addEventListener('click', focusOnList)
+  addEventListener('hashchange', () => {
+    if (currentAddress().view !== 'data') isStale = true
+  })
   watchCommand(() => shown.db, refresh)
+  startCountdowns()
 }
 
 export function showData({ db = '0', prefix = '', from = '', before = '', key = '' }) {
@@ -37,18 +46,47 @@ export function showData({ db = '0', prefix = '', from = '', before = '', key = 
   say('#find-error', isDatabase ? '' : `The address names no database from 0 to ${databases - 1}, so this is database 0.`)
   say('#command-database', `in database ${selection.db}`)
   form.elements.db.value = selection.db
+  if (changed('db')) say('#reply', '')
   if (changed('db', 'prefix')) {
     form.elements.key.value = prefix && wholeName(prefix)
-    showCount(selection)
+    say('#key-count', '')
   }
-  if (changed('db', 'prefix', 'from', 'before')) showKeys(selection)
-  if (changed('db', 'key')) {
+  if (isStale || changed('db', 'prefix', 'from', 'before')) {
+    showCount(selection)
+    showKeys(selection)
+  }
+  if (isStale || changed('db', 'key')) {
     showKey(selection)
     find('#key-name').scrollIntoView({ block: 'nearest' }) // on a phone, it is above the list
   }
   linkKeys(selection)
   find('#close-key').href = addressOf('data', { ...selection, key: '' })
   shown = selection
+  isStale = false
+}
+
+// goTo shows an address at once. The browser reports a new address only later, and the same one never.
+function goTo(address) {
+  location.hash = address
+  showData(currentAddress().parameters)
+}
+
+// openClickedKey reads the key of a link in the list, also if it is already open.
+function openClickedKey(event) {
+  const link = event.target.closest('a')
+  const wantsNewTab = event.ctrlKey || event.metaKey || event.shiftKey
+  if (!link || wantsNewTab) return
+  event.preventDefault()
+  if (link.ariaCurrent === 'true') showKey(shown)
+  else goTo(link.hash)
+  const byKeyboard = event.detail === 0
+  if (byKeyboard) find('#key-name').focus() // the Tab key would first visit the rest of the list
+}
+
+// focusOnList moves the focus from the open key back to its row.
+function focusOnList() {
+  const target = find('#keys [aria-current=true]') ?? find('#keys')
+  target.focus()
 }
 
 // refresh reads all that the view shows again.
@@ -68,9 +106,6 @@ function submit(what) {
     return
   }
   const db = Number(form.elements.db.value)
-  const address = addressOf('data', { db, prefix: typed, key: what === 'key' ? typed : '' })
-  const isCurrent = address === addressOf('data', currentAddress().parameters)
-  say('#find-error', '')
-  if (isCurrent) refresh()
-  else location.hash = address
+  isStale = true
+  goTo(addressOf('data', { db, prefix: typed, key: what === 'key' ? typed : '' }))
 }

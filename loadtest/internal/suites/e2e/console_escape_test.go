@@ -67,8 +67,22 @@ func (w consoleWorld) kvctlMessageWith(t *testing.T, text string) string {
 	return string(message)
 }
 
-// checkCharacters compares quote with [strconv.Quote], which kvctl uses. It leaves out the characters
-// that Go does not know, because the browser may have a later version of Unicode.
+// quoteAsOnATerminal is [strconv.Quote], and also escapes the invisible characters that Go counts as
+// printable. kvctl writes names so on a terminal.
+func quoteAsOnATerminal(name string) string {
+	var shown strings.Builder
+	for _, r := range strconv.Quote(name) {
+		if r == '\u2800' || unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector) {
+			shown.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
+		} else {
+			shown.WriteRune(r)
+		}
+	}
+	return shown.String()
+}
+
+// checkCharacters compares quote with [quoteAsOnATerminal]. It leaves out the characters that Go does
+// not know, because the browser may have a later version of Unicode.
 func (w consoleWorld) checkCharacters(t *testing.T) {
 	var all strings.Builder
 	for r := range rune(unicode.MaxRune) {
@@ -83,7 +97,7 @@ func (w consoleWorld) checkCharacters(t *testing.T) {
 	w.open(t, "")
 	modules(t, w.page, "escape")
 	got := evaluate[string](t, w.page, fmt.Sprintf("globalThis.all = atob(%s); modules.escape.quote(all)", encoded))
-	if want := strconv.Quote(all.String()); got != want {
+	if want := quoteAsOnATerminal(all.String()); got != want {
 		same := 0
 		for same < min(len(got), len(want)) && got[same] == want[same] {
 			same++
