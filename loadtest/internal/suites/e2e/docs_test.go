@@ -88,7 +88,7 @@ func runProgramOf(t *testing.T, ctx context.Context, file string, addresses *str
 	_, source, _ := strings.Cut(string(text), "```go\n")
 	source, _, _ = strings.Cut(source, "```")
 	var want strings.Builder
-	for _, found := range regexp.MustCompile(`Println\(.*\) // (.*\n)`).FindAllStringSubmatch(source, -1) {
+	for _, found := range regexp.MustCompile(`Println\(.*\) +// (.*\n)`).FindAllStringSubmatch(source, -1) {
 		want.WriteString(found[1])
 	}
 	program := filepath.Join(t.TempDir(), "main.go")
