@@ -111,11 +111,18 @@ func TestRoundTripsOfReadsAndWrites(t *testing.T) {
 			set := func() { must(t, r.Set(t.Context(), "k", "v", 0).Err()) }
 			get := func() { must(t, r.Get(t.Context(), "k").Err()) }
 			set()
-			want := "SET 2, GET 1"
+			ofSet := c.RoundTrips(set)
+			<-time.After(time.Second) // of virtual time, in which the followers learn of the commit
+			ofGet := c.RoundTrips(get)
+			// A follower asks the primary for a key that expires within two seconds.
+			must(t, r.Expire(t.Context(), "k", time.Second).Err())
+			ofExpiringGet := c.RoundTrips(get)
+
+			want := "SET 2, GET 0, GET of an expiring key 1"
 			if id == primary {
-				want = "SET 1, GET 0"
+				want = "SET 1, GET 0, GET of an expiring key 0"
 			}
-			if got := fmt.Sprintf("SET %d, GET %d", c.RoundTrips(set), c.RoundTrips(get)); got != want {
+			if got := fmt.Sprintf("SET %d, GET %d, GET of an expiring key %d", ofSet, ofGet, ofExpiringGet); got != want {
 				t.Errorf("through %s, with the primary %s: %s, want %s", id, primary, got, want)
 			}
 		}
