@@ -44,6 +44,8 @@ type Change struct {
 	Deleted bool
 	// Type is set if the key is now a collection, as in [api.Change].
 	Type string
+	// Expired is set with Deleted if the value has expired.
+	Expired bool
 }
 
 // Watch returns an iterator over the changes of all keys with a prefix. It reports every
@@ -238,7 +240,7 @@ func (w *watcher) take(data []byte) error {
 	event := Event{Cursor: e.Cursor, Changes: make([]Change, len(e.Changes))}
 	for i, c := range e.Changes {
 		value := Value{c.Value, c.Version, time.Duration(c.TTL) * time.Millisecond}
-		event.Changes[i] = Change{Key: string(c.Key), Value: value, Deleted: c.Deleted, Type: c.Type}
+		event.Changes[i] = Change{Key: string(c.Key), Value: value, Deleted: c.Deleted, Type: c.Type, Expired: c.Expired}
 	}
 	w.done = !w.yield(event, nil)
 	return nil
