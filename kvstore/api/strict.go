@@ -107,6 +107,11 @@ func checkStrings(b []byte) error {
 			if !bytes.HasPrefix(bytes.TrimLeft(b[i+1:], " \t\r\n"), []byte(":")) {
 				continue // it is a value
 			}
+			if bytes.IndexByte(s, '\\') >= 0 { // "k\u0065y" repeats "key"
+				var name string
+				_ = json.Unmarshal(b[begin-1:i+1], &name) // the JSON is valid
+				s = []byte(name)
+			}
 			if slices.ContainsFunc(names[first[len(first)-1]:], func(name []byte) bool { return bytes.EqualFold(name, s) }) {
 				return fmt.Errorf("field %q appears twice", s)
 			}

@@ -61,7 +61,7 @@ func NewAPI(ctx context.Context, c Config) *API {
 		if r.method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
-		a.Router.Handle(r.path, a.Handler(r.path, a.guard(r.path, r.endpoint))).Methods(methods...)
+		a.Router.Handle(r.path, a.Handler(r.path, a.guard(r.path, r.input.check(r.endpoint)))).Methods(methods...)
 	}
 	if gatherer := c.Gatherer; gatherer != nil {
 		scrape := promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{})
@@ -93,51 +93,55 @@ func (a *API) Owns(pattern string) bool {
 type route struct {
 	method, path string
 	endpoint     Endpoint
+	input        input
 }
 
 func (a *API) routes() []route {
 	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
+	nothing := input{}
+	jsonBody := input{body: true}
+	poll := query("version", "wait")
 	return []route{
-		{get, "/cluster", a.viewWithLeader(viewCluster)},
-		{post, PathJoinHTTP, a.join},
-		{post, PathAnnounceHTTP, a.announce},
-		{post, "/cluster/leave", a.leave},
-		{put, "/cluster/replication-factor", a.setReplicationFactor},
-		{put, "/cluster/min-in-sync", a.setMinInSync},
-		{put, "/cluster/min-epoch", a.raiseEpochs},
+		{get, "/cluster", a.viewWithLeader(viewCluster), poll},
+		{post, PathJoinHTTP, a.join, jsonBody},
+		{post, PathAnnounceHTTP, a.announce, jsonBody},
+		{post, "/cluster/leave", a.leave, query("timeout")},
+		{put, "/cluster/replication-factor", a.setReplicationFactor, jsonBody},
+		{put, "/cluster/min-in-sync", a.setMinInSync, jsonBody},
+		{put, "/cluster/min-epoch", a.raiseEpochs, jsonBody},
 
-		{get, "/nodes", a.view(viewNodes)},
-		{get, "/nodes/{id}", a.viewOf(viewNode)},
-		{del, "/nodes/{id}", onNode(a.operator.Remove)},
-		{post, "/nodes/{id}/drain", onNode(a.operator.Drain)},
-		{post, "/nodes/{id}/undrain", onNode(a.operator.Undrain)},
-		{post, "/nodes/{id}/decommission", a.decommission},
-		{put, "/nodes/{id}/weight", a.setWeight},
+		{get, "/nodes", a.view(viewNodes), poll},
+		{get, "/nodes/{id}", a.viewOf(viewNode), poll},
+		{del, "/nodes/{id}", onNode(a.operator.Remove), nothing},
+		{post, "/nodes/{id}/drain", onNode(a.operator.Drain), nothing},
+		{post, "/nodes/{id}/undrain", onNode(a.operator.Undrain), nothing},
+		{post, "/nodes/{id}/decommission", a.decommission, query("timeout")},
+		{put, "/nodes/{id}/weight", a.setWeight, jsonBody},
 
-		{get, "/partitions", a.view(viewPartitions)},
-		{get, "/partitions/stats", a.view(viewStats)},
-		{get, "/partitions/key", a.viewOf(viewKey)},
-		{post, "/partitions/{id}/accept-data-loss", a.acceptDataLoss},
-		{post, "/partitions/{id}/move", a.relocate},
+		{get, "/partitions", a.view(viewPartitions), poll},
+		{get, "/partitions/stats", a.view(viewStats), poll},
+		{get, "/partitions/key", a.viewOf(viewKey), query("key", "version", "wait")},
+		{post, "/partitions/{id}/accept-data-loss", a.acceptDataLoss, jsonBody},
+		{post, "/partitions/{id}/move", a.relocate, jsonBody},
 
-		{get, "/moves", a.moves()},
-		{post, "/moves/pause", change(a.operator.PauseMoves)},
-		{post, "/moves/resume", change(a.operator.ResumeMoves)},
-		{post, "/moves/cancel", a.cancelMoves},
-		{post, "/moves/plan", a.plan},
+		{get, "/moves", a.moves(), poll},
+		{post, "/moves/pause", change(a.operator.PauseMoves), nothing},
+		{post, "/moves/resume", change(a.operator.ResumeMoves), nothing},
+		{post, "/moves/cancel", a.cancelMoves, jsonBody},
+		{post, "/moves/plan", a.plan, jsonBody},
 
-		{get, "/metadata", a.view(viewMetadata)},
-		{get, "/metadata/{key}", a.viewOf(viewEntry)},
-		{put, "/metadata/{key}", a.setMetadata},
-		{del, "/metadata/{key}", a.deleteMetadata},
+		{get, "/metadata", a.view(viewMetadata), poll},
+		{get, "/metadata/{key}", a.viewOf(viewEntry), poll},
+		{put, "/metadata/{key}", a.setMetadata, jsonBody},
+		{del, "/metadata/{key}", a.deleteMetadata, nothing},
 
-		{get, "/consensus/leader", a.consensusLeader},
-		{get, "/consensus/stats", a.consensusStats},
-		{get, "/health", a.health},
-		{get, "/health/detailed", a.healthDetailed},
-		{get, "/livez", a.live},
-		{get, "/readyz", a.ready},
-		{get, "/openapi.json", serveOpenAPI},
+		{get, "/consensus/leader", a.consensusLeader, nothing},
+		{get, "/consensus/stats", a.consensusStats, nothing},
+		{get, "/health", a.health, nothing},
+		{get, "/health/detailed", a.healthDetailed, query("survey")},
+		{get, "/livez", a.live, query("verbose")},
+		{get, "/readyz", a.ready, query("verbose")},
+		{get, "/openapi.json", serveOpenAPI, nothing},
 	}
 }
 

@@ -1,8 +1,10 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -52,6 +54,9 @@ func (a *API) cancelMoves(w *Responder, r *http.Request) error {
 	}
 	if err := ReadOptionalJSON(w, r, `{"partitions":["partition-5"]}, or no body for all partitions`, &body); err != nil {
 		return err
+	}
+	if body.Partitions != nil && len(body.Partitions) == 0 {
+		return fmt.Errorf(`%w: field "partitions" is empty: name some, or leave it out to cancel all moves`, fault.ErrBadRequest)
 	}
 	partitions := make([]int, len(body.Partitions))
 	for i, id := range body.Partitions {

@@ -35,8 +35,8 @@ func ReadJSON(w *Responder, r *http.Request, example string, into any) error {
 	if err = jsonlimit.Check(body); err == nil {
 		err = dec.Decode(into)
 	}
-	if err == nil && dec.More() {
-		err = errors.New("there is more data after the JSON value")
+	if err == nil {
+		err = checkLossless(body)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: the body: %s: send %s", fault.ErrBadRequest, explain(err), example)

@@ -1,12 +1,11 @@
 package backup
 
 import (
-	"bytes"
-	"encoding/json"
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -24,18 +23,18 @@ func (s *Service) Routes() []rest.Route {
 		},
 		{
 			Path:    api.PathChanges,
-			Methods: []rest.Method{rest.Post(s.postChanges)},
+			Methods: []rest.Method{rest.Post(s.postChanges).With(httpcheck.ReadOnly)},
 			Role:    api.RoleReadOnly, // it only reads, although it is a POST
 			AllKeys: true,
 		},
 		{
 			Path:    api.PathLoad,
-			Methods: []rest.Method{rest.Post(s.postLoad, api.QueryDatabase)},
+			Methods: []rest.Method{rest.Post(s.postLoad, api.QueryDatabase).With(httpcheck.Idempotent)},
 			Role:    api.RoleReadOnly, // the router checks the rights for each key
 		},
 		{
 			Path:    api.PathDigests,
-			Methods: []rest.Method{rest.Post(s.postDigests, api.QueryDatabase)},
+			Methods: []rest.Method{rest.Post(s.postDigests, api.QueryDatabase).With(httpcheck.ReadOnly)},
 			Role:    api.RoleReadOnly,
 		},
 	}
@@ -68,8 +67,6 @@ func decodeChangesRequest(text []byte) (api.ChangesRequest, error) {
 	if err := body.CheckLists(text, topology.MaxPartitions); err != nil {
 		return req, err
 	}
-	strict := json.NewDecoder(bytes.NewReader(text))
-	strict.DisallowUnknownFields()
-	err := strict.Decode(&req)
+	err := api.Unmarshal(text, &req)
 	return req, err
 }

@@ -1,13 +1,13 @@
 package lock
 
 import (
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -16,15 +16,16 @@ import (
 // Routes returns the route of [api.PathLocks]. Every user may send its requests, because the handlers
 // check the rights for the lock.
 func (l *Locks) Routes() []rest.Route {
+	const lease = httpcheck.Expiring | httpcheck.Idempotent | httpcheck.Bodyless
 	h := handlers{l}
 	return []rest.Route{{
 		Path:    api.PathLocks,
 		Subtree: true,
 		Methods: []rest.Method{
 			rest.Get(withName(h.get)),
-			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket),
-			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken),
-			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket),
+			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket).With(lease),
+			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken).With(lease),
+			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket).With(httpcheck.Idempotent),
 		},
 		Role:    api.RoleReadOnly,
 		Lasts:   func(r *http.Request) bool { return r.URL.Query().Has(api.QueryWait) },
@@ -93,11 +94,6 @@ func (h handlers) acquire(w http.ResponseWriter, r *http.Request, name string) (
 		return nil, err
 	}
 	if claim.Wait > 0 {
-		// net/http cancels the request's context at a disconnect only after the body was read to its
-		// end. Without that, a client that has gone would stay in the queue.
-		if _, err := io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, rest.MaxDrained)); err != nil {
-			return nil, rest.CutShort("body", err)
-		}
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(claim.Wait + rest.AnswerTimeout)) // it fails only if the connection is closed
 	}
 	claim.ID, err = authorize(r, name, claim.ID)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -35,7 +36,7 @@ func (m migrationRoutes) routes() []rest.Route {
 		},
 		{
 			Path:    api.PathThrottle,
-			Methods: []rest.Method{rest.Put(m.throttle), rest.Delete(m.reset)},
+			Methods: []rest.Method{rest.Put(m.throttle).With(httpcheck.Idempotent), rest.Delete(m.reset).With(httpcheck.Idempotent)},
 			Timeout: rest.NodeTimeout,
 		},
 	}

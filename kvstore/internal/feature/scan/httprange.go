@@ -32,23 +32,18 @@ func (sc *Scanner) deleteKeys(r *http.Request, keys Range) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkDeletion(query, r.Header); err != nil {
+	if err := checkDeletion(query); err != nil {
 		return nil, err
 	}
 	return sc.DeleteRange(r.Context(), keys, dryRun)
 }
 
 // checkDeletion refuses a request that could delete more than its sender expects.
-func checkDeletion(query url.Values, h http.Header) error {
+func checkDeletion(query url.Values) error {
 	for name := range query {
 		// An unset variable in a script must not widen the range.
 		if name != api.QueryCursor && query.Get(name) == "" {
 			return api.Errorf(api.CodeBadRequest, "query %s is empty, and nothing was deleted: give a prefix, or both start and end", name)
-		}
-	}
-	for _, name := range []string{"If-Match", "If-None-Match", api.HeaderClient, api.HeaderSeq} {
-		if len(h.Values(name)) > 0 {
-			return api.Errorf(api.CodeBadRequest, "header %s: the deletion of a range has no conditions and no request ID, and nothing was deleted: leave the header out, or delete single keys", name)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -81,7 +82,7 @@ func verifyRoute(v verifier) rest.Route {
 	}
 	return rest.Route{
 		Path:    api.PathPartitions + "{id}" + api.Verify,
-		Methods: []rest.Method{rest.Post(verify)},
+		Methods: []rest.Method{rest.Post(verify).With(httpcheck.Idempotent | httpcheck.Bodyless)},
 		Timeout: rest.NoTimeout,
 		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -30,7 +31,7 @@ func CommandRoutes(next route.Executor, keys scripting.Keyspace, broker *pubsub.
 	s := commandServer{store}
 	return []rest.Route{{
 		Path:    api.PathCommands,
-		Methods: []rest.Method{rest.Post(s.post, api.QueryDatabase)},
+		Methods: []rest.Method{rest.Post(s.post, api.QueryDatabase).With(httpcheck.Idempotent)},
 		Role:    api.RoleReadOnly,
 	}}
 }
@@ -85,13 +86,8 @@ func readCommands(w http.ResponseWriter, r *http.Request) (message.Request, erro
 	if err := c.UnmarshalJSON(text); err != nil {
 		return message.Request{}, withExample(err, `{"commands":[["HSET","user:1","name","Ann"]]}`)
 	}
-	if r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "" {
-		return message.Request{}, api.Errorf(api.CodeBadRequest, "headers If-Match and If-None-Match: Redis commands do not support them; use a script")
-	}
-	if c.ID == nil {
-		if c.ID, err = rest.RequestID(r.Header); err != nil {
-			return message.Request{}, err
-		}
+	if c.ID, err = rest.RequestIDWith(r.Header, c.ID); err != nil {
+		return message.Request{}, err
 	}
 	commands, err := publicCommands(c.Commands)
 	if err != nil {

@@ -106,7 +106,7 @@ func inVersionOf(r *http.Request, answer any) any {
 	}
 }
 
-// laxInLegacy marks a method for which version 0 ignores unknown query parameters and a needless body.
+// laxInLegacy marks a method for which version 0 ignores harmless query parameters and a needless body.
 func laxInLegacy(method rest.Method) rest.Method {
 	method.LaxInLegacy = true
 	return method

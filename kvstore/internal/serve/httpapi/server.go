@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -29,30 +30,31 @@ type Store interface {
 // KeyRoutes returns the routes for keys and batches. Every user may send these requests, because the
 // store checks the rights for each key.
 func KeyRoutes(store Store) []rest.Route {
+	const write = httpcheck.Conditional | httpcheck.Expiring | httpcheck.Idempotent
 	s := server{store}
 	return []rest.Route{
 		{
 			Path:    api.PathKV,
 			Subtree: true,
 			Methods: []rest.Method{
-				laxInLegacy(rest.Get(s.get, api.QueryDatabase)),
-				laxInLegacy(rest.Head(s.get, api.QueryDatabase)),
-				laxInLegacy(rest.Put(s.put, api.QueryTTL, api.QueryDatabase)),
-				rest.Post(s.operate, api.QueryOp, api.QueryDelta, api.QueryTTL, api.QueryDatabase),
-				laxInLegacy(rest.Delete(s.delete, api.QueryDatabase)),
+				laxInLegacy(rest.Get(s.get, api.QueryDatabase).With(httpcheck.Conditional)),
+				laxInLegacy(rest.Head(s.get, api.QueryDatabase).With(httpcheck.Conditional)),
+				laxInLegacy(rest.Put(s.put, api.QueryTTL, api.QueryDatabase).With(write)),
+				rest.Post(s.operate, api.QueryOp, api.QueryDelta, api.QueryTTL, api.QueryDatabase).With(write),
+				laxInLegacy(rest.Delete(s.delete, api.QueryDatabase).With(write)),
 			},
 			Role:     api.RoleReadOnly,
 			InLegacy: keyInLegacy,
 		},
 		{
 			Path:     api.PathBatch,
-			Methods:  []rest.Method{laxInLegacy(rest.Post(s.batch, api.QueryDatabase))},
+			Methods:  []rest.Method{laxInLegacy(rest.Post(s.batch, api.QueryDatabase).With(httpcheck.Idempotent))},
 			Role:     api.RoleReadOnly,
 			InLegacy: batchInLegacy,
 		},
 		{
 			Path:     api.PathMGet,
-			Methods:  []rest.Method{laxInLegacy(rest.Post(s.mget, api.QueryDatabase))},
+			Methods:  []rest.Method{laxInLegacy(rest.Post(s.mget, api.QueryDatabase).With(httpcheck.ReadOnly))},
 			Role:     api.RoleReadOnly,
 			InLegacy: batchInLegacy,
 		},
@@ -77,6 +79,9 @@ func (s server) get(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	v, err := s.store.Get(r.Context(), req, key)
+	if err == nil {
+		err = checkIfMatch(r.Header, v.Version)
+	}
 	if err == nil && len(v.Value) > limits.Small.Value {
 		err = rest.TicketOf(r.Context()).CheckClient() // a small request returns more than an outdated client reads
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -28,8 +29,12 @@ func UserRoutes(users Users) []rest.Route {
 	}
 	return []rest.Route{
 		forAdmins(api.PathUsers, rest.Get(u.list), rest.Head(u.list)),
-		forAdmins(api.PathUsers+"{name}", rest.Put(u.put), rest.Patch(u.change), rest.Delete(u.delete)),
-		forAdmins(api.PathUsers+"{name}/token", rest.Post(u.rotate)),
+		forAdmins(api.PathUsers+"{name}",
+			rest.Put(u.put).With(httpcheck.Idempotent),
+			rest.Patch(u.change).With(httpcheck.Idempotent),
+			rest.Delete(u.delete).With(httpcheck.Idempotent),
+		),
+		forAdmins(api.PathUsers+"{name}/token", rest.Post(u.rotate).With(httpcheck.Bodyless)),
 	}
 }
 

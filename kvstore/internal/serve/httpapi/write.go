@@ -126,6 +126,21 @@ func conditions(h http.Header, c *api.Command) error {
 	return nil
 }
 
+// checkIfMatch evaluates the header If-Match of a read, which may list several versions.
+func checkIfMatch(h http.Header, version string) error {
+	lists := h["If-Match"]
+	if len(lists) == 0 {
+		return nil
+	}
+	for tag := range strings.SplitSeq(strings.Join(lists, ","), ",") {
+		tag = strings.TrimPrefix(strings.TrimSpace(tag), "W/") // a proxy that compresses responses adds it
+		if tag == "*" || strings.Trim(tag, `"`) == version {
+			return nil
+		}
+	}
+	return api.Errorf(api.CodeConditionFailed, "header If-Match: the value has the version %q", version)
+}
+
 func unquote(tag string) (version string, ok bool) {
 	if len(tag) < 3 || tag[0] != '"' || tag[len(tag)-1] != '"' {
 		return "", false

@@ -7,28 +7,44 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// checkParameters wraps the handler of a method and refuses requests with unknown or repeated
-// query parameters, and requests with a body that their method does not
-// support.
-func checkParameters(method Method) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if method.LaxInLegacy && IsLegacy(r) {
-			method.Handle(w, r)
-			return
-		}
-		if err := checkQuery(r.URL.RawQuery, method.Parameters); err != nil {
-			Fail(w, err)
-			return
-		}
-		if r.ContentLength != 0 && r.Method != http.MethodPut && r.Method != http.MethodPatch && r.Method != http.MethodPost {
-			Fail(w, api.Errorf(api.CodeBadRequest, "body: a %s request must not have one", r.Method))
-			return
-		}
-		method.Handle(w, r)
+// serve calls the handler, unless the request has a part that the handler would ignore.
+func (m Method) serve(w http.ResponseWriter, r *http.Request) {
+	if err := m.check(r); err != nil {
+		Fail(w, err)
+		return
 	}
+	m.Handle(w, r)
+}
+
+func (m Method) check(r *http.Request) error {
+	if err := httpcheck.Request(r, m.Traits); err != nil {
+		return badRequest(err)
+	}
+	if large := r.Header.Get(api.HeaderLarge); large != "" && large != api.LargeAsk && !strings.EqualFold(large, api.LargeAllow) {
+		return api.Errorf(api.CodeBadRequest, "header %s: %.40q is neither %s nor %s", api.HeaderLarge, large, api.LargeAsk, api.LargeAllow)
+	}
+	if m.LaxInLegacy && IsLegacy(r) {
+		return badRequest(httpcheck.LenientQuery(r, m.Parameters...))
+	}
+	if err := checkQuery(r.URL.RawQuery, m.Parameters); err != nil {
+		return err
+	}
+	if r.ContentLength != 0 && r.Method != http.MethodPut && r.Method != http.MethodPatch && r.Method != http.MethodPost {
+		return api.Errorf(api.CodeBadRequest, "body: a %s request must not have one", r.Method)
+	}
+	return nil
+}
+
+// badRequest converts an error of package httpcheck, which may be nil.
+func badRequest(err error) error {
+	if err == nil {
+		return nil
+	}
+	return api.Errorf(api.CodeBadRequest, "%v", err)
 }
 
 func checkQuery(raw string, parameters []string) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -63,8 +64,16 @@ type Method struct {
 	Name       string
 	Handle     http.HandlerFunc
 	Parameters []string
-	// LaxInLegacy lets requests of API version 0 have unknown parameters and a needless body.
+	// Traits are the optional headers that the handler implements. A request with others is rejected.
+	Traits httpcheck.Traits
+	// LaxInLegacy lets requests of API version 0 have harmless unknown parameters and a needless body.
 	LaxInLegacy bool
+}
+
+// With returns the method with these traits.
+func (m Method) With(traits httpcheck.Traits) Method {
+	m.Traits = traits
+	return m
 }
 
 // Get declares the method GET, with the names of its query parameters.
@@ -125,7 +134,7 @@ func (route Route) handler() http.Handler {
 	var handlers []http.Handler
 	for _, method := range route.Methods {
 		names = append(names, method.Name)
-		handlers = append(handlers, route.Timeout.apply(checkParameters(method)))
+		handlers = append(handlers, route.Timeout.apply(http.HandlerFunc(method.serve)))
 	}
 	refusalTimeout := route.Timeout
 	if refusalTimeout == NoTimeout {
