@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,11 @@ func run(ctx context.Context, args []string, getenv func(string) string, dial id
 	k := &kvctl{session.New(getenv, dial, stdin, stdout, stderr)}
 	started := false
 	root := k.rootCommand()
-	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		err := cmp.Or(session.CheckFlags(cmd, args), cmd.ValidateFlagGroups())
+		started = err == nil
+		return err
+	}
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
@@ -84,6 +89,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	addGroup(root, "Keys:", all.Keys...)
 	addGroup(root, "Cluster:", all.Cluster...)
 	addGroup(root, "Users and tokens:", all.Users...)
+	session.AddQuotedKeys(root)
 	addAliases(root)
 	notation.ApplyAll(root)
 	return root

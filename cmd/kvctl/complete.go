@@ -30,6 +30,7 @@ var flagChoices = map[string][]string{
 	"watch --output":    {"text", "json"},
 	"import --format":   {"jsonl", "csv", "etcd"},
 	"export --format":   {"jsonl", "csv"},
+	"--base64":          {"decode", "keep"},
 	"--blanks":          {"keep", "trim"},
 	"--expiring-fields": {"keep", "drop"},
 	"--for":             {"healthy", "balanced"},

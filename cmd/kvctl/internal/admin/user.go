@@ -114,8 +114,6 @@ func (k *kvctl) userCreateCommand() *cobra.Command {
 		Args: session.Named("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case cmd.Flags().Changed("role") && change.Role == "":
-				return session.Usage(errors.New("--role is empty: use read-only, read-write, operator or admin"))
 			case allKeys && change.Prefixes != nil:
 				return session.Usage(errors.New("--all-keys, --prefix: use only one of them"))
 			case allKeys:

@@ -22,7 +22,7 @@ func (k *kvctl) delCommand() *cobra.Command {
 		Long: "Delete a key. A key that does not exist is not an error.\n\n" +
 			"With --prefix, or with --start and --end, delete all these keys instead of KEY, and print their number.\n" +
 			"That is not atomic: repeat it after an interruption. --timeout limits each request, not the whole deletion.",
-		Example: "  kvctl del greeting\n  kvctl del --prefix session/ --dry-run\n  kvctl del --prefix log/ --end log/2025",
+		Example: "  kvctl del greeting\n  kvctl del --prefix session/ --dry-run\n  kvctl del --prefix log/ --end log/2025\n  " + scanLoop,
 		Args:    many.check,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -35,6 +35,11 @@ func (k *kvctl) delCommand() *cobra.Command {
 				k.Notices.Printf("KEY is not a pattern, so this deletes only the key %q: use --prefix for many keys", args[0])
 			}
 			return k.WithClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
+				if quoted, _ := cmd.Flags().GetBool("quoted"); !quoted {
+					if err := k.checkMisquoted(ctx, c, args[0]); err != nil {
+						return err
+					}
+				}
 				if version != "" {
 					return c.DeleteVersion(ctx, args[0], version)
 				}
@@ -54,7 +59,8 @@ type rangeDeletion struct {
 }
 
 func (d *rangeDeletion) register(cmd *cobra.Command) {
-	cmd.Flags().Var(&session.KeyFlag{Value: &d.keys.Prefix}, "prefix", "delete all keys with this prefix")
+	cmd.Flags().StringVar(&d.keys.Prefix, "prefix", "", "delete all keys with this prefix")
+	session.AllowEmpty(cmd.Flags(), "prefix") // check rejects it, with an error about the range
 	boundFlags(cmd, &d.keys.Start, &d.keys.End)
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "print how many keys would be deleted, and delete none")
 }

@@ -36,6 +36,9 @@ The command and all processes that it starts end before the lock is released. Th
 SIGTERM after a signal, when the lock is lost or about to expire, and a second after the
 command has ended. SIGKILL follows after 5 seconds, or sooner if the lock would expire.`,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if wait < 0 {
+				return fmt.Errorf("--wait is %v: use a positive duration, or 0 for no limit", wait)
+			}
 			return session.Named("NAME", "COMMAND")(cmd, args[:min(len(args), 2)])
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -11,8 +11,9 @@ import (
 
 // boundFlags adds the flags for the bounds of a range.
 func boundFlags(cmd *cobra.Command, start, end *string) {
-	cmd.Flags().Var(&session.KeyFlag{Value: start}, "start", "only this key and higher ones")
-	cmd.Flags().Var(&session.KeyFlag{Value: end}, "end", "only keys below this one")
+	cmd.Flags().StringVar(start, "start", "", "only this key and higher ones")
+	cmd.Flags().StringVar(end, "end", "", "only keys below this one")
+	session.AllowEmpty(cmd.Flags(), "start", "end")
 }
 
 // rangeError makes a bound that is too long a usage error.

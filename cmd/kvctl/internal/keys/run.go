@@ -49,6 +49,11 @@ func (k *kvctl) runCommand() *cobra.Command {
 				args = append(args, string(last))
 			}
 			return k.WithClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
+				for _, key := range deletedKeys(args) {
+					if err := k.checkMisquoted(ctx, c, key); err != nil {
+						return err
+					}
+				}
 				reply, err := c.Command(ctx, args...)
 				if err != nil {
 					return err
@@ -64,6 +69,14 @@ func (k *kvctl) runCommand() *cobra.Command {
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "text, or json in the form of the HTTP API")
 	cmd.Flags().BoolVar(&lastFromInput, "stdin", false, "add standard input as the last argument")
 	return cmd
+}
+
+// deletedKeys returns the arguments of DEL and UNLINK, and nil for other commands.
+func deletedKeys(command []string) []string {
+	if strings.EqualFold(command[0], "DEL") || strings.EqualFold(command[0], "UNLINK") {
+		return command[1:]
+	}
+	return nil
 }
 
 // refuseLateFlags returns an error for a flag among the arguments, because the command would store it as data.
@@ -95,7 +108,7 @@ func (k *kvctl) checkFlagsOfOtherCommands(cmd *cobra.Command, args []string) err
 		if !isLong || len(session.CommandsWith(cmd.Root(), flag)) == 0 {
 			continue
 		}
-		if name == "DEL" || name == "UNLINK" {
+		if len(deletedKeys(args)) > 0 {
 			return fmt.Errorf(`%s takes only keys, and nothing was deleted: use kvctl del for %s, or begin with "--" if a key has that name`, name, word)
 		}
 		k.Notices.Printf(`%s is sent as an argument, because Redis commands have no flags; begin with "--" to hide this notice`, word)

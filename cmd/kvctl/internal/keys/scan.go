@@ -19,15 +19,18 @@ func (k *kvctl) scanCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "scan [PREFIX]",
 		Short: "Print all keys, or those with a prefix, one per line",
-		Long: "Print all keys, or those with a prefix, one per line. Keys that are not plain text are quoted.\n\n" +
+		Long: "Print all keys, or those with a prefix, one per line. Keys that are not plain text are quoted.\n" +
+			"Other commands read such a line with --quoted.\n\n" +
 			"The scan reads one partition after the other, each from a consistent snapshot.\n" +
 			"With --sorted, --start, --end or --reverse, it merges all partitions in the order of the keys' bytes.\n" +
 			"--timeout limits each request, not the whole scan.",
-		Example: "  kvctl scan user:\n  kvctl scan --sorted --limit 10 --prefix user:\n  kvctl scan --reverse --start log/2025 --end log/2026",
-		Args: func(*cobra.Command, []string) error {
+		Example: "  kvctl scan user:\n  kvctl scan --sorted --limit 10 --prefix user:\n  kvctl scan --reverse --start log/2025 --end log/2026\n  " + scanLoop,
+		Args: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case output != "keys" && output != "types" && output != "json":
 				return fmt.Errorf("--output is %q: use keys, types or json", output)
+			case cmd.Flags().Changed("sorted") && !o.Sorted && o.Reverse:
+				return errors.New("--sorted=false contradicts --reverse: use only one of them")
 			case o.Limit < 0:
 				return fmt.Errorf("--limit is %d: use 1 or more, or 0 for all keys", o.Limit)
 			}

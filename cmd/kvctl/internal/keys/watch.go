@@ -29,6 +29,13 @@ func (k *kvctl) watchCommand() *cobra.Command {
 			if output != "text" && output != "json" {
 				return session.Usage(fmt.Errorf("--output is %q: use text or json", output))
 			}
+			printEvent := k.printChanges
+			if output == "json" {
+				printEvent = k.printEvent
+			}
+			if cursor == "" && cmd.Flags().Changed("cursor") { // a script has no cursor in its first run
+				k.Notices.Printf("--cursor is empty, so the watch begins now and reports no earlier change")
+			}
 			var interrupted atomic.Bool
 			waitFor := func(cause error) {
 				interrupted.Store(true)
@@ -65,22 +72,8 @@ func (k *kvctl) watchCommand() *cobra.Command {
 					k.Notices.Printf("the watch has begun after %v: earlier changes may be missing", waited.Round(time.Second))
 				}
 				begun = true
-				if output == "json" {
-					if err := k.printEvent(event); err != nil {
-						return err
-					}
-					continue
-				}
-				for _, change := range event.Changes {
-					name := terminal.Name(k.Stdout, strconv.Quote(change.Key))
-					switch {
-					case change.Deleted:
-						fmt.Fprintf(k.Stdout, "deleted %s\n", name)
-					case change.Type != "":
-						fmt.Fprintf(k.Stdout, "changed the %s %s\n", change.Type, name)
-					default:
-						fmt.Fprintf(k.Stdout, "set %s to %q\n", name, change.Data)
-					}
+				if err := printEvent(event); err != nil {
+					return err
 				}
 			}
 			return nil
@@ -89,6 +82,7 @@ func (k *kvctl) watchCommand() *cobra.Command {
 	session.TakePrefix(cmd, &prefix)
 	cmd.Flags().StringVar(&cursor, "cursor", "", "continue after the event with this cursor")
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "text, or json for one event with its cursor in each line")
+	session.AllowEmpty(cmd.Flags(), "cursor")
 	return cmd
 }
 
@@ -100,13 +94,35 @@ func firstOutage(s *client.Status, err error) error {
 	return err
 }
 
+// printChanges prints a line of text for each change of an event.
+func (k *kvctl) printChanges(event client.Event) (err error) {
+	for _, change := range event.Changes {
+		name := terminal.Name(k.Stdout, strconv.Quote(change.Key))
+		switch {
+		case change.Deleted:
+			_, err = fmt.Fprintf(k.Stdout, "deleted %s\n", name)
+		case change.Type != "":
+			_, err = fmt.Fprintf(k.Stdout, "changed the %s %s\n", change.Type, name)
+		default:
+			_, err = fmt.Fprintf(k.Stdout, "set %s to %q\n", name, change.Data)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (k *kvctl) printEvent(event client.Event) error {
 	line := struct {
 		Changes []api.Change `json:"changes"`
 		Cursor  string       `json:"cursor"`
 	}{make([]api.Change, len(event.Changes)), event.Cursor}
 	for i, c := range event.Changes {
-		line.Changes[i] = api.Change{Key: []byte(c.Key), Value: c.Data, Type: c.Type, Deleted: c.Deleted, Version: c.Version, TTL: c.TTL.Milliseconds()}
+		line.Changes[i] = api.Change{
+			Key: []byte(c.Key), Value: c.Data, Type: c.Type, Deleted: c.Deleted, Expired: c.Expired,
+			Version: c.Version, TTL: c.TTL.Milliseconds(), Database: k.Database.Number,
+		}
 	}
 	encoded, err := api.Marshal(line)
 	if err != nil {

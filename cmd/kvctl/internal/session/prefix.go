@@ -10,7 +10,8 @@ import (
 // TakePrefix lets a command take a prefix as --prefix or as its only argument, and stores it in prefix.
 // The command's own Args, if it has any, then check only its other flags.
 func TakePrefix(cmd *cobra.Command, prefix *string) {
-	cmd.Flags().Var(&KeyFlag{Value: prefix}, "prefix", "only keys with this prefix; the same as PREFIX")
+	cmd.Flags().StringVar(prefix, "prefix", "", "only keys with this prefix; the same as PREFIX")
+	AllowEmpty(cmd.Flags(), "prefix")
 	checkFlags := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if err := Optional("PREFIX")(cmd, args); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -43,13 +44,17 @@ Users and held locks are not exported. --timeout limits each request.`,
 		Example: "  kvctl export > all.jsonl\n  kvctl export --prefix user/ users.csv",
 		Args:    session.NotACommand(session.Optional("FILE")),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return ex.run(cmd.Context(), cmp.Or(cmp.Or(args...), "-"))
+			if len(args) == 0 {
+				return ex.run(cmd.Context(), "-")
+			}
+			return ex.run(cmd.Context(), args[0])
 		},
 	}
-	cmd.Flags().Var(&session.KeyFlag{Value: &ex.prefix}, "prefix", "export only the keys with this prefix")
+	cmd.Flags().StringVar(&ex.prefix, "prefix", "", "export only the keys with this prefix")
 	cmd.Flags().StringVar(&ex.format, "format", "", "jsonl or csv (default: csv if FILE ends with .csv, otherwise jsonl)")
 	cmd.Flags().BoolVar(&ex.split, "split-transactions", false, "print the keys as they arrive, without a copy in TMPDIR; the export may have half a transaction")
 	cmd.Flags().BoolVar(&ex.report.verbose, "verbose", false, "name all locks that are skipped, not only the first")
+	session.AllowEmpty(cmd.Flags(), "prefix", "format")
 	return cmd
 }
 
@@ -96,16 +101,21 @@ func (ex *exporter) formatFor(file string) (exchange.Format, error) {
 	ending := strings.TrimPrefix(strings.ToLower(filepath.Ext(file)), ".")
 	format := fileFormats[cmp.Or(strings.ToLower(ex.format), ending)]
 	info, err := os.Stat(file)
+	notLocal := notation.CheckPath(file)
 	switch {
+	case strings.TrimSpace(file) == "":
+		return "", errors.New("FILE is empty: name a file, or use - for standard output")
 	case urlStart.MatchString(file):
 		return "", errors.New("FILE is a URL: export to a file or a pipe")
+	case notLocal != nil:
+		return "", fmt.Errorf("FILE is %q: %w", file, notLocal)
 	case strings.HasSuffix(file, "/"), err == nil && info.IsDir():
 		return "", fmt.Errorf("FILE is the directory %q: name a file; --prefix chooses the keys", file)
 	case format == exchange.CSV, format == exchange.JSONLines:
 		return format, nil
 	case ex.format != "":
 		return "", fmt.Errorf("--format is %q: use jsonl or csv", ex.format)
-	case slices.Contains([]string{"xlsx", "xls", "ods", "tsv", "gz", "zst", "xz", "bz2", "zip"}, ending):
+	case slices.Contains([]string{"xlsx", "xls", "ods", "tsv", "gz", "zst", "xz", "bz2", "zip", "tar", "tgz", "rdb", "parquet", "xml"}, ending):
 		return "", fmt.Errorf("FILE ends with .%s: use .jsonl or .csv, or pipe the output into another program", ending)
 	}
 	return exchange.JSONLines, nil

@@ -35,8 +35,9 @@ func (k *kvctl) importCommand() *cobra.Command {
 	im := &importer{kvctl: k, report: keyReport{to: k.Stderr}}
 	cmd := &cobra.Command{
 		Use:   "import FILE|-|redis://HOST",
-		Short: "Write the keys of CSV, JSON Lines, etcdctl's JSON or a running Redis",
-		Long: `Write the keys of CSV, JSON Lines, etcdctl's JSON or a running Redis. - reads standard input.
+		Short: "Write the keys of CSV, JSON Lines, a dump of etcd or Consul, or a running Redis",
+		Long: `Write the keys of CSV, JSON Lines, a dump of etcd or Consul, or a running Redis.
+- reads standard input.
 
 A row has a key and a value (key_base64 and value_base64 for binary data). It may have expires
 (like 2030-01-31T12:00:00Z), ttl (seconds, or like 1h30m) or ttl_ms. The last row of a key counts.
@@ -57,6 +58,7 @@ expire, the import names the keys and stops, and --expiring-fields decides.`,
 		Example: `  kvctl import people.csv
   kvctl import users.csv --key-column email --value-column name --dry-run
   etcdctl get --prefix '' -w json | kvctl import -
+  consul kv export | kvctl import -
   kvctl import redis://localhost:6400`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 { // Named would print the argument, which may have a password
@@ -70,6 +72,7 @@ expire, the import names the keys and stops, and --expiring-fields decides.`,
 	cmd.Flags().BoolVar(&im.dryRun, "dry-run", false, "check the input and compare it with the cluster, but write nothing")
 	cmd.Flags().BoolVar(&im.report.verbose, "verbose", false, "name all keys that are skipped or kept, not only the first")
 	cmd.Flags().StringVar(&im.expiringFields, "expiring-fields", "", "Redis: keep the fields of hashes that expire, without their expiry, or drop them (default: stop)")
+	session.AllowEmpty(cmd.Flags(), "expiring-fields")
 	im.file.register(cmd.Flags())
 	return cmd
 }
@@ -218,7 +221,11 @@ func (im *importer) readFile(ctx context.Context, name string) error {
 		_, err := io.Copy(out, from)
 		out.CloseWithError(err)
 	}()
-	if err := exchange.Read(in, options, im); err != nil {
+	err = exchange.Read(in, options, im)
+	if errors.Is(err, exchange.ErrInapplicable) {
+		return session.Usage(err)
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", session.Plain(name), err)
 	}
 	return nil

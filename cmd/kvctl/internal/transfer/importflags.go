@@ -10,6 +10,7 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
@@ -24,6 +25,7 @@ var fileFormats = map[string]exchange.Format{
 type fileFlags struct {
 	format, encoding, separator, blanks, leaseTTL string
 	keyColumn, valueColumn, typeColumn            string
+	base64                                        string
 	noHeader                                      bool
 }
 
@@ -37,12 +39,15 @@ func (f *fileFlags) register(set *pflag.FlagSet) {
 	set.StringVar(&f.separator, "separator", "", "CSV: one character, or tab (default: , ; | or tab, by the header)")
 	set.StringVar(&f.blanks, "blanks", "", "CSV: keep or trim the blanks around cells (default: keep, but stop if the header has them too)")
 	set.StringVar(&f.leaseTTL, "lease-ttl", "", "etcd: import keys with a lease with this time to live, like 1h, or 0 for no expiry (default: skip them)")
+	set.StringVar(&f.base64, "base64", "", "decode the values from base64, or keep them as they are written (default: decode the dumps of Consul, etcd and Cloudflare KV)")
+	session.AllowEmpty(set, "format", "encoding", "separator", "blanks") // the content decides
 }
 
 func (f *fileFlags) options() (exchange.Options, error) {
 	o := exchange.Options{
 		Format: fileFormats[strings.ToLower(f.format)], Blanks: exchange.Blanks(strings.ToLower(f.blanks)),
 		KeyColumn: f.keyColumn, ValueColumn: f.valueColumn, TypeColumn: f.typeColumn, NoHeader: f.noHeader,
+		Base64: exchange.Base64(strings.ToLower(f.base64)),
 	}
 	if strings.EqualFold(f.typeColumn, exchange.NoTypeColumn) {
 		o.TypeColumn = exchange.NoTypeColumn
@@ -74,6 +79,8 @@ func (f *fileFlags) options() (exchange.Options, error) {
 		return o, fmt.Errorf("--format is %q: use jsonl, csv (with any separator) or etcd", f.format)
 	case o.Blanks != "" && o.Blanks != exchange.KeepBlanks && o.Blanks != exchange.TrimBlanks:
 		return o, fmt.Errorf("--blanks is %q: use keep or trim", f.blanks)
+	case o.Base64 != "" && o.Base64 != exchange.DecodeBase64 && o.Base64 != exchange.KeepBase64:
+		return o, fmt.Errorf("--base64 is %q: use decode or keep", f.base64)
 	case f.keyColumn != "" && strings.EqualFold(f.keyColumn, f.valueColumn):
 		return o, errors.New("--key-column and --value-column are the same: choose two columns")
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/s3"
@@ -50,11 +51,18 @@ func Misplaced(name string) (Place, bool) {
 	return directory(full), err == nil
 }
 
+// streamName matches the names of standard input and output, and those that a shell gives to a pipe.
+var streamName = regexp.MustCompile(`^(-|/dev/(stdin|stdout|stderr|null|tty)|/(dev|proc/self)/fd/\d+)/*$`)
+
 type directory string
 
 func directoryAt(name string) (Place, error) {
-	if name == "" {
+	if strings.TrimSpace(name) == "" {
 		return nil, errors.New("the name of the backup is empty: use a directory or s3://BUCKET/PREFIX")
+	}
+	if streamName.MatchString(name) {
+		return nil, fmt.Errorf("%q names a stream, but a backup has several files: use a directory or s3://BUCKET/PREFIX, "+
+			"or kvctl export and kvctl import for a pipe. For a directory named -, write ./-", name)
 	}
 	if err := notation.CheckPath(name); err != nil {
 		return nil, fmt.Errorf("%q: %w. For a bucket, write s3://BUCKET/PREFIX, and set AWS_ENDPOINT_URL if it is not at AWS", name, err)

@@ -9,6 +9,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 )
 
+var errKeysOnly = errors.New(`no key has a value: run etcdctl get without --keys-only; if all values really are empty, pipe it through jq '.kvs[].value = ""'`)
+
 // readEtcd reads the output of one or more runs of etcdctl get -w json.
 func (r *reader) readEtcd() error {
 	d := newJSONDecoder(r.text)
@@ -75,13 +77,20 @@ func (a *etcdAnswer) readEntry() error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("entry %d of kvs: %w", a.entries, err)
-	case leased && a.LeaseTTL == nil:
-		a.sink.Skip(record, "the key has a lease, whose end etcdctl does not print; --lease-ttl imports it")
-		return nil
 	case leased:
-		record.TTL = *a.LeaseTTL
+		return a.addLeased(record)
 	}
 	return addOrSkip(a.sink, record)
+}
+
+// addLeased passes on a key with a lease, or skips it if the user has chosen no lifetime.
+func (r *reader) addLeased(record bulk.Record) error {
+	if r.LeaseTTL == nil {
+		r.sink.Skip(record, "the key has a lease, whose end etcdctl does not print; --lease-ttl imports it")
+		return nil
+	}
+	record.TTL = *r.LeaseTTL
+	return addOrSkip(r.sink, record)
 }
 
 // check refuses an answer that has only a part of the data.
@@ -92,7 +101,7 @@ func (a *etcdAnswer) check() error {
 	case a.more, a.entries == 0 && a.count > 0:
 		return fmt.Errorf("etcd sent only %d of %d keys: run etcdctl get without --limit and --count-only", a.entries, a.count)
 	case a.entries > 0 && !a.hasValues: // etcdctl also leaves out a value that is empty
-		return errors.New(`no key has a value: run etcdctl get without --keys-only; if all values really are empty, pipe it through jq '.kvs[].value = ""'`)
+		return errKeysOnly
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 type rawRow struct {
 	line   int
 	fields row
-	// extras are the cells that matter only in a file with collections. They are not
+	// extras are the cells that matter only in a file with collections, or of another store. They are not
 	// decoded yet, because a column that is not imported may have any bytes.
 	extras []extra
 	// nested is set if the value is an array or an object in a file of JSON, and not text.
@@ -37,6 +37,9 @@ var extrasByName = map[string]field{
 	"expiresin": ttlSeconds, "pttl": ttlMillis, "ttlmillis": ttlMillis,
 	"expire": expires, "expireat": expires, "expiretime": expires, "pexpireat": expires, "pexpiretime": expires,
 	"database": database, "dbindex": database,
+	"flags": consulNumber, "lockindex": consulNumber, "createindex": consulNumber, "modifyindex": consulNumber,
+	"createrevision": etcdRevision, "modrevision": etcdRevision, "lease": etcdLease,
+	"base64": base64Switch, "expirationttl": overridingTTL,
 }
 
 // extraNamed returns the meaning that a name has in a collection.
@@ -99,10 +102,18 @@ func (r *reader) add(raw *rawRow, typed bool) error {
 		return r.reject(raw.line, err)
 	}
 	record.Line = raw.line
+	r.hasEtcdRows = r.hasEtcdRows || raw.has(etcdRevision)
+	// A dump that the user has decoded is an ordinary file, unless --lease-ttl says otherwise.
+	if raw.isLeased() && (r.originsEncoded || r.Base64 == DecodeBase64 || r.LeaseTTL != nil) {
+		return r.addLeased(record)
+	}
 	return r.sink.Add(record)
 }
 
 func (r *reader) recordOf(raw *rawRow, typed bool) (bulk.Record, error) {
+	if err := r.translateOtherStores(raw); err != nil {
+		return bulk.Record{}, err
+	}
 	isDump := typed && !raw.isExported() && raw.typeCell().name != ""
 	var meanings []field
 	if isDump || raw.isExported() {

@@ -1,5 +1,5 @@
 // Package exchange converts between records and the formats of other programs. It reads JSON Lines,
-// CSV, the output of etcdctl and the keys of a running Redis, and writes the first two.
+// CSV, the dumps of other stores and the keys of a running Redis, and writes the first two.
 package exchange
 
 import (
@@ -63,6 +63,7 @@ type Options struct {
 	NoHeader  bool
 	Separator byte
 	Blanks    Blanks
+	Base64    Base64
 	// LeaseTTL is the lifetime of etcd's keys with a lease, or 0 for no expiry. If it is nil,
 	// these keys are skipped.
 	LeaseTTL *time.Duration
@@ -94,7 +95,11 @@ func Read(file io.Reader, o Options, to Sink) error {
 		to.Note("the input is empty; if that is unexpected, check the command that made it")
 		return nil
 	}
-	switch cmp.Or(o.Format, detect(t.head, o)) {
+	format := cmp.Or(o.Format, detect(t.head, o))
+	if err := r.checkOptions(format); err != nil {
+		return err
+	}
+	switch format {
 	case CSV:
 		r.noun = "column"
 		err = r.readCSV()
@@ -106,7 +111,10 @@ func Read(file io.Reader, o Options, to Sink) error {
 	if err == nil {
 		err = r.finish()
 	}
-	return errors.Join(append(r.bad, err)...)
+	if err == nil && len(r.bad) == 0 {
+		return r.checkLeaseTTL(format)
+	}
+	return explainFailure(t.head, errors.Join(append(r.bad, err)...))
 }
 
 var (
@@ -144,8 +152,13 @@ type reader struct {
 	ignored map[string]bool
 	unused  map[string]field
 
-	survey typeSurvey
-	held   heldRows
+	survey    typeSurvey
+	encodings base64Survey
+	held      heldRows
+	// originsEncoded is the result of [reader.decideBase64].
+	originsEncoded bool
+	// hasEtcdRows is set if a row is an entry of etcd, as jq '.kvs[]' prints it.
+	hasEtcdRows bool
 }
 
 // reject records a bad row. It returns an error when there are too many to continue.

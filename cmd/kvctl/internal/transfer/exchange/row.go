@@ -44,6 +44,12 @@ const (
 	// These are only the meanings of extras: see dumpcolumns.go.
 	listIndex
 	dataEncoding
+	// These are the meanings of extras in the dumps of other stores: see otherstores.go.
+	consulNumber
+	etcdRevision
+	etcdLease
+	base64Switch  // Cloudflare KV says in each row whether the value is base64
+	overridingTTL // its expiration_ttl takes precedence over its expiration
 	fieldCount
 )
 

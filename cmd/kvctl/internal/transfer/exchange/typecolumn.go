@@ -31,17 +31,23 @@ func (r *reader) take(raw *rawRow) error {
 	}
 	// After a word that Redis does not know, the file is either ordinary data or refused.
 	isData := r.survey.ordinary.line != 0 && !r.choosesTypeColumn()
-	if inDoubt && !isData || !r.held.isEmpty() {
+	mayBeEncoded := r.surveysBase64() && r.encodings.observe(raw)
+	if inDoubt && !isData || mayBeEncoded || !r.held.isEmpty() {
 		return r.held.add(raw)
 	}
 	return r.add(raw, false)
 }
 
-// finish decides what the types mean, and passes on the rows that have waited for that.
+// finish decides what the types and the values mean, and passes on the rows that have waited for that.
 func (r *reader) finish() error {
 	typed, err := r.decideTypes()
 	if err != nil {
 		return err
+	}
+	if !typed || r.encodings.origin != fromUnknownStore { // a dump of Redis has its own rule for encodings
+		if r.originsEncoded, err = r.decideBase64(); err != nil {
+			return err
+		}
 	}
 	if typed { // the rows so far were strings, as their types said
 		maps.DeleteFunc(r.unused, func(_ string, f field) bool { return f == typeName })

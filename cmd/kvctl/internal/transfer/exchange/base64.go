@@ -1,0 +1,102 @@
+package exchange
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// This file decides whether the values of a file are base64. Consul's {"key":"a","flags":0,"value":"aGk="}
+// has the same fields after jq has decoded it, and a plain value such as "true" is valid base64 too. One
+// row cannot tell these apart, so the rows with the fields of such a store wait until the whole file is read.
+
+// Base64 says what to do with values that may be base64. By default, the content decides.
+type Base64 string
+
+const (
+	// DecodeBase64 decodes the values of all rows, and also the keys of etcd's entries.
+	DecodeBase64 Base64 = "decode"
+	// KeepBase64 stores the values as they are written.
+	KeepBase64 Base64 = "keep"
+)
+
+// base64Survey is what the rows with an [origin] show about their encoding.
+type base64Survey struct {
+	// origin and line describe the first such row.
+	origin origin
+	line   int
+	// encoded counts the values that are base64 of text or have padding, and plain those that are no base64.
+	// unclear counts the others, such as "1234".
+	encoded, plain, unclear int
+	firstPlainLine          int
+	hasValues               bool
+}
+
+// observe adds a row to the survey. It reports whether the meaning of the row depends on the result.
+func (s *base64Survey) observe(raw *rawRow) (inDoubt bool) {
+	from := raw.origin()
+	if from == noOrigin {
+		return false
+	}
+	if s.line == 0 {
+		s.origin, s.line = from, raw.line
+	}
+	s.hasValues = s.hasValues || !raw.lacksValue()
+	for _, f := range from.encodedFields() {
+		s.count(raw.fields[f], raw.line)
+	}
+	return true
+}
+
+func (s *base64Survey) count(value []byte, line int) {
+	if len(value) == 0 {
+		return
+	}
+	decoded, err := decodeBase64(value)
+	text, _ := api.Text(decoded)
+	switch {
+	case err != nil:
+		s.plain++
+		s.firstPlainLine = cmp.Or(s.firstPlainLine, line)
+	case text != nil, bytes.HasSuffix(value, []byte("=")):
+		s.encoded++
+	default:
+		s.unclear++
+	}
+}
+
+func decodeBase64(text []byte) ([]byte, error) {
+	return base64.StdEncoding.Strict().AppendDecode([]byte{}, bytes.TrimSpace(text))
+}
+
+// surveysBase64 reports whether the content decides on the encoding.
+func (o Options) surveysBase64() bool {
+	return o.Base64 == "" && (o.ValueColumn == "" || strings.EqualFold(o.ValueColumn, "value"))
+}
+
+// decideBase64 reports whether the rows with an origin are encoded. It returns an error if that is unclear.
+func (r *reader) decideBase64() (encoded bool, err error) {
+	const choices = "use --base64 decode to decode the values, or --base64 keep to store them as they are written"
+	s := &r.encodings
+	switch {
+	case s.line == 0, s.plain > s.encoded:
+		return false, nil
+	case !s.hasValues && s.origin == fromEtcd:
+		return false, errKeysOnly
+	case !s.hasValues:
+		return false, nil
+	case s.plain > 0:
+		return false, fmt.Errorf("this looks like %s, which has base64, but line %d has other text: correct that line, or %s", s.origin, s.firstPlainLine, choices)
+	case s.encoded+s.unclear == 0: // all values are empty
+		return true, nil
+	case s.encoded == 0, s.origin == fromUnknownStore, s.origin == fromConsul && r.ignoredOtherThan("namespace", "partition", "session"):
+		return false, atLine(s.line, fmt.Errorf("this may be %s, whose values are base64: %s", s.origin, choices))
+	default:
+		r.note("this is %s, so its base64 is decoded; --base64 keep stores the text instead", s.origin)
+		return true, nil
+	}
+}

@@ -1,0 +1,71 @@
+package exchange
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	consulRow  = `{"key":"a","flags":0,"value":"aGVsbG8="}`
+	etcdRow    = `{"key":"YQ==","create_revision":2,"mod_revision":2,"version":1,"value":"aGk="}`
+	leasedRow  = `{"key":"Yg==","create_revision":3,"mod_revision":3,"version":1,"lease":7}`
+	unclearRow = `{"key":"b","flags":0,"value":"1234"}`
+)
+
+func TestDumpsOfOtherStoresAreDecoded(t *testing.T) {
+	for _, tc := range []struct {
+		name, file string
+		options    Options
+		want       string
+	}{
+		{"consul kv export", "[" + consulRow + `,{"key":"dir/","flags":42,"value":""}]`, Options{}, "a=hello dir/="},
+		{"Consul in lines", unclearRow + "\n" + consulRow, Options{Format: JSONLines}, "a=hello b=\xd7m\xf8"},
+		{"Consul in CSV", "key,flags,value\na,0,YWJj\n", Options{}, "a=abc"},
+		{"Consul's API", `[{"LockIndex":0,"Key":"a","Flags":0,"Value":"aGk=","Session":"s"},{"Key":"b","Flags":0,"Value":null}]`,
+			Options{KeyColumn: "Key", ValueColumn: "Value"}, "a=hi b="},
+		{"Consul, decoded by jq", unclearRow + `{"key":"a","flags":0,"value":"hello"}`, Options{}, "a=hello b=1234"},
+		{"Consul, kept", consulRow, Options{Base64: KeepBase64}, "a=aGVsbG8="},
+		{"flags of another kind", `{"key":"a","flags":"new","value":"aGk="}`, Options{}, "a=aGk="},
+		{"no dump", `{"key":"a","value":"aGk="}`, Options{}, "a=aGk="},
+		{"decoded on request", "key,value\na,aGk=\n", Options{Base64: DecodeBase64}, "a=hi"},
+		{"entries of etcd", etcdRow + leasedRow, Options{}, "a=hi"},
+		{"entries with leases", etcdRow + leasedRow, Options{LeaseTTL: new(time.Hour)}, "a=hi b=@1h0m0s"},
+		{"entries, decoded by jq", `{"key":"/a","mod_revision":2,"value":"true"}`, Options{}, "/a=true"},
+		{"Cloudflare KV", `[{"key":"a","value":"aGk=","base64":true},{"key":"b","value":"aGk=","base64":false},` +
+			`{"key":"c","value":"1","expiration":1893456000,"expiration_ttl":60}]`, Options{}, "a=hi b=aGk= c=1@1m0s"},
+	} {
+		if got, err := read(tc.file, tc.options); err != nil || got.String() != tc.want {
+			t.Errorf("%s: %q, %v; want %q", tc.name, got, err, tc.want)
+		}
+	}
+}
+
+func TestUnclearDumpsAndIgnoredOptionsNameTheFix(t *testing.T) {
+	for _, tc := range []struct {
+		file    string
+		options Options
+		want    string
+	}{
+		{unclearRow, Options{}, "--base64 decode"},
+		{consulRow + "\n" + `{"key":"b","flags":0,"value":"aGVsbG8"}`, Options{}, "line 2 has other text"},
+		{`{"key":"a","flags":0,"value":"aGk=","owner":"ann"}`, Options{}, "--base64 keep"},
+		{`{"key":"a","value":"aGk=","encoding":"base64"}`, Options{}, "--base64 decode"},
+		{`{"key":"a","value":"hello","base64":true}`, Options{}, "is not base64"},
+		{leasedRow, Options{}, "--keys-only"},
+		{`{"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1"}]}}`, Options{}, "etcd v2"},
+		{`{"Item":{"id":{"S":"a"},"data":{"B":"aGk="}}}`, Options{}, "DynamoDB"},
+		{`{"key":{"S":"a"},"value":{"S":"b"}}`, Options{}, "DynamoDB"},
+		{`[{"KV":{"Verb":"set","Key":"a","Value":"aGk="}}]`, Options{}, "consul kv export"},
+		{`{"lease_duration":0,"data":{"data":{"a":"1"}}}`, Options{}, "Vault"},
+		{"*1\r\n$4\r\nPING\r\n", Options{}, "redis-server"},
+		{"meta.json\x00\x00", Options{}, "consul kv export"},
+		{"key,value\na,1\n", Options{LeaseTTL: new(time.Hour)}, "--lease-ttl does not apply"},
+		{etcdHeader + "}", Options{ValueColumn: "version"}, "--value-column does not apply"},
+		{consulRow, Options{Blanks: TrimBlanks}, "--blanks trim does not apply"},
+	} {
+		if _, err := read(tc.file, tc.options); err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%q: %v, want an error with %q", tc.file, err, tc.want)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+func TestALoopFromScanToDelReachesEveryKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, singleNode(1))
+		cl := c.ClientWith(client.Config{})
+		for _, key := range []string{"plain", `App\User`, "two\nlines", "--prefix=p", "-h", " blank ", "\x00\xff", `"plain"`, "'a'", "é"} {
+			_, err := cl.Set(t.Context(), key, []byte("v"))
+			must(t, "set", err)
+		}
+		o := operatorOf(t, c)
+		for _, misquoted := range []string{`"App\\User"`, `"App\User"`, `App\\User`, `"two\nlines"`} {
+			o.refused("--quoted", "del", misquoted)
+			o.refused("--quoted", "run", "DEL", "plain", misquoted)
+		}
+		o.says(`del "twonlines"`, "there is no key")
+		o.refused("read -r", "del", "--quoted", `"twonlines"`)
+		o.refused("only to KEY", "del", "--quoted", "--prefix", "p")
+
+		scan := o.try(t.Context(), "", "scan", "--prefix", "", "--timeout", "1s", "--timeout", "5s")
+		for line := range strings.Lines(scan.stdout) {
+			line = strings.TrimSuffix(line, "\n")
+			if got := o.run("get", "--quoted", "--", line); got != "v" {
+				t.Errorf("get %s: %q", line, got)
+			}
+			o.run("del", "--quoted", "--", line)
+		}
+		if left := o.run("scan"); left != "" {
+			t.Errorf("the loop has skipped %s", left)
+		}
+	})
+}
+
+func TestWatchSaysThatAKeyHasExpired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := operatorOf(t, kvtest.New(t, singleNode(1)))
+		o.run("set", "--ttl", "2s", "k", "v")
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if got := o.try(ctx, "", "watch", "-o", "json"); !strings.Contains(got.stdout, `"deleted":true,"expired":true`) {
+			t.Errorf("%+v", got)
+		}
+	})
+}
