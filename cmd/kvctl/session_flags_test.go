@@ -74,6 +74,9 @@ func TestNoFlagIsIgnored(t *testing.T) {
 
 func TestNoArgumentIsIgnored(t *testing.T) {
 	eachCommand(func(cmd *cobra.Command, name, arguments []string) {
+		if len(arguments) > 0 && cmd.Name() != "run" { // the node checks the name of a Redis command
+			wantUsageError(t, "kvctl", slices.Concat(name, []string{""}, arguments[1:])...)
+		}
 		if !strings.Contains(cmd.Use, "...") {
 			wantUsageError(t, "kvctl", slices.Concat(name, arguments, []string{"x", "y"})...)
 		}

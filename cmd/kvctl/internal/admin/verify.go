@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,7 +41,7 @@ again.
 The primary also reads each hash, list, set, sorted set and stream, and names
 those that lack pages.`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if all == (len(args) == 1) || len(args) > 1 {
+			if all == (len(args) == 1) || len(args) > 1 || slices.Contains(args, "") {
 				return errors.New("use one partition, like partition-5, or --all")
 			}
 			return nil

@@ -2,9 +2,13 @@ package session
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 )
+
+// neverEmpty are the arguments that become a part of a path. An empty one would address something else.
+var neverEmpty = []string{"NODE", "PARTITION", "NAME", "FILE"}
 
 // Named requires exactly the named arguments. The error names the missing one.
 func Named(names ...string) cobra.PositionalArgs {
@@ -14,6 +18,11 @@ func Named(names ...string) cobra.PositionalArgs {
 			return fmt.Errorf("%s is missing: %s", names[len(args)], cmd.UseLine())
 		case len(args) > len(names):
 			return fmt.Errorf("unexpected argument %q: %s (quote arguments that contain spaces)", args[len(names)], cmd.UseLine())
+		}
+		for i, name := range names {
+			if args[i] == "" && slices.Contains(neverEmpty, name) {
+				return fmt.Errorf("%s is empty: %s", name, cmd.UseLine())
+			}
 		}
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -30,16 +31,24 @@ type base64Survey struct {
 	origin origin
 	line   int
 	// encoded counts the values that are base64 of text or have padding, and plain those that are no base64.
-	// unclear counts the others, such as "1234".
-	encoded, plain, unclear int
-	firstPlainLine          int
-	hasValues               bool
+	// Of the others, words counts those such as "true" and "1234", and unclear the rest.
+	encoded, plain, words, unclear int
+	firstPlainLine                 int
+	// firstStrayLine is the first row that has a value, but no origin.
+	firstStrayLine int
+	hasValues      bool
 }
+
+// wordOrNumber matches text that is valid base64 only by chance, if at all.
+var wordOrNumber = regexp.MustCompile(`^[A-Z]?[a-z\d/]+$`)
 
 // observe adds a row to the survey. It reports whether the meaning of the row depends on the result.
 func (s *base64Survey) observe(raw *rawRow) (inDoubt bool) {
 	from := raw.origin()
 	if from == noOrigin {
+		if s.firstStrayLine == 0 && len(raw.fields[valueText]) > 0 {
+			s.firstStrayLine = raw.line
+		}
 		return false
 	}
 	if s.line == 0 {
@@ -64,6 +73,8 @@ func (s *base64Survey) count(value []byte, line int) {
 		s.firstPlainLine = cmp.Or(s.firstPlainLine, line)
 	case text != nil, bytes.HasSuffix(value, []byte("=")):
 		s.encoded++
+	case wordOrNumber.Match(value):
+		s.words++
 	default:
 		s.unclear++
 	}
@@ -91,10 +102,12 @@ func (r *reader) decideBase64() (encoded bool, err error) {
 		return false, nil
 	case s.plain > 0:
 		return false, fmt.Errorf("this looks like %s, which has base64, but line %d has other text: correct that line, or %s", s.origin, s.firstPlainLine, choices)
-	case s.encoded+s.unclear == 0: // all values are empty
-		return true, nil
+	case s.encoded+s.unclear == 0:
+		return s.words == 0, nil // with only empty values, decoding turns Consul's null into ""
 	case s.encoded == 0, s.origin == fromUnknownStore, s.origin == fromConsul && r.ignoredOtherThan("namespace", "partition", "session"):
 		return false, atLine(s.line, fmt.Errorf("this may be %s, whose values are base64: %s", s.origin, choices))
+	case s.firstStrayLine != 0:
+		return false, fmt.Errorf("this looks like %s, which has base64, but line %d lacks its fields: import such rows separately, or %s", s.origin, s.firstStrayLine, choices)
 	default:
 		r.note("this is %s, so its base64 is decoded; --base64 keep stores the text instead", s.origin)
 		return true, nil

@@ -29,13 +29,18 @@ func (raw *rawRow) origin() origin {
 		return noOrigin
 	case raw.has(etcdRevision):
 		return fromEtcd
-	case wholeNumber.MatchString(raw.extraWord(consulNumber)):
+	case slices.ContainsFunc(raw.extras, extra.isConsulNumber):
 		return fromConsul
 	case plainName(raw.extraWord(dataEncoding)) == "base64":
 		return fromUnknownStore
 	default:
 		return noOrigin
 	}
+}
+
+// isConsulNumber also accepts what a spreadsheet makes of such a number, like 0.0 or an empty cell.
+func (e extra) isConsulNumber() bool {
+	return e.field == consulNumber && (e.word() == "" || numberOrDate.MatchString(e.word()))
 }
 
 func (o origin) encodedFields() []field {

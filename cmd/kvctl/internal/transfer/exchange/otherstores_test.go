@@ -21,7 +21,8 @@ func TestDumpsOfOtherStoresAreDecoded(t *testing.T) {
 	}{
 		{"consul kv export", "[" + consulRow + `,{"key":"dir/","flags":42,"value":""}]`, Options{}, "a=hello dir/="},
 		{"Consul in lines", unclearRow + "\n" + consulRow, Options{Format: JSONLines}, "a=hello b=\xd7m\xf8"},
-		{"Consul in CSV", "key,flags,value\na,0,YWJj\n", Options{}, "a=abc"},
+		{"Consul in CSV", "key,flags,value\na,0.0,YWJj\nb,,aGk=\n", Options{}, "a=abc b=hi"},
+		{"numbers with flags", unclearRow, Options{}, "b=1234"},
 		{"Consul's API", `[{"LockIndex":0,"Key":"a","Flags":0,"Value":"aGk=","Session":"s"},{"Key":"b","Flags":0,"Value":null}]`,
 			Options{KeyColumn: "Key", ValueColumn: "Value"}, "a=hi b="},
 		{"Consul, decoded by jq", unclearRow + `{"key":"a","flags":0,"value":"hello"}`, Options{}, "a=hello b=1234"},
@@ -47,7 +48,8 @@ func TestUnclearDumpsAndIgnoredOptionsNameTheFix(t *testing.T) {
 		options Options
 		want    string
 	}{
-		{unclearRow, Options{}, "--base64 decode"},
+		{`{"key":"a","flags":0,"value":"AP8A"}`, Options{}, "--base64 decode"},
+		{"key,flags,value\na,N/A,aGk=\nb,0,aGk=\n", Options{}, "line 2 lacks its fields"},
 		{consulRow + "\n" + `{"key":"b","flags":0,"value":"aGVsbG8"}`, Options{}, "line 2 has other text"},
 		{`{"key":"a","flags":0,"value":"aGk=","owner":"ann"}`, Options{}, "--base64 keep"},
 		{`{"key":"a","value":"aGk=","encoding":"base64"}`, Options{}, "--base64 decode"},
