@@ -135,3 +135,33 @@ func (h Hint) follow(read func(number uint64) []byte) {
 		below.follow(read)
 	}
 }
+
+// WholeTree describes all pages of one tree, for a reader on another node that wants to prefetch them.
+type WholeTree struct {
+	// First is the first page below the root, and Hint names all pages.
+	First PageID
+	Hint  Hint
+	// Pages is an estimate of their number.
+	Pages int
+}
+
+// WholeTrees describes the trees that have pages. It reads no page. The collection must have no changes.
+func (c *Collection) WholeTrees() (trees []WholeTree) {
+	const usualChildren = maxChildren * 2 / 3
+	for i := range c.trees {
+		root := c.trees[i].root
+		if len(root.children) == 0 {
+			continue
+		}
+		leaves := len(root.children)
+		for range root.height - 1 {
+			leaves = min(leaves*usualChildren, root.count())
+		}
+		trees = append(trees, WholeTree{
+			First: PageID{Generation: c.generation, Number: root.children[0].page},
+			Hint:  Hint{parent: root, to: root.count()},
+			Pages: leaves,
+		})
+	}
+	return trees
+}

@@ -44,6 +44,9 @@ type State struct {
 	Absence string
 }
 
+// hasPages reports whether the fetched value is the head of a collection that has pages.
+func (s *State) hasPages() bool { return s.Type.IsCollection() && collection.Generation(s.Data) != 0 }
+
 // Plan returns the plan that executes the fetch.
 func (f *Fetch) Plan() Plan {
 	keys := make([][]byte, len(f.States))

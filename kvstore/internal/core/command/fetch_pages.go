@@ -1,6 +1,8 @@
 package command
 
 import (
+	"math"
+
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
@@ -39,37 +41,78 @@ type PageFetch struct {
 // meanwhile.
 func (f *PageFetch) Plan() Plan { return Plan{Work: f} }
 
-func (f *PageFetch) evaluate(tx *Tx, _ []reply) (Outcome, error) { return Outcome{}, tx.fetchPages(f) }
+func (f *PageFetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
+	return Outcome{}, newPageReader(tx.source, math.MaxInt).fetch(f)
+}
 
-// fetchPages executes a [PageFetch]. It holds no latch, so the collection may change while it reads.
+// PageBatch is the work that executes many fetches of one partition: see [Prefetcher]. A page that several of them
+// name is only in the result of the first.
+type PageBatch struct {
+	Fetches []PageFetch
+	// Budget limits the bytes of all pages. The results lack the pages beyond it, even a [PageFetch.ID].
+	Budget int
+}
+
+// Plan returns the plan that fills in the results. Like [PageFetch.Plan], it names no keys.
+func (b *PageBatch) Plan() Plan { return Plan{Work: b} }
+
+func (b *PageBatch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
+	reader := newPageReader(tx.source, b.Budget)
+	for i := range b.Fetches {
+		if err := reader.fetch(&b.Fetches[i]); err != nil {
+			return Outcome{}, err
+		}
+	}
+	return Outcome{}, nil
+}
+
+// pageReader reads the pages for one response.
+type pageReader struct {
+	source Source
+	// budget is how many more bytes the response may have.
+	budget int
+	// returned has the pages in the response, by stored key.
+	returned map[string][]byte
+}
+
+func newPageReader(source Source, budget int) *pageReader {
+	return &pageReader{source: source, budget: budget, returned: map[string][]byte{}}
+}
+
+// fetch executes a [PageFetch]. It holds no latch, so the collection may change while it reads.
 // It therefore checks the version of the collection's key last. Every change of a page also writes
 // that key, so the same version proves that no page has changed.
-func (tx *Tx) fetchPages(fetch *PageFetch) error {
-	latest := Want{Value: true, Latest: true}
-	budget := maxFetchedPages
+func (r *pageReader) fetch(fetch *PageFetch) error {
 	fetch.Pages = nil
+	stopAt := max(0, r.budget-maxFetchedPages)
+	var failure error
 	read := func(number uint64) []byte {
-		if len(fetch.Pages) > 0 && number == fetch.ID.Number {
-			return fetch.Pages[0].Data
+		id := collection.PageID{Generation: fetch.ID.Generation, Number: number}
+		key := pagekey.Page(fetch.Head, id)
+		if data, found := r.returned[string(key)]; found {
+			return data
 		}
-		if budget < 0 || tx.failure != nil {
+		if r.budget < stopAt || failure != nil {
 			return nil
 		}
-		id := collection.PageID{Generation: fetch.ID.Generation, Number: number}
 		var page Item
-		page, tx.failure = tx.source.Item(pagekey.Page(fetch.Head, id), latest)
+		page, failure = r.source.Item(key, Want{Value: true, Latest: true})
+		r.budget -= len(page.Data) + pageOverhead
+		if r.budget < 0 {
+			return nil
+		}
+		r.returned[string(key)] = page.Data
 		fetch.Pages = append(fetch.Pages, collection.Page{ID: id, Data: page.Data})
-		budget -= len(page.Data) + pageOverhead
 		return page.Data
 	}
 	read(fetch.ID.Number)
 	if err := collection.Follow(fetch.Hint, read); err != nil {
 		return refuse("hint: %v", err)
 	}
-	if tx.failure != nil {
-		return tx.failure
+	if failure != nil {
+		return failure
 	}
-	head, err := tx.source.Item(fetch.Head, Want{Latest: true})
+	head, err := r.source.Item(fetch.Head, Want{Latest: true})
 	fetch.Changed = head.Version != fetch.Version
 	return err
 }

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"slices"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -108,6 +110,24 @@ func (g *Group) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	tx.remote = g.remote
 	tx.firstRun = g.firstRun
 	tx.scripts.guesses = g.Guesses
+	if tx.host.BeforePrefetch || !g.hasRemotePages() {
+		return g.run(tx)
+	}
+	return tx.withPrefetch(g.run)
+}
+
+// hasRemotePages reports whether a fetched key has pages in another partition.
+func (g *Group) hasRemotePages() bool {
+	for _, remote := range g.remote {
+		if remote.Pages != nil && slices.ContainsFunc(remote.States, (*State).hasPages) {
+			return true
+		}
+	}
+	return false
+}
+
+// run runs the commands of all members once.
+func (g *Group) run(tx *Tx) (Outcome, error) {
 	if !g.Lone() {
 		return tx.runMembers(g.Members)
 	}

@@ -62,13 +62,14 @@ func (s *Script) guess(stored []byte, want Want) bool {
 	return true
 }
 
-// guessedPages are the pages of a guessed collection. Any failure to read one is [errBadGuess].
+// guessedPages are the pages of a guessed collection. Any failure to read one is [errBadGuess], unless
+// the request has exceeded a limit.
 type guessedPages struct{ pages RemotePages }
 
 func (g guessedPages) Page(partition uint32, head *State, id collection.PageID, hint *collection.Hint) ([]byte, error) {
 	data, err := g.pages.Page(partition, head, id, hint)
-	if err != nil {
+	if err != nil && !Outgrown(err) {
 		return nil, errBadGuess
 	}
-	return data, nil
+	return data, err
 }

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"errors"
+
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
@@ -60,6 +62,7 @@ func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.
 	}
 	switch {
 	case err == nil:
+	case errors.Is(err, errMissedPage): // it stops only this command
 	case tx.outer != nil && tx.outer.refusal != nil:
 		tx.refusal = tx.outer.refusal
 	default:
@@ -71,9 +74,14 @@ func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.
 // loadPage returns a page of a collection as it was before the request. It reads from this partition,
 // or asks the primary of the partition that has the collection.
 func (tx *Tx) loadPage(head, key []byte, id collection.PageID, hint *collection.Hint) ([]byte, error) {
+	tx.dryRuns.countPage()
 	e := tx.storedEntry(head)
 	if remote := tx.remoteOf(e); remote != nil && remote.Pages != nil {
-		return remote.Pages.Page(remote.Partition, tx.state(e), id, hint)
+		state := tx.state(e)
+		if tx.dryRuns.misses(remote, state, id, hint) {
+			return nil, errMissedPage
+		}
+		return remote.Pages.Page(remote.Partition, state, id, hint)
 	}
 	page, err := tx.source.Item(key, Want{Value: true, Latest: true})
 	return page.Data, err

@@ -42,6 +42,7 @@ type Needs struct {
 //	[Group]      runs the requests of a transaction, whose keys are in several partitions
 //	[Fetch]      reads keys for a transaction that another partition evaluates
 //	[PageFetch]  reads pages of a collection for such a transaction
+//	[PageBatch]  reads pages of many collections at once
 //	[Draft]      runs a large request, and keeps its writes out of the log
 //	[Commit]     appends those writes of a draft that commit it
 //	[Piece]      reads some staged writes of a large request, so that they can be applied
@@ -68,6 +69,8 @@ type Host struct {
 	// BeforeLarge is set while the cluster uses a protocol before 4. A request that exceeds the small
 	// limits is then refused, and not repeated as a large one.
 	BeforeLarge bool
+	// BeforePrefetch is set while the cluster uses a protocol before 5, in which other nodes may reject a [PageBatch].
+	BeforePrefetch bool
 	// OnCopies is set if keys are read from other copies than the primary's. A command that needs the
 	// primary then ends the evaluation with [ErrNeedsPrimary].
 	OnCopies bool

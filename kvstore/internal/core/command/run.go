@@ -46,7 +46,7 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 	commands := tx.request.Commands
 	answerBytes, items := 0, 0
 	for i, args := range commands {
-		reply, err := tx.runCommand(Lookup(args[0]), args)
+		reply, err := tx.dryRuns.runCommand(tx, Lookup(args[0]), args)
 		if tx.failure != nil {
 			return Outcome{}
 		}

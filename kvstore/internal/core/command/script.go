@@ -68,8 +68,8 @@ type scriptRuns struct {
 type Script struct {
 	Source     []byte
 	Keys, Args message.Args
-	// Seed seeds the random numbers, so that a script which is run again draws the same ones. It is 0
-	// before the first run, and [Scripts.Run] then chooses it.
+	// Seed seeds the random numbers, so that a script which is run again draws the same ones. If it is 0,
+	// [Scripts.Run] chooses it.
 	Seed uint64
 	// ReadOnly makes commands that write fail, as in EVAL_RO. [Scripts.Run] also sets it if the script
 	// declares itself read-only.
@@ -143,6 +143,7 @@ func eval(tx *Tx, a args) (reply, error) {
 		Source:   tx.request.sourceOf(a),
 		Keys:     keys,
 		Args:     a[3+len(keys):],
+		Seed:     tx.dryRuns.scriptSeed(),
 		ReadOnly: !spec.Writes(),
 		Alone:    len(tx.request.Commands) == 1,
 		outer:    tx,
@@ -426,7 +427,7 @@ func leavesDatabase(spec *Spec, a args) bool {
 func (s *Script) run(spec *Spec, a args) (reply, error) {
 	tx := &s.inner
 	earlier := len(tx.effects)
-	r, err := tx.runCommand(spec, a)
+	r, err := tx.dryRuns.runCall(tx, spec, a)
 	switch {
 	case tx.failure != nil:
 		return reply{}, tx.failure

@@ -168,6 +168,8 @@ type inherited struct {
 	// firstRun is the clock that TIME reports to scripts if their [Group] has been evaluated before,
 	// and otherwise 0. The field of the same name in Group says why.
 	firstRun uint64
+	// dryRuns is set if the evaluation may prefetch pages of other partitions.
+	dryRuns *dryRuns
 }
 
 // nested returns a Tx within tx, for a script or for one member of a [Group]. source must read the

@@ -81,6 +81,7 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 	version := r.node.cluster.Map().Protocol
 	job.Plan.Host.BeforeCollections = version < protocol.Collections
 	job.Plan.Host.BeforeLarge = version < protocol.LargeRequests
+	job.Plan.Host.BeforePrefetch = version < protocol.Prefetch
 	r.node.listeners.announceRequest(job.Plan)
 
 	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task, plan: job.Plan, follows: job.Follows}

@@ -80,6 +80,8 @@ type Caller struct {
 	localWrites []*call
 	// outage is the primary for which a pipeline has last waited in vain.
 	outage outage
+	// prefetchedAt is when the last [txn.Prefetch] has ended, after which the commands run again.
+	prefetchedAt time.Time
 }
 
 // deadline returns the time at which a request that begins at start gives up: after the timeout, or

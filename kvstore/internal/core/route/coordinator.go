@@ -44,6 +44,7 @@ func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
 	sender := rt.newSender(nil, home, group.Deadline())
 	sender.uncancelled.Task = t
 	sender.caller = &sender.uncancelled
+	sender.limitPages(requests)
 	if !group.Patient() {
 		sender.limitPatience()
 	}

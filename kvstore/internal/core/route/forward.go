@@ -73,7 +73,7 @@ func (c *call) isQuick() bool {
 		return false
 	}
 	if c.step != nil {
-		return !c.step.Kind.Waits()
+		return !c.step.Kind.Waits() && c.step.Kind != txn.Prefetch
 	}
 	return !c.plan.Writes && !c.coordinated
 }

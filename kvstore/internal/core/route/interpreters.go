@@ -106,8 +106,10 @@ func (c *scripts) Replicas() int {
 // slow ones.
 const groupScriptTime = 100 * time.Millisecond
 
-// Overdue implements [command.Scripts].
-func (c *scripts) Overdue() bool { return time.Since(c.start) > groupScriptTime }
+// Overdue implements [command.Scripts]. The time begins again after each prefetch of pages.
+func (c *scripts) Overdue() bool {
+	return time.Since(c.start) > groupScriptTime && time.Since(c.caller.prefetchedAt) > groupScriptTime
+}
 
 // ReadCopy implements [txn.Copies], from which scripts guess the state of their undeclared keys.
 func (s *stepSender) ReadCopy(partition uint32, stored []byte, withValue bool) (command.Item, bool) {

@@ -38,6 +38,8 @@ type stepSender struct {
 	uncancelled Caller
 	// copies answers the steps that only read, if it can.
 	copies stepReader
+	// pages limits the time for the steps that fetch pages.
+	pages pageTimer
 	// leftNode is set once a step was sent to another node.
 	leftNode bool
 	// calls is the memory for the steps that are under way.
@@ -105,6 +107,9 @@ func (s *stepSender) Do(steps ...*txn.Step) {
 			step.Answered(c.finish())
 		}
 		s.leftNode = s.leftNode || c.leftNode
+		if step.Kind == txn.Prefetch {
+			s.caller.prefetchedAt = time.Now()
+		}
 	}
 	clear(calls)
 	s.calls = memory
@@ -120,9 +125,14 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.start = now
 	c.deadline = s.deadline
 	c.partition = int(step.Partition)
+	if step.Kind == txn.Pages {
+		c.err = s.pages.admit(now)
+	}
 
 	patience := engine.RouteTimeout
 	switch {
+	case c.err != nil:
+		return
 	case s.copies.answer(c):
 		return
 	case step.Kind.Local():
@@ -136,7 +146,7 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 			c.deadline = now.Add(replica.CommitTimeout) // it may wait for the storage
 		}
 		patience = 0 // one attempt
-	case !s.keysDeadline.IsZero() && step.Kind == txn.Pages:
+	case !s.keysDeadline.IsZero() && step.Kind.FetchesPages():
 		// A large collection may need many of these steps, one after the other. So each gets a deadline of
 		// its own, instead of sharing keysDeadline.
 		c.deadline = s.patienceFrom(now)

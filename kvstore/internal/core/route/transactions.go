@@ -85,6 +85,7 @@ func (c *call) readOnce(requests *command.Group, usesCopies bool) ([]command.Ans
 		defer endTurn()
 	}
 	sender := c.router.newSender(c.caller, home, c.deadline)
+	sender.limitPages(requests)
 	if !requests.Lone() && !requests.Large {
 		sender.limitPatience()
 	}

@@ -45,7 +45,7 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 			states = append(states, command.State{Key: key, Depth: command.Depth(rapid.IntRange(0, int(command.Whole)).Draw(t, "depth"))})
 		}
 		kind, budget := Kind(rapid.IntRange(int(Read), int(Forget)).Draw(t, "kind")), rapid.IntRange(0, limits.Small.Answer).Draw(t, "budget")
-		if kind == Pages {
+		if kind.FetchesPages() {
 			return // it has a form of its own
 		}
 		needs := &command.Needs{Adds: rapid.Bool().Draw(t, "adds"), Rewrites: rapid.Bool().Draw(t, "rewrites")}
@@ -97,12 +97,31 @@ func TestStepReachesOnlyTheKeysOfClients(t *testing.T) {
 	for _, key := range [][]byte{recordKey(IntentSpace, 0), recordKey(DecisionSpace, 1), command.RememberedKey(api.RequestID{Client: "c"})} {
 		read := newStep(Read, 0, ID{}, []command.State{{Key: key, Depth: command.Whole}}, 1, nil)
 		write := writeSet{effects: []effect.Effect{{Kind: effect.Delete, Key: key}}}.finish(ID{})
-		for _, s := range []*Step{read, write, pagesStep(0, &command.PageFetch{Head: key})} {
+		prefetch := prefetchStep(0, &command.PageBatch{Fetches: []command.PageFetch{{Head: key}}}, false)
+		for _, s := range []*Step{read, write, prefetch, pagesStep(0, &command.PageFetch{Head: key})} {
 			if _, err := ParseStep(s.Message()); !errors.Is(err, api.ErrBadRequest) {
 				t.Errorf("a step of kind %d for the key %x gets %v", s.Kind, key, err)
 			}
 		}
 	}
+}
+
+func TestPrefetchArrivesWholeOrIsRejected(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		batch := &command.PageBatch{Budget: rapid.IntRange(0, limits.Large.Loaded).Draw(t, "budget")}
+		for _, head := range rapid.SliceOfN(anyKey, 0, 3).Draw(t, "heads") {
+			batch.Fetches = append(batch.Fetches, command.PageFetch{Head: head, Version: anyPosition.Draw(t, "version"), Hint: anyName.Draw(t, "hint")})
+		}
+		s := prefetchStep(rapid.Uint32().Draw(t, "partition"), batch, rapid.Bool().Draw(t, "large"))
+		got, err := ParseStep(s.Message())
+		if err != nil || got.Partition != s.Partition || got.Large != s.Large || !same(got.batch, batch) {
+			t.Fatalf("%v does not arrive: %v", batch, err)
+		}
+		b := s.Message().Commands[0][1]
+		if _, err := ParseStep(stepRequest(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")])); !errors.Is(err, api.ErrBadRequest) {
+			t.Fatalf("a part of a step gets %v", err)
+		}
+	})
 }
 
 func TestRecordIsLoadedWholeOrRefused(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 // A large collection, such as a hash with a million fields, is stored as a small head under its
 // key, and many pages. A [Read] or a [Lock] fetches only the head, because no partition knows in
 // advance which pages the commands will need. So the [Home] asks for pages while it runs the
-// commands, with steps of the kind [Pages]. Such a step waits for no key, so it cannot cause a
-// deadlock.
+// commands, with steps of the kind [Pages]. If they use many collections, it asks for all their pages
+// at once, with [Prefetch]. These steps wait for no key, so they cannot cause a deadlock.
 
 // errUnlocked is returned if a collection has been written after a transaction has locked it. The
 // transaction must have lost its lock, so it gives up.
@@ -26,15 +26,19 @@ type remotePages struct {
 	// errChanged is the error to return if a collection has been written since its head was fetched.
 	// Its pages then no longer fit that head.
 	errChanged error
+	// cache has the pages from [Pages] steps, and prefetched those from [Prefetch] steps.
 	cache      pageCache
+	prefetched map[remotePage][]byte
+	// large is set for a large request.
+	large bool
 	// steps counts the [Pages] steps that were sent.
 	steps int
-	// failure is the error of the last [Pages] step that has failed, or nil.
+	// failure is the error of the last step that has failed, or nil.
 	failure *lockError
 }
 
 func newRemotePages(cluster Cluster, requests *command.Group, errChanged error) *remotePages {
-	return &remotePages{cluster: cluster, errChanged: errChanged, cache: pageCache{limit: requests.Limits().Cached}}
+	return &remotePages{cluster: cluster, errChanged: errChanged, cache: pageCache{limit: requests.Limits().Cached}, large: requests.Large}
 }
 
 // Commands that have needed more than manySteps round trips for pages probably use many single
@@ -48,7 +52,7 @@ const (
 
 func (r *remotePages) Page(partitionID uint32, head *command.State, id collection.PageID, hint *collection.Hint) ([]byte, error) {
 	wanted := remotePage{head: head, id: id}
-	if data, found := r.cache.get(wanted); found {
+	if data, found := r.inMemory(wanted); found {
 		return data, nil
 	}
 	r.steps++
@@ -58,8 +62,7 @@ func (r *remotePages) Page(partitionID uint32, head *command.State, id collectio
 	s := pagesStep(partitionID, &command.PageFetch{Head: head.Key, Version: head.Version, ID: id, Hint: hint.Append(nil)})
 	r.cluster.Do(s)
 	if s.Err != nil {
-		r.failure = &lockError{partition: partitionID, err: s.Err}
-		return nil, s.Err
+		return nil, r.failed(s)
 	}
 	if s.pages.Changed {
 		return nil, r.errChanged
@@ -69,6 +72,21 @@ func (r *remotePages) Page(partitionID uint32, head *command.State, id collectio
 	return data, nil
 }
 
+func (r *remotePages) inMemory(page remotePage) (data []byte, found bool) {
+	if data, found = r.prefetched[page]; found {
+		return data, true
+	}
+	return r.cache.get(page)
+}
+
+// failed returns the error of a step. It blames the step's partition, unless the request has exceeded a limit.
+func (r *remotePages) failed(s *Step) error {
+	if !command.Outgrown(s.Err) {
+		r.failure = &lockError{partition: s.Partition, err: s.Err}
+	}
+	return s.Err
+}
+
 func pagesStep(partitionID uint32, fetch *command.PageFetch) *Step {
 	return &Step{Kind: Pages, Partition: partitionID, Plan: fetch.Plan(), pages: fetch}
 }
@@ -76,45 +94,55 @@ func pagesStep(partitionID uint32, fetch *command.PageFetch) *Step {
 func (s *Step) appendPagesQuestion(b []byte) []byte {
 	b = append(b, byte(Pages))
 	b = binary.AppendUvarint(b, uint64(s.Partition))
-	b = message.AppendBytes(b, s.pages.Head)
-	b = appendPosition(b, s.pages.Version)
-	b = binary.AppendUvarint(b, s.pages.ID.Generation)
-	b = binary.AppendUvarint(b, s.pages.ID.Number)
-	return message.AppendBytes(b, s.pages.Hint)
+	return appendPageFetch(b, s.pages)
 }
 
 // parsePagesQuestion decodes a step of the kind [Pages]. The caller has read its first byte, the
 // kind.
 func parsePagesQuestion(d *message.Decoder) (*Step, error) {
 	partitionID := uint32(d.Unsigned())
-	fetch := &command.PageFetch{
+	fetch, valid := readPageFetch(d)
+	if d.End() != nil || !valid {
+		return nil, errInvalidStep
+	}
+	return pagesStep(partitionID, &fetch), nil
+}
+
+func appendPageFetch(b []byte, fetch *command.PageFetch) []byte {
+	b = message.AppendBytes(b, fetch.Head)
+	b = appendPosition(b, fetch.Version)
+	b = binary.AppendUvarint(b, fetch.ID.Generation)
+	b = binary.AppendUvarint(b, fetch.ID.Number)
+	return message.AppendBytes(b, fetch.Hint)
+}
+
+// readPageFetch is the inverse of appendPageFetch. The fetch is valid if it names a key of a client.
+func readPageFetch(d *message.Decoder) (fetch command.PageFetch, valid bool) {
+	fetch = command.PageFetch{
 		Head:    d.Bytes(),
 		Version: readPosition(d),
 		ID:      collection.PageID{Generation: d.Unsigned(), Number: d.Unsigned()},
 		Hint:    d.Bytes(),
 	}
 	_, name, ofClient := command.SplitKey(fetch.Head)
-	if d.End() != nil || !ofClient || command.CheckKey(name) != nil {
-		return nil, errInvalidStep
-	}
-	return pagesStep(partitionID, fetch), nil
+	return fetch, ofClient && command.CheckKey(name) == nil
 }
 
-func (s *Step) appendPagesAnswer(b []byte) []byte {
-	b = append(b, flag(s.pages.Changed))
-	b = binary.AppendUvarint(b, uint64(len(s.pages.Pages)))
-	for _, page := range s.pages.Pages {
+func appendFetchedPages(b []byte, fetch *command.PageFetch) []byte {
+	b = append(b, flag(fetch.Changed))
+	b = binary.AppendUvarint(b, uint64(len(fetch.Pages)))
+	for _, page := range fetch.Pages {
 		b = binary.AppendUvarint(b, page.ID.Number)
 		b = message.AppendBytes(b, page.Data)
 	}
 	return b
 }
 
-func (s *Step) readPagesAnswer(d *message.Decoder) {
-	s.pages.Changed = d.Byte() != 0
-	s.pages.Pages = make([]collection.Page, d.Count())
-	for i := range s.pages.Pages {
-		id := collection.PageID{Generation: s.pages.ID.Generation, Number: d.Unsigned()}
-		s.pages.Pages[i] = collection.Page{ID: id, Data: d.Bytes()}
+func readFetchedPages(d *message.Decoder, fetch *command.PageFetch) {
+	fetch.Changed = d.Byte() != 0
+	fetch.Pages = make([]collection.Page, d.Count())
+	for i := range fetch.Pages {
+		id := collection.PageID{Generation: fetch.ID.Generation, Number: d.Unsigned()}
+		fetch.Pages[i] = collection.Page{ID: id, Data: d.Bytes()}
 	}
 }

@@ -14,7 +14,7 @@ type Kind uint8
 // as a client's request on the keys of one partition.
 const noStep Kind = 0
 
-// The kinds of steps. The numbers of those up to [Hold] are sent to other nodes, so they must not
+// The kinds of steps. The numbers of those up to [Prefetch] are sent to other nodes, so they must not
 // change. These steps are also safe to repeat, for example when an answer is lost.
 const (
 	// Read returns the state of some keys, as soon as no transaction has them locked. It locks
@@ -53,6 +53,8 @@ const (
 	// Hold keeps a partition from beginning large requests as their [Home], and waits a moment for those
 	// that are running. A backup sends it before Pause: see [HoldLarge].
 	Hold
+	// Prefetch is like many Pages steps in one, with a common limit on their size. It needs protocol 5.
+	Prefetch
 
 	// The [Home] sends the next kinds only to itself, and never repeats them: see [Kind.Local].
 
@@ -80,6 +82,9 @@ func (k Kind) Waits() bool {
 	return k == Lock || k == Reserve || k == Drain || k == Hold || k == Await || k == Decide
 }
 
+// FetchesPages reports whether a step of this kind reads pages of collections during an evaluation.
+func (k Kind) FetchesPages() bool { return k == Pages || k == Prefetch }
+
 // Optional reports whether the sender has another way to go on if a step of this kind fails. For
 // example, [Table.Recover] repeats a failed [Finish] later. If the partition has no primary, such a
 // step fails at once, and does not wait for the failover.
@@ -97,8 +102,8 @@ var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the 
 //
 // Invariants:
 //   - The work of Plan is a [command.Group] or a [command.Commit] for [Decide], a [command.Draft] for
-//     [Evaluate], a [command.PageFetch] for [Pages], a [command.Piece] for [Finish], and otherwise a
-//     [command.Fetch], which may have no keys.
+//     [Evaluate], a [command.PageFetch] for [Pages], a [command.PageBatch] for [Prefetch], a
+//     [command.Piece] for [Finish], and otherwise a [command.Fetch], which may have no keys.
 //   - The fields of the answer are valid only after [Step.Answered], and only if Err is nil.
 //   - A step that is not [Kind.Local] may be executed twice, and has its effects at most once.
 type Step struct {
@@ -153,6 +158,8 @@ type Step struct {
 	hasMore bool
 	// pages says which pages a step of the kind [Pages] asks for, and receives them.
 	pages *command.PageFetch
+	// batch is the same for a [Prefetch].
+	batch *command.PageBatch
 	// confirmed is the answer to [Inquire]: the intent may be deleted. It is also the answer to [Resume]:
 	// the partition has stayed paused ever since the [Drain]. And it is the answer to [Stage]: the piece is
 	// stored. In the answer to [Hold], it says that no large request runs.

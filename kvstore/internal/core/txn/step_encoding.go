@@ -27,6 +27,9 @@ func (s *Step) Message() message.Request {
 	if s.Kind == Pages {
 		return stepRequest(s.appendPagesQuestion(nil))
 	}
+	if s.Kind == Prefetch {
+		return stepRequest(s.appendPrefetchRequest(nil))
+	}
 	b := make([]byte, 0, 64+32*len(s.fetch.States)+effect.Size(effect.Entry{Effects: s.effects}))
 	b = append(b, byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites))
 	b = appendID(b, s.id)
@@ -66,6 +69,9 @@ func ParseStep(r message.Request) (*Step, error) {
 	kind := Kind(d.Byte())
 	if kind == Pages {
 		return parsePagesQuestion(&d)
+	}
+	if kind == Prefetch {
+		return parsePrefetchRequest(&d)
 	}
 	writes := d.Byte() != 0
 	adds := d.Byte() != 0
@@ -145,7 +151,10 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 		return nil, nil
 	}
 	if s.Kind == Pages {
-		return []message.Reply{message.Value(s.appendPagesAnswer(nil))}, nil
+		return []message.Reply{message.Value(appendFetchedPages(nil, s.pages))}, nil
+	}
+	if s.Kind == Prefetch {
+		return []message.Reply{message.Value(s.appendPrefetchResponse(nil))}, nil
 	}
 	b := make([]byte, 0, 32+32*len(s.fetch.States)+s.fetched())
 	b = append(b, flag(*s.verdict()))
@@ -169,9 +178,12 @@ func (s *Step) Answered(replies []message.Reply, err error) {
 		return
 	}
 	d := message.NewDecoder(replies[0].Bytes)
-	if s.Kind == Pages {
-		s.readPagesAnswer(&d)
-	} else {
+	switch s.Kind {
+	case Pages:
+		readFetchedPages(&d, s.pages)
+	case Prefetch:
+		s.readPrefetchResponse(&d)
+	default:
 		s.readAnswer(&d)
 	}
 	if err := d.End(); err != nil {
