@@ -1,7 +1,6 @@
 package kvstore
 
 import (
-	"context"
 	"net/http"
 	"time"
 )
@@ -9,6 +8,9 @@ import (
 const (
 	// handOverTimeout limits the time for handing over partitions when a node stops.
 	handOverTimeout = 2 * time.Second
+	// largeStopTimeout replaces handOverTimeout and drainTimeout while large requests are running. Twice this
+	// time is within the 30 seconds that Kubernetes grants by default.
+	largeStopTimeout = 12 * time.Second
 	// farewell is the minimum time for which a stopping node keeps serving. In this time
 	// it tells clients with open connections to close them. Closing a connection during a
 	// request would leave the outcome of the request unknown.
@@ -23,7 +25,7 @@ func (n *Node) Drain() {
 	n.binary.Drain()
 	said := time.NewTimer(farewell)
 	defer said.Stop()
-	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
+	ctx, cancel := n.core.Router.WithStopTimeout(handOverTimeout, largeStopTimeout)
 	defer cancel()
 	err := n.ck.PrepareStop(ctx)
 	if err == nil {

@@ -438,7 +438,7 @@ func (n *Node) SetCleanupRate(keysPerSecond int) {
 
 // Close ends the requests that are under way, and closes the log and the data.
 func (n *Node) Close() error {
-	drain, cancel := context.WithTimeout(context.Background(), drainTimeout)
+	drain, cancel := n.core.Router.WithStopTimeout(drainTimeout, largeStopTimeout)
 	defer cancel()
 	n.serving.Go(func() { _ = n.redis.Shutdown(drain) }) // it ends either way
 	n.serving.Go(func() { n.binary.Shutdown(drain) })

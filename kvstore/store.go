@@ -290,7 +290,7 @@ func (s *Store) Wait(ctx context.Context) error {
 }
 
 // Close hands the partitions over to other nodes, gives running requests two seconds to end, and
-// stops the node and its ClusterKit. It may be called again.
+// stops the node and its ClusterKit. Large requests get up to 24 seconds. It may be called again.
 func (s *Store) Close() error { return s.closeOnce() }
 
 func (s *Store) stop() error {

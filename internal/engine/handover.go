@@ -20,7 +20,7 @@ func (n *Node) HandOver(ctx context.Context) error {
 	for {
 		changed := n.changed.Next()
 		m := n.cluster.Map()
-		if m == nil || n.handOverAll(m, nil)+n.neededBy(m) == 0 {
+		if m == nil || n.handOverAll(m, nil, n.handOverWhenReady)+n.neededBy(m) == 0 {
 			return nil
 		}
 		select {
@@ -37,10 +37,36 @@ func (n *Node) HandOverTo(part uint32, to clusterkit.Member) {
 	n.handOverPartition(part, partition.Member(to))
 }
 
-// handOverAll starts every hand-over that is possible, each to the node that
+// Quiescer is a [State] whose primary has long work that a change of the primary would abort. A planned
+// handover waits for that work. One that is due to a slow disk or corrupt data does not.
+type Quiescer interface {
+	// Quiesce keeps new such work from beginning for at least a second, and reports whether none is running.
+	// It must not block, and the running work must end in a limited time.
+	Quiesce() bool
+}
+
+// handOverWhenReady starts a planned handover, unless the application has yet to finish its work: see [Quiescer].
+// The caller retries several times a second.
+func (n *Node) handOverWhenReady(part uint32, to partition.Member) {
+	r := n.Replica(part)
+	if r == nil {
+		return
+	}
+	if application, ok := r.state.(Quiescer); ok {
+		// A handover that cannot start must not hold back any work.
+		var possible bool
+		r.do(func(sm *partition.Replica) { possible = sm.CanHandOver(to) })
+		if !possible || !application.Quiesce() {
+			return
+		}
+	}
+	n.handOverPartition(part, to)
+}
+
+// handOverAll calls start for every hand-over that is possible, each to the node that
 // leads the fewest partitions, and never to a node in except. It returns how many
 // are not complete.
-func (n *Node) handOverAll(m *clusterkit.Map, except []string) (left int) {
+func (n *Node) handOverAll(m *clusterkit.Map, except []string, start func(part uint32, to partition.Member)) (left int) {
 	slow := n.slowNodes(m)
 	leads := make(map[string]int)
 	for i := range m.Partitions {
@@ -64,7 +90,7 @@ func (n *Node) handOverAll(m *clusterkit.Map, except []string) (left int) {
 		to := slices.MinFunc(others, func(a, b clusterkit.Member) int { return cmp.Compare(leads[a.Node], leads[b.Node]) })
 		leads[to.Node]++
 		left++
-		n.handOverPartition(uint32(i), partition.Member(to))
+		start(uint32(i), partition.Member(to))
 	}
 	return left
 }

@@ -164,7 +164,7 @@ func (n *Node) balance() {
 			continue
 		}
 		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) && n.mayLead(uint32(i), to.Node) {
-			n.handOverPartition(uint32(i), partition.Member(to))
+			n.handOverWhenReady(uint32(i), partition.Member(to))
 		}
 	}
 }

@@ -91,6 +91,14 @@ func (r *Retries) wait() bool {
 	return time.Now().Before(r.until)
 }
 
+// Extend adds to the [RouteTimeout], for an attempt that has spent this time on work and not on waiting for a
+// primary. The Deadline still applies.
+func (r *Retries) Extend(d time.Duration) {
+	if !r.until.IsZero() {
+		r.until = r.until.Add(d)
+	}
+}
+
 // Again reports whether the error proves that nothing was executed: ErrNotServing
 // or [peer.NotExecuted].
 func (r *Retries) Again(err error) bool {

@@ -87,7 +87,7 @@ func (n *Node) stepAside(ctx context.Context) {
 		}
 		slow := n.slowNodes(m)
 		if slices.Contains(slow, n.self.Node) && time.Since(leasedAt) < leaseGrace {
-			n.handOverAll(m, slow)
+			n.handOverAll(m, slow, n.handOverPartition)
 		}
 		if disks := n.slowDisks(m); (len(disks) > 0 || avoiding) && time.Now().After(retryAt) {
 			avoiding = len(disks) > 0

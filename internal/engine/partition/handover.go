@@ -26,15 +26,22 @@ const handOverAgain = 5 * time.Second
 // the target's disk, it gives up the epoch for good and requests the transfer. If
 // it does not get that far in time, it accepts writes again, unless its node is slow.
 func (r *Replica) HandOver(to Member, timeout time.Duration) bool {
-	p := r.peer(to)
-	if r.role != Serving || r.handover.draining || r.now < r.handover.notBefore || r.proposal != nil ||
-		p == nil || r.silent(p) || !slices.Contains(r.view.InSync, to) {
+	if !r.CanHandOver(to) {
 		return false
 	}
 	r.handover = handover{draining: true, to: to, deadline: r.now + timeout}
 	r.out.RoleChanged = true
 	r.relinquish()
 	return true
+}
+
+// CanHandOver reports whether [Replica.HandOver] would start now.
+func (r *Replica) CanHandOver(to Member) bool {
+	if r.role != Serving || r.handover.draining || r.now < r.handover.notBefore || r.proposal != nil {
+		return false
+	}
+	p := r.peer(to)
+	return p != nil && !r.silent(p) && slices.Contains(r.view.InSync, to)
 }
 
 // relinquish ends the role if a hand-over is draining and every entry is committed

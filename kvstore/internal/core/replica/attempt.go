@@ -163,3 +163,12 @@ func (r *Replica) Transactions(t *task.Task) (*txn.Table, error) {
 
 // LoadedTransactions is like [Replica.Transactions], but returns nil instead of reading the table.
 func (r *Replica) LoadedTransactions() *txn.Table { return r.requests.Loaded(r.Serving()) }
+
+var _ engine.Quiescer = (*Replica)(nil)
+
+// Quiesce implements [engine.Quiescer], so that a planned handover waits for the large requests that this
+// replica coordinates.
+func (r *Replica) Quiesce() bool {
+	table := r.LoadedTransactions()
+	return table == nil || table.Quiesce()
+}

@@ -27,7 +27,10 @@ const (
 // forwarded is an attempt to execute a request on another node.
 type forwarded struct {
 	call     *binaryconn.Call
+	conn     *binaryconn.Conn
 	deadline time.Time
+	// deposedAt is when the call has noticed that the node is no longer the primary, or zero.
+	deposedAt time.Time
 	// commands is the number of replies to expect. size is how many bytes of memory they will take. The
 	// primary reports that for a pipelined request, ahead of the replies: see [call.awaitPlace].
 	commands, size int
@@ -59,6 +62,7 @@ func (c *call) forward() error {
 	c.state = runningRemotely
 	c.leftNode = true
 	c.remote = remote
+	c.remote.conn = conn
 	if c.pipelined && !slices.Contains(c.caller.conns, conn) {
 		c.caller.conns = append(c.caller.conns, conn)
 	}
@@ -79,14 +83,9 @@ func (c *call) isQuick() bool {
 }
 
 // sleep waits until the primary sends something about a forwarded request. It returns false if the time
-// is up. A primary that has been replaced may never answer. So once the map shows a new epoch, the
-// request waits only a moment longer.
+// is up, or if the primary has been replaced and no response is expected any more.
 func (c *call) sleep() bool {
-	deposed := c.router.cluster.Map().Partitions[c.partition].Epoch > c.route.Partition.Epoch
-	if deposed && time.Until(c.remote.deadline) > engine.DeposedGrace {
-		c.remote.deadline = time.Now().Add(engine.DeposedGrace)
-	}
-	return c.caller.sleep(c.remote.deadline)
+	return !c.abandonsOldPrimary() && c.caller.sleep(c.remote.deadline)
 }
 
 // awaitPlace waits until the primary reports that it has appended a pipelined request to its log. That

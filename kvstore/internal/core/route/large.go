@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
@@ -27,6 +29,8 @@ type largeRequests struct {
 	// it has sent to another node. These are their turns. With one kind of turn, two nodes that forward
 	// large requests to each other would wait for each other.
 	executing, forwarding chan struct{}
+	// delays counts how often a request has got more time, because a large one had locked its keys.
+	delays atomic.Uint64
 }
 
 func newLargeRequests(affordable memory.Large) largeRequests {
@@ -148,6 +152,7 @@ func (c *call) outlastLarge() bool {
 	}
 	c.setRoute(c.deadline)
 	c.caller.Delayed = true
+	c.router.large.delays.Add(1)
 	c.err = nil
 	return true
 }
@@ -170,16 +175,23 @@ func (c *call) takeTurn(turns chan struct{}) (endTurn func(), err error) {
 func (c *call) forwardLarge() error {
 	c.caller.Task.Leave()
 	defer c.caller.Task.Return()
+	queued := time.Now()
 	endTurn, err := c.takeTurn(c.router.large.forwarding)
 	if err != nil {
 		return err
 	}
 	defer endTurn()
-	if err := c.forward(); err != nil {
-		return err
+	c.route.Extend(time.Since(queued))
+	if c.primaryChanged() {
+		return engine.ErrNotServing
 	}
-	c.await()
-	return c.err
+	return c.acrossHandover(func() error {
+		if err := c.forward(); err != nil {
+			return err
+		}
+		c.await()
+		return c.err
+	})
 }
 
 // explainLimit adds to the refusal of a request that is too large how the limit can be raised, if it can.

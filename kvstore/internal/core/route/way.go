@@ -75,9 +75,9 @@ func (c *call) attempt() error {
 	case asReservation:
 		return c.reserve()
 	case withoutLocks:
-		return c.read()
+		return c.acrossHandover(c.read)
 	default:
-		return c.transact()
+		return c.acrossHandover(c.transact)
 	}
 }
 

@@ -43,6 +43,16 @@ func (t *Table) hold(w *Waiter) bool {
 	return !t.hasLarge() || t.ticks >= w.until
 }
 
+// Quiesce begins or renews a hold before a planned handover, and reports whether no large request with this [Home]
+// is running. The handover would abort it, and its retry might meet the next handover. The requests that the hold
+// keeps waiting are retried on the new primary.
+func (t *Table) Quiesce() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.heldUntil = t.ticks + pauseTicks
+	return t.runningLarge == 0
+}
+
 // holdsLarge reports whether a hold is in force.
 func (t *Table) holdsLarge() bool { return t.ticks < t.heldUntil }
 
