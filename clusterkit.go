@@ -85,6 +85,16 @@ func Fork(dataDir, name string) (clusterUUID string, err error) {
 	return clusterkit.Fork(dataDir, name)
 }
 
+// ForkWith is [Fork] with options.
+func ForkWith(dataDir string, o ForkOptions) (Forked, error) { return clusterkit.ForkWith(dataDir, o) }
+
+type (
+	// ForkOptions are the arguments of [ForkWith].
+	ForkOptions = clusterkit.ForkOptions
+	// Forked is the result of [ForkWith].
+	Forked = clusterkit.Forked
+)
+
 // PlanRecovery returns what [Recover] would do with the same arguments, and changes nothing.
 func PlanRecovery(dataDir string, survivors ...string) (*Recovery, error) {
 	return clusterkit.PlanRecovery(dataDir, survivors...)

@@ -231,6 +231,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		serverID: raft.ServerID(ck.serverID()), managed: opts.ManagedReplication,
 		reReplicationDelay: opts.ReReplicationDelay, serverTimeouts: voters.DefaultTimeouts,
 		leadership:       ck.leadership,
+		epochsAbove:      dir.Identity().EpochsAbove,
 		converted:        dir.Converted,
 		answersPings:     ck.answersPings,
 		bootstrapCommand: func() state.Bootstrap { return bootstrapCommand(dir) },

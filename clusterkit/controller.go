@@ -39,6 +39,8 @@ type controller struct {
 	managed            bool
 	reReplicationDelay time.Duration
 	serverTimeouts     voters.Timeouts
+	// epochsAbove is [ForkOptions.EpochsAbove] of the data directory.
+	epochsAbove uint64
 	// bootstrapCommand returns the command that creates the cluster. It is zero unless
 	// this node creates one.
 	bootstrapCommand func() state.Bootstrap
@@ -114,6 +116,9 @@ func (c *controller) leadOnce(ctx context.Context) error {
 		}
 	}
 	if err := c.skipOldProtocol(ctx); err != nil {
+		return err
+	}
+	if err := c.raiseForkedEpochs(ctx); err != nil {
 		return err
 	}
 	sm := lease.NewManager(term, c.clock, c.state, c.proposer.apply, !c.managed, c.log)

@@ -3,10 +3,15 @@ package main
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 const forkHelp = `Give copies of data directories a cluster identity of their own.
@@ -15,13 +20,32 @@ The copies keep all data, and can then run beside the original cluster. Fork the
 every node with the same NAME, on one machine or on several. Then start each copy with its
 old NODE_ID, and with a JOIN_ADDR that names the other copies.
 
+Also fork the directories after you restore all of them from snapshots, with a new NAME
+each time. Fencing tokens and versions then continue above those of the original, and its
+watches end with an error instead of skipping changes.
+
 A fork cannot be undone, so never name the directory of an original node. If the command
 is interrupted, run it again.`
+
+// epochOf returns the epoch of a fencing token, or of a version such as "1003.7".
+func epochOf(tokenOrVersion string) (uint64, error) {
+	number, _, isVersion := strings.Cut(tokenOrVersion, ".")
+	epoch, err := strconv.ParseUint(number, 10, 64)
+	if !isVersion {
+		epoch >>= api.LockTokenLSNBits
+	}
+	if err != nil || !tokenOrVersionPattern.MatchString(tokenOrVersion) || epoch == 0 || epoch > topology.MaxRaisedEpoch-topology.EpochMargin {
+		return 0, fmt.Errorf("--tokens-above %q: use a fencing token such as 1102810162659335, or a version such as 1003.7", tokenOrVersion)
+	}
+	return epoch, nil
+}
+
+var tokenOrVersionPattern = regexp.MustCompile(`^\d+(\.\d+)?$`)
 
 // newForkCommand returns the command fork. It ignores all settings, because DATA_DIR
 // usually names the original.
 func newForkCommand() *cobra.Command {
-	var name string
+	var name, tokensAbove string
 	fork := &cobra.Command{
 		Use:              "fork --name NAME DIRECTORY...",
 		Short:            "Give copies of data directories a cluster identity of their own",
@@ -32,17 +56,29 @@ func newForkCommand() *cobra.Command {
 			if name == "" || len(dirs) == 0 {
 				return usageError{errors.New("fork needs a name and the copied directories: kvnode fork --name staging copy/node-1")}
 			}
+			options := clusterkit.ForkOptions{Name: name}
+			if cmd.Flags().Changed("tokens-above") {
+				epoch, err := epochOf(tokensAbove)
+				if err != nil {
+					return usageError{err}
+				}
+				options.EpochsAbove = epoch
+			}
 			for _, dir := range dirs {
-				cluster, err := clusterkit.Fork(dir, name)
+				forked, err := clusterkit.ForkWith(dir, options)
 				if err != nil {
 					return err
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "%q belongs to the fork %s, cluster %s\n", dir, name, cluster)
+				fmt.Fprintf(cmd.OutOrStdout(), "%q belongs to the fork %s, cluster %s\n", dir, name, forked.ClusterUUID)
+				if forked.Unchanged {
+					fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %q was already forked with this name, so nothing has changed. If it is a restored snapshot of that fork, use a new --name, or fencing tokens and versions will be reissued.\n", dir)
+				}
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "When the copies of all nodes are forked, start them with a JOIN_ADDR that names the other copies.")
 			return nil
 		},
 	}
 	fork.Flags().StringVar(&name, "name", "", "name of the fork, the same for all its nodes")
+	fork.Flags().StringVar(&tokensAbove, "tokens-above", "", "a recent fencing `TOKEN` or version of the cluster, the same for all nodes; needed if the cluster was restored or recovered after the copies were made")
 	return fork
 }

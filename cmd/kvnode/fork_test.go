@@ -35,4 +35,10 @@ func TestForkCommand(t *testing.T) {
 	fork(exitUsage, "needs a name and the copied directories", "staging")
 	fork(exitUsage, "invalid option name", dir, dir)
 	fork(exitOK, "belongs to the fork staging", "staging", dir)
+	fork(exitOK, "use a new --name", "staging", dir)
+	for _, bad := range []string{"", "1003", "1.1e15", "18446744073709551615"} {
+		fork(exitUsage, "use a fencing token", "staging", "--tokens-above", bad, dir)
+	}
+	fork(exitOK, "belongs to the fork", "staging", "--tokens-above", "1003.7", dir)
+	fork(exitOK, "already forked", "staging", "--tokens-above", "1102810162659335", dir) // the same epoch
 }

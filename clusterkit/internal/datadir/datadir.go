@@ -49,6 +49,8 @@ type Identity struct {
 	Starts uint64 `json:"starts"`
 	// Forking is the name of a fork that has begun and is not complete.
 	Forking string `json:"forking,omitempty"`
+	// EpochsAbove is the highest epoch that the original of a fork has used, if the operator named one.
+	EpochsAbove uint64 `json:"epochs_above,omitempty"`
 	// Recovering are the survivors of a recovery that has begun and is not complete.
 	Recovering []string `json:"recovering,omitempty"`
 }

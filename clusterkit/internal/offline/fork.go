@@ -15,40 +15,72 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/protocol0"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// Fork turns a copy of a node's data directory into a node of a new cluster, and returns the UUID
-// of that cluster. The comment of clusterkit.Fork says how to use it.
-func Fork(dataDir, name string) (clusterUUID string, err error) {
-	if !raftnode.NodeIDPattern.MatchString(name) {
-		return "", fault.Option("name", "%q: use 1 to 64 letters, digits, dots, hyphens or underscores, such as \"staging\"", name)
+// ForkOptions is clusterkit.ForkOptions.
+type ForkOptions struct {
+	Name        string
+	EpochsAbove uint64
+}
+
+func (o ForkOptions) check() error {
+	if !raftnode.NodeIDPattern.MatchString(o.Name) {
+		return fault.Option("name", "%q: use 1 to 64 letters, digits, dots, hyphens or underscores, such as \"staging\"", o.Name)
+	}
+	if limit := uint64(topology.MaxRaisedEpoch - topology.EpochMargin); o.EpochsAbove > limit {
+		return fault.Option("EpochsAbove", "%d is out of range: use at most %d", o.EpochsAbove, limit)
+	}
+	return nil
+}
+
+// label determines the UUID of the fork. It includes EpochsAbove, because any node may become the
+// leader that raises the epochs. So nodes that disagree on that option form no cluster.
+func (o ForkOptions) label() string {
+	if o.EpochsAbove == 0 {
+		return o.Name
+	}
+	return fmt.Sprintf("%s, above epoch %d", o.Name, o.EpochsAbove)
+}
+
+// Forked is clusterkit.Forked.
+type Forked struct {
+	ClusterUUID string
+	Unchanged   bool
+}
+
+// Fork turns a copy of a node's data directory into a node of a new cluster. The comment of
+// clusterkit.Fork says how to use it.
+func Fork(dataDir string, o ForkOptions) (_ Forked, err error) {
+	if err := o.check(); err != nil {
+		return Forked{}, err
 	}
 	dir, err := datadir.OpenExisting(dataDir)
 	if err != nil {
-		return "", err
+		return Forked{}, err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	id := dir.Identity()
 	switch {
 	case id.ClusterUUID == "":
-		return "", fault.DataDir("%q belongs to no cluster yet: copy the directory of a node that has joined one", dataDir)
+		return Forked{}, fault.DataDir("%q belongs to no cluster yet: copy the directory of a node that has joined one", dataDir)
 	case len(id.Recovering) > 0:
-		return "", errPartlyRecovered(dataDir, id)
-	case id.Forking != "" && id.Forking != name:
-		return "", errForkInterrupted(dir)
-	case !isFork(id.ClusterUUID, name):
-		id.ClusterUUID = ForkUUID(id.ClusterUUID, name)
+		return Forked{}, errPartlyRecovered(dataDir, id)
+	case id.Forking != "" && id.Forking != o.label():
+		return Forked{}, errForkInterrupted(dir)
+	case !isFork(id.ClusterUUID, o.label()):
+		id.ClusterUUID = ForkUUID(id.ClusterUUID, o.label())
 	case id.Forking == "":
-		return id.ClusterUUID, nil
+		return Forked{ClusterUUID: id.ClusterUUID, Unchanged: true}, nil
 	}
-	if err := fork(dir, name, id.ClusterUUID); err != nil {
-		return "", err
+	if err := fork(dir, o, id.ClusterUUID); err != nil {
+		return Forked{}, err
 	}
-	return id.ClusterUUID, nil
+	return Forked{ClusterUUID: id.ClusterUUID}, nil
 }
 
 // fork rewrites the directory. Each step can be repeated, and Forking is set meanwhile.
-func fork(dir *datadir.Dir, name, cluster string) (err error) {
+func fork(dir *datadir.Dir, o ForkOptions, cluster string) (err error) {
 	if err := dir.CheckUnshared(); err != nil {
 		return err
 	}
@@ -63,7 +95,12 @@ func fork(dir *datadir.Dir, name, cluster string) (err error) {
 	if empty, err := store.Empty(); err != nil || empty {
 		return errors.Join(err, fault.DataDir("%q has no Raft log: copy the whole directory", dir.Path))
 	}
-	if err := dir.Update(func(id *datadir.Identity) { id.ClusterUUID, id.Forking = cluster, name }); err != nil {
+	begin := func(id *datadir.Identity) {
+		id.ClusterUUID = cluster
+		id.Forking = o.label()
+		id.EpochsAbove = max(id.EpochsAbove, o.EpochsAbove)
+	}
+	if err := dir.Update(begin); err != nil {
 		return err
 	}
 	history := state.Fork{ClusterUUID: cluster, Address: addresses.Erase}
