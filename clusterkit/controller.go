@@ -151,7 +151,7 @@ func (c *controller) spread(ctx context.Context) {
 
 // plan reviews the map after each change, and at least every [state.ReviewInterval].
 func (c *controller) plan(ctx context.Context, sm *lease.Manager) {
-	review := planner{controller: c, sessionManager: sm, deadSince: make(map[string]time.Duration), servers: voters.NewWatch(c.serverID, c.serverTimeouts)}
+	review := planner{controller: c, sessionManager: sm, servers: voters.NewWatch(c.serverID, c.serverTimeouts)}
 	maps := c.watch.Watch(ctx)
 	ticker := time.NewTicker(state.ReviewInterval)
 	defer ticker.Stop()
@@ -172,9 +172,9 @@ func (c *controller) plan(ctx context.Context, sm *lease.Manager) {
 type planner struct {
 	*controller
 	sessionManager *lease.Manager
-	// deadSince is when this leader first saw that a node is dead.
-	deadSince map[string]time.Duration
-	servers   voters.Watch
+	absences       state.Absences
+	shortages      state.Shortages
+	servers        voters.Watch
 	// planned is the input of the last plan.
 	planned state.PlanBasis
 	// settled is the last map in which no copy could be moved.
@@ -186,17 +186,10 @@ type planner struct {
 func (p *planner) once(ctx context.Context) error {
 	m := p.state.Map()
 	now := p.clock.Now()
-	for _, n := range m.Nodes {
-		if _, noted := p.deadSince[n.ID]; n.Alive {
-			delete(p.deadSince, n.ID)
-		} else if !noted {
-			p.deadSince[n.ID] = now
-		}
-	}
 	return errors.Join(
 		p.raiseProtocol(ctx, m),
 		p.desire(ctx, m, now),
-		p.move(ctx),
+		p.move(ctx, now),
 		p.changeServers(ctx, p.state.Map(), now),
 	)
 }
@@ -215,7 +208,7 @@ func (p *planner) raiseProtocol(ctx context.Context, m *Map) error {
 }
 
 func (p *planner) desire(ctx context.Context, m *Map, now time.Duration) error {
-	nodes := state.Placeable(m, p.deadSince, now, p.reReplicationDelay)
+	nodes := state.Placeable(m, p.absences.Awaited(m, now, p.reReplicationDelay))
 	basis := state.PlanBasis{Nodes: nodes, Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
 	if basis.Equal(p.planned) {
 		return nil
@@ -234,14 +227,19 @@ func (p *planner) desire(ctx context.Context, m *Map, now time.Duration) error {
 	return nil
 }
 
-func (p *planner) move(ctx context.Context) error {
+func (p *planner) move(ctx context.Context, now time.Duration) error {
 	m := p.state.Map()
-	if m == p.settled {
-		return nil
+	awaited := p.absences.Awaited(m, now, p.reReplicationDelay)
+	steps := p.shortages.Substitutes(m, now)
+	if len(steps) > 0 {
+		p.log.Info("adding temporary replicas to partitions below MinInSync", "partitions", len(steps))
+	} else if m != p.settled {
+		steps = state.NextMoves(m, awaited...)
 	}
-	steps := state.NextMoves(m)
 	if len(steps) == 0 {
-		p.settled = m
+		if len(awaited) == 0 { // otherwise the end of the delay may allow a step
+			p.settled = m
+		}
 		return nil
 	}
 	if _, err := p.proposer.apply(ctx, state.Move{Term: p.sessionManager.Term, Steps: steps}); err != nil {

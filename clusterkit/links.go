@@ -31,6 +31,8 @@ func newMonitor(ck *ClusterKit) *links.Monitor {
 		Ports:   ck.portsOf,
 		Connect: ck.connectForPings,
 		Dialer:  ck.dialer,
+
+		ReReplicationDelay: ck.opts.ReReplicationDelay,
 	})
 }
 

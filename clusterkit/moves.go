@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -100,7 +99,7 @@ func dryRun(m *Map, changes Changes) (Plan, error) {
 		}
 		m = next
 	}
-	changed, err := state.Replan(m, state.Placeable(m, nil, 0, time.Hour))
+	changed, err := state.Replan(m, state.PlaceableIfAllReturn(m))
 	if err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
@@ -189,7 +188,7 @@ func (ck *ClusterKit) Relocate(ctx context.Context, partition int, r Relocation)
 	}
 	out := Relocated{Desired: next.Partitions[partition].Desired}
 	unpaused, _ := state.Apply(state.Pause{}, next, 0)
-	changes, err := state.Replan(unpaused, state.Placeable(unpaused, nil, 0, time.Hour))
+	changes, err := state.Replan(unpaused, state.PlaceableIfAllReturn(unpaused))
 	if err != nil {
 		return Relocated{}, fmt.Errorf("move partition %d: plan: %w", partition, err)
 	}

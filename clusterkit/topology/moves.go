@@ -30,11 +30,9 @@ type Move struct {
 // partition is on its planned nodes.
 func (m *Map) Moves() []Move {
 	s := Situation(m)
-	var startable []placement.Step
+	next := make(map[placement.Step]bool)
 	for _, step := range placement.Next(s) {
-		if step.Kind == placement.StepCopy {
-			startable = append(startable, step)
-		}
+		next[step] = true
 	}
 	making := make(map[string]int)
 	for _, p := range s.Partitions {
@@ -50,10 +48,7 @@ func (m *Map) Moves() []Move {
 		if len(p.Members) == 0 || Settled(m, p) {
 			continue
 		}
-		v := moveView{m: m, p: p, making: making}
-		v.starts = func(node string) bool {
-			return slices.Contains(startable, placement.Step{Partition: i, Kind: placement.StepCopy, Node: node})
-		}
+		v := moveView{m: m, p: p, making: making, next: next}
 		out = append(out, v.copies()...)
 		out = append(out, v.handOver()...)
 		out = append(out, v.releases()...)
@@ -66,8 +61,12 @@ type moveView struct {
 	m      *Map
 	p      *Partition
 	making map[string]int
-	// starts reports whether the controller assigns this copy next.
-	starts func(node string) bool
+	// next has the steps that the controller takes next.
+	next map[placement.Step]bool
+}
+
+func (v moveView) isNext(kind placement.StepKind, node string) bool {
+	return v.next[placement.Step{Partition: v.p.Index, Kind: kind, Node: node}]
 }
 
 func (v moveView) move(kind placement.StepKind, node, from, waiting string) Move {
@@ -85,12 +84,23 @@ func (v moveView) copies() []Move {
 		source = n.ID
 	}
 	var out []Move
-	for _, id := range v.p.Desired {
+	for _, id := range slices.Concat(v.p.Desired, v.unplanned()) {
 		if !v.complete(id) {
 			out = append(out, v.move(placement.StepCopy, id, source, v.copyWaits(id, source)))
 		}
 	}
 	return out
+}
+
+// unplanned returns the running nodes that keep a replica outside the plan for now, for example as
+// a substitute for a node that is down.
+func (v moveView) unplanned() (ids []string) {
+	for _, c := range v.p.Members {
+		if v.m.Present(c) && !slices.Contains(v.p.Desired, c.Node) && !v.isNext(placement.StepRelease, c.Node) {
+			ids = append(ids, c.Node)
+		}
+	}
+	return ids
 }
 
 func (v moveView) copyWaits(id, source string) string {
@@ -101,7 +111,7 @@ func (v moveView) copyWaits(id, source string) string {
 		return id + " is down"
 	case source == "":
 		return "no node with a complete copy is up"
-	case assigned, v.starts(id):
+	case assigned, v.isNext(placement.StepCopy, id):
 		return ""
 	case v.m.Paused:
 		return "moves are paused"
@@ -149,7 +159,7 @@ func (v moveView) releases() []Move {
 			waiting = "it is the last complete copy"
 		case v.m.Paused:
 			waiting = "moves are paused"
-		case v.p.IsInSync(c) && missing != "":
+		case missing != "" && (!v.m.Present(c) || !v.isNext(placement.StepRelease, c.Node)):
 			waiting = "the copy on " + missing + " is incomplete or down"
 		}
 		out = append(out, v.move(placement.StepRelease, c.Node, "", waiting))

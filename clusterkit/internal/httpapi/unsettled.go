@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
@@ -54,14 +53,8 @@ func heldByPause(m *topology.Map) (int, error) {
 	if !m.Paused {
 		return 0, nil
 	}
-	deadSince := map[string]time.Duration{}
-	for _, n := range m.Nodes {
-		if !n.Alive {
-			deadSince[n.ID] = 0
-		}
-	}
 	resumed, _ := state.Apply(state.Pause{}, m, 0)
-	changes, err := state.Replan(resumed, state.Placeable(resumed, deadSince, 0, 0))
+	changes, err := state.Replan(resumed, state.Placeable(resumed, nil))
 	if err != nil {
 		return 0, fmt.Errorf("plan: %w", err)
 	}

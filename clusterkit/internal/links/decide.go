@@ -60,24 +60,23 @@ func (v *View) chooseLeaderFor(needed string, cuts badLinks, roles map[string]Ro
 	}
 }
 
-// IsSpare reports whether the servers that are not out lose nothing without this one: neither
-// their majority, nor a partition.
+// IsSpare reports whether the servers that are not out can do without this one. They need a quorum,
+// and MinInSync in-sync replicas of each of its partitions. Learners do not count, because they
+// may still be empty.
 func (v *View) IsSpare(server string) bool {
-	all := v.running().only(func(other string) bool { return other == server || !v.Reports[other].Role.Out })
-	others := all.without(server)
-	return v.hasMajority(others) && v.copiesIn(others) == v.copiesIn(all) && !v.isAwaited(server)
-}
-
-// isAwaited reports whether a server is in an in-sync set that MinInSync keeps it from leaving. A primary that
-// has restarted waits for the log of such a member.
-func (v *View) isAwaited(server string) bool {
-	if v.Map == nil {
+	others := v.running().only(func(other string) bool { return other != server && !v.Reports[other].Role.Out })
+	if !v.hasMajority(others) {
 		return false
 	}
-	isServer := func(member topology.Member) bool { return member.Node == raftnode.NodeIDOf(server) }
-	return slices.ContainsFunc(v.Map.Partitions, func(p topology.Partition) bool {
-		return len(p.InSync) <= v.Map.Config.MinInSync && slices.ContainsFunc(p.InSync, isServer)
-	})
+	if v.Map == nil {
+		return true
+	}
+	nodes := others.nodes()
+	needsServer := func(p topology.Partition) bool {
+		_, isMember := p.MemberOf(raftnode.NodeIDOf(server))
+		return isMember && nodes.count(p.InSync) < v.Map.Config.MinInSync
+	}
+	return !slices.ContainsFunc(v.Map.Partitions, needsServer)
 }
 
 // maxCliques limits the search, whose effort can double with each bad link. It tries large cliques first.

@@ -17,7 +17,7 @@ import (
 // five vote. Each partition is a word with the letters of its copies.
 func viewOf(letters string, minInSync int, partitions ...string) *View {
 	v := &View{Reports: map[string]Report{}, Leader: letters[:1], Map: &topology.Map{}}
-	v.Map.Config = topology.Config{MinInSync: minInSync, LeaseDuration: time.Second}
+	v.Map.Config = topology.Config{ReplicationFactor: 3, MinInSync: minInSync, LeaseDuration: time.Second}
 	for i, id := range strings.Split(letters, "") {
 		v.Reports[id] = Report{Server: id}
 		v.Map.Nodes = append(v.Map.Nodes, topology.Node{ID: id, RaftID: id, Alive: true})
@@ -165,6 +165,19 @@ func TestANodeIsNotSpareWhileAPartitionWaitsForIt(t *testing.T) {
 	v.Map.Partitions[0].InSync = v.Map.Partitions[0].Members[:2]
 	if v.IsSpare("a") || !v.IsSpare("c") {
 		t.Errorf("with a and b in sync, a is spare: %t, and c: %t", v.IsSpare("a"), v.IsSpare("c"))
+	}
+}
+
+func TestAnEmptyLearnerReplacesNoReplica(t *testing.T) {
+	v := viewOf("abcde", 2, "abcd")
+	v.Map.Partitions[0].InSync = v.Map.Partitions[0].Members[:2]
+	delete(v.Reports, "b")
+	if v.IsSpare("c") || !v.IsSpare("e") {
+		t.Errorf("with only a in sync and up, c is spare: %t, and e: %t", v.IsSpare("c"), v.IsSpare("e"))
+	}
+	v.Leader = "e"
+	if roles := Decide(v.cut("ce")); roles["c"].Out || !roles["e"].Out {
+		t.Errorf("the partition needs c, but the roles are %s", describe(roles))
 	}
 }
 

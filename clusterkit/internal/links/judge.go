@@ -25,6 +25,8 @@ const (
 // clock, so a pause of the process is no evidence. The zero value is ready for use.
 type judge struct {
 	out, avoided, follows latch
+	// reReplicationDelay is how long the cluster keeps the replicas of a node that is out.
+	reReplicationDelay time.Duration
 }
 
 // observe advances the judge by one [Interval], and returns the role to take. spare is called for
@@ -33,10 +35,17 @@ func (j *judge) observe(wanted Role, lease time.Duration, spare func() bool) Rol
 	j.out.observe(wanted.Out, max(outAfter, lease), Interval/outMemory)
 	j.avoided.observe(wanted.Avoided && !wanted.Out, asideAfter, asideAfter)
 	j.follows.observe(wanted.Follows && !wanted.Out, asideAfter, asideAfter)
-	if j.out.set && !wanted.Out && !spare() {
+	if j.out.set && !wanted.Out && (j.mustSaveReplicas() || !spare()) {
 		j.out.release()
 	}
 	return Role{Out: j.out.set, Avoided: j.out.set || j.avoided.set, Follows: j.out.set || j.follows.set}
+}
+
+// mustSaveReplicas reports whether a long probation must end, because the cluster would soon
+// rebuild the node's replicas elsewhere. The links must still have worked for minProbation.
+func (j *judge) mustSaveReplicas() bool {
+	atRisk := j.out.age >= j.reReplicationDelay/2 && j.out.age < j.reReplicationDelay
+	return atRisk && j.out.recovered >= minProbation
 }
 
 // restartProbation keeps a node out for the whole probation from now on.
@@ -45,6 +54,8 @@ func (j *judge) restartProbation() { j.out.recovered = 0 }
 // latch is set after a condition has held for some time, and released after a probation.
 type latch struct {
 	set bool
+	// age is how long the latch has been set.
+	age time.Duration
 	// evidence is how long the condition has held while the latch was not set.
 	evidence time.Duration
 	// recovered is how long it has not held since then, without interruption.
@@ -56,6 +67,9 @@ type latch struct {
 
 // observe advances the latch by one [Interval]. Without the condition, the evidence falls by fade.
 func (l *latch) observe(condition bool, setAfter, fade time.Duration) {
+	if l.set {
+		l.age += Interval
+	}
 	switch {
 	case l.set && condition:
 		l.recovered = 0

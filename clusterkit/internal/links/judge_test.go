@@ -32,6 +32,16 @@ func TestProbationDoublesWithEachRelapse(t *testing.T) {
 	}
 }
 
+func TestProbationEndsBeforeTheNodeLosesItsReplicas(t *testing.T) {
+	j := judge{reReplicationDelay: time.Minute}
+	for _, want := range []time.Duration{5, 10, 20, 30, 30} {
+		j.until(true)
+		if took := j.until(false); took != want*time.Second {
+			t.Fatalf("the node returns after %v, want %d s", took, want)
+		}
+	}
+}
+
 func TestAShortTroubleChangesNoRole(t *testing.T) {
 	var j judge
 	for i := range 1000 {

@@ -19,6 +19,8 @@ type Node struct {
 	Server, Process string
 	// Distant is set if long round trips to the node are intended.
 	Distant bool
+	// ReReplicationDelay is how long the cluster keeps the replicas of a node without a session.
+	ReReplicationDelay time.Duration
 	// Cluster returns the cluster as the node knows it now.
 	Cluster func() Cluster
 	// Ports returns the addresses of a server on which the given process is known to run.
@@ -75,6 +77,7 @@ type Monitor struct {
 // NewMonitor returns a monitor that knows no links until it runs.
 func NewMonitor(node Node) *Monitor {
 	m := &Monitor{node: node, links: map[string]*link{}}
+	m.judge.reReplicationDelay = node.ReReplicationDelay
 	m.state.Store(&State{own: Report{Server: node.Server}})
 	return m
 }

@@ -44,6 +44,27 @@ func (s servers) without(others ...string) servers {
 	return s.only(func(server string) bool { return !slices.Contains(others, server) })
 }
 
+// nodeSet is a set of node IDs.
+type nodeSet map[string]bool
+
+func (s servers) nodes() nodeSet {
+	nodes := make(nodeSet, len(s))
+	for _, server := range s {
+		nodes[raftnode.NodeIDOf(server)] = true
+	}
+	return nodes
+}
+
+// count returns how many of the members are on these nodes.
+func (s nodeSet) count(members []topology.Member) (n int) {
+	for _, member := range members {
+		if s[member.Node] {
+			n++
+		}
+	}
+	return n
+}
+
 func (v *View) running() servers { return slices.Sorted(maps.Keys(v.Reports)) }
 
 // badLinks lists, for each server, the servers at the other ends of its bad links.
@@ -113,7 +134,7 @@ func (v *View) hasMajority(set servers) bool {
 type copies struct {
 	// complete partitions have an in-sync copy in the set.
 	complete int
-	// writable partitions also have enough members there to accept writes, once these have caught up.
+	// writable partitions also have enough established replicas there to accept writes, once these have caught up.
 	writable int
 }
 
@@ -121,29 +142,29 @@ func (v *View) copiesIn(set servers) (count copies) {
 	if v.Map == nil {
 		return count
 	}
-	inSet := make(map[string]bool, len(set))
-	for _, server := range set {
-		inSet[raftnode.NodeIDOf(server)] = true
-	}
-	inside := func(members []topology.Member) (n int) {
-		for _, member := range members {
-			if inSet[member.Node] {
-				n++
-			}
-		}
-		return n
-	}
+	nodes := set.nodes()
 	for i := range v.Map.Partitions {
 		p := &v.Map.Partitions[i]
-		if inside(p.InSync) == 0 {
+		if nodes.count(p.InSync) == 0 {
 			continue
 		}
 		count.complete++
-		if inside(p.Members) >= v.Map.Config.MinInSync {
+		if nodes.count(v.established(p)) >= v.Map.Config.MinInSync {
 			count.writable++
 		}
 	}
 	return count
+}
+
+// established returns the members that are in sync, or probably only have to catch up. It omits
+// the learners that a move has added beyond the replication factor, because they start empty.
+func (v *View) established(p *topology.Partition) (members []topology.Member) {
+	for i, member := range p.Members { // oldest first
+		if i < v.Map.Config.ReplicationFactor || p.IsInSync(member) {
+			members = append(members, member)
+		}
+	}
+	return members
 }
 
 // hasSession reports whether the map shows a server as up.

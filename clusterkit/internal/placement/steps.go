@@ -13,7 +13,7 @@ type Copy struct {
 
 // Progress compares the current copies of one partition with its plan.
 type Progress struct {
-	// Copies lists each node at most once.
+	// Copies lists each node at most once, oldest copy first.
 	Copies []Copy
 	// Primary is the index of the primary in Copies, or negative if there is none.
 	Primary int
@@ -219,9 +219,28 @@ func (p Progress) releasable() (Copy, bool) {
 		if i == p.Primary || last || slices.Contains(p.Wanted, c.Node) {
 			continue
 		}
-		if settled || !c.Ready {
+		if settled || !c.Ready && !p.needs(i) {
 			return c, true
 		}
 	}
 	return Copy{}, false
+}
+
+// needs reports whether the partition should keep Copies[i], which is neither planned nor ready.
+func (p Progress) needs(i int) bool {
+	if !p.Copies[i].Present {
+		return false
+	}
+	if p.present() <= len(p.Wanted) {
+		return true // it substitutes for a planned replica
+	}
+	usable := 0
+	for _, c := range p.Copies {
+		if c.Ready && c.Present {
+			usable++
+		}
+	}
+	// The oldest replicas are those from before the move. After a brief fault, they catch up
+	// much sooner than a new replica is copied.
+	return i < len(p.Wanted) && usable < len(p.Wanted)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -36,7 +35,8 @@ type simControl struct {
 	idle    int // number of waits without work; 0 while working
 
 	waits     int
-	deadSince map[string]time.Duration
+	absences  state.Absences
+	shortages state.Shortages
 	servers   voters.Watch
 	planned   state.PlanBasis
 	reviewing bool
@@ -96,7 +96,8 @@ func (c *simControl) lead() {
 				c.number = number
 				c.table = lease.NewTable(number, m, now, !n.w.opt.managed)
 				n.w.opt.broken.begun(c.table)
-				c.deadSince, c.planned = make(map[string]time.Duration), state.PlanBasis{}
+				c.absences, c.planned = state.Absences{}, state.PlanBasis{}
+				c.shortages = state.Shortages{}
 				c.servers = voters.NewWatch(raft.ServerID(n.raftID), voters.DefaultTimeouts)
 				c.departures = lease.NewDepartures(m.Config)
 				n.w.opt.broken.begunDepartures(c.departures)

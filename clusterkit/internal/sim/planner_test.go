@@ -42,17 +42,14 @@ func (c *simControl) reviewed() {
 	}
 }
 
+func (c *simControl) awaited() []string {
+	return c.absences.Awaited(c.n.m, c.n.clock(), c.n.w.opt.reReplicate)
+}
+
 func (c *simControl) desire() {
 	n := c.n
-	m, now := n.m, n.clock()
-	for _, node := range m.Nodes {
-		if _, noted := c.deadSince[node.ID]; node.Alive {
-			delete(c.deadSince, node.ID)
-		} else if !noted {
-			c.deadSince[node.ID] = now
-		}
-	}
-	basis := state.PlanBasis{Nodes: state.Placeable(m, c.deadSince, now, n.w.opt.reReplicate), Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
+	m := n.m
+	basis := state.PlanBasis{Nodes: state.Placeable(m, c.awaited()), Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
 	if basis.Equal(c.planned) {
 		c.move()
 		return
@@ -77,7 +74,10 @@ func (c *simControl) desire() {
 }
 
 func (c *simControl) move() {
-	steps := state.NextMoves(c.n.m)
+	steps := c.shortages.Substitutes(c.n.m, c.n.clock())
+	if len(steps) == 0 {
+		steps = state.NextMoves(c.n.m, c.awaited()...)
+	}
 	if len(steps) == 0 {
 		c.changeServers()
 		return

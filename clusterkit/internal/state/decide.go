@@ -12,26 +12,32 @@ import (
 // Placeable returns the nodes that copies may be placed on, sorted by ID. These are the
 // nodes that are up and not drained, and dead nodes that keep their place.
 //
-// A dead node keeps its place for the delay. It loses it earlier if it is drained or if
-// any partition has too few copies left, whose new ones must not wait for a dead node.
-// If the other nodes are too few for the replication factor, drained and dead nodes keep their
-// copies. deadSince contains the dead nodes.
-func Placeable(m *topology.Map, deadSince map[string]time.Duration, now, delay time.Duration) []placement.Node {
+// A dead node keeps its place while it is awaited: see [Absences]. A new leader awaits all dead
+// nodes again, so the node must also still be in the plan. If the other nodes are too few for the
+// replication factor, drained and dead nodes keep their copies.
+func Placeable(m *topology.Map, awaited []string) []placement.Node {
+	return placeable(m, func(n *topology.Node) bool {
+		return n.Alive || slices.Contains(awaited, n.ID) && isPlanned(m, n.ID)
+	})
+}
+
+// PlaceableIfAllReturn is like [Placeable], but assumes that all dead nodes return.
+func PlaceableIfAllReturn(m *topology.Map) []placement.Node {
+	return placeable(m, func(*topology.Node) bool { return true })
+}
+
+func placeable(m *topology.Map, keepsPlace func(*topology.Node) bool) []placement.Node {
 	var nodes, drained, lost []placement.Node
-	urgent := lacksCopies(m)
 	for i := range m.Nodes {
 		n := &m.Nodes[i]
 		place := placement.Node{ID: n.ID, Weight: n.Weight, Zone: n.Zone}
-		since, dead := deadSince[n.ID]
 		switch {
-		case lacksOnlyCopies(m, n):
+		case !keepsPlace(n), lacksOnlyCopies(m, n):
 			lost = append(lost, place)
-		case !dead && n.Draining:
+		case n.Draining:
 			drained = append(drained, place)
-		case !dead, !n.Draining && now < since+delay && !urgent:
-			nodes = append(nodes, place)
 		default:
-			lost = append(lost, place)
+			nodes = append(nodes, place)
 		}
 	}
 	spare := append(drained, lost...)
@@ -59,17 +65,9 @@ func lacksOnlyCopies(m *topology.Map, n *topology.Node) bool {
 	return false
 }
 
-// lacksCopies reports whether a partition has lost a copy, and has fewer than MinInSync in-sync
-// copies up.
-func lacksCopies(m *topology.Map) bool {
-	absent := func(c topology.Member) bool { return !m.Present(c) }
-	for i := range m.Partitions {
-		p := &m.Partitions[i]
-		if topology.LiveInSync(m, p) < m.Config.MinInSync && slices.ContainsFunc(p.Members, absent) {
-			return true
-		}
-	}
-	return false
+// isPlanned reports whether the plan has a replica on the node.
+func isPlanned(m *topology.Map, nodeID string) bool {
+	return slices.ContainsFunc(m.Partitions, func(p topology.Partition) bool { return slices.Contains(p.Desired, nodeID) })
 }
 
 // Replan returns the partitions whose plan changes when copies may be placed on the
@@ -118,7 +116,7 @@ func lacksNode(m *topology.Map, wanted, placeable []string) bool {
 
 // standing returns the nodes that a new plan of the partition starts from. This is the
 // previous plan, so that running moves continue. If that plan has lost a node, the
-// other in-sync copies are added.
+// other in-sync copies are added, and then the remaining members, such as substitutes.
 func standing(p *topology.Partition, nodes []string) []string {
 	var out []string
 	add := func(id string) {
@@ -137,7 +135,7 @@ func standing(p *topology.Partition, nodes []string) []string {
 		add(id)
 	}
 	if !complete {
-		for _, c := range p.InSync {
+		for _, c := range slices.Concat(p.InSync, p.Members) {
 			add(c.Node)
 		}
 	}
@@ -146,8 +144,8 @@ func standing(p *topology.Partition, nodes []string) []string {
 
 // NextMoves returns the steps that the controller can take now. It makes and releases
 // copies, while each primary hands itself over. Nothing is released if no complete copy
-// would be up.
-func NextMoves(m *topology.Map) []Step {
+// would be up. The awaited nodes are down, and keep each replica until it has a successor.
+func NextMoves(m *topology.Map, awaited ...string) []Step {
 	var out []Step
 	s := topology.Situation(m)
 	for _, step := range placement.Next(s) {
@@ -160,6 +158,9 @@ func NextMoves(m *topology.Map) []Step {
 			copies := s.Partitions[step.Partition].Copies // in the order of the members
 			next.Release = p.Members[slices.IndexFunc(copies, func(c placement.Copy) bool { return c.Node == step.Node })]
 			if !slices.ContainsFunc(withoutMember(p.InSync, next.Release), m.Present) {
+				continue
+			}
+			if slices.Contains(awaited, next.Release.Node) && topology.LiveInSync(m, p) < len(p.Desired) {
 				continue
 			}
 			if m.Present(next.Release) && p.IsInSync(next.Release) && len(p.InSync) <= m.Config.MinInSync {

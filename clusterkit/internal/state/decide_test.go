@@ -23,7 +23,8 @@ func TestPlaceable(t *testing.T) {
 		{"all alive", nil, 0, all},
 		{"dead within the delay", []string{"n1"}, delay - 1, all},
 		{"dead for longer", []string{"n1"}, delay, []string{"n2", "n3", "n4"}},
-		{"too few copies left: at once, but somebody must hold the third", []string{"n1", "n2"}, 0, []string{"n1", "n3", "n4"}},
+		{"too few copies left", []string{"n1", "n2"}, 0, all},
+		{"dead and no longer planned, under a new leader", []string{"n4"}, 0, []string{"n1", "n2", "n3"}},
 		{"dead for longer with nobody to replace them", []string{"n1", "n4"}, delay, []string{"n1", "n2", "n3"}},
 		{"nobody left", all, delay, []string{"n1", "n2", "n3"}},
 		{"drained", nil, 0, []string{"n1", "n2", "n3"}},
@@ -36,28 +37,23 @@ func TestPlaceable(t *testing.T) {
 				m = statetest.Apply(t, m, state.Drain{Node: "n4", Drain: true})
 			}
 			m = statetest.Lose(m, t, tt.lost...)
-			since := make(map[string]time.Duration)
-			for _, id := range tt.lost {
-				since[id] = 0
-			}
-			if got := state.Placeable(m, since, tt.at, delay); !slices.Equal(got, statetest.Nodes(tt.want...)) {
+			var absences state.Absences
+			absences.Awaited(m, 0, delay)
+			if got := state.Placeable(m, absences.Awaited(m, tt.at, delay)); !slices.Equal(got, statetest.Nodes(tt.want...)) {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}
 		})
 	}
 }
 
-func TestAPartitionThatAcceptsNoWritesWaitsForNoDeadNode(t *testing.T) {
-	m := &topology.Map{Config: topology.Config{ReplicationFactor: 3, MinInSync: 2}}
-	since := map[string]time.Duration{"n1": 0, "n2": 0, "n3": 0}
-	for _, id := range []string{"n1", "n2", "n3", "n4", "n5", "n6"} {
-		_, dead := since[id]
-		m.Nodes = append(m.Nodes, topology.Node{ID: id, Weight: 1, Alive: !dead})
-	}
-	copies := []topology.Member{{Node: "n1"}, {Node: "n2"}, {Node: "n4"}}
-	m.Partitions = []topology.Partition{{Members: copies, InSync: copies, Desired: []string{"n4", "n3", "n5"}}}
-	if got := state.Placeable(m, since, 0, time.Minute); !slices.Equal(got, statetest.Nodes("n4", "n5", "n6")) {
-		t.Errorf("got %v", got)
+func TestOnlyADrainOfADeadNodeEndsTheDelay(t *testing.T) {
+	m := statetest.Apply(t, sixNodes(t), state.Drain{Node: "n1", Drain: true})
+	m = statetest.Lose(m, t, "n1", "n2")
+	var absences state.Absences
+	absences.Awaited(m, 0, time.Minute)
+	m = statetest.Apply(t, m, state.Drain{Node: "n2", Drain: true})
+	if got := absences.Awaited(m, time.Second, time.Minute); !slices.Equal(got, []string{"n1"}) {
+		t.Errorf("the cluster waits for %v, want n1", got)
 	}
 }
 

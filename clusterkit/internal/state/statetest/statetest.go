@@ -125,7 +125,7 @@ func Planned(t testing.TB) *topology.Map {
 func Settle(t testing.TB, m *topology.Map) *topology.Map {
 	t.Helper()
 	return repeat(t, m, func(m *topology.Map) *topology.Map {
-		changes, err := state.Replan(m, state.Placeable(m, deadSince(m), 1, 0))
+		changes, err := state.Replan(m, state.Placeable(m, nil))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -167,16 +167,6 @@ func step(t testing.TB, m *topology.Map) *topology.Map {
 		}
 	}
 	return m
-}
-
-func deadSince(m *topology.Map) map[string]time.Duration {
-	dead := make(map[string]time.Duration)
-	for _, n := range m.Nodes {
-		if !n.Alive {
-			dead[n.ID] = 0
-		}
-	}
-	return dead
 }
 
 // Nodes returns nodes of weight 1 for a plan.
