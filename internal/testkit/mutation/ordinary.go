@@ -1,7 +1,7 @@
 package mutation
 
 // OrdinaryEvents are faults in the code around the protocols, which the simulator does not run.
-// The campaigns on virtual time must find them. Release 0.2.0 had the first six, and 0.3.0 the last.
+// The campaigns on virtual time must find them. Release 0.2.0 had the first six, and 0.3.0 the last two.
 var OrdinaryEvents = []Rule{
 	{
 		Name: "any-node-answers", Broken: "a node does not check which node answers at an address",
@@ -112,6 +112,14 @@ var OrdinaryEvents = []Rule{
 			// Otherwise the primary would move the pages to their place.
 			{"kvstore/internal/core/replica/misplaced.go", "if len(damaged) == 0 {", "if true {"},
 		},
+	},
+	{
+		Name: "rebalance-at-once", Broken: "dead nodes lose their replicas as soon as one partition is below MinInSync",
+		Edits: []Edit{{
+			"clusterkit/internal/state/absences.go",
+			"< delay && !drainedSince {",
+			"< delay && !drainedSince && m.Health().Unavailable == 0 {",
+		}},
 	},
 }
 

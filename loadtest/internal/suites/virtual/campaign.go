@@ -57,6 +57,7 @@ func Run(t *testing.T, seed uint64, patience time.Duration) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 0))
 	shape := chooseShape(rng)
+	shape.longDelay = seed%2 == 0
 	story := newStory(seed, shape)
 	watchdog := startWatchdog(patience, story.abort)
 	defer watchdog.stop()
@@ -77,6 +78,9 @@ func (c *campaign) run() {
 		}
 	}
 	c.client = c.newClient(servedWithin)
+	if c.shape.slowCopies {
+		c.writeBallast()
+	}
 	c.startWorkloads()
 	for number := range c.shape.episodes {
 		c.rest()

@@ -32,6 +32,8 @@ type episode struct {
 	absent string
 	// leaving are the nodes that may have been removed already, and so may end.
 	leaving []string
+	// allowMoves ends the check that all replicas stay in their places.
+	allowMoves func()
 }
 
 // step is something that the story tells.
@@ -42,7 +44,8 @@ type step struct {
 
 // runEpisode injects faults, ends them, and judges progress. The last episode also ends the load.
 func (c *campaign) runEpisode(last bool) {
-	e := &episode{campaign: c}
+	e := &episode{campaign: c, allowMoves: c.watchPlacement()}
+	defer e.allowMoves()
 	e.beginFaults()
 	<-time.After(oneOf(c.rng, 20*time.Millisecond, 400*time.Millisecond, 1200*time.Millisecond, 2500*time.Millisecond, 7*time.Second))
 	c.rng.Shuffle(len(e.endings), func(i, j int) { e.endings[i], e.endings[j] = e.endings[j], e.endings[i] })
@@ -71,14 +74,21 @@ func (c *campaign) runEpisode(last bool) {
 // beginFaults begins one to three faults. Some faults need a cluster without others.
 func (e *episode) beginFaults() {
 	first := e.chooseFault(true)
-	first.begin(e)
+	e.inject(first)
 	if first.alone {
 		return
 	}
 	for range oneOf(e.rng, 0, 1, 1, 2) {
 		<-time.After(oneOf(e.rng, 0, between(e.rng, 0, 100*time.Millisecond), between(e.rng, 0, 3*time.Second)))
-		e.chooseFault(false).begin(e)
+		e.inject(e.chooseFault(false))
 	}
+}
+
+func (e *episode) inject(f fault) {
+	if f.movesData {
+		e.allowMoves()
+	}
+	f.begin(e)
 }
 
 func (e *episode) chooseFault(first bool) fault {

@@ -6,6 +6,8 @@ type fault struct {
 	weight int
 	// alone is set if no other fault may overlap with it.
 	alone bool
+	// movesData is set if the fault may change the plan or discard a replica, however brief it is.
+	movesData bool
 	// possible reports whether the cluster must survive the fault now. nil means always.
 	possible func(*episode) bool
 	// begin begins the fault, and tells the episode how to end it.
@@ -32,21 +34,21 @@ func faults() []fault {
 		{weight: 3, begin: stallLinks},
 		{weight: 10, possible: toleratesAbsence, begin: keepLinksBad, alone: true},
 
-		{weight: 4, possible: mayLoseDisk, begin: wipeNode},
-		{weight: 2, possible: mayLoseDisk, begin: damageLog},
-		{weight: 3, possible: mayLoseDisk, begin: startWithoutVolume},
-		{weight: 15, possible: hasOnlyCopies, begin: damageOnlyCopy, alone: true},
+		{weight: 4, possible: mayLoseDisk, begin: wipeNode, movesData: true},
+		{weight: 2, possible: mayLoseDisk, begin: damageLog, movesData: true},
+		{weight: 3, possible: mayLoseDisk, begin: startWithoutVolume, movesData: true},
+		{weight: 15, possible: hasOnlyCopies, begin: damageOnlyCopy, movesData: true, alone: true},
 		{weight: 2, possible: hasFreeNode, begin: failDisk},
 		{weight: 2, begin: slowDisk},
-		{weight: 2, possible: hasFreeNode, begin: fillDisk},
+		{weight: 2, possible: hasFreeNode, begin: fillDisk, movesData: true},
 		{weight: 2, possible: hasRightClocks, begin: shiftClock},
 
-		{weight: 5, possible: mayGrow, begin: joinNode},
-		{weight: 6, possible: mayShrink, begin: removeNode},
-		{weight: 3, possible: mayShrink, begin: drainNode},
-		{weight: 3, begin: changeWeight},
-		{weight: 2, possible: mayLoseDisk, begin: replaceMachine, alone: true},
-		{weight: 30, possible: hasOnlyCopies, begin: shrinkToOne, alone: true},
+		{weight: 5, possible: mayGrow, begin: joinNode, movesData: true},
+		{weight: 6, possible: mayShrink, begin: removeNode, movesData: true},
+		{weight: 3, possible: mayShrink, begin: drainNode, movesData: true},
+		{weight: 3, begin: changeWeight, movesData: true},
+		{weight: 2, possible: mayLoseDisk, begin: replaceMachine, movesData: true, alone: true},
+		{weight: 30, possible: hasOnlyCopies, begin: shrinkToOne, movesData: true, alone: true},
 	}
 }
 

@@ -85,6 +85,7 @@ func (f *fleet) open(control clusterkit.Options, o kvstore.Options) (_ *kvstore.
 	id := control.NodeID
 	p := &process{log: f.logs.open(id), bank: newBank()}
 	control.Logger = p.log.logger()
+	control.ReReplicationDelay = f.shape.reReplicationDelay()
 	if f.shape.secure {
 		control.Token = joinToken
 	}

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 )
 
 const (
@@ -24,6 +27,8 @@ type shape struct {
 	linkDelay, diskDelay time.Duration
 	// slowCopies makes the copy of a partition last long enough for a fault to hit it.
 	slowCopies bool
+	// longDelay makes the re-replication delay longer than all faults. Otherwise some start a rebalance.
+	longDelay bool
 	// backoff makes connections as slow to recover from a cut as those of Linux.
 	backoff bool
 	// drift lets each clock run as much too fast or too slow as leases allow.
@@ -66,6 +71,14 @@ func chooseShape(rng *rand.Rand) shape {
 // capacity is the most nodes that the cluster may have.
 func (s shape) capacity() int { return min(s.nodes+spareNodes, maxNodes) }
 
+// reReplicationDelay is how long a node that is down keeps its replicas.
+func (s shape) reReplicationDelay() time.Duration {
+	if s.longDelay {
+		return clusterkit.DefaultReReplicationDelay
+	}
+	return clustertest.ReReplicationDelay
+}
+
 func (s shape) String() string {
 	text := fmt.Sprintf("%d nodes, %d partitions, replication factor %d, links of %s, disks of %s",
 		s.nodes, s.partitions, s.copies, s.linkDelay, s.diskDelay)
@@ -74,6 +87,9 @@ func (s shape) String() string {
 	}
 	if s.slowCopies {
 		text += ", slow copies"
+	}
+	if s.longDelay {
+		text += ", a long re-replication delay"
 	}
 	if s.backoff {
 		text += ", TCP backoff"

@@ -21,6 +21,8 @@ const (
 	Unhealthy check.Kind = "unhealthy"
 	// Flapping is a role that changed again, although the faults had stayed the same.
 	Flapping check.Kind = "flapping"
+	// Rebalanced is a plan that changed, or a replica that was discarded, because of a brief fault.
+	Rebalanced check.Kind = "rebalanced"
 	// BrokenPromise is a feature that did not do what the manual says.
 	BrokenPromise check.Kind = "broken promise"
 )

@@ -1,0 +1,73 @@
+package virtual
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
+)
+
+const (
+	// ballastBytes takes eight seconds to copy, at the rate of a campaign with slow copies.
+	ballastBytes    = 8 * migration.MinBytesPerSecond
+	ballastDatabase = 4
+)
+
+// writeBallast gives each partition a large value, so that no copy is instant.
+func (c *campaign) writeBallast() {
+	kv := c.client.Database(ballastDatabase)
+	value := make([]byte, ballastBytes/c.shape.partitions)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // it cannot fail
+	for partition := range c.shape.partitions {
+		if _, err := kv.Set(c.t.Context(), c.shape.keyIn(partition, "ballast/"), value); err != nil {
+			c.story.found(Unserved, "the ballast", "%v", err)
+		}
+	}
+}
+
+// watchPlacement reports a rebalance that starts before the re-replication delay can have passed.
+// The cluster must be healthy at the call. The returned function ends the check, and is idempotent.
+func (c *campaign) watchPlacement() (stop func()) {
+	before := c.cluster.Map()
+	delay := time.Duration(float64(c.shape.reReplicationDelay()) / fastestClock)
+	ctx, cancel := context.WithTimeout(c.t.Context(), delay)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for sleep.For(ctx, probePause) == nil {
+			if err := checkPlacement(before, c.cluster.Map()); err != nil {
+				c.story.found(Rebalanced, "the cluster", "%v", err)
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		watcher.Wait()
+	}
+}
+
+// checkPlacement returns an error if the plan has changed, or a replica was discarded. It ignores
+// the missing, replayed or foreign map of a node that is starting.
+func checkPlacement(before, now *clusterkit.Map) error {
+	if now == nil || now.Version <= before.Version || now.ClusterUUID != before.ClusterUUID {
+		return nil
+	}
+	for i, p := range now.Partitions {
+		was := before.Partitions[i]
+		if !slices.Equal(p.Desired, was.Desired) {
+			return fmt.Errorf("the plan of %s has changed from %v to %v", p.ID, was.Desired, p.Desired)
+		}
+		for _, member := range was.InSync {
+			if slices.Contains(was.Desired, member.Node) && !p.IsMember(member) {
+				return fmt.Errorf("the replica of %s on %s was discarded: %s", p.ID, member.Node, p.Reason)
+			}
+		}
+	}
+	return nil
+}
