@@ -12,7 +12,7 @@ import (
 )
 
 // slowRoundTrip makes a large request of a few megabytes take as long as a much larger one does on a real machine.
-const slowRoundTrip = 200 * time.Millisecond
+const slowRoundTrip = 100 * time.Millisecond
 
 // countedWrite returns commands that increment a counter, and set eight keys to values of some size.
 func countedWrite(counter string, valueBytes int) [][]any {
@@ -68,7 +68,7 @@ func TestAPlannedHandoverFailsNoWrite(t *testing.T) {
 				var writers sync.WaitGroup
 				defer writers.Wait()
 				defer stop()
-				for i, counter := range namesWithNumbers("large", 4) {
+				for i, counter := range namesWithNumbers("large", 8) {
 					writers.Go(func() { w.keepWriting(writing, others[i%2], counter, 300_000) })
 				}
 				writers.Go(func() { w.keepWriting(writing, others[0], "small", 10) })
@@ -87,7 +87,7 @@ func TestAStoppingNodeCompletesItsLargeRequests(t *testing.T) {
 		writing, stop := context.WithCancel(t.Context())
 		var writers sync.WaitGroup
 		defer writers.Wait()
-		for _, counter := range namesWithNumbers("large", 4) {
+		for _, counter := range namesWithNumbers("large", 6) {
 			writers.Go(func() { w.keepWriting(writing, stopping, counter, 400_000) })
 		}
 		<-time.After(500 * time.Millisecond)
