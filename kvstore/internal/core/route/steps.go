@@ -125,7 +125,7 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.start = now
 	c.deadline = s.deadline
 	c.partition = int(step.Partition)
-	if step.Kind == txn.Pages {
+	if step.Kind.FetchesPages() {
 		c.err = s.pages.admit(now)
 	}
 
