@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 )
 
 // kvctl is the session, with the root command and the completion as its methods.
@@ -45,7 +46,8 @@ func run(ctx context.Context, args []string, getenv func(string) string, dial id
 		fmt.Fprintln(stderr, "kvctl:", err)
 		return session.ExitUsage
 	}
-	cmd, err := root.ExecuteContextC(ctx)
+	// A backup or an import must not begin in one cluster and end in another.
+	cmd, err := root.ExecuteContextC(clusterview.Pin(ctx))
 	if err == nil {
 		return session.ExitOK
 	}

@@ -141,7 +141,7 @@ func (k *kvctl) listIDs(ctx context.Context, kind string) []string {
 		defer cancel()
 		var first sync.Once
 		var asking sync.WaitGroup
-		for _, addr := range a.Endpoints {
+		for _, addr := range a.Endpoints() {
 			asking.Go(func() {
 				if found, err := idsAt(ctx, a, addr, kind); err == nil {
 					first.Do(func() { ids = found })

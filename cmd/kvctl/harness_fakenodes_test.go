@@ -55,10 +55,10 @@ func serve(t *testing.T, h http.HandlerFunc) (addr string) {
 	return server.Listener.Addr().String()
 }
 
-// live answers /livez, and passes all other requests to h.
+// live answers /livez and the requests that only ask for the cluster. It passes all others to h.
 func live(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/livez" {
+		if r.URL.Path != "/livez" && r.Header.Get(api.HeaderCluster) != api.AnyCluster {
 			h(w, r)
 		}
 	}

@@ -6,24 +6,22 @@ import (
 	"hash/maphash"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/stall"
+	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// binaryConns are the binary connections of a client, see package [binaryconn]. An operation on keys
-// makes its first attempt on one of them. It uses HTTP if none is open, and for all further attempts.
+// binaryConns are the binary connections of a client, see package [binaryconn].
 type binaryConns struct {
 	pool binaryconn.Pool
-	ring *endpoints
+	view *clusterview.View
 	// offered is set when a node has said that it accepts binary connections.
 	offered *atomic.Bool
 	// zone is [Config.Zone].
@@ -36,21 +34,18 @@ type binaryConns struct {
 	waiters sync.Pool
 }
 
-func newBinaryConns(t *transport, zone string) *binaryConns {
-	s := &binaryConns{ring: t.ring, offered: t.offered, zone: zone}
+func newBinaryConns(t *transport, login secured.Login, zone string) *binaryConns {
+	s := &binaryConns{view: t.view, offered: &t.offered, zone: zone}
 	s.readKeys.seed = maphash.MakeSeed()
 	s.waiters.New = newWaiter
 	s.pool = binaryconn.Pool{
-		Dial:     t.http.DialContext,
-		Header:   http.Header{api.HeaderLarge: {api.LargeAsk}},
-		Seeds:    t.ring.addrs,
-		MinPause: 250 * time.Millisecond,
-		MaxPause: 15 * time.Second,
+		Dial:       t.view.Dial,
+		Header:     http.Header{api.HeaderLarge: {api.LargeAsk}},
+		Membership: t.view,
+		MinPause:   250 * time.Millisecond,
+		MaxPause:   15 * time.Second,
 	}
-	if t.http.DialTLSContext != nil {
-		s.pool.Dial = t.http.DialTLSContext
-	}
-	t.login.Authorize(s.pool.Header)
+	login.Authorize(s.pool.Header)
 	return s
 }
 
@@ -68,8 +63,7 @@ func (s *binaryConns) to(key string) (conn *binaryconn.Conn, partition int) {
 		}
 	}
 	if conn == nil {
-		_, addr := s.ring.pick()
-		conn, _ = s.pool.Get(addr)
+		conn, _ = s.pool.Get(s.view.Ring.Pick())
 	}
 	return conn, partition
 }
@@ -106,9 +100,9 @@ func (s *binaryConns) homeKey(commands []api.Command) string {
 // fallBack prepares an operation for HTTP. While the binary connections work, no HTTP request goes to
 // the current endpoint, so it may have hung unnoticed.
 func (s *binaryConns) fallBack(op *operation) {
-	place, addr := s.ring.pick()
+	addr := s.view.Ring.Pick()
 	if s.offered.Load() && s.pool.Hangs(addr) {
-		s.ring.silent(place)
+		s.view.Ring.MarkSilent(addr)
 		op.probe = true
 	}
 }
@@ -129,7 +123,7 @@ func (s *binaryConns) toNode(cluster string, n binaryconn.Node) *binaryconn.Conn
 			return conn
 		}
 	}
-	for _, addr := range s.ring.addrs {
+	for _, addr := range s.view.Endpoints() {
 		if conn := at(addr); conn != nil {
 			s.endpoints.Store(n.ID, addr)
 			return conn
@@ -248,98 +242,3 @@ func (x *exchange) failure(write bool) attempt {
 
 // pollInterval is how often a waiting operation checks its connection.
 const pollInterval = 250 * time.Millisecond
-
-// attemptEnd returns when an attempt that begins now must end.
-func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
-	op.began = time.Now()
-	end := op.began.Add(op.timeout(c.timeout))
-	if !op.write {
-		end = op.began.Add(min(c.timeout, c.config.ReadTimeout))
-	}
-	if deadline, ok := ctx.Deadline(); ok && deadline.Before(end) {
-		return deadline
-	}
-	return end
-}
-
-// overBinary makes the first attempt of a batch on a binary connection. If done is false, the
-// operation goes on over HTTP.
-func (c *Client) overBinary(
-	ctx context.Context, op *operation, key string, commands ...api.Command,
-) (_ []api.Result, done bool, err error) {
-	conn := c.binary.forBatch(op, key)
-	if conn == nil || ctx.Err() != nil || !fitsBinary(commands) {
-		c.binary.fallBack(op)
-		return nil, false, nil //nolint:nilerr // HTTP reports the error
-	}
-	x := exchange{conn: conn, database: c.database, batch: api.Batch{ID: op.id, Commands: commands}}
-	end := c.attemptEnd(ctx, op)
-	repeatable := !op.write || op.id != nil
-	c.binary.run(ctx, end, repeatable, &x)
-	if x.err == nil {
-		return x.results, true, nil
-	}
-	op.addr = conn.Addr
-	op.stall = stall.BeginAt[*api.Error](op.began)
-	op.conclude(x.failure(op.write))
-	hasTime := !op.write || time.Until(end) >= minWriteTime
-	if hasTime && op.mayRetry(ctx, c.config.ShouldRetry) {
-		op.large = op.turnsLarge()
-		c.config.Logger.Debug("retrying", "endpoint", op.addr, "cause", op.cause)
-		c.binary.fallBack(op)
-		return nil, false, nil
-	}
-	_, err = op.result(ctx)
-	return nil, true, err
-}
-
-// fitsBinary is false for batches that may be large requests. These go over HTTP.
-func fitsBinary(commands []api.Command) bool {
-	size := 0
-	for i := range commands {
-		c := &commands[i]
-		size += len(c.Key) + len(c.Value) + len(c.Op) + len(c.If) + len(c.Version)
-	}
-	return len(commands) <= limits.Small.Batch.Commands && size <= limits.Small.Batch.Bytes
-}
-
-// mgetOverBinary reads the keys of each partition as a batch. It returns nil if anything fails.
-func (c *Client) mgetOverBinary(ctx context.Context, op *operation, keys []string) []api.Result {
-	var all []*exchange
-	byPartition := map[int]*exchange{}
-	ofKey := make([]*exchange, len(keys))
-	for i, key := range keys {
-		conn, partition := c.binary.toRead(key)
-		if conn == nil || partition < 0 || len(keys) > limits.Small.Batch.Commands {
-			return nil
-		}
-		x := byPartition[partition]
-		if x == nil {
-			x = &exchange{conn: conn, database: c.database}
-			byPartition[partition] = x
-			all = append(all, x)
-		}
-		ofKey[i] = x
-		x.batch.Commands = append(x.batch.Commands, api.Command{Op: api.OpGet, Key: []byte(key)})
-	}
-	if len(all) == 0 || slices.ContainsFunc(all, func(x *exchange) bool { return !fitsBinary(x.batch.Commands) }) {
-		return nil
-	}
-	c.binary.run(ctx, c.attemptEnd(ctx, op), true, all...)
-	op.stall = stall.BeginAt[*api.Error](op.began)
-	results := make([]api.Result, len(keys))
-	size := 0
-	for i, x := range ofKey {
-		if x.err != nil {
-			return nil
-		}
-		results[i] = x.results[0]
-		x.results = x.results[1:]
-		size += len(results[i].Value)
-		if size > limits.Small.Batch.Answer {
-			op.large = true
-			return nil
-		}
-	}
-	return results
-}

@@ -15,17 +15,17 @@ import (
 // If all endpoints run an earlier release, the result has only their addresses in that list.
 func (c *Client) Busy(ctx context.Context, limit int) (api.Busy, error) {
 	path := api.PathBusy + "?" + api.QueryLimit + "=" + strconv.Itoa(limit)
-	for range c.endpoints.size() {
-		place, _ := c.endpoints.pick()
+	for range c.view.Ring.All() {
+		addr := c.view.Ring.Pick()
 		var busy api.Busy
 		err := c.getJSON(ctx, path, &busy)
 		if !errors.Is(err, api.ErrNotFound) {
 			return busy, err
 		}
-		c.endpoints.failed(place)
+		c.view.Ring.Skip(addr)
 	}
 	empty := api.Busy{Partitions: []api.BusyPartition{}, Keys: []api.BusyKey{}}
-	for _, addr := range c.endpoints.addrs {
+	for _, addr := range c.view.Ring.All() {
 		empty.Missing = append(empty.Missing, api.MissingNode{Node: addr, Reason: api.ReasonEarlierRelease})
 	}
 	return empty, nil

@@ -2,7 +2,12 @@
 //
 // A client needs the addresses of some nodes. Every node accepts every key and
 // forwards the request to the primary, so one working node is enough. The client
-// uses one node until that fails, and then switches to the next.
+// uses one node until that fails, and then switches to the next. It learns the other
+// members, and uses them if no endpoint works, so all nodes can be replaced while it runs.
+//
+// All requests use one cluster at a time. Endpoints of different clusters cause an error that names
+// both. If the endpoints come to lead to another cluster, as after a restore, the client follows them.
+// Its watches, locks, scans and transactions in the old cluster then end with an error.
 //
 // After its first answer, the client also connects to each primary that it can reach. All
 // goroutines share these connections and their system calls, so share one Client. Behind an HTTP
@@ -46,6 +51,7 @@ import (
 	"time"
 
 	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -55,17 +61,12 @@ const (
 	defaultLargeTimeout = 70 * time.Second
 	defaultDialTimeout  = time.Second
 	defaultReadTimeout  = 3 * time.Second
-
-	// Nodes keep idle connections longer than this. So the client closes them
-	// first, and never sends a write into a connection that is being closed.
-	idleConnTimeout = 15 * time.Second
-	idleConns       = 64
 )
 
 // Config configures a [Client].
 type Config struct {
 	// Endpoints are the HTTP addresses of nodes, as host:port. At least one is
-	// required. The client starts with the first one.
+	// required, and all must lead to the same cluster. The client starts with the first one.
 	Endpoints []string
 	// Token is the token of a user, if the cluster has users. The client then connects with
 	// TLS, and only to the cluster that issued the token.
@@ -92,7 +93,8 @@ type Config struct {
 	// RequestIDs selects the writes that are sent with a request ID. Default
 	// [WhereRepetitionShows].
 	RequestIDs RequestIDs
-	// Logger receives a debug message for each retry. Default: no logging.
+	// Logger receives a debug message for each retry, and a warning if the endpoints lead to
+	// another cluster. Default: no logging.
 	Logger *slog.Logger
 	// ShouldRetry is called before the client repeats a request or reconnects a watch. If it
 	// returns false, the operation fails as if its time were up. It runs on the goroutine of
@@ -196,7 +198,7 @@ type Client struct {
 	timeout time.Duration
 	// largeTimeout takes the place of timeout for an operation that is [operation.large].
 	largeTimeout time.Duration
-	endpoints    *endpoints
+	view         *clusterview.View
 	transport    *transport
 	reads        retrier
 	writes       retrier
@@ -216,24 +218,25 @@ func New(cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("client config: %w", err)
 	}
-	ring := newEndpoints(cfg.Endpoints)
-	transport, err := newTransport(cfg.dial, ring, secured.Login{Token: cfg.Token, JoinToken: cfg.JoinToken})
+	login := secured.Login{Token: cfg.Token, JoinToken: cfg.JoinToken}
+	view, err := clusterview.New(clusterview.Config{Endpoints: cfg.Endpoints, Login: login, Dial: cfg.dial, Logger: cfg.Logger})
 	if err != nil {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}
-	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), config: &cfg}
+	c := &Client{timeout: cfg.Timeout, view: view, transport: newTransport(view), ids: newIdentity(cfg.RequestIDs), config: &cfg}
 	c.largeTimeout = largeTimeout
-	c.binary = newBinaryConns(transport, cfg.Zone)
-	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg)
-	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg)
+	c.binary = newBinaryConns(c.transport, login, cfg.Zone)
+	c.reads = newRetrier(c.transport, cfg.ReadTimeout, view.Ring, cfg)
+	c.writes = newRetrier(c.transport, 0, view.Ring, cfg)
 	return c, nil
 }
 
-// Close closes idle connections. Operations in flight continue.
+// Close closes idle connections, and stops following the membership. Operations in flight continue.
 func (c *Client) Close() {
 	c.binary.offered.Store(false)
 	c.binary.pool.Close()
-	c.transport.CloseIdleConnections()
+	c.view.Close()
+	c.transport.closeIdleConnections()
 }
 
 // Value is what is stored under a key.

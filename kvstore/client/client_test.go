@@ -52,11 +52,14 @@ func fakeNode(t *testing.T, serve func(w http.ResponseWriter, r *http.Request, n
 func liveNode(serve func(w http.ResponseWriter, r *http.Request, nth int64)) (http.Handler, *atomic.Int64) {
 	requests := new(atomic.Int64)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != pathLive {
+		if r.URL.Path != pathLive && !asksForCluster(r) {
 			serve(w, r, requests.Add(1))
 		}
 	}), requests
 }
+
+// asksForCluster reports whether a request only asks to which cluster an endpoint leads.
+func asksForCluster(r *http.Request) bool { return r.Header.Get(api.HeaderCluster) == api.AnyCluster }
 
 func fail(w http.ResponseWriter, code api.Code) {
 	w.WriteHeader(code.Status())
@@ -387,7 +390,7 @@ func cuttingNode(t *testing.T, nth int) (addr string, executed *atomic.Int64) {
 			if _, err := io.Copy(io.Discard, req.Body); err != nil {
 				return
 			}
-			if req.URL.Path == pathLive {
+			if req.URL.Path == pathLive || asksForCluster(req) {
 				fmt.Fprint(conn, "HTTP/1.1 204 No Content\r\n\r\n")
 				i--
 				continue

@@ -47,6 +47,10 @@ func (c *Client) send(ctx context.Context, b api.Batch) ([]api.Result, error) {
 	op, results := wantResults(len(b.Commands))
 	op.id, op.write = b.ID, slices.ContainsFunc(b.Commands, writes)
 	op.large = len(b.Commands) > limits.Small.Batch.Commands
+	if slices.ContainsFunc(b.Commands, refersToCluster) {
+		op.onlyIn = c.view.Current()
+	}
+	defer op.releaseSlot()
 	if len(b.Commands) > 0 {
 		if results, done, err := c.overBinary(ctx, op, c.binary.homeKey(b.Commands), b.Commands...); done {
 			return results, err
@@ -63,6 +67,10 @@ func (c *Client) send(ctx context.Context, b api.Batch) ([]api.Result, error) {
 	}
 	return *results, err
 }
+
+// refersToCluster reports whether a command has a version or a fencing token, which another cluster may
+// have issued for something else.
+func refersToCluster(c api.Command) bool { return c.If == api.IfVersion || c.Op == api.OpCheck }
 
 // wantResults returns an operation that expects n results, and a pointer to them.
 func wantResults(n int) (*operation, *[]api.Result) {
@@ -165,6 +173,7 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error)
 	}
 	op, results := wantResults(len(keys))
 	op.large = len(keys) > limits.Small.Batch.Commands
+	defer op.releaseSlot()
 	if results := c.mgetOverBinary(ctx, op, keys); results != nil {
 		return results, nil
 	}

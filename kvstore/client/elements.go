@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -50,6 +51,7 @@ func (c *Client) Elements(ctx context.Context, key string) iter.Seq2[api.Element
 // exist, and one for which [api.IsWrongType] is true if it holds a string.
 func (c *Client) ElementPages(ctx context.Context, key string, limit int) iter.Seq2[api.ElementPage, error] {
 	return func(yield func(api.ElementPage, error) bool) {
+		ctx := clusterview.Pin(ctx)
 		cursor := ""
 		for {
 			page, err := c.elementPage(ctx, key, cursor, limit)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -21,15 +23,19 @@ import (
 // not notice that at once. So protect what the lock is for with its Token: put [Lock.Check]
 // first in the batches that write to the cluster, or call [Tx.Check]. Let other systems
 // refuse tokens that are lower than one that they have seen.
+//
+// The lock is also lost when the endpoints come to lead to another cluster.
 type Lock struct {
 	Name string
 	// Token is higher than that of every earlier holder.
 	Token uint64
 
 	client *Client
-	ctx    context.Context
-	cancel context.CancelFunc
-	done   chan struct{}
+	// cluster has granted the lock.
+	cluster *clusterview.Cluster
+	ctx     context.Context
+	cancel  context.CancelFunc
+	done    chan struct{}
 
 	expires *atomic.Pointer[time.Time]
 }
@@ -41,7 +47,7 @@ type Lock struct {
 // If the context ends while another client holds the lock, the error matches both that of the
 // context and [api.ErrConditionFailed]. Lock first leaves the queue, which takes at most a second.
 func (c *Client) Lock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
-	l, err := newLockWaiter(c, name, ttl).wait(ctx)
+	l, err := newLockWaiter(c, name, ttl).wait(clusterview.Pin(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", quote(name), err)
 	}
@@ -50,7 +56,7 @@ func (c *Client) Lock(ctx context.Context, name string, ttl time.Duration) (*Loc
 
 // TryLock is like Lock, but returns [api.ErrConditionFailed] if the lock is held or has waiters.
 func (c *Client) TryLock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
-	l, err := c.tryLock(ctx, name, ttl)
+	l, err := c.tryLock(clusterview.Pin(ctx), name, ttl)
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", quote(name), err)
 	}
@@ -85,7 +91,8 @@ func earliestExpiry(asked time.Time, ttl time.Duration) time.Time {
 func (c *Client) hold(ctx context.Context, name string, token uint64, ttl time.Duration, expires time.Time) *Lock {
 	l := &Lock{Name: name, Token: token, client: c, done: make(chan struct{}), expires: new(atomic.Pointer[time.Time])}
 	l.expires.Store(&expires)
-	l.ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	l.cluster = cmp.Or(clusterview.Pinned(ctx), c.view.Current())
+	l.ctx, l.cancel = context.WithCancel(clusterview.Unpin(context.WithoutCancel(ctx)))
 	go l.renew(ttl)
 	return l
 }
@@ -93,6 +100,10 @@ func (c *Client) hold(ctx context.Context, name string, token uint64, ttl time.D
 // lock sends a request about a lock.
 func (c *Client) lock(ctx context.Context, r retrier, method, name string, query url.Values, op *operation) (held api.Lock, err error) {
 	op.write, op.probe, op.maxAnswer = true, true, maxErrorBytes
+	op.class = lockRequest
+	if method == http.MethodPut {
+		op.class = lockRenewal
+	}
 	if method != http.MethodDelete {
 		op.want, op.decode = wantBody, func(body []byte) error { return json.Unmarshal(body, &held) }
 	}
@@ -112,6 +123,10 @@ func (l *Lock) renew(ttl time.Duration) {
 	defer l.cancel()
 	stopWatching := context.AfterFunc(l.client.config.Lifetime, l.cancel)
 	defer stopWatching()
+	stopFollowing := context.AfterFunc(l.cluster.Followed(), l.cancel)
+	defer stopFollowing()
+	pinned := clusterview.Pin(l.ctx)
+	l.cluster.Bind(pinned)
 	for l.ctx.Err() == nil {
 		// A renewal is due when two thirds of the time remain, however long the last one took.
 		expires := l.Expires()
@@ -123,7 +138,7 @@ func (l *Lock) renew(ttl time.Duration) {
 		if !began.Before(expires) {
 			return
 		}
-		ctx, cancel := context.WithDeadline(l.ctx, expires)
+		ctx, cancel := context.WithDeadline(pinned, expires)
 		err := l.client.renewLock(ctx, l.Name, l.Token, ttl)
 		cancel()
 		if errors.Is(err, api.ErrConditionFailed) {
@@ -145,11 +160,18 @@ func (l *Lock) Context() context.Context { return l.ctx }
 // differ by a tenth of the time to live, and by at most a second.
 func (l *Lock) Expires() time.Time { return *l.expires.Load() }
 
+// noToken is a fencing token that no holder has.
+const noToken = "0"
+
 // Check returns a command that fails if the lock is no longer held. Put it first in a
 // [Client.Batch]: the batch then takes effect only as long as this client holds the lock.
 // The batch may have any keys. In a transaction, use [Tx.Check].
 func (l *Lock) Check() api.Command {
-	return api.Command{Op: api.OpCheck, Key: []byte(api.LockKey(l.Name)), Value: []byte(l.token())}
+	token := l.token()
+	if l.cluster != nil && l.cluster.Followed().Err() != nil {
+		token = noToken // the new cluster may have given the same token to another holder
+	}
+	return api.Command{Op: api.OpCheck, Key: []byte(api.LockKey(l.Name)), Value: []byte(token)}
 }
 
 // Unlock releases the lock. The error matches [api.ErrConditionFailed] if the lock was lost
@@ -158,7 +180,12 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	l.cancel()
 	<-l.done
 	c := l.client
-	if _, err := c.lock(ctx, c.writes, http.MethodDelete, l.Name, url.Values{api.QueryToken: {l.token()}}, &operation{id: c.ids.next()}); err != nil {
+	op := &operation{id: c.ids.next(), onlyIn: l.cluster}
+	_, err := c.lock(ctx, c.writes, http.MethodDelete, l.Name, url.Values{api.QueryToken: {l.token()}}, op)
+	if clusterview.IsFinal(err) {
+		err = api.Errorf(api.CodeConditionFailed, "the lock is lost: %v", err).With("reason", api.ReasonOtherCluster)
+	}
+	if err != nil {
 		return fmt.Errorf("unlock %s: %w", quote(l.Name), err)
 	}
 	return nil

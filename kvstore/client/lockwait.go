@@ -52,7 +52,7 @@ func newLockWaiter(c *Client, name string, ttl time.Duration) *lockWaiter {
 	cfg.ShouldRetry = func(Retry) bool { return false }
 	return &lockWaiter{
 		client: c,
-		once:   newRetrier(c.transport, 0, c.endpoints, cfg),
+		once:   newRetrier(c.transport, 0, c.view.Ring, cfg),
 		name:   name,
 		ttl:    ttl,
 		claim:  min(ttl, lockClaim),
@@ -167,28 +167,28 @@ func (w *lockWaiter) post(ctx context.Context, ttl, wait time.Duration) (api.Loc
 	defer cancel()
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
-	place, addr := c.endpoints.pick()
+	addr := c.view.Ring.Pick()
+	waiting, release := c.view.WhileInUse(waiting, addr)
+	defer release()
 	probing.Go(func() {
 		defer cancel()
-		c.awaitSilence(waiting, place, addr)
+		c.awaitSilence(waiting, addr)
 	})
 	return c.lock(waiting, w.once, http.MethodPost, w.name, query, op)
 }
 
 // awaitSilence returns when a node no longer responds, or the context ends. A node that hangs or
 // loses its power leaves its connections open.
-func (c *Client) awaitSilence(ctx context.Context, place uint64, addr string) {
+func (c *Client) awaitSilence(ctx context.Context, addr string) {
 	for {
 		if sleep.For(ctx, lockProbe) != nil {
 			return
 		}
-		for failures := 0; !c.endpoints.answeredRecently(place); failures++ {
+		for failures := 0; !c.view.Ring.IsResponsive(addr); failures++ {
 			if failures == lockProbes {
 				return
 			}
-			if c.transport.probe(ctx, addr) == nil {
-				c.endpoints.answered(place)
-			}
+			_ = c.transport.probe(ctx, c.transport.unlimited, addr) // a response marks the node as responsive
 		}
 	}
 }

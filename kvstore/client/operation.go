@@ -19,6 +19,7 @@ import (
 	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -53,9 +54,15 @@ type operation struct {
 	decode func(body []byte) error
 	// near, if set, is the node for the next attempt over HTTP, in place of the current endpoint.
 	near string
-	// place and addr are the endpoint of the current attempt.
-	place uint64
-	addr  string
+	// class selects the pool of slot, which the operation holds while it uses HTTP.
+	class requestClass
+	slot  *slot
+	// addr and cluster are the destination of the current attempt.
+	addr    string
+	cluster *clusterview.Cluster
+	// onlyIn, if set, is the only cluster in which the operation may run. A version, a fencing token or
+	// a request ID that may have been executed has no meaning in another one.
+	onlyIn *clusterview.Cluster
 	// sent is set by the write loop of the connection when it has written the
 	// request header of the current attempt.
 	sent atomic.Bool
@@ -90,15 +97,27 @@ const (
 
 type operationKey struct{}
 
+// begin starts the operation's clock, unless it already runs.
+func (op *operation) begin() {
+	if op.began.IsZero() {
+		op.began = time.Now()
+		op.stall = stall.BeginAt[*api.Error](op.began)
+	}
+}
+
+// enter sets the cluster of the next attempt, or returns why the operation cannot run there.
+func (op *operation) enter(cluster *clusterview.Cluster) error {
+	op.cluster = cluster
+	return cluster.SameAs(op.onlyIn)
+}
+
 func (c *Client) write(ctx context.Context, method, path string, body []byte, op *operation) (*answer, error) {
 	op.write, op.probe = true, true
 	return c.do(ctx, c.writes, method, path, body, op)
 }
 
 func (c *Client) do(ctx context.Context, r retrier, method, path string, body []byte, op *operation) (*answer, error) {
-	if op.began.IsZero() {
-		op.began, op.stall = time.Now(), stall.Begin[*api.Error]()
-	}
+	op.begin()
 	if len(body) > limits.Small.Value {
 		op.large = true
 	}
@@ -118,8 +137,13 @@ func (c *Client) do(ctx context.Context, r retrier, method, path string, body []
 func (c *Client) attempts(
 	ctx context.Context, r retrier, timeout time.Duration, method, path string, body []byte, op *operation,
 ) (*answer, error) {
-	ctx, cancel := context.WithDeadline(ctx, op.began.Add(op.timeout(timeout+op.wait)))
+	deadline := op.began.Add(op.timeout(timeout + op.wait))
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	if !c.transport.admit(ctx, op, deadline) {
+		return op.result(ctx)
+	}
+	defer op.releaseSlot()
 	ctx = context.WithValue(op.trace(ctx), operationKey{}, op)
 
 	var raw any
@@ -201,6 +225,9 @@ func (op *operation) settle(resp *http.Response, err error) {
 	a := attempt{write: op.write, want: op.want}
 	if err == nil {
 		a.answer, err = op.receive(resp)
+	} else if rejection := clusterview.RejectionIn(err); rejection != nil {
+		a.answer = &answer{apiErr: rejection}
+		err = nil
 	}
 	a.sent, a.err = op.sent.Load(), err
 	op.conclude(a)
@@ -219,6 +246,10 @@ func (op *operation) conclude(a attempt) {
 		op.verdict = again
 	case op.verdict == unknown && op.id != nil:
 		op.verdict, op.unsure = again, true
+		op.onlyIn = op.cluster
+	case op.unsure && clusterview.IsFinal(err):
+		op.verdict = unknown
+		err = api.Errorf(api.CodeOutcomeUnknown, "the write may have been executed, and cannot be retried: %v", err)
 	case op.verdict == refused && op.unsure && (a.refusedUnseen() || mayBeUnseen):
 		op.verdict = unknown
 	}

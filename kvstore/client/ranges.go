@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -46,6 +47,7 @@ const stepKeys = "1000000"
 // Count returns the number of keys in a range. It sees what a sorted [Client.Scan] sees, and its
 // time follows the number of keys. [Config.Timeout] limits each request, not the whole count.
 func (c *Client) Count(ctx context.Context, r Range) (int64, error) {
+	ctx = clusterview.Pin(ctx)
 	count := int64(0)
 	err := inSteps(r, func(query url.Values) (string, error) {
 		var answer api.CountAnswer
@@ -73,6 +75,7 @@ type DeleteRangeOptions struct {
 // If the deletion fails after it has begun, the error is [api.ErrOutcomeUnknown], and the number is
 // that of the keys that are known to be deleted. Call DeleteRange again to delete the rest.
 func (c *Client) DeleteRange(ctx context.Context, r Range, o DeleteRangeOptions) (int64, error) {
+	ctx = clusterview.Pin(ctx)
 	var total api.DeleteAnswer
 	err := inSteps(r, func(query url.Values) (_ string, err error) {
 		var answer api.DeleteAnswer

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-retryablehttp"
+
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 )
 
 const (
@@ -28,7 +30,7 @@ type retrier = *retryablehttp.Client
 
 // newRetrier returns a retrier. perAttempt limits each attempt, and 0 means only
 // the context does.
-func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *endpoints, cfg Config) retrier {
+func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *clusterview.Ring, cfg Config) retrier {
 	return &retryablehttp.Client{
 		HTTPClient: &http.Client{
 			Transport: transport,
@@ -52,7 +54,7 @@ func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *end
 				return false, nil
 			}
 			if op.verdict == again || op.verdict == unknown {
-				ring.failed(op.place)
+				ring.Skip(op.addr)
 			}
 			return op.mayRetry(ctx, cfg.ShouldRetry), nil
 		},

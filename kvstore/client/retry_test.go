@@ -32,7 +32,7 @@ func TestNoLateAttemptOfWrite(t *testing.T) {
 			body := `{"error":{"code":"unavailable","message":"no"}}`
 			return &http.Response{StatusCode: http.StatusServiceUnavailable, Body: io.NopCloser(strings.NewReader(body))}, nil
 		}
-		c.writes = newRetrier(roundTrip(refuse), 0, c.endpoints, Config{}.withDefaults())
+		c.writes = newRetrier(roundTrip(refuse), 0, c.view.Ring, Config{}.withDefaults())
 		if err := c.Delete(t.Context(), "k"); !errors.Is(err, api.ErrUnavailable) || requests < 2 {
 			t.Errorf("%v after %d requests", err, requests)
 		}

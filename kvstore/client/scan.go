@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -82,6 +83,7 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 			yield(Item{}, fmt.Errorf("scan: %w", err))
 			return
 		}
+		ctx := clusterview.Pin(ctx)
 		from := c
 		if o.AllDatabases {
 			from = c.Database(0)

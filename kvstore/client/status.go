@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -126,6 +127,7 @@ type clusterAnswer struct {
 // leader. It requests the nodes first and the partitions second, so the partitions
 // may be newer.
 func (c *Client) Status(ctx context.Context) (*Status, error) {
+	ctx = clusterview.Pin(ctx)
 	cluster, err := c.ledCluster(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cluster status: %w", err)

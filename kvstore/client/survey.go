@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 )
 
 // headStart is how long [Client.ledCluster] waits for one endpoint before it also asks the next.
@@ -15,8 +17,8 @@ const headStart = 100 * time.Millisecond
 // ledCluster asks the nodes until one knows the leader. If none does, it returns the first
 // answer. Later requests go to the node that gave the answer.
 func (c *Client) ledCluster(ctx context.Context) (*clusterAnswer, error) {
-	if c.endpoints.size() > 1 {
-		if found := c.survey(ctx); found != nil {
+	if addrs := c.view.Ring.All(); len(addrs) > 1 {
+		if found := c.survey(ctx, addrs); found != nil {
 			return found, nil
 		}
 	}
@@ -26,24 +28,28 @@ func (c *Client) ledCluster(ctx context.Context) (*clusterAnswer, error) {
 
 // survey asks each endpoint at most once. The requests overlap, so hosts that drop packets
 // cost little more than one timeout together. It returns nil if no node answers.
-func (c *Client) survey(ctx context.Context) *clusterAnswer {
+func (c *Client) survey(ctx context.Context, addrs []string) *clusterAnswer {
 	type result struct {
-		place  uint64
+		addr   string
 		answer *clusterAnswer
 	}
+	op := new(operation)
+	if !c.transport.admit(ctx, op, time.Now().Add(c.timeout)) {
+		return nil
+	}
+	defer op.releaseSlot()
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	first, _ := c.endpoints.pick()
-	results := make(chan result, c.endpoints.size())
+	results := make(chan result, len(addrs))
 	var best result
 	var started, ended int
 	for ended < cap(results) && !best.answer.knowsLeader() {
 		var next <-chan time.Time
 		if started < cap(results) {
-			place := first + uint64(started)
-			asking.Go(func() { results <- result{place: place, answer: c.clusterAt(ctx, place)} })
+			addr := addrs[started]
+			asking.Go(func() { results <- result{addr: addr, answer: c.clusterAt(ctx, op.slot.conns, addr)} })
 			started++
 			next = time.After(headStart)
 		}
@@ -57,8 +63,7 @@ func (c *Client) survey(ctx context.Context) *clusterAnswer {
 		}
 	}
 	if best.answer != nil {
-		c.endpoints.current.CompareAndSwap(first, best.place)
-		c.endpoints.answered(best.place)
+		c.view.Ring.Prefer(best.addr)
 	}
 	return best.answer
 }
@@ -67,15 +72,18 @@ func (c *Client) survey(ctx context.Context) *clusterAnswer {
 func (a *clusterAnswer) knowsLeader() bool { return a != nil && a.Leader != "" }
 
 // clusterAt returns the answer of one endpoint to GET /cluster, or nil.
-func (c *Client) clusterAt(ctx context.Context, place uint64) (answer *clusterAnswer) {
+func (c *Client) clusterAt(ctx context.Context, conns *clusterview.Transport, addr string) (answer *clusterAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, c.timeout/4))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://node/cluster", http.NoBody)
 	if err != nil {
 		return nil
 	}
-	addr := c.endpoints.addrs[c.endpoints.index(place)]
-	resp, err := c.transport.http.RoundTrip(c.transport.addressed(req, addr))
+	cluster, err := c.view.Resolve(ctx, addr)
+	if err != nil {
+		return nil
+	}
+	resp, err := conns.Send(cluster, addressed(req, addr))
 	if err != nil {
 		return nil
 	}
@@ -87,5 +95,6 @@ func (c *Client) clusterAt(ctx context.Context, place uint64) (answer *clusterAn
 	if err := json.Unmarshal(body, &answer); err != nil {
 		return nil
 	}
+	cluster.Bind(ctx)
 	return answer
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 )
@@ -27,105 +28,114 @@ const (
 // node that has not answered recently, it probes the node. The reason: if the
 // process of a node hangs, its kernel still accepts the request, and the outcome
 // of the write is then unknown.
+//
+// Writes depend on the details of the connections: their hooks prove that a request was not sent,
+// and they send it only once. This is why [Config] has no field for an http.Client.
 type transport struct {
-	http   *http.Transport
-	ring   *endpoints
-	login  secured.Login
-	scheme string
+	view  *clusterview.View
+	slots [requestClasses]slotPool
+	// unlimited has the connections of watches and of requests that wait for a lock.
+	unlimited *clusterview.Transport
 	// offered is set when a response says that the node accepts binary connections.
-	offered *atomic.Bool
+	offered atomic.Bool
 }
 
-// newTransport returns the transport. Writes depend on its details: its
-// connection hooks prove that a request was not sent, and HTTP/1 without a proxy
-// sends a request only once. This is why [Config] has no field for an
-// http.Client.
-func newTransport(dial func(ctx context.Context, network, address string) (net.Conn, error), ring *endpoints, login secured.Login) (*transport, error) {
-	protocols := new(http.Protocols)
-	protocols.SetHTTP1(true)
-	t := &transport{ring: ring, login: login, offered: new(atomic.Bool), http: &http.Transport{
-		DialContext:         dial,
-		Protocols:           protocols,
-		DisableCompression:  true,
-		MaxIdleConnsPerHost: idleConns,
-		IdleConnTimeout:     idleConnTimeout,
-	}}
-	var err error
-	t.scheme, err = login.Prepare(t.http)
-	return t, err
+func newTransport(view *clusterview.View) *transport {
+	t := &transport{view: view, unlimited: view.NewTransport()}
+	for class := range t.slots {
+		t.slots[class].view = view
+	}
+	return t
 }
 
-// CloseIdleConnections is called by [http.Client.CloseIdleConnections].
-func (t *transport) CloseIdleConnections() { t.http.CloseIdleConnections() }
+// closeIdleConnections closes the connections that no request uses. It is not exported, because the
+// retrier would then call it after each failed operation.
+func (t *transport) closeIdleConnections() {
+	t.unlimited.CloseIdleConnections()
+	for class := range t.slots {
+		t.slots[class].closeIdleConnections()
+	}
+}
 
 // RoundTrip implements [http.RoundTripper] for the requests of operations. It sends
 // each request to the current endpoint, whatever host its URL has.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	op := operationOf(req.Context())
+	ctx := req.Context()
+	op := operationOf(ctx)
 	op.sent.Store(false)
-	if op.near != "" {
-		op.place = outsideRing
-		op.addr = op.near
-		op.near = "" // a further attempt goes to the endpoints
-		return t.http.RoundTrip(t.addressed(req, op.addr))
+	conns := t.unlimited
+	if op.slot != nil {
+		conns = op.slot.conns
 	}
-	op.place, op.addr = t.ring.pick()
-	if op.probe && !t.ring.answeredRecently(op.place) {
-		if err := t.probe(req.Context(), op.addr); err != nil {
-			if req.Body != nil {
-				_ = req.Body.Close()
-			}
-			return nil, err
+	if err := t.prepare(ctx, op, conns); err != nil {
+		if req.Body != nil {
+			_ = req.Body.Close()
 		}
-		t.ring.answered(op.place)
-	}
-	resp, err := t.http.RoundTrip(t.addressed(req, op.addr))
-	if err != nil {
-		t.ring.silent(op.place)
 		return nil, err
 	}
-	t.ring.answered(op.place)
-	if resp.Header.Get(binaryconn.HeaderOffer) == binaryconn.Protocol {
+	resp, err := conns.Send(op.cluster, addressed(req, op.addr))
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode < http.StatusInternalServerError {
+		op.cluster.Bind(ctx)
+	}
+	if resp.Header.Get(binaryconn.HeaderOffer) == binaryconn.Protocol && op.cluster.UUID != "" {
 		t.offered.Store(true)
 	}
-	if resp.Close && t.ring.size() > 1 {
+	if resp.Close {
 		// A node that is about to stop closes its connections.
-		t.ring.failed(op.place)
+		t.view.Ring.Skip(op.addr)
 	}
 	return resp, nil
 }
 
+// prepare chooses the address and the cluster of the next attempt.
+func (t *transport) prepare(ctx context.Context, op *operation, conns *clusterview.Transport) error {
+	t.view.Start()
+	op.addr = cmp.Or(op.near, t.view.Ring.Pick())
+	op.near = "" // a further attempt goes to the endpoints
+	if op.probe && !t.view.Ring.IsResponsive(op.addr) {
+		if err := t.probe(ctx, conns, op.addr); err != nil {
+			return err
+		}
+	}
+	cluster, err := t.view.Resolve(ctx, op.addr)
+	if err != nil {
+		return err
+	}
+	return op.enter(cluster)
+}
+
 // addressed returns a copy of req for the node at addr, with the remaining time in
 // [api.HeaderTimeout].
-func (t *transport) addressed(req *http.Request, addr string) *http.Request {
+func addressed(req *http.Request, addr string) *http.Request {
 	out, u := *req, *req.URL
-	u.Scheme, u.Host = t.scheme, addr
+	u.Host = addr
 	out.URL, out.Host, out.Header = &u, addr, req.Header.Clone()
 	deadline, _ := req.Context().Deadline()
-	out.Header.Set(api.HeaderAPIVersion, api.Version)
 	out.Header.Set(binaryconn.HeaderOffer, binaryconn.Protocol)
-	t.login.Authorize(out.Header)
 	out.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
 	return &out
 }
 
 // probe returns nil if the node answers, with any status. The write that follows
 // reuses the connection.
-func (t *transport) probe(ctx context.Context, addr string) error {
+func (t *transport) probe(ctx context.Context, conns *clusterview.Transport, addr string) error {
 	deadline, _ := ctx.Deadline()
 	bound := min(probeTimeout, time.Until(deadline)/4)
-	probing, cancel := context.WithTimeout(untraced{ctx}, bound)
+	probing, cancel := context.WithTimeout(clusterview.Untraced(ctx), bound)
 	defer cancel()
 	var listens atomic.Bool
 	probing = httptrace.WithClientTrace(probing, &httptrace.ClientTrace{
 		TLSHandshakeStart: func() { listens.Store(true) },
 		GotConn:           func(httptrace.GotConnInfo) { listens.Store(true) },
 	})
-	req, err := http.NewRequestWithContext(probing, http.MethodGet, t.scheme+"://"+addr+pathLive, http.NoBody)
+	req, err := http.NewRequestWithContext(probing, http.MethodGet, "http://"+addr+pathLive, http.NoBody)
 	if err != nil {
 		return err
 	}
-	resp, err := t.http.RoundTrip(req)
+	resp, err := conns.Send(t.view.Current(), req)
 	switch {
 	case err == nil:
 		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxErrorBytes))
@@ -140,9 +150,3 @@ func (t *transport) probe(ctx context.Context, addr string) error {
 		return err
 	}
 }
-
-// untraced hides the values of a context, so that the hooks of the operation do not
-// see the probe.
-type untraced struct{ context.Context }
-
-func (untraced) Value(any) any { return nil }

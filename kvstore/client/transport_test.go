@@ -65,6 +65,7 @@ func TestProbesAreRare(t *testing.T) {
 		var probes, writes atomic.Int64
 		addr := n.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
+			case asksForCluster(r):
 			case r.URL.Path == pathLive:
 				probes.Add(1)
 			case r.Method == http.MethodGet:
@@ -95,28 +96,6 @@ func TestProbesAreRare(t *testing.T) {
 			}
 			c.Close()
 		}
-	})
-}
-
-func TestAnswersAreForgotten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		e := newEndpoints([]string{"a", "b"})
-		wants := func(what string, a, b bool) {
-			t.Helper()
-			if e.answeredRecently(0) != a || e.answeredRecently(3) != b {
-				t.Errorf("%s: a %v, b %v, want %v and %v", what, e.answeredRecently(0), e.answeredRecently(3), a, b)
-			}
-		}
-		wants("at first", false, false)
-		e.answered(1)
-		wants("b answered", false, true)
-		<-time.After(recentAnswer - 1)
-		e.answered(2)
-		wants("a has answered too", true, true)
-		<-time.After(1)
-		wants("a while later", true, false)
-		e.silent(4)
-		wants("a fell silent", false, false)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -38,6 +39,7 @@ const (
 //   - the error that fn has returned, unchanged
 //   - [api.ErrConditionFailed]: a lock of [Tx.Check] is lost
 //   - [api.ErrConflict], which also matches the error of ctx: ctx has ended between two attempts
+//   - [api.ErrConflict] with [api.ReasonOtherCluster]: the endpoints now lead to another cluster
 //   - the error of a method of tx, or of a request
 func (c *Client) Update(ctx context.Context, fn func(tx *Tx) error) error {
 	return c.transact(ctx, fn, true)
@@ -54,6 +56,7 @@ func (c *Client) View(ctx context.Context, fn func(tx *Tx) error) error {
 
 // transact makes attempts until one has no conflict.
 func (c *Client) transact(ctx context.Context, fn func(*Tx) error, writable bool) error {
+	ctx = clusterview.Pin(ctx)
 	last := new(Tx)
 	for conflicts := 0; ; conflicts++ {
 		tx := &Tx{

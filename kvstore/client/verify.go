@@ -19,7 +19,7 @@ const maxVerificationBytes = 1 << 20
 // [api.ErrNotFound] for a partition that does not exist.
 func (c *Client) Verify(ctx context.Context, partition string) (api.Verification, error) {
 	var v api.Verification
-	op := &operation{probe: true, maxAnswer: maxVerificationBytes, decode: func(body []byte) error { return json.Unmarshal(body, &v) }}
+	op := &operation{class: slowRequest, probe: true, maxAnswer: maxVerificationBytes, decode: func(body []byte) error { return json.Unmarshal(body, &v) }}
 	if _, err := c.do(ctx, c.writes, http.MethodPost, api.PathPartitions+url.PathEscape(partition)+api.Verify, nil, op); err != nil {
 		return api.Verification{}, fmt.Errorf("verify %s: %w", quote(partition), err)
 	}

@@ -16,6 +16,7 @@ import (
 	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -55,17 +56,19 @@ type Change struct {
 // which has no changes. With the cursor of an earlier event, it continues after that event.
 // The iterator ends after an error. The error matches [api.ErrHistoryGone] if the changes
 // after the cursor are no longer known: then read the keys again and start a new watch.
+// That includes the case that the endpoints now lead to another cluster.
 //
 // The error matches [api.ErrUnavailable] if the first event does not arrive within
 // [Config.Timeout]. After that event, the watch waits for nodes that are down. It ends if the
 // nodes no longer accept the token, with an error that matches [api.ErrUnauthenticated].
 func (c *Client) Watch(ctx context.Context, prefix, cursor string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
+		ctx := clusterview.Pin(ctx)
 		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now(), stall: stall.Begin[*api.Error]()}
 		for {
 			before := w.number
-			place, addr := c.endpoints.pick()
-			err := w.connect(ctx, place, addr)
+			addr := c.view.Ring.Pick()
+			err := w.connect(ctx, addr)
 			if w.number != before {
 				w.heard, w.stall = time.Now(), stall.Begin[*api.Error]()
 			}
@@ -110,7 +113,7 @@ func (r rejection) Unwrap() error { return r.error }
 func (w *watcher) final(err error) error {
 	overdue := time.Since(w.heard) >= w.client.timeout
 	if r, ok := errors.AsType[rejection](err); ok {
-		if w.rejections++; overdue || w.rejections >= w.client.endpoints.size() {
+		if w.rejections++; overdue || w.rejections >= len(w.client.view.Ring.All()) {
 			return r.error
 		}
 		return nil
@@ -118,6 +121,8 @@ func (w *watcher) final(err error) error {
 	w.rejections = 0
 	refused := (*api.Error)(nil)
 	switch {
+	case w.number != 0 && clusterview.IsFinal(err):
+		return api.Errorf(api.CodeHistoryGone, "%v: read the keys again, and start a new watch", err).With("reason", api.ReasonOtherCluster)
 	case errors.Is(err, errEvents), errors.As(err, &refused) && refused.Code != api.CodeUnavailable:
 		return err
 	case w.number == 0 && overdue:
@@ -136,31 +141,23 @@ func (w *watcher) patience() time.Duration {
 		return watchSilence
 	}
 	c := w.client
-	return max(watchRetry, min(max(c.timeout/time.Duration(c.endpoints.size()), time.Second), c.timeout-time.Since(w.heard)))
+	return max(watchRetry, min(max(c.timeout/time.Duration(len(c.view.Ring.All())), time.Second), c.timeout-time.Since(w.heard)))
 }
 
 // connect reads events from one node until that fails.
-func (w *watcher) connect(ctx context.Context, place uint64, addr string) error {
-	t := w.client.transport
+func (w *watcher) connect(ctx context.Context, addr string) error {
+	ring := w.client.view.Ring
+	ctx, release := w.client.view.WhileInUse(ctx, addr)
+	defer release()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(w.patience(), func() {
 		cancel(fmt.Errorf("no event arrived from %s: if it is a proxy, turn off its buffering of responses", addr))
 	})
 	defer silence.Stop()
-	query := url.Values{api.QueryPrefix: {w.prefix}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, t.scheme+"://"+addr+w.client.inDatabase(api.PathWatch+"?"+query.Encode()), http.NoBody)
+	cluster, resp, err := w.open(ctx, addr)
 	if err != nil {
-		return err
-	}
-	if w.cursor != "" {
-		req.Header.Set("Last-Event-ID", w.cursor)
-	}
-	req.Header.Set(api.HeaderAPIVersion, api.Version)
-	t.login.Authorize(req.Header)
-	resp, err := t.http.RoundTrip(req)
-	if err != nil {
-		t.ring.failed(place)
+		ring.Skip(addr)
 		if secured.IsMismatch(err) {
 			return rejection{because{api.Errorf(api.CodeUnauthenticated, "%s does not accept the token: if it was replaced, use the new one (%v)", addr, err), err}}
 		}
@@ -172,7 +169,7 @@ func (w *watcher) connect(ctx context.Context, place uint64, addr string) error 
 	lines.Split(splitLongLines())
 	if resp.StatusCode != http.StatusOK {
 		lines.Scan()
-		t.ring.failed(place)
+		ring.Skip(addr)
 		err := refusalOf(lines.Bytes(), resp.Status)
 		transient := resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusRequestTimeout || resp.StatusCode == http.StatusTooManyRequests
 		if !transient && !errors.As(err, new(*api.Error)) {
@@ -194,6 +191,7 @@ func (w *watcher) connect(ctx context.Context, place uint64, addr string) error 
 			return refusalOf(data, "an error")
 		}
 		silence.Reset(watchSilence)
+		cluster.Bind(ctx)
 		if err := w.take(data); err != nil || w.done {
 			return err
 		}
@@ -201,8 +199,27 @@ func (w *watcher) connect(ctx context.Context, place uint64, addr string) error 
 	if errors.Is(lines.Err(), bufio.ErrTooLong) { // any node would send the same event again
 		return tooLarge("event", maxEventBytes)
 	}
-	t.ring.failed(place)
+	ring.Skip(addr)
 	return cmp.Or(lines.Err(), errors.New("the node has ended the watch"))
+}
+
+// open sends the request for the events after the cursor.
+func (w *watcher) open(ctx context.Context, addr string) (*clusterview.Cluster, *http.Response, error) {
+	c := w.client
+	cluster, err := c.view.Resolve(ctx, addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	query := url.Values{api.QueryPrefix: {w.prefix}}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+c.inDatabase(api.PathWatch+"?"+query.Encode()), http.NoBody)
+	if err != nil {
+		return nil, nil, err
+	}
+	if w.cursor != "" {
+		req.Header.Set("Last-Event-ID", w.cursor)
+	}
+	resp, err := c.transport.unlimited.Send(cluster, req)
+	return cluster, resp, err
 }
 
 // splitLongLines returns a function like [bufio.ScanLines], which does not search the beginning of a long

@@ -40,6 +40,7 @@ func layers() []layer {
 		{"internal/engine", []string{"internal/engine", "internal/migration", "internal/peer", "clusterkit"}},
 		{"internal/console", nil},
 		{"console", []string{"internal/console"}},
+		{"internal/clusterview", []string{"kvstore/api"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
 		{"replicated", []string{"replicated", "internal/engine", "internal/migration", "internal/peer", "clusterkit"}},
 

@@ -117,7 +117,7 @@ func (a *admin) copiesOn(ctx context.Context, n node) (api.Migrations, error) {
 	defer cancel()
 	var first sync.Once
 	var asking sync.WaitGroup
-	for _, addr := range a.Endpoints {
+	for _, addr := range a.Endpoints() {
 		if addr == current {
 			continue
 		}

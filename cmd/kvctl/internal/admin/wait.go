@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/base/majority"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -187,7 +188,7 @@ func waitUntil(ctx context.Context, times int, look func() error) error {
 	for found := 0; ; {
 		err := look()
 		switch {
-		case session.Denied(err):
+		case session.Denied(err), clusterview.IsFinal(err):
 			return err
 		case err != nil && (ctx.Err() == nil || wrong == nil):
 			found, wrong = 0, err

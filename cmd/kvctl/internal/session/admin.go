@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
+	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -32,19 +32,15 @@ const (
 // next one. Requests that are not safe to repeat use [Admin.Once].
 //
 // Requests go to the endpoints, which forward them. The addresses that nodes advertise may be
-// names that only their containers know.
+// names that only their containers know, so they are used only if no endpoint works.
 type Admin struct {
-	// Endpoints are the addresses of --endpoints.
-	Endpoints []string
 	// Login has the credentials of all requests.
 	Login identity.Login
 	// ShouldRetry is like [client.Config.ShouldRetry].
 	ShouldRetry func(client.Retry) bool
 
-	http   *http.Client
-	scheme string
-	// failures counts the failed attempts, and so selects the current endpoint.
-	failures atomic.Uint64
+	view  *clusterview.View
+	conns *clusterview.Transport
 	// libraryOnly is set when a node has answered that it has no store.
 	libraryOnly atomic.Bool
 }
@@ -67,20 +63,25 @@ func (k *Session) withLogin(ctx context.Context, login identity.Login, do func(c
 	if err := k.check(); err != nil {
 		return err
 	}
-	transport := &http.Transport{DialContext: k.Dial}
-	defer transport.CloseIdleConnections()
-	scheme, err := login.Prepare(transport)
+	view, err := clusterview.New(clusterview.Config{Endpoints: k.Endpoints, Login: login, Dial: k.Dial})
 	if err != nil {
 		return Usage(err)
 	}
-	return do(ctx, &Admin{Endpoints: k.Endpoints, http: &http.Client{Transport: transport}, Login: login, scheme: scheme, ShouldRetry: k.shouldRetry})
+	view.Start() // a long command may send its first request when the endpoints are gone
+	defer view.Close()
+	conns := view.NewTransport()
+	defer conns.CloseIdleConnections()
+	return do(ctx, &Admin{Login: login, ShouldRetry: k.shouldRetry, view: view, conns: conns})
 }
 
+// Endpoints returns the addresses of --endpoints, or those of the members if none of them works.
+func (a *Admin) Endpoints() []string { return a.view.Ring.All() }
+
 // Endpoint returns the current endpoint. After a successful call, it is the one that answered.
-func (a *Admin) Endpoint() string { return a.Endpoints[a.failures.Load()%uint64(len(a.Endpoints))] }
+func (a *Admin) Endpoint() string { return a.view.Ring.Pick() }
 
 // NextEndpoint makes later requests begin with the endpoint after the current one.
-func (a *Admin) NextEndpoint() { a.failures.Add(1) }
+func (a *Admin) NextEndpoint() { a.view.Ring.Skip(a.Endpoint()) }
 
 // LibraryOnly reports whether a node has answered that it has no store. The cluster then runs an
 // application that imports clusterkit alone. Before the first answer, it returns false.
@@ -145,14 +146,14 @@ func (a *Admin) retry(ctx context.Context, try func(addr string) error) error {
 		if !errors.Is(err, errAskAgain) {
 			return err
 		}
-		a.failures.Add(1)
+		a.view.Ring.Skip(addr)
 		if failed.Cause == nil || ctx.Err() == nil {
 			failed.Add(addr, err)
 		}
 		if ctx.Err() != nil || !a.ShouldRetry(client.Retry{Stalled: failed.Duration, Cause: failed.Cause}) {
 			return unavailable{failed.Cause}
 		}
-		if attempts%len(a.Endpoints) == 0 {
+		if attempts%len(a.Endpoints()) == 0 {
 			_ = sleep.For(ctx, adminRetry) // the next attempt reports the end of the context
 		}
 	}
@@ -168,16 +169,14 @@ var errAskAgain = errors.New("no node could answer in time")
 
 // Ask is like [Admin.Call], but makes one attempt at the node at addr. The body is already encoded.
 func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte, to any) (status int, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, a.scheme+"://"+addr+path, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, fmt.Errorf("%w: --endpoints: %w", ErrUsage, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set(api.HeaderAPIVersion, api.Version)
-	a.Login.Authorize(req.Header)
-	resp, err := a.http.Do(req)
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		err = e.Err // without the URL, because addr says enough
+	resp, err := a.send(req)
+	if clusterview.IsFinal(err) {
+		return 0, err
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: %s: %w", errAskAgain, addr, err)
@@ -199,6 +198,16 @@ func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte,
 		}
 	}
 	return resp.StatusCode, nil
+}
+
+// send sends a request to the cluster with which the command began.
+func (a *Admin) send(req *http.Request) (*http.Response, error) {
+	cluster, err := a.view.Resolve(req.Context(), req.URL.Host)
+	if err != nil {
+		return nil, err
+	}
+	cluster.Bind(req.Context())
+	return a.conns.Send(cluster, req)
 }
 
 // Absent is the error for a node or partition that does not exist. The control
@@ -231,12 +240,12 @@ const silentAfter = 500 * time.Millisecond
 // SkipSilent passes over the endpoints that do not answer at once. A request would wait much
 // longer for each of them.
 func (a *Admin) SkipSilent(ctx context.Context) {
-	for range len(a.Endpoints) - 1 {
+	for range len(a.Endpoints()) - 1 {
 		probing, cancel := context.WithTimeout(ctx, silentAfter)
 		err := a.probe(probing, a.Endpoint())
 		if cancel(); err == nil {
 			return
 		}
-		a.failures.Add(1)
+		a.NextEndpoint()
 	}
 }

@@ -2,32 +2,37 @@ package session
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"testing"
 	"testing/synctest"
-	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
-
-type roundTrip func(*http.Request) (*http.Response, error)
-
-func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // A node that accepts a request and never answers does not use up the time of the command.
 func TestAdministrationLeavesHungNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := roundTrip(func(r *http.Request) (*http.Response, error) {
-			if r.URL.Host == "hung:1" {
-				<-r.Context().Done()
-				return nil, r.Context().Err()
-			}
-			return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, nil
+		host := memnet.ForTest(t).Attach("node")
+		hung, err := host.Listen("tcp", "node:1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		ready, err := host.Listen("tcp", "node:2")
+		if err != nil {
+			t.Fatal(err)
+		}
+		accept := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
+		go func() { _ = http.Serve(ready, http.HandlerFunc(accept)) }() // it ends with the network
+
+		k := New(func(string) string { return "" }, host.DialContext, nil, io.Discard, io.Discard)
+		k.Endpoints = []string{hung.Addr().String(), ready.Addr().String()}
+		k.Timeout = DefaultTimeout
+		err = k.WithAdmin(t.Context(), func(ctx context.Context, a *Admin) error {
+			_, err := a.Call(ctx, http.MethodPost, "/moves/pause", nil, nil)
+			return err
 		})
-		a := &Admin{Endpoints: []string{"hung:1", "ready:1"}, http: &http.Client{Transport: nodes}, scheme: "http", ShouldRetry: func(client.Retry) bool { return true }}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // the default of --timeout
-		defer cancel()
-		if _, err := a.Call(ctx, http.MethodPost, "/moves/pause", nil, nil); err != nil {
+		if err != nil {
 			t.Error(err)
 		}
 	})

@@ -89,8 +89,6 @@ type Conn struct {
 	Addr string
 	out  writer
 	pool *Pool
-	// seed is set if Addr is one of [Pool.Seeds].
-	seed bool
 	// write wakes the goroutine that writes, and closed ends it.
 	write  chan struct{}
 	closed chan struct{}
@@ -352,7 +350,7 @@ func (c *Conn) watch() {
 			if c.pool.isDown(c.Node) {
 				c.close()
 			}
-		case c.retired.Load(), time.Since(usedAt) > maxIdle:
+		case c.retired.Load(), time.Since(usedAt) > maxIdle, !c.pool.accepts(c.Cluster):
 			c.retire()
 		}
 		c.out.add(kindPing, c.pool.routesVersion(c), nil)

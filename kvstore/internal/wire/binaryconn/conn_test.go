@@ -64,6 +64,13 @@ func (n *echoNode) Ping(version uint64, _ bool) *Routes {
 	return &Routes{Version: 1, Cluster: "c", Nodes: []Node{{ID: "n", Alive: true}}, Primaries: []int{0}}
 }
 
+// fixedCluster is the view of a client that never changes its cluster.
+type fixedCluster string
+
+func (c fixedCluster) ClusterUUID() string { return string(c) }
+
+func (fixedCluster) LearnMembers(string, uint64, []string) {}
+
 const nodeAddr = "node:80"
 
 // serve runs a server at nodeAddr in a new network, and returns the host of its clients.
@@ -86,7 +93,7 @@ func startNode(t *testing.T) *echoNode {
 			n.ended <- s.Serve(n)
 		}
 	}))
-	n.pool = &Pool{Dial: host.DialContext, Header: http.Header{}, Seeds: []string{nodeAddr}}
+	n.pool = &Pool{Dial: host.DialContext, Header: http.Header{}, Membership: fixedCluster("c")}
 	t.Cleanup(n.pool.Close)
 	return n
 }

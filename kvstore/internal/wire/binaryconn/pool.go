@@ -3,6 +3,7 @@ package binaryconn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"net"
 	"net/http"
@@ -22,12 +23,20 @@ type Pool struct {
 	Header http.Header
 	// After a failure, an address is not tried for MinPause. That doubles up to MaxPause.
 	MinPause, MaxPause time.Duration
-	// Seeds, if there are any, make the pool keep the [Routes] of the cluster at these addresses.
-	Seeds []string
+	// Membership, if set, restricts the pool to one cluster, and makes it keep the [Routes] of that.
+	Membership Membership
 
 	routes atomic.Pointer[Routes]
 	mu     sync.RWMutex
 	links  map[string]*link
+}
+
+// Membership is a client's view of its cluster. Its methods must not block.
+type Membership interface {
+	// ClusterUUID names the cluster that the client uses now.
+	ClusterUUID() string
+	// LearnMembers receives the addresses of the nodes whenever the routes change.
+	LearnMembers(cluster string, version uint64, addrs []string)
 }
 
 // link is the state of one address. At most one of conn and cancel is set.
@@ -45,7 +54,14 @@ type link struct {
 	nextDial time.Time
 }
 
-func (l *link) usable() bool { return l != nil && l.conn != nil && l.conn.Usable() }
+func (p *Pool) usable(l *link) bool {
+	return l != nil && l.conn != nil && l.conn.Usable() && p.accepts(l.conn.Cluster)
+}
+
+// accepts reports whether the pool may use the nodes of a cluster.
+func (p *Pool) accepts(cluster string) bool {
+	return p.Membership == nil || p.Membership.ClusterUUID() == cluster
+}
 
 // Get returns a usable connection. If there is none, it begins to open one, and returns why.
 func (p *Pool) Get(addr string) (*Conn, error) {
@@ -55,7 +71,7 @@ func (p *Pool) Get(addr string) (*Conn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := p.links[addr]
-	if l.usable() {
+	if p.usable(l) {
 		return l.conn, nil
 	}
 	if l == nil {
@@ -75,7 +91,7 @@ func (p *Pool) Get(addr string) (*Conn, error) {
 func (p *Pool) usableConn(addr string) *Conn {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if l := p.links[addr]; l.usable() {
+	if l := p.links[addr]; p.usable(l) {
 		return l.conn
 	}
 	return nil
@@ -132,38 +148,49 @@ func (p *Pool) open(ctx context.Context, addr string) (*Conn, error) {
 		return nil, err
 	}
 	id, err := handshake(ctx, conn, addr, p.Header)
+	if err == nil && !p.accepts(id.Cluster) {
+		err = fmt.Errorf("%s belongs to another cluster, %s", addr, id.Cluster)
+	}
 	if err != nil {
 		conn.Close()
 		return nil, err
 	}
 	c := newConn(conn, id, p)
 	c.Addr = addr
-	c.seed = slices.Contains(p.Seeds, addr)
 	return c, nil
 }
 
-// Routes returns the newest routes that a node has sent, or nil.
-func (p *Pool) Routes() *Routes { return p.routes.Load() }
+// Routes returns the newest routes that a node of the client's cluster has sent, or nil.
+func (p *Pool) Routes() *Routes {
+	if r := p.routes.Load(); r != nil && p.accepts(r.Cluster) {
+		return r
+	}
+	return nil
+}
 
 // routesVersion returns the version above which the routes of a node are wanted.
 func (p *Pool) routesVersion(from *Conn) uint64 {
-	r := p.Routes()
-	switch {
-	case r != nil && r.Cluster == from.Cluster:
-		return r.Version
-	case from.seed:
-		return 0
-	default:
+	if p.Membership == nil || !p.accepts(from.Cluster) {
 		return math.MaxUint64
 	}
+	if r := p.Routes(); r != nil {
+		return r.Version
+	}
+	return 0
 }
 
 // learn keeps the routes that a node has sent, if they are valid and wanted.
 func (p *Pool) learn(from *Conn, r *Routes) {
-	old := p.Routes()
-	if r.isValid() && r.Version > p.routesVersion(from) {
-		p.routes.CompareAndSwap(old, r)
+	old := p.routes.Load()
+	if !r.isValid() || r.Version <= p.routesVersion(from) {
+		return
 	}
+	p.routes.CompareAndSwap(old, r)
+	addrs := make([]string, len(r.Nodes))
+	for i, n := range r.Nodes {
+		addrs[i] = n.Addr
+	}
+	p.Membership.LearnMembers(r.Cluster, r.Version, addrs)
 }
 
 // isDown reports whether the cluster has given a node up.

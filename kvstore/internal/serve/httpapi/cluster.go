@@ -1,0 +1,32 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// CheckCluster rejects requests whose [api.HeaderCluster] names another cluster. It must come before
+// the check of tokens, because the client's user may exist only in the cluster that it expects.
+func CheckCluster(currentMap func() *clusterkit.Map, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		values, isNamed := r.Header[api.HeaderCluster]
+		m := currentMap()
+		if !isNamed || m == nil { // without a map, a node only reports on itself
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set(api.HeaderCluster, m.ClusterUUID)
+		expected := strings.Join(values, ", ")
+		if expected == m.ClusterUUID || expected == api.AnyCluster {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Connection", "close") // a load balancer may choose a better node for the next one
+		err := api.Errorf(api.CodeConflict, "header %s: this node belongs to cluster %s, not %.40q: use the address of a node of that cluster",
+			api.HeaderCluster, m.ClusterUUID, expected)
+		refuse(w, r, err.With("reason", api.ReasonOtherCluster))
+	})
+}
