@@ -25,6 +25,9 @@ func (r Release) edits() []mutation.Edit {
 	if r.Protocol >= protocol.Groups {
 		edits = append(edits, leavingSender)
 	}
+	if r.Protocol >= protocol.LargeRequests {
+		edits = append(edits, stallAfterStaging)
+	}
 	return edits
 }
 
@@ -41,6 +44,9 @@ func (r Release) stallingCoordinator() []mutation.Edit {
 	if r.Protocol < protocol.Groups {
 		file = "kvstore/internal/txn/coordinator.go"
 		writes = "c.request.Writes"
+	}
+	if r.Protocol >= protocol.LargeRequests {
+		writes = "c.requests.Writes"
 	}
 	stall := `func (c *coordinator) stall(stage string) {
 	if ` + isEdited + ` {
@@ -61,6 +67,13 @@ func (r Release) stallingCoordinator() []mutation.Edit {
 		{File: file, Old: "import (\n", New: "import (\n\t\"os\"\n\t\"path/filepath\"\n\t\"strings\"\n"},
 		{File: file, Old: "type coordinator struct", New: stall + "type coordinator struct"},
 	}
+}
+
+// stallAfterStaging makes a large request hang between its last staged write and its decision.
+var stallAfterStaging = mutation.Edit{
+	File: "kvstore/internal/core/txn/large.go",
+	Old:  "\tdecide := &Step{",
+	New:  "\tc.stall(\"staged\")\n\tdecide := &Step{",
 }
 
 // leavingSender lets a coordinator move to a goroutine of its own before it hangs. The coordinators

@@ -24,6 +24,7 @@ const (
 	Protocol1 = "1001d72"
 	Protocol2 = "a5935e3"
 	Protocol3 = "955e230"
+	Protocol4 = "f0b6657"
 )
 
 // Release is a commit whose data and whose users' programs must keep working.
@@ -39,6 +40,7 @@ var All = []Release{
 	{"0.1.0", Protocol1, 1},
 	{"0.2.0", Protocol2, 2},
 	{"0.3.0", Protocol3, 3},
+	{"0.4.0", Protocol4, 4},
 }
 
 // Since returns the releases with the given protocol version or a later one.
@@ -91,6 +93,8 @@ func BuildAgainst(t *testing.T, commit, file string) string {
 //   - A transaction hangs after all participants have committed their intents, and logs "stalled".
 //     It hangs before its decision if its keys end in "undecided", and after the commit of the
 //     decision if they end in "committed".
+//   - A large request whose keys end in "staged" hangs before its decision, when the participants
+//     have stored all its writes.
 func EditedNode(t *testing.T, commit string) string {
 	t.Helper()
 	kvnode := Build(t, commit, "cmd/kvnode")

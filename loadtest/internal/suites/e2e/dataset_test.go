@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"testing"
@@ -57,6 +58,17 @@ func (d dataset) grow(t *testing.T, ctx context.Context, cl *client.Client) {
 	for i := range 14 {
 		set(fmt.Sprint(i), bytes.Repeat(fmt.Append(nil, prefix, i), 1<<i), time.Duration(i%3)*time.Hour)
 	}
+}
+
+// addLarge stores one more key, with a value of this size that does not compress.
+func (d dataset) addLarge(t *testing.T, ctx context.Context, cl *client.Client, size int) {
+	t.Helper()
+	key := fmt.Sprint(datasetPrefix, len(d), "/large")
+	value := make([]byte, size)
+	_, _ = rand.Read(value) // it never fails
+	version, err := cl.Set(ctx, key, value)
+	must(t, "set a large value", err)
+	d[key] = datum{value: value, version: version}
 }
 
 // check fails unless the cluster has exactly these keys, with their values, versions and expiry.

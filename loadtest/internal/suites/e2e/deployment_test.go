@@ -69,6 +69,9 @@ func startDeployment(t *testing.T, p programs) *deployment {
 	d.ctl("user", "delete", "former")
 	d.members = d.membership()
 	d.grow()
+	if p.protocol >= protocol.LargeRequests {
+		d.data[1].addLarge(t, d.ctx, d.owner.Database(1), 3<<20)
+	}
 	return d
 }
 

@@ -4,6 +4,9 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
+	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 // The limits of release 0.3.0 hold on every node until the last one is upgraded.
@@ -64,5 +68,64 @@ func TestCompatLargeRequests(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+// largeLists has the elements of lists by key. Each element exceeds 1 MiB.
+type largeLists map[string][]string
+
+// push appends to one list in each partition, in a single large request through the node.
+func (l largeLists) push(m *mixedCluster, node int) {
+	m.t.Helper()
+	_, err := m.redisOn(node).TxPipelined(m.ctx, func(tx redis.Pipeliner) error {
+		for partition := range mixedPartitions {
+			key := keyInPartition(partition, "list")
+			element := strings.Repeat(fmt.Sprint(partition, len(l[key])), 400_000)
+			l[key] = append(l[key], element)
+			tx.RPush(m.ctx, key, element)
+		}
+		return nil
+	})
+	must(m.t, "push large elements", err)
+}
+
+func (l largeLists) check(t *testing.T, cl *redis.Client) {
+	t.Helper()
+	for key, want := range l {
+		got, err := cl.LRange(t.Context(), key, 0, -1).Result()
+		must(t, "read "+key, err)
+		if !slices.Equal(got, want) {
+			t.Fatalf("%s is %.12q, want %.12q", key, got, want)
+		}
+	}
+}
+
+// TestCompatLargeRequestsCrossReleases sends large requests through old and new nodes of one cluster.
+// Today's kvctl then restores the backup that the release took before the upgrade.
+func TestCompatLargeRequestsCrossReleases(t *testing.T) {
+	eachRelease(t, protocol.LargeRequests, func(t *testing.T, r release.Release) {
+		m := startMixed(t, r)
+		lists := largeLists{}
+		lists.push(m, 0)
+		backedUp := maps.Clone(lists)
+		backup := t.TempDir()
+		out, err := exec.CommandContext(m.ctx, programsOf(t, r).kvctl, "backup", backup, "--endpoints", m.Endpoints()[0]).CombinedOutput()
+		must(t, "backup: "+string(out), err)
+
+		for _, node := range allNodes {
+			m.restart(node, syscall.SIGKILL, true)
+			// Node 0 is upgraded first, and node 2 last.
+			lists.push(m, 0)
+			lists.check(t, m.redisOn(2))
+			lists.push(m, 2)
+			lists.check(t, m.redisOn(0))
+		}
+		harness.Ctl(t, m.ctx, m.Cluster, "partition", "verify", "--all")
+
+		for key := range lists {
+			must(t, "delete", m.redisOn(0).Del(m.ctx, key).Err())
+		}
+		harness.Ctl(t, m.ctx, m.Cluster, "restore", backup)
+		backedUp.check(t, m.redisOn(0))
 	})
 }

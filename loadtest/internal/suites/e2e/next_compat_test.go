@@ -33,6 +33,7 @@ func TestCompatNextProtocol(t *testing.T) {
 		{"backup", 1, func(t *testing.T, r release.Release) { restoreBackupOf(t, r, next) }},
 		{"replicated", 1, func(t *testing.T, r release.Release) { upgradeStoppedCaches(t, r, syscall.SIGKILL, cache) }},
 		{"intents", protocol.Transactions, func(t *testing.T, r release.Release) { upgradeWithIntents(t, r, next.kvnode) }},
+		{"staged writes", protocol.LargeRequests, func(t *testing.T, r release.Release) { upgradeWithStagedWrites(t, r, next.kvnode) }},
 		{"objects", objectsSince, func(t *testing.T, r release.Release) { upgradeStoppedBank(t, r, bank) }},
 	} {
 		t.Run(tc.name, func(t *testing.T) { eachRelease(t, tc.since, tc.test) })
@@ -72,7 +73,12 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 	must(t, "start", o.start(1, next.kvnode))
 	o.grow()
 	o.data.check(t, o.ctx, harness.ClientOf(t, o.Cluster, 0))
-	if r.Protocol > 0 {
+	switch {
+	case r.Protocol == protocol.Latest:
+		// The next program can run beside this release, so the cluster keeps its protocol for the last node.
+		o.startAll(o.old)
+		must(t, "stop", o.Stop(o.ctx, 2))
+	case r.Protocol > 0:
 		// The Raft log or the leader's answer ends the node, whichever comes first.
 		o.refuses(2, o.old, "upgrade this node", "start the newer program")
 	}

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 
@@ -45,7 +46,7 @@ func (s stalledTransaction) expect(t *testing.T, ctx context.Context, cl *client
 		got, err := cl.Database(s.database).Get(ctx, key)
 		must(t, "get "+key, err)
 		if string(got.Data) != want {
-			t.Errorf("%s is %q, want %q", key, got.Data, want)
+			t.Errorf("%s is %.20q (%d bytes), want %.20q (%d bytes)", key, got.Data, len(got.Data), want, len(want))
 		}
 	}
 }
@@ -57,9 +58,28 @@ func TestCompatTransactionsInFlight(t *testing.T) {
 // upgradeWithIntents kills all nodes of a release while their logs have intents, with and
 // without a decision. The other kvnode must complete the first kind, and drop the second.
 func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
+	transactions := []stalledTransaction{{0, "undecided"}, {0, "committed"}, {7, "undecided"}, {7, "committed"}}
+	upgradeWhileStalled(t, r, binary, transactions, "after")
+}
+
+func TestCompatLargeRequestsInFlight(t *testing.T) {
+	eachRelease(t, protocol.LargeRequests, func(t *testing.T, r release.Release) { upgradeWithStagedWrites(t, r, kvnode) })
+}
+
+// upgradeWithStagedWrites is like upgradeWithIntents for a large request, whose writes take several
+// log entries in each partition. Each case has its own cluster, because large requests wait for each other.
+func upgradeWithStagedWrites(t *testing.T, r release.Release, binary string) {
+	value := strings.Repeat("after", 300_000)
+	for _, s := range []stalledTransaction{{0, "staged"}, {7, "committed"}} {
+		t.Run(s.stage, func(t *testing.T) { upgradeWhileStalled(t, r, binary, []stalledTransaction{s}, value) })
+	}
+}
+
+// upgradeWhileStalled starts transactions that write the value, kills all nodes once they hang, and
+// checks their keys with the other kvnode.
+func upgradeWhileStalled(t *testing.T, r release.Release, binary string, transactions []stalledTransaction, value string) {
 	o := startFilled(t, harness.NewCluster(t, 3, "PARTITION_COUNT=4"), release.EditedNode(t, r.Commit))
 	harness.Ctl(t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
-	transactions := []stalledTransaction{{0, "undecided"}, {0, "committed"}, {7, "undecided"}, {7, "committed"}}
 	cl := harness.ClientOf(t, o.Cluster, 0)
 	waiting, giveUp := context.WithCancel(o.ctx)
 	var clients sync.WaitGroup
@@ -73,7 +93,7 @@ func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
 	}
 	for _, s := range transactions {
 		own := harness.ClientOf(t, o.Cluster, 0) // a stalled request holds up its connection
-		clients.Go(func() { _ = s.set(waiting, own, "after") })
+		clients.Go(func() { _ = s.set(waiting, own, value) })
 		line := fmt.Sprintf("stalled: db%02d%s", s.database, s.stage)
 		await.True(t, "the log line "+line, func() bool { return o.logged(line) > 0 })
 	}
@@ -86,7 +106,7 @@ func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
 	for _, s := range transactions {
 		want := "before"
 		if s.stage == "committed" {
-			want = "after"
+			want = value
 		}
 		s.expect(t, o.ctx, cl, want)
 		must(t, "write the keys again", s.set(o.ctx, cl, "later"))

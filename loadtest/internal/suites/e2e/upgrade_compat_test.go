@@ -136,6 +136,9 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 		must(t, "wait", c.WaitInSync(ctx))
 		cl := harness.ClientOf(t, c, 0)
 		data.grow(t, ctx, cl)
+		if r.Protocol >= protocol.LargeRequests {
+			data.addLarge(t, ctx, cl, 16<<20)
+		}
 		var collections []*collectionSet
 		if r.Protocol >= protocol.Collections {
 			collections = []*collectionSet{{database: 0}, {database: 3}}

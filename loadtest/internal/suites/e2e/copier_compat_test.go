@@ -1,0 +1,88 @@
+//go:build compat
+
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+)
+
+// copierSince is the protocol version of the first release with CopyPartitions.
+const copierSince = 4
+
+// kvContents is what examples/kv must hold, by key. A deleted key has the value "".
+type kvContents map[string]string
+
+// grow stores values from a few bytes to half a megabyte through one node, and deletes one of them.
+func (c kvContents) grow(n *cacheNode) {
+	n.t.Helper()
+	first := len(c)
+	for i := range 18 {
+		key := fmt.Sprintf("k%03d", first+i)
+		c[key] = strings.Repeat(key, 1<<i)
+		awaitKV(n, http.MethodPut, key, c[key], http.StatusOK)
+	}
+	deleted := fmt.Sprintf("k%03d", first)
+	c[deleted] = ""
+	awaitKV(n, http.MethodDelete, deleted, "", http.StatusOK)
+}
+
+func (c kvContents) check(n *cacheNode) {
+	n.t.Helper()
+	for key, want := range c {
+		if want == "" {
+			awaitKV(n, http.MethodGet, key, "", http.StatusNotFound)
+			continue
+		}
+		await.True(n.t, "the value of "+key, func() bool { return nodehttp.Get(n.addr, "/kv/"+key) == want })
+	}
+}
+
+// awaitKV retries a request to examples/kv until the response has the status.
+func awaitKV(n *cacheNode, method, key, body string, status int) {
+	n.t.Helper()
+	await.NoError(n.t, method+" "+key, func() error {
+		req, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.addr+"/kv/"+key, strings.NewReader(body))
+		must(n.t, "create the request", err)
+		req.Close = true
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != status {
+			return fmt.Errorf("status %d, want %d", resp.StatusCode, status)
+		}
+		return nil
+	})
+}
+
+// TestCompatCopyPartitions upgrades examples/kv node by node. It keeps its data in memory, so each
+// restarted node copies all partitions: new nodes from old ones, and old nodes from new ones.
+func TestCompatCopyPartitions(t *testing.T) {
+	eachRelease(t, copierSince, func(t *testing.T, r release.Release) {
+		old := release.Build(t, r.Commit, "examples/kv")
+		today := gobuild.Program(t, "examples/kv")
+		nodes, _ := startCaches(t, old)
+		contents := kvContents{}
+		contents.grow(nodes[0])
+		for _, step := range upgradeSteps {
+			binary := old
+			if step.upgraded {
+				binary = today
+			}
+			restarted := nodes[step.node]
+			replaceProgram(binary, step.signal, restarted)
+			contents.check(restarted)
+			contents.grow(restarted)
+		}
+		contents.check(nodes[0])
+	})
+}
