@@ -226,8 +226,8 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 // each goroutine that they started has ended or is idle in a library. A goroutine is idle in a
 // library if a library has started it, it runs no code of the application, and it waits. So
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
-// of a database are not. That holds whatever profiler labels they have. If the library cannot
-// tell whether the hook has started a goroutine, the copy waits, and the status names the fix.
+// of a database are not. That also holds inside pprof.Do. The goroutines that the rest of the
+// program starts meanwhile are not awaited.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines

@@ -54,8 +54,8 @@ type PartitionChange struct {
 // each goroutine that they started has ended or is idle in a library. A goroutine is idle in a
 // library if a library has started it, it runs no code of the application, and it waits. So
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
-// of a database are not. That holds whatever profiler labels they have. If the library cannot
-// tell whether the hook has started a goroutine, the copy waits, and the status names the fix.
+// of a database are not. That also holds inside pprof.Do. The goroutines that the rest of the
+// program starts meanwhile are not awaited.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
@@ -110,9 +110,7 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 // so a hook that stops the node must call it in a new goroutine and return.
 //
 // Add hooks before [ClusterKit.Start]. HandlePartitionChange panics afterwards, and if
-// the hook is nil. Without any hook, copies are complete immediately. The goroutine that
-// adds the first hook gets the profiler label clusterkit_hook=none, so that no copy
-// waits for what that goroutine starts later.
+// the hook is nil. Without any hook, copies are complete immediately.
 func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, change PartitionChange) error) {
 	if hook == nil {
 		panic("clusterkit: HandlePartitionChange: the hook is nil")

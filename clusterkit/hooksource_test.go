@@ -24,7 +24,14 @@ func TestAGoroutineThatLostItsLabelHoldsUpTheCopy(t *testing.T) {
 	var end chan struct{}
 	for says, start := range map[string]func(){
 		"still works": func() { inSpan(func() { go collectGarbage(end) }) },
-		"cannot tell": func() { go inSpan(func() { go collectGarbage(end) }) },
+		"cannot tell": func() {
+			inSpan(func() {
+				go func() { go collectGarbage(end) }()
+				<-time.After(100 * time.Millisecond) // on virtual time, so the parent exits before any dump
+			})
+		},
+		// The first dump may or may not show the parent, so the status may give either reason.
+		"collectGarbage": func() { go inSpan(func() { go collectGarbage(end) }) },
 	} {
 		t.Run(says, func(t *testing.T) {
 			withHookOnSecondNode(t, func(*testing.T, *clusterkit.ClusterKit) { start() }, func(t *testing.T, c *clustertest.Cluster, _ *prometheus.Registry) {

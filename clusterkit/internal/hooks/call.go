@@ -237,18 +237,19 @@ func (h *Runner) callEach(ctx context.Context, j *copyJob, hooks []Hook, change 
 				source := *change.CopyFrom
 				own.CopyFrom = &source
 			}
-			if !acknowledges {
+			call := func(ctx context.Context) {
 				protect(&errs[i], func() error { return hook(ctx, own) })
-				return
 			}
-			watches[i] = h.application.Watch(ctx)
-			if watches[i] == nil {
-				errs[i] = ctx.Err()
-				return
+			switch {
+			case acknowledges:
+				watches[i] = h.application.Watch()
+				watches[i].Run(ctx, call)
+			case h.Acknowledge != nil:
+				// This call runs the same code as the watched ones, which must not adopt its goroutines.
+				spawned.Detach(func() { call(ctx) })
+			default:
+				call(ctx)
 			}
-			watches[i].Run(ctx, func(ctx context.Context) {
-				protect(&errs[i], func() error { return hook(ctx, own) })
-			})
 		})
 	}
 	wg.Wait()

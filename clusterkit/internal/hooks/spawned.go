@@ -21,7 +21,7 @@ const GoroutineFix = "if that goroutine is no part of the copy, start it before 
 // goroutines cannot be seen at all.
 const (
 	blindFix = "let ClusterKit.CopyPartitions make the copies, or set Options.ExplicitAcknowledge"
-	doubtFix = "if that goroutine is no part of the copy, start it inside ClusterKit.Detach, or add the hook before its server starts; or " + blindFix
+	doubtFix = "if that goroutine is no part of the copy, start it inside ClusterKit.Detach, or " + blindFix
 )
 
 // explain says why a copy waits for the goroutine, and names the fix.

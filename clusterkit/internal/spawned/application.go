@@ -14,7 +14,9 @@ import (
 // the application: that can delay a watch, but never ends one too early.
 type Application struct {
 	// modules says for the path of each module whether it belongs to the application.
-	modules  map[string]bool
+	modules map[string]bool
+	// hooks has the names of the functions that were passed to Include.
+	hooks    map[string]bool
 	observer observer
 	// blind is the result of Prepare.
 	blind error
@@ -29,8 +31,7 @@ func NewApplication() *Application {
 
 // applicationOf accepts nil, for a program that was built without modules.
 func applicationOf(build *debug.BuildInfo) *Application {
-	a := &Application{modules: map[string]bool{"main": true}}
-	a.observer.latest = &snapshot{}
+	a := &Application{modules: map[string]bool{"main": true}, hooks: map[string]bool{}}
 	if build == nil {
 		return a
 	}
@@ -49,9 +50,11 @@ func isLocal(module *debug.Module) bool {
 	return module.Version == "" || module.Version == "(devel)"
 }
 
-// Include adds the module of a function to the application. Call it before the first watch.
+// Include records a hook, and adds its module to the application. Call it before the first watch.
 func (a *Application) Include(function any) {
-	pkg := packageOf(nameOf(function))
+	name := strings.TrimSuffix(nameOf(function), "-fm") // the suffix of a method value
+	a.hooks[name] = true
+	pkg := packageOf(name)
 	module, known := a.moduleOf(pkg)
 	if !known {
 		module = pkg

@@ -8,9 +8,14 @@ import (
 	"strings"
 )
 
-// maxDumped is the highest number of goroutines for which the package takes a dump. A dump stops
-// the program, for about ten microseconds for each goroutine.
-const maxDumped = 5000
+// goroutineID is the runtime's number for a goroutine. It starts at 1, and is never reused.
+type goroutineID uint64
+
+// parseID returns 0 if the text is no number.
+func parseID(text string) goroutineID {
+	id, _ := strconv.ParseUint(text, 10, 64)
+	return goroutineID(id)
+}
 
 // dumped is a goroutine in a dump, which is the text of [runtime.Stack]:
 //
@@ -23,12 +28,14 @@ const maxDumped = 5000
 // Unlike the profile, a dump says which goroutine has started which. It has no labels.
 type dumped struct {
 	stack
-	// id and parent are "31" and "7" above. parent is "" if the runtime has started the goroutine.
-	id, parent string
+	// id and parent are 31 and 7 above. parent is 0 if the runtime has started the goroutine.
+	id, parent goroutineID
 	// creator is the function with the go statement.
 	creator runtime.Frame
 	// bubble is that of package synctest, or "". No goroutine starts one in another bubble.
 	bubble string
+	// origin is set by [lineage.trace].
+	origin *origin
 }
 
 var (
@@ -36,14 +43,11 @@ var (
 	dumpBubble = regexp.MustCompile(`synctest bubble (\d+)`)
 )
 
-// takeDump returns all goroutines by their IDs, or nil if there are too many.
-func takeDump() map[string]dumped {
+// takeDump returns all goroutines by their IDs.
+func takeDump() map[goroutineID]dumped {
 	count := runtime.NumGoroutine()
-	if count > maxDumped {
-		return nil
-	}
 	const usualBytes = 2 << 10 // for one goroutine
-	all := make(map[string]dumped, count)
+	all := make(map[goroutineID]dumped, count)
 	for paragraph := range strings.SplitSeq(stacks(count*usualBytes, true), "\n\n") {
 		if g, ok := parseDumped(paragraph); ok {
 			all[g.id] = g
@@ -74,7 +78,7 @@ func parseDumped(paragraph string) (g dumped, ok bool) {
 	if head == nil {
 		return g, false
 	}
-	g.id = head[1]
+	g.id = parseID(head[1])
 	g.parked = !slices.Contains([]string{"running", "runnable", "syscall", "preempted"}, head[2])
 	if bubble := dumpBubble.FindStringSubmatch(lines[0]); bubble != nil {
 		g.bubble = bubble[1]
@@ -86,7 +90,7 @@ func parseDumped(paragraph string) (g dumped, ok bool) {
 		}
 		if creation, isLast := strings.CutPrefix(lines[i], "created by "); isLast {
 			creator, parent, _ := strings.Cut(creation, " in goroutine ")
-			g.creator, g.parent = frameAt(creator, place), parent
+			g.creator, g.parent = frameAt(creator, place), parseID(parent)
 			break
 		}
 		arguments := max(0, strings.LastIndex(lines[i], "("))

@@ -3,6 +3,7 @@ package spawned
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,105 +13,96 @@ import (
 const (
 	restFactor          = 32
 	maxRestPerGoroutine = 500 * time.Microsecond
+	// restCredit is how much rest the observer postpones for the snapshots right before and after a
+	// call. The sooner it looks, the fewer parents have exited.
+	restCredit = time.Second
 )
 
-// snapshot shows the goroutines of the program.
+// maxDumped is the highest number of goroutines for which every snapshot has a dump. A dump stops
+// the program, for some microseconds per goroutine.
+const maxDumped = 5000
+
+// snapshot shows the goroutines of the program. It is immutable.
 type snapshot struct {
 	// number counts the snapshots of the observer, from 1.
 	number  uint64
 	profile []record
-	// unowned counts the goroutines in the profile that lack our label, by kind: see
-	// [Application.kindOf]. A kind whose goroutines all have the label is there with 0.
-	unowned map[string]int
-	// dump is from a moment after the profile, and owners has the owner of each goroutine in it.
-	// Both are nil if the program has too many goroutines.
-	dump   map[string]dumped
-	owners map[string]string
+	// dump is nil in a large program, until a watch asks for it. dumpNumber is from [lineage.trace].
+	dump       []dumped
+	dumpNumber uint64
 }
 
 // observer takes the snapshots that all watches of an application share.
 type observer struct {
+	// begun is the number of the last snapshot that has begun.
+	begun atomic.Uint64
+
 	mu        sync.Mutex
-	latest    *snapshot
+	latest    snapshot
 	restUntil time.Time
-	// open counts the watches that are not done. They compare with baseline, which has the counts of
-	// snapshot.unowned from before the first of them began.
-	open     int
-	baseline map[string]int
+	// openWatches counts the watches that are not done. baseline is from before the first of them.
+	openWatches int
+	baseline    baseline
 }
 
-// timed calls f, which looks at all goroutines, and begins the rest after it. The lock is held.
+// timed calls f, which looks at all goroutines, and extends the rest accordingly. The lock is held.
 func (o *observer) timed(f func()) {
 	began := time.Now()
 	f()
 	rest := min(restFactor*time.Since(began), time.Duration(runtime.NumGoroutine())*maxRestPerGoroutine)
-	o.restUntil = time.Now().Add(rest)
+	postponed := max(0, time.Until(o.restUntil))
+	o.restUntil = time.Now().Add(postponed + rest)
 }
 
-func (o *observer) rests() bool { return time.Now().Before(o.restUntil) }
-
-// latestNumber returns the number of the latest snapshot. All later ones begin after this call.
-func (a *Application) latestNumber() uint64 {
-	a.observer.mu.Lock()
-	defer a.observer.mu.Unlock()
-	return a.observer.latest.number
-}
-
-// snapshotAfter returns a snapshot with a higher number, or nil while the observer rests.
-func (a *Application) snapshotAfter(number uint64) *snapshot {
-	o := &a.observer
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.latest.number > number {
-		return o.latest
-	}
-	if o.rests() {
-		return nil
+// refresh takes a snapshot, unless more rest is left than the credit. The lock is held.
+func (o *observer) refresh(credit time.Duration) {
+	if time.Until(o.restUntil) > credit {
+		return
 	}
 	o.timed(func() {
-		a.takeSnapshot()
-		o.latest.dump = takeDump()
-		if o.latest.dump != nil {
-			o.latest.owners = ownersIn(o.latest.dump)
+		o.latest = snapshot{number: o.begun.Add(1)}
+		if runtime.NumGoroutine() <= maxDumped {
+			o.latest.dump, o.latest.dumpNumber = processLineage.trace()
 		}
+		o.latest.profile = takeProfile()
 	})
+}
+
+// snapshotAfter returns a snapshot with a higher number, or false while the observer rests.
+func (o *observer) snapshotAfter(number uint64, credit time.Duration) (snapshot, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.latest.number <= number {
+		o.refresh(credit)
+	}
+	return o.latest, o.latest.number > number
+}
+
+// latestWithDump returns the latest snapshot, and adds a dump if it has none.
+func (o *observer) latestWithDump() snapshot {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.latest.dump == nil {
+		o.timed(func() { o.latest.dump, o.latest.dumpNumber = processLineage.trace() })
+	}
 	return o.latest
 }
 
-// takeSnapshot replaces the latest snapshot by one without a dump. The lock is held.
-func (a *Application) takeSnapshot() {
-	s := &snapshot{number: a.observer.latest.number + 1, profile: takeProfile(), unowned: map[string]int{}}
-	for _, r := range s.profile {
-		lacking := 0
-		if r.owner == "" {
-			lacking = r.count
-		}
-		s.unowned[a.kindOf(r.stack)] += lacking
-	}
-	a.observer.latest = s
-}
-
-// openWatch counts a new watch, and returns its baseline. It returns false if it needs a snapshot for
-// that while the observer rests.
-func (a *Application) openWatch() (baseline map[string]int, ok bool) {
-	o := &a.observer
+// open counts a new watch, and returns its baseline. Overlapping watches share one, because a later
+// baseline would include the work of the earlier calls.
+func (o *observer) open() baseline {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.open == 0 {
-		if !o.rests() {
-			o.timed(a.takeSnapshot)
-		} else if o.latest.number == 0 {
-			return nil, false
-		}
-		// During a rest, this is the snapshot that has ended the last watch.
-		o.baseline = o.latest.unowned
+	if o.openWatches == 0 {
+		o.refresh(restCredit)
+		o.baseline = baselineOf(o.latest.profile)
 	}
-	o.open++
-	return o.baseline, true
+	o.openWatches++
+	return o.baseline
 }
 
-func (a *Application) closeWatch() {
-	a.observer.mu.Lock()
-	defer a.observer.mu.Unlock()
-	a.observer.open--
+func (o *observer) close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.openWatches--
 }

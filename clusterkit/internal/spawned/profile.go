@@ -13,19 +13,21 @@ import (
 // profile does not say which goroutine has started which, but the program keeps running meanwhile.
 type record struct {
 	stack
-	count int
 	// owner is the value of our label, or "" if the goroutines lack it.
 	owner string
-	// labels has all their labels, as the profile prints them.
-	labels string
+	// labels has all their labels, each in the form "span":"17".
+	labels []string
 }
 
+func (r record) isLabelled() bool { return len(r.labels) > 0 }
+
 var (
-	// recordHead matches the head of a record, and captures its count, its program counters and its labels:
+	// recordHead matches the head of a record, and captures its program counters and its labels:
 	//
 	//	1 @ 0x47faee 0x482ce5 0x486001
 	//	# labels: {"clusterkit_hook":"7"}
-	recordHead = regexp.MustCompile(`^(\d+) @(.*)(?:\n# labels: \{(.*)\})?`)
+	recordHead = regexp.MustCompile(`^\d+ @(.*)(?:\n# labels: \{(.*)\})?`)
+	labelPair  = regexp.MustCompile(`"(?:[^"\\]|\\.)*":"(?:[^"\\]|\\.)*"`)
 	ourLabel   = regexp.MustCompile(`"` + label + `":"(\w+)"`)
 )
 
@@ -40,27 +42,13 @@ func takeProfile() []record {
 		if head == nil {
 			continue
 		}
-		count, _ := strconv.Atoi(head[1]) // it has only digits
-		r := record{stack: stackAt(head[2]), count: count, labels: head[3]}
-		if ours := ourLabel.FindStringSubmatch(head[3]); ours != nil {
+		r := record{stack: stackAt(head[1]), labels: labelPair.FindAllString(head[2], -1)}
+		if ours := ourLabel.FindStringSubmatch(head[2]); ours != nil {
 			r.owner = ours[1]
 		}
 		records = append(records, r)
 	}
 	return records
-}
-
-// labelPair matches one label in a record, such as "span":"17".
-var labelPair = regexp.MustCompile(`("(?:[^"\\]|\\.)*"):("(?:[^"\\]|\\.)*")`)
-
-// labelsIn returns the keys and values of a record's labels in turns, as [pprof.Labels] takes them.
-func labelsIn(text string) (keysAndValues []string) {
-	for _, pair := range labelPair.FindAllStringSubmatch(text, -1) {
-		key, _ := strconv.Unquote(pair[1]) // the runtime has quoted both
-		value, _ := strconv.Unquote(pair[2])
-		keysAndValues = append(keysAndValues, key, value)
-	}
-	return keysAndValues
 }
 
 // stackAt returns the stack for a list of program counters.

@@ -111,10 +111,11 @@ func (c cacheTarget) Do(ctx context.Context, op target.Op) (target.Result, error
 }
 
 // addCache starts one more node, which joins the given ones.
-func addCache(t *testing.T, nodes []*cacheNode, binary string) []*cacheNode {
+func addCache(t *testing.T, nodes []*cacheNode, binary string, env ...string) []*cacheNode {
 	t.Helper()
 	n := &cacheNode{t: t, binary: binary, dir: harness.NodesDir(t), addr: freeport.Addr(t)}
 	n.env = []string{fmt.Sprintf("NODE_ID=node-%d", len(nodes)+1), "HTTP_ADDR=" + n.addr, "RAFT_ADDR=" + freeport.Addr(t)}
+	n.env = append(n.env, env...)
 	if len(nodes) > 0 {
 		n.env = append(n.env, "JOIN_ADDR="+nodes[0].addr)
 	}

@@ -1,0 +1,42 @@
+//go:build compat
+
+package e2e
+
+import (
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+)
+
+// TestCompatPlainHookInABusyService joins two nodes of testdata/shop to one of release 0.3.0. Their
+// copies must complete although the service keeps starting goroutines, and none before it has its data.
+func TestCompatPlainHookInABusyService(t *testing.T) {
+	t.Parallel()
+	old := release.BuildAgainst(t, release.Protocol3, "testdata/shop/main.go")
+	today := gobuild.Program(t, testdata+"shop")
+	for name, tc := range map[string]struct {
+		binary string
+		env    []string
+	}{
+		"the release":          {old, nil},
+		"today":                {today, nil},
+		"today, with a tracer": {today, []string{"TRACED_HOOK=1"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := addCache(t, nil, old)
+			await.True(t, "the first node", func() bool { return nodehttp.Get(nodes[0].addr, "/readyz") != "" })
+			nodes = addCache(t, nodes, tc.binary, tc.env...)
+			nodes = addCache(t, nodes, tc.binary, tc.env...)
+			nodehttp.AwaitSettled(t, nodes[0].addr, 3)
+			for _, n := range nodes[1:] {
+				if got := nodehttp.Get(n.addr, "/copied"); got != "16" {
+					t.Errorf("%q of 16 copies had their data when they counted as complete", got)
+				}
+			}
+		})
+	}
+}
