@@ -1,32 +1,31 @@
 package httpcheck
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
-	"strings"
 )
 
-// maxEmptyBody is the length from which a body counts as content, even if it is all white space.
-const maxEmptyBody = 64
+// maxFiller is the length from which a body is rejected, whatever it contains.
+const maxFiller = 4 << 10
 
-// emptyBodies are what HTTP clients send if their caller has no body for a POST.
-var emptyBodies = []string{"", "{}", "null", `""`}
+// argumentSyntax has the characters of a form or of JSON with content, as in ttl=1m and {"dry_run":true}.
+const argumentSyntax = "=:["
 
-// checkNoBody returns an error if the body has content. Otherwise it reads the body to its end. Only
-// after that does net/http cancel the context of a request whose client disconnects.
+// checkNoBody returns an error if the body may have arguments. It accepts filler that clients send only to
+// make a POST, such as {} or the x of curl -d x. It reads that to its end, because only then does net/http
+// cancel the context of a request whose client disconnects.
 func checkNoBody(r *http.Request) error {
 	if r.ContentLength == 0 {
 		return nil
 	}
-	start, err := io.ReadAll(io.LimitReader(r.Body, maxEmptyBody))
+	start, err := io.ReadAll(io.LimitReader(r.Body, maxFiller))
 	if err != nil {
 		return fmt.Errorf("body: this request takes none, and it did not arrive completely: %w", err)
 	}
-	content := strings.Join(strings.Fields(string(start)), "")
-	if len(start) == maxEmptyBody || !slices.Contains(emptyBodies, content) {
+	if len(start) == maxFiller || bytes.ContainsAny(start, argumentSyntax) {
 		return errors.New("body: this request takes none: leave it out; GET /openapi.json lists the query parameters")
 	}
 	return nil
