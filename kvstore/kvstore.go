@@ -275,6 +275,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		},
 		CacheBytes:   budget.ReadCache(),
 		OverlayBytes: budget.Overlay(),
+		QuotaBytes:   budget.Quota(),
 		Large:        budget.Large(runtime.GOMAXPROCS(0)),
 	})
 	if err != nil {
@@ -295,7 +296,7 @@ func (n *Node) openFeatures(o Options) error {
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}
-	room := rest.NewRoom(n.core.Router.LargeLimits(), n.core.Router.LargeAtOnce())
+	room := rest.NewRoom(n.core.Router.LargeLimits(), n.core.Router.LargeAtOnce(), n.core.Router.Quota())
 	n.routes, err = rest.NewTable(room.Guard(routes)...)
 	return err
 }
@@ -332,6 +333,7 @@ func (n *Node) prepareRedis(o Options) {
 		Recovered:   n.core.Router.Recovered,
 		Store:       n.core.Router,
 		Limits:      n.core.Router.LargeLimits(),
+		Quota:       n.core.Router.Quota(),
 		LargeAtOnce: n.core.Router.LargeAtOnce(),
 		Parts:       n.core.Batches,
 		Keyspace:    n.features.keys,

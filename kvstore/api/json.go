@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -185,15 +186,30 @@ func (r *Result) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// MarshalJSON implements [json.Marshaler]. It encodes all results in one pass.
+// MarshalJSON implements [json.Marshaler]. It encodes one result at a time into a buffer of about the final
+// size. Encoding them all at once would hold four copies of each value.
 func (a BatchAnswer) MarshalJSON() ([]byte, error) {
-	j := struct {
-		Results []resultJSON `json:"results"`
-	}{make([]resultJSON, len(a.Results))}
-	for i, r := range a.Results {
-		j.Results[i] = r.toJSON()
+	const otherFields = 64
+	size := otherFields
+	for _, r := range a.Results {
+		size += otherFields + base64.StdEncoding.EncodedLen(len(r.Value))
 	}
-	return Marshal(j)
+	b := bytes.NewBuffer(make([]byte, 0, size))
+	encoder := json.NewEncoder(b)
+	encoder.SetEscapeHTML(false)
+
+	b.WriteString(`{"results":[`)
+	for i, r := range a.Results {
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		if err := encoder.Encode(r.toJSON()); err != nil {
+			return nil, err
+		}
+		b.Truncate(b.Len() - len("\n"))
+	}
+	b.WriteString("]}")
+	return b.Bytes(), nil
 }
 
 type plainScanItem ScanItem

@@ -29,6 +29,9 @@ const (
 	// data, for its arguments, its pages, and its log entries.
 	maxLargeData = 64 << 20
 	largeCopies  = 4
+	// quotaPart is the part of the budget for the [Quota]. It is small because a response takes several times
+	// its size while it is encoded.
+	quotaPart = 16
 	// sharedPart is the part of the memory that a node takes if other programs may need the rest.
 	sharedPart = 4
 )
@@ -57,6 +60,9 @@ func (b Budget) WriteCache() int { return b.Caches() / 3 }
 // Overlay returns the size of the committed writes that wait in Go's heap to be stored. Twice as much
 // piles up while the storage is behind, which a small node could not afford with maxOverlay.
 func (b Budget) Overlay() int64 { return min(int64(b)/overlayPart, maxOverlay) }
+
+// Quota returns the size of the node's [Quota] for the reads of small requests.
+func (b Budget) Quota() int { return int(min(max(b, MinBudget)/quotaPart, maxCaches)) }
 
 // Large is what a node can afford for large requests, which are those that exceed the small limits of
 // the store.

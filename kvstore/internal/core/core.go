@@ -96,6 +96,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 		Logger:     c.Log,
 		Registerer: c.Metrics,
 		Large:      opts.Large,
+		QuotaBytes: opts.QuotaBytes,
 	})
 	if err != nil {
 		return nil, errors.Join(err, c.Replicas.Close())

@@ -72,6 +72,8 @@ type Node struct {
 	LargeValues bool
 	// Large is what the node can afford for large requests.
 	Large memory.Large
+	// QuotaBytes is the size of its memory quota. The default is no limit.
+	QuotaBytes int
 	// WrapSnapshots, if set, wraps the handler that serves the node's snapshots.
 	WrapSnapshots func(http.Handler) http.Handler
 	// WrapCopies, if set, wraps the handler for requests about the node's
@@ -180,6 +182,7 @@ func (p *Node) open(network clusterkit.Network, computer machine.Machine) error 
 		StoreAfter: p.StoreAfter,
 		LazyExpiry: p.LazyExpiry,
 		Large:      p.Large,
+		QuotaBytes: p.QuotaBytes,
 	})
 	if err != nil {
 		return err
@@ -244,7 +247,7 @@ func (p *Node) routes() http.Handler {
 	if p.WrapCopies != nil {
 		peers.Handle(engine.CopiesPath, p.WrapCopies(ofEngine))
 	}
-	room := rest.NewRoom(p.Core.Router.LargeLimits(), p.Core.Router.LargeAtOnce())
+	room := rest.NewRoom(p.Core.Router.LargeLimits(), p.Core.Router.LargeAtOnce(), p.Core.Router.Quota())
 	r := rest.NewRouter(room.Guard(routes)...)
 	p.calls = multiplex.NewServer(peers)
 	r.Handle(multiplex.Path, p.calls)

@@ -15,7 +15,8 @@ import (
 // The database is 0 unless the query has [api.QueryDatabase]. A route that allows other databases
 // must declare that parameter.
 func ClientOf(r *http.Request) (route.Client, error) {
-	client := route.Client{NoForward: rest.NoForward(r), Rights: From(r.Context()), BeforeLarge: rest.TicketOf(r.Context()).AdmitLarge}
+	ticket := rest.TicketOf(r.Context())
+	client := route.Client{NoForward: rest.NoForward(r), Rights: From(r.Context()), BeforeLarge: ticket.AdmitLarge, Memory: ticket.Memory()}
 	if r.URL.RawQuery == "" {
 		return client, nil
 	}

@@ -31,16 +31,16 @@ func New(router *route.Router, cluster route.Cluster) *Runner {
 
 // Execute executes a batch atomically, and returns one result for each of its commands.
 func (r *Runner) Execute(ctx context.Context, client route.Client, b api.Batch) ([]api.Result, error) {
-	return r.execute(ctx, client, b, 0)
+	return r.execute(ctx, client, message.FromBatch(b), 0)
 }
 
 // execute is [Runner.Execute] with a [route.Caller.Timeout].
-func (r *Runner) execute(ctx context.Context, client route.Client, b api.Batch, timeout time.Duration) ([]api.Result, error) {
+func (r *Runner) execute(ctx context.Context, client route.Client, request message.Request, timeout time.Duration) ([]api.Result, error) {
 	caller := client.NewBatchCaller(ctx)
 	defer caller.Task.Close()
 	caller.Timeout = timeout
 	caller.Patient = true
-	replies, err := r.router.Do(caller, message.FromBatch(b))
+	replies, err := r.router.Do(caller, request)
 	defer caller.Recycle() // not after a panic in Do, which may leave the call in use
 	if err != nil {
 		return nil, err
@@ -50,7 +50,8 @@ func (r *Runner) execute(ctx context.Context, client route.Client, b api.Batch, 
 
 // Get returns the value of a key, or [api.ErrNotFound]. The read is linearizable.
 func (r *Runner) Get(ctx context.Context, client route.Client, key []byte) (api.Result, error) {
-	results, err := r.execute(ctx, client, api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: key}}}, engine.RouteTimeout)
+	get := api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: key}}}
+	results, err := r.execute(ctx, client, message.FromBatch(get), engine.RouteTimeout)
 	if err != nil {
 		return api.Result{}, err
 	}

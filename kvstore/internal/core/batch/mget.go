@@ -3,11 +3,13 @@ package batch
 import (
 	"context"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // MGet returns the states of 1 to [api.MaxLargeBatchCommands] keys, in the order of
@@ -17,16 +19,27 @@ import (
 // Beyond the small limits of a batch, it reads all keys with one large request. So it waits for one
 // turn, and not for one in each partition.
 func (r *Runner) MGet(ctx context.Context, client route.Client, keys [][]byte) ([]api.Result, error) {
-	if len(keys) == 0 || len(keys) > api.MaxLargeBatchCommands {
-		return nil, api.Errorf(api.CodeBadRequest, "there are %d keys: use 1 to %d", len(keys), api.MaxLargeBatchCommands)
+	if len(keys) == 0 {
+		return nil, api.Errorf(api.CodeBadRequest, "there are 0 keys: use 1 to %d", api.MaxLargeBatchCommands)
 	}
-	if len(keys) <= limits.Small.Batch.Commands {
-		results, err := r.mgetInParts(ctx, client, keys)
-		if !command.Outgrown(err) {
-			return results, err
-		}
+	if len(keys) > api.MaxLargeBatchCommands {
+		return nil, api.Errorf(api.CodeTooLarge, "there are %d keys: use 1 to %d", len(keys), api.MaxLargeBatchCommands)
 	}
-	return r.Execute(ctx, client, getAll(keys))
+	if len(keys) > limits.Small.Batch.Commands {
+		return r.Execute(ctx, client, getAll(keys))
+	}
+	results, err := r.mgetInParts(ctx, client, keys)
+	if !command.Outgrown(err) {
+		return results, err
+	}
+	client.Memory.Release() // the parts are dropped
+
+	// Another small attempt would read the values in vain. Only a client without large requests needs one: the
+	// parts may have failed because the quota was used up for a moment.
+	request := message.FromBatch(getAll(keys))
+	m := r.cluster.Map()
+	request.Large = m != nil && m.Protocol >= protocol.LargeRequests && !rest.TicketOf(ctx).Outdated()
+	return r.execute(ctx, client, request, 0)
 }
 
 // mgetInParts reads the keys of each partition with a small request.

@@ -49,7 +49,7 @@ func TestMGet(t *testing.T) {
 			err  error
 		}{
 			"no keys":      {nil, api.ErrBadRequest},
-			"too many":     {make([][]byte, api.MaxLargeBatchCommands+1), api.ErrBadRequest},
+			"too many":     {make([][]byte, api.MaxLargeBatchCommands+1), api.ErrTooLarge},
 			"an empty key": {[][]byte{nil}, api.ErrBadRequest},
 			"a long key":   {[][]byte{make([]byte, api.MaxKeyBytes+1)}, api.ErrTooLarge},
 		} {

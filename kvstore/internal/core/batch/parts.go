@@ -71,26 +71,38 @@ func (r *Runner) divide(keys [][]byte) ([]*part, error) {
 	return parts, nil
 }
 
-// doParts executes a request for each part, and passes the replies to collect. After an error, it
-// begins no more parts.
+// doParts executes a request for each part, and passes the replies to collect, in any order. After an
+// error, it begins no more parts.
 func (r *Runner) doParts(caller *route.Caller, parts []*part, request func(*part) message.Request, collect func(*part, []message.Reply) error) error {
-	for some := range slices.Chunk(parts, partsAtOnce) {
-		pipeline := route.Pipeline{Unordered: true}
-		for _, p := range some {
-			pipeline.Requests = append(pipeline.Requests, request(p))
+	var failure error
+	finish := func(p *part, placed route.Placed) {
+		replies, err := placed.Wait()
+		failure = cmp.Or(failure, err)
+		if failure == nil {
+			failure = collect(p, replies)
 		}
-		var placed []route.Placed
-		for len(pipeline.Requests) > 0 {
-			placed = r.router.Place(caller, &pipeline, placed)
-		}
+	}
 
-		var failure error
-		for i, p := range some {
-			replies, err := placed[i].Wait()
-			failure = cmp.Or(failure, err)
-			if failure == nil {
-				failure = collect(p, replies)
+	type startedPart struct {
+		*part
+		placed route.Placed
+	}
+	for some := range slices.Chunk(parts, partsAtOnce) {
+		var inFlight []startedPart
+		for _, p := range some {
+			pipeline := route.Pipeline{Requests: []message.Request{request(p)}, Unordered: true}
+			placed := r.router.Place(caller, &pipeline, nil)[0]
+			if placed.Done() {
+				finish(p, placed) // so collect counts these replies before the next part reads more
+			} else {
+				inFlight = append(inFlight, startedPart{p, placed})
 			}
+			if failure != nil {
+				break
+			}
+		}
+		for _, started := range inFlight {
+			finish(started.part, started.placed)
 		}
 		if failure != nil {
 			return failure

@@ -26,6 +26,7 @@
 //	key_positions.go, reads.go, proof.go   the columns Keys, Reads and Proof
 //	key.go                                 how the keys of all databases are stored
 //	rights.go                              what a client may do
+//	quota.go                               the memory that all requests of a node share
 //	room.go, room_scripts.go               how much free disk space a command needs
 //	arg.go, random.go                      arguments and random numbers
 //	wording.go, unsupported.go             the errors that Redis clients get

@@ -111,6 +111,7 @@ func (tx *Tx) withPrefetch(evaluate func(*Tx) (Outcome, error)) (Outcome, error)
 			return outcome, err
 		}
 		unused.scripts.guessed = tx.scripts.guessed // the guessed keys stay in tx.remote
+		tx.memory.release()
 		*tx = unused
 		d.backOff()
 		if err := d.prefetch(); err != nil {

@@ -49,7 +49,7 @@ func (o *Outcome) Written(at partition.Position) {
 }
 
 // Evaluate computes what a plan does to the keys in source, and appends its replies to dst. It changes
-// nothing but tx, and reads only keys on which the result depends.
+// nothing but tx and [Host.Memory], and reads only keys on which the result depends.
 //
 // A request that a command refuses is no error here: see [Outcome.Refused]. An error means that there
 // is no outcome. For example, the source has failed, stored data are damaged, a script has used keys
@@ -58,10 +58,15 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 	*tx = Tx{
 		inherited:  inherited{host: &plan.Host, now: now, limits: &limits.Small},
 		source:     source,
+		memory:     usedMemory{claim: plan.claim()},
 		latest:     true,
 		validUntil: math.MaxUint64,
 	}
-	return plan.Work.evaluate(tx, dst)
+	outcome, err := plan.Work.evaluate(tx, dst)
+	if tx.memory.claim != nil {
+		err = tx.keepResult(plan.Work, &outcome, err)
+	}
+	return outcome, err
 }
 
 // outcome ends an evaluation that was not refused, and returns its effects with the replies.

@@ -42,7 +42,7 @@ type PageFetch struct {
 func (f *PageFetch) Plan() Plan { return Plan{Work: f} }
 
 func (f *PageFetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
-	return Outcome{}, newPageReader(tx.source, math.MaxInt).fetch(f)
+	return Outcome{}, newPageReader(tx, math.MaxInt).fetch(f)
 }
 
 // PageBatch is the work that executes many fetches of one partition: see [Prefetcher]. A page that several of them
@@ -57,7 +57,7 @@ type PageBatch struct {
 func (b *PageBatch) Plan() Plan { return Plan{Work: b} }
 
 func (b *PageBatch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
-	reader := newPageReader(tx.source, b.Budget)
+	reader := newPageReader(tx, b.Budget)
 	for i := range b.Fetches {
 		if err := reader.fetch(&b.Fetches[i]); err != nil {
 			return Outcome{}, err
@@ -68,15 +68,15 @@ func (b *PageBatch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 
 // pageReader reads the pages for one response.
 type pageReader struct {
-	source Source
+	tx *Tx
 	// budget is how many more bytes the response may have.
 	budget int
 	// returned has the pages in the response, by stored key.
 	returned map[string][]byte
 }
 
-func newPageReader(source Source, budget int) *pageReader {
-	return &pageReader{source: source, budget: budget, returned: map[string][]byte{}}
+func newPageReader(tx *Tx, budget int) *pageReader {
+	return &pageReader{tx: tx, budget: budget, returned: map[string][]byte{}}
 }
 
 // fetch executes a [PageFetch]. It holds no latch, so the collection may change while it reads.
@@ -96,7 +96,7 @@ func (r *pageReader) fetch(fetch *PageFetch) error {
 			return nil
 		}
 		var page Item
-		page, failure = r.source.Item(key, Want{Value: true, Latest: true})
+		page, failure = r.tx.sourceItem(key, Want{Value: true, Latest: true})
 		r.budget -= len(page.Data) + pageOverhead
 		if r.budget < 0 {
 			return nil
@@ -112,7 +112,7 @@ func (r *pageReader) fetch(fetch *PageFetch) error {
 	if failure != nil {
 		return failure
 	}
-	head, err := r.source.Item(fetch.Head, Want{Latest: true})
+	head, err := r.tx.source.Item(fetch.Head, Want{Latest: true})
 	fetch.Changed = head.Version != fetch.Version
 	return err
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -79,20 +80,24 @@ func (s *Script) listKeys(a args) (reply, error) {
 		s.noteUnlisted(string(pattern))
 	}
 
-	exists := make(map[string]bool, len(listed))
-	for _, key := range listed {
-		exists[string(key)] = true
-	}
 	// The Tx of a group is left out, because it has the keys of other clients.
+	exists := map[string]bool{}
 	s.outer.noteMatches(pattern, exists)
 	s.inner.noteMatches(pattern, exists)
-	keys := message.List()
-	for _, key := range slices.Sorted(maps.Keys(exists)) {
-		if exists[key] {
-			keys.Items = append(keys.Items, message.Value(key))
+
+	keys := make([]reply, 0, len(listed)+len(exists))
+	for _, key := range listed {
+		if _, isUsed := exists[string(key)]; !isUsed {
+			keys = append(keys, message.Value(key))
 		}
 	}
-	return keys, nil
+	for key, found := range exists {
+		if found {
+			keys = append(keys, message.Value(key))
+		}
+	}
+	slices.SortFunc(keys, func(a, b reply) int { return bytes.Compare(a.Bytes, b.Bytes) })
+	return message.List(keys...), nil
 }
 
 func (s *Script) noteUnlisted(pattern string) {

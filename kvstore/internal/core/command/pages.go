@@ -75,6 +75,9 @@ func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.
 // or asks the primary of the partition that has the collection.
 func (tx *Tx) loadPage(head, key []byte, id collection.PageID, hint *collection.Hint) ([]byte, error) {
 	tx.dryRuns.countPage()
+	if err := tx.memory.add(decodedPageBytes); err != nil {
+		return nil, err
+	}
 	e := tx.storedEntry(head)
 	if remote := tx.remoteOf(e); remote != nil && remote.Pages != nil {
 		state := tx.state(e)
@@ -83,7 +86,7 @@ func (tx *Tx) loadPage(head, key []byte, id collection.PageID, hint *collection.
 		}
 		return remote.Pages.Page(remote.Partition, state, id, hint)
 	}
-	page, err := tx.source.Item(key, Want{Value: true, Latest: true})
+	page, err := tx.sourceItem(key, Want{Value: true, Latest: true})
 	return page.Data, err
 }
 

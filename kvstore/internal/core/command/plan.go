@@ -3,6 +3,8 @@ package command
 import (
 	"errors"
 	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 )
 
 // Plan is one piece of work for the primary of a partition, such as the request of a client or the
@@ -62,6 +64,8 @@ type Host struct {
 	// nil, the commands that need it are refused.
 	Scripts Scripts
 	Methods Methods
+	// Memory counts what the evaluation reads, and keeps counting its result. It may be nil.
+	Memory *memory.Claim
 	// BeforeCollections is set during an upgrade from a release before 0.3.0, while some nodes cannot
 	// store collections. A script then gets an error for a command such as HSET. And the deletion of
 	// an expired value is not marked as such in the log, because those nodes could not read the mark.

@@ -62,3 +62,30 @@ func operationReads(op api.Op) func(args) Depth {
 func hasOption(options args, word string) bool {
 	return slices.ContainsFunc(options, func(option []byte) bool { return Is(option, word) })
 }
+
+// valueBytes returns the total size of the values that the commands of the request read, judging by the
+// metadata of their keys. It returns 0 if the commands do not show that, as those of a script.
+func (tx *Tx) valueBytes() (total int) {
+	if tx.request == nil || tx.request.HasScripts {
+		return 0
+	}
+	seen := map[string]bool{}
+	for _, a := range tx.request.Commands {
+		spec := lookup(a[0])
+		if spec.Name == Select {
+			return 0
+		}
+		if spec.FirstKey(a) == nil || spec.Reads(a) != Whole {
+			continue
+		}
+		for key := range spec.KeysOf(a) {
+			if seen[string(key)] {
+				continue
+			}
+			seen[string(key)] = true
+			item, _ := tx.load(&entry{key: appendKey(nil, tx.space, key)}, false) // an unreadable key counts as empty
+			total += len(item.Data) + item.Unread
+		}
+	}
+	return total
+}

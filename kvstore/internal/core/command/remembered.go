@@ -237,19 +237,21 @@ const maxStoredAnswer = limits.MaxEntry - 1<<20
 // or with the request's other writes.
 func (tx *Tx) checkAnswerFits(remember effect.Effect) error {
 	size := tx.written + cost(remember)
-	limit := tx.limits.Written
-	if size <= limit {
+	limit, usual := tx.limits.Written, limits.Large.Written
+	if size <= limit || len(remember.Value) > maxStoredAnswer {
 		size = len(remember.Value)
-		limit = maxStoredAnswer
+		limit, usual = maxStoredAnswer, maxStoredAnswer
 	}
 	switch {
 	case size <= limit:
 		return nil
 	case tx.request.Operations:
-		return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
+		e := api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
 			"at most %d are allowed: use smaller batches, and head in place of get", size, limit)
+		return tx.limits.Explain(e, size, usual)
 	default:
-		return api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
+		e := api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
 			"so that a failover cannot lose it, and at most %d are allowed: take fewer elements", size, limit)
+		return tx.limits.Explain(e, size, usual)
 	}
 }

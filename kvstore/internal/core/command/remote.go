@@ -99,7 +99,7 @@ func (tx *Tx) loadLocal(e *entry, withValue bool) (Item, error) {
 	if tx.limits == &shortAnswer {
 		want.MaxValue = maxShortAnswer
 	}
-	item, err := tx.source.Item(e.key, want)
+	item, err := tx.sourceItem(e.key, want)
 	if withValue && item.Unread > maxShortAnswer {
 		tx.refusal = errLongValue
 		return Item{}, err

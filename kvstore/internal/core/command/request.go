@@ -150,22 +150,29 @@ func (r *Request) checkSize() error {
 			size += len(arg)
 		}
 	}
-	limit := r.limits.Arguments
-	if r.Operations {
-		limit = r.limits.Batch.Bytes
-	}
-	if r.Operations && len(r.Commands) == 1 {
-		limit = r.limits.Batch.Single
-	}
+	limit := r.sizeLimit(r.limits)
 	switch {
-	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxLargeBatchCommands):
-		return refuse("there are %d commands: use 1 to %d", len(r.Commands), api.MaxLargeBatchCommands)
+	case r.Operations && len(r.Commands) == 0:
+		return refuse("there are 0 commands: use 1 to %d", api.MaxLargeBatchCommands)
 	case r.Operations && len(r.Commands) > r.limits.Batch.Commands:
 		return api.Errorf(api.CodeTooLarge, "commands: there are %d, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
 	case size > limit:
-		return api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
+		e := api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
+		return r.limits.Explain(e, size, r.sizeLimit(&limits.Large))
 	default:
 		return nil
+	}
+}
+
+// sizeLimit returns which of some limits applies to the bytes of the request.
+func (r *Request) sizeLimit(l *limits.Request) int {
+	switch {
+	case !r.Operations:
+		return l.Arguments
+	case len(r.Commands) == 1:
+		return l.Batch.Single
+	default:
+		return l.Batch.Bytes
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -107,12 +108,13 @@ func (tx *Tx) checkLimits(answerBytes, items int) error {
 	if items > tx.limits.Items {
 		return datatype.ErrManyItems(tx)
 	}
-	limit := tx.limits.Answer
+	limit, usual := tx.limits.Answer, limits.Large.Answer
 	if tx.request.Operations {
-		limit = tx.limits.Batch.Answer
+		limit, usual = tx.limits.Batch.Answer, limits.Large.Batch.Answer
 	}
 	if answerBytes > limit {
-		return api.Errorf(api.CodeTooLarge, "commands: the answer would have at least %d bytes, at most %d are allowed: use smaller batches", answerBytes, limit)
+		e := api.Errorf(api.CodeTooLarge, "commands: the answer would have at least %d bytes, at most %d are allowed: use smaller batches", answerBytes, limit)
+		return tx.limits.Explain(e, answerBytes, usual)
 	}
 	return nil
 }
@@ -128,6 +130,7 @@ func (tx *Tx) refuse(err error) Outcome {
 }
 
 func (tx *Tx) errWritten() error {
-	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: "+
+	e := api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: "+
 		"use smaller batches, or change a collection in parts", tx.written, tx.limits.Written)
+	return tx.limits.Explain(e, tx.written, limits.Large.Written)
 }

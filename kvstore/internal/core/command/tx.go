@@ -134,6 +134,7 @@ type Tx struct {
 	keys    usedKeys
 	pages   usedPages
 	scripts scriptRuns
+	memory  usedMemory
 
 	// effects are all writes so far, in order. expired are those of them that delete expired values.
 	effects []effect.Effect
@@ -356,7 +357,11 @@ func cost(e effect.Effect) int { return 2*len(e.Key) + len(e.Value) + 96 }
 func pageCost(e effect.Effect) int { return max(96, len(e.Key)+len(e.Value)+64) }
 
 func (tx *Tx) errLoaded() *api.Error {
-	return api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", tx.limits.Loaded)
+	e := api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", tx.limits.Loaded)
+	if !tx.limits.Lowered {
+		return e
+	}
+	return tx.limits.Explain(e, tx.valueBytes(), limits.Large.Loaded)
 }
 
 func errValue(size, limit int) *api.Error {

@@ -20,7 +20,7 @@ const (
 var typeRows = []Spec{
 	{Load, 3, api.OpSet, oneKey, readsValue, noProof, loadPart},
 	{Digest, 3, api.OpGet, oneKey, readsValue, noProof, digest},
-	{"memory", -2, api.OpGet, afterSubcommand, readsValue, noProof, memory},
+	{"memory", -2, api.OpGet, afterSubcommand, readsValue, noProof, memoryUsage},
 
 	// Hashes
 	{"hset", -4, api.OpSet, oneKey, readsValue, provedByAny, on(datatype.HSet)},

@@ -14,10 +14,10 @@ const (
 	maxSamples     = 512
 )
 
-// memory implements MEMORY USAGE key [SAMPLES count]. It replies with the bytes that one copy of the key
+// memoryUsage implements MEMORY USAGE key [SAMPLES count]. It replies with the bytes that one copy of the key
 // and its value takes in the store, before compression. That is exact for a string, and for a collection
 // of up to 20 MiB with no more elements than samples.
-func memory(tx *Tx, a args) (reply, error) {
+func memoryUsage(tx *Tx, a args) (reply, error) {
 	if !Is(a[1], "USAGE") {
 		// Hosted servers often lack MEMORY, so clients that ask for its reports expect these first words.
 		subcommand := arg.BeforeNUL(a[1][:min(len(a[1]), 128)])

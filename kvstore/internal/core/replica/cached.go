@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"cmp"
+
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/cache"
@@ -8,14 +10,18 @@ import (
 )
 
 // cached returns the state of a key from the node's cache of stored values. The caller has not
-// found the key in the overlay. If withValue is false, the item may lack its data.
+// found the key in the overlay. The item lacks data that are not wanted.
 //
 // After a miss, the caller may read the storage, and cache the result with [overlay.keep]. It
 // passes before along, by which keep notices that the storage has changed meanwhile.
-func (o *overlay) cached(key []byte, withValue bool) (item command.Item, ok bool, before uint64) {
+func (o *overlay) cached(key []byte, want command.Want) (item command.Item, ok bool, before uint64) {
+	maxData := cache.NoData
+	if want.Value {
+		maxData = cmp.Or(want.MaxValue, cache.AllData)
+	}
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	kept, ok := o.cache.Get(o.owner, key, withValue)
+	kept, ok := o.cache.Get(o.owner, key, maxData)
 	return fromCache(kept), ok, o.prunes
 }
 

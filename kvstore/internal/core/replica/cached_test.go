@@ -27,7 +27,7 @@ func newOverlay(t rapid.TB, cacheBytes int) *overlay {
 }
 
 func (o *overlay) hasCached(key string) bool {
-	_, ok, _ := o.cached([]byte(key), false)
+	_, ok, _ := o.cached([]byte(key), command.Want{})
 	return ok
 }
 
@@ -142,7 +142,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 			case 1:
 				r.item, ok = o.item([]byte(r.key))
 			case 2:
-				r.item, ok, r.before = o.cached([]byte(r.key), true)
+				r.item, ok, r.before = o.cached([]byte(r.key), command.Want{Value: true})
 			case 3:
 				r.item = storage[r.key]
 			case 4:
@@ -205,7 +205,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 					if _, ok := o.item([]byte(key)); ok {
 						continue
 					}
-					if got, ok, _ := o.cached([]byte(key), true); ok && !same(got, newest(key)) {
+					if got, ok, _ := o.cached([]byte(key), command.Want{Value: true}); ok && !same(got, newest(key)) {
 						t.Fatalf("%s is cached as %+v, want %+v", key, got, newest(key))
 					}
 				}
@@ -280,7 +280,7 @@ func TestReadersBesidePrunes(t *testing.T) {
 		if item, ok := o.item(key); ok {
 			return item
 		}
-		item, ok, before := o.cached(key, true)
+		item, ok, before := o.cached(key, command.Want{Value: true})
 		if ok {
 			cached.Add(1)
 			return item

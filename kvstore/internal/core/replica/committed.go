@@ -68,12 +68,12 @@ func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error
 }
 
 // Items yields the items whose keys have the prefix and are not below from, in order. Expired values
-// are among them. With keysOnly, they have no data. The caller may keep them.
+// are among them. maxValue is as in [storage.ReadSnapshot.Items]. The caller may keep them.
 //
 // An error is that of the context, or one of [storage.ReadSnapshot.Items]. It ends the sequence,
 // unless it is a [storage.ItemError]. That error stands for one damaged value and comes with its
 // key, and the caller may go on to the next item.
-func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool) iter.Seq2[storage.Item, error] {
+func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, maxValue int) iter.Seq2[storage.Item, error] {
 	return func(yield func(storage.Item, error) bool) {
 		// An [Iterator] merges the stored keys with the recent writes. It asks for one stored item
 		// at a time, but the storage calls a function for each. So that function puts the item into
@@ -91,7 +91,7 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool
 			for {
 				_ = keys.Next() // a slot never fails
 				entry := keys.Entry()
-				if keysOnly {
+				if maxValue == storage.KeysOnly {
 					entry.Data = nil
 				}
 				var err error
@@ -112,14 +112,14 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool
 		}
 		yieldIntact := func(stored storage.Item) bool { return yieldThrough(stored, nil) }
 
-		err := s.stored.Items(prefix, from, keysOnly, yieldIntact)
+		err := s.stored.Items(prefix, from, maxValue, yieldIntact)
 		for {
 			damage, ok := errors.AsType[*storage.ItemError](err)
 			if !ok || !yieldThrough(storage.Item{Key: damage.Key}, damage) {
 				break
 			}
 			afterDamage := append(slices.Clip(damage.Key), 0)
-			err = s.stored.Items(prefix, afterDamage, keysOnly, yieldIntact)
+			err = s.stored.Items(prefix, afterDamage, maxValue, yieldIntact)
 		}
 		if ended {
 			return
@@ -215,7 +215,7 @@ func (r *Replica) Each(space byte, f func(key, value []byte, version partition.P
 	snapshot.acceptsLoss = true
 
 	var failures error
-	for item, err := range snapshot.Items(context.Background(), prefix, prefix, false) {
+	for item, err := range snapshot.Items(context.Background(), prefix, prefix, storage.AllValues) {
 		if err == nil {
 			err = f(item.Key, item.Data, partition.Position{Epoch: item.Epoch, LSN: item.LSN})
 		}

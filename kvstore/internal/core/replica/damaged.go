@@ -72,7 +72,7 @@ func (r *Replica) beginCollectionCheck(ctx context.Context) (collectionCheck, er
 func (c collectionCheck) damaged(ctx context.Context, prefixes [][]byte) iter.Seq2[DamagedCollection, error] {
 	return func(yield func(DamagedCollection, error) bool) {
 		for _, prefix := range prefixes {
-			for item, err := range c.snapshot.Items(ctx, prefix, prefix, true) {
+			for item, err := range c.snapshot.Items(ctx, prefix, prefix, storage.KeysOnly) {
 				var found *DamagedCollection
 				expired := item.Expires != 0 && item.Expires <= c.clock
 				if err == nil && item.Type.IsCollection() && !expired {

@@ -25,7 +25,7 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 	}
 	// The cache is not trusted once the storage has found that a damaged file has lost keys. A read
 	// before that discovery may have cached an old value, or a wrong "not found".
-	item, ok, before := r.overlay.cached(key, want.Value)
+	item, ok, before := r.overlay.cached(key, want)
 	if ok && !r.node.storage.MayLackKeys(r.ID()) {
 		return item, nil
 	}

@@ -37,6 +37,8 @@ type Options struct {
 	OverlayBytes int64
 	// Large is what the node can afford for large requests. The router enforces it.
 	Large memory.Large
+	// QuotaBytes is the size of the router's [memory.Quota]. 0 is no limit.
+	QuotaBytes int
 	// StoreAfter is how long a committed write may stay in memory before it is moved
 	// to the storage. Later writes of the same key replace it in this time. Default 30
 	// seconds.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
@@ -55,6 +56,9 @@ type Caller struct {
 	// BeforeLarge, if set, is called before a request runs as a large one, and may wait. The caller can make
 	// room for a large answer. An error ends the request, and the wait does not count towards its time.
 	BeforeLarge func() error
+	// Memory, if set, is the caller's claim on [Router.Quota]. The router adds the replies of small requests
+	// to it, and the caller releases it when it has sent them.
+	Memory *memory.Claim
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
 	// Database is the database of the requests that name none.

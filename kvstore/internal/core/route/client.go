@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -18,6 +19,8 @@ type Client struct {
 	Rights command.Rights
 	// BeforeLarge is [Caller.BeforeLarge].
 	BeforeLarge func() error
+	// Memory is [Caller.Memory].
+	Memory *memory.Claim
 }
 
 // callers has unused callers. A caller is large, because it contains the memory for its call.
@@ -26,7 +29,7 @@ var callers = sync.Pool{New: func() any { return new(Caller) }}
 // NewCaller returns a caller for the client's Redis commands. Its task must be closed.
 func (c Client) NewCaller(ctx context.Context) *Caller {
 	caller, _ := callers.Get().(*Caller)
-	*caller = Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database, BeforeLarge: c.BeforeLarge}
+	*caller = Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database, BeforeLarge: c.BeforeLarge, Memory: c.Memory}
 	if c.NoForward {
 		caller.Elsewhere = Refuse
 	}

@@ -42,6 +42,8 @@ func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
 	}
 
 	sender := rt.newSender(nil, home, group.Deadline())
+	sender.memory = new(rt.quota.NewClaim())
+	defer sender.memory.Release()
 	sender.uncancelled.Task = t
 	sender.caller = &sender.uncancelled
 	sender.limitPages(requests)

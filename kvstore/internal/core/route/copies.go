@@ -49,9 +49,14 @@ func (c *call) readCopies() bool {
 		defer endTurn()
 	}
 
+	c.plan.Host.Memory = c.claim()
 	reader := c.router.replicas.NewReader(c.router, c.caller.Task, c.deadline)
 	outcome, err := reader.Read(&c.plan, c.oneReply[:0])
 	reader.Close()
+	if err != nil && command.IsOverQuota(err) { // the primary's reply would not fit either
+		c.err = err
+		return true
+	}
 	if err != nil {
 		return false
 	}
@@ -122,6 +127,7 @@ func (s *stepReader) answer(c *call) bool {
 	if !c.router.engine.FollowsInSync(m, &m.Partitions[step.Partition]) {
 		return false
 	}
+	step.Plan.Host.Memory = c.claim()
 	if _, err := s.reader.Read(&step.Plan, nil); err != nil {
 		s.asked = append(s.asked, step.Partition)
 		return false

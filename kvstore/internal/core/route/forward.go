@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
@@ -34,6 +35,8 @@ type forwarded struct {
 	// commands is the number of replies to expect. size is how many bytes of memory they will take. The
 	// primary reports that for a pipelined request, ahead of the replies: see [call.awaitPlace].
 	commands, size int
+	// largeBytes is [binaryconn.Conn.LargeBytes] at the time of sending.
+	largeBytes int64
 }
 
 // forward passes the request to the connection to its primary, and does not wait for the answer. The
@@ -55,6 +58,10 @@ func (c *call) forward() error {
 		return &peer.NotExecuted{Cause: err}
 	}
 	options := binaryconn.Options{Timeout: remote.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}
+	if c.claim() != nil {
+		options.Quota = c.router.quota
+		options.MayDrop = c.mayDropReplies()
+	}
 	if err := conn.Send(remote.call, request, options, c.caller.Task); err != nil {
 		return &peer.NotExecuted{Cause: err}
 	}
@@ -63,6 +70,7 @@ func (c *call) forward() error {
 	c.leftNode = true
 	c.remote = remote
 	c.remote.conn = conn
+	c.remote.largeBytes = conn.LargeBytes()
 	if c.pipelined && !slices.Contains(c.caller.conns, conn) {
 		c.caller.conns = append(c.caller.conns, conn)
 	}
@@ -109,7 +117,13 @@ func (c *call) receive() ([]message.Reply, error) {
 	replies, err := c.awaitAnswer()
 	switch {
 	case err == nil:
+		if err := c.claimReceived(replies); err != nil {
+			c.remote = forwarded{} // frees the replies
+			return nil, err
+		}
 		return replies, nil
+	case errors.Is(err, binaryconn.ErrDropped), errors.Is(err, binaryconn.ErrLost) && c.isCongested():
+		return nil, command.ErrOverQuota
 	case errors.Is(err, binaryconn.ErrLost):
 		mayHaveWritten := c.plan.Writes && c.step == nil // a step can be repeated
 		return nil, errNoAnswer(c.route.Primary.IP, mayHaveWritten)

@@ -33,10 +33,12 @@ type largeRequests struct {
 	delays atomic.Uint64
 }
 
-func newLargeRequests(affordable memory.Large) largeRequests {
+func newLargeRequests(node string, affordable memory.Large) largeRequests {
 	turns := max(1, affordable.AtOnce)
+	nodeLimits := limits.ForData(min(cmp.Or(affordable.DataBytes, limits.MaxData), limits.MaxData))
+	nodeLimits.Node = node
 	return largeRequests{
-		limits:     limits.ForData(min(cmp.Or(affordable.DataBytes, limits.MaxData), limits.MaxData)),
+		limits:     nodeLimits,
 		executing:  make(chan struct{}, turns),
 		forwarding: make(chan struct{}, turns),
 	}
@@ -51,6 +53,8 @@ func (rt *Router) LargeAtOnce() int { return cap(rt.large.executing) }
 var (
 	errNoTurn = api.Errorf(api.CodeUnavailable,
 		"the request is large, and has waited too long for other large requests of this node, so it was not executed: retry")
+	// errNoMemory replaces [command.ErrOverQuota] for a client that has no large requests. It retries by itself.
+	errNoMemory    = api.Errorf(api.CodeUnavailable, "%s", command.ErrOverQuota.Message)
 	errBeforeLarge = api.Errorf(api.CodeTooLarge, "commands: the request is too large%s", needsUpgrade).With("limited_by", "protocol")
 )
 
@@ -104,7 +108,11 @@ func (c *call) grow() {
 	request := c.request.Request
 	request.Large = true
 	c.pipelined = false
+	wasOverQuota := command.IsOverQuota(c.err)
 	c.setRequest(request)
+	if wasOverQuota && c.err == rest.ErrOutdatedClient { //nolint:errorlint // errors.Is would only compare the codes
+		c.err = errNoMemory
+	}
 }
 
 // limitLarge gives a large request the limits of this node.
@@ -194,23 +202,17 @@ func (c *call) forwardLarge() error {
 	})
 }
 
-// explainLimit adds to the refusal of a request that is too large how the limit can be raised, if it can.
+// explainLimit adds to the error of a request that is too large that an upgrade raises the limit, if it does.
 func (c *call) explainLimit(err error) error {
 	e, _ := errors.AsType[*api.Error](err)
 	m := c.router.cluster.Map()
-	var hint string
-	switch {
-	case e == nil || m == nil || e.Details["limited_by"] != "":
-		return err
-	case c.couldGrow() && m.Protocol < protocol.LargeRequests:
-		e = e.With("limited_by", "protocol")
-		hint = needsUpgrade
-	case c.isLarge() && c.router.large.limits != limits.Large:
-		e = e.With("limited_by", "memory")
-		hint = fmt.Sprintf("; %s has lower limits than usual because it has little memory: raise its MEMORY_BUDGET", c.router.id)
-	default:
+	if e == nil || m == nil || e.Details["limited_by"] != "" {
 		return err
 	}
-	e.Message += hint
+	if !c.couldGrow() || m.Protocol >= protocol.LargeRequests {
+		return err
+	}
+	e = e.With("limited_by", "protocol")
+	e.Message += needsUpgrade
 	return e
 }

@@ -36,6 +36,7 @@ func (c *call) startLocally(r *replica.Replica) error {
 		// perhaps before the clients have read them.
 		job.Replies = nil
 	}
+	job.Plan.Host.Memory = c.claim()
 	if err := c.local.Start(r, job); err != nil {
 		return err
 	}

@@ -75,8 +75,12 @@ func (rt *Router) registerMetrics(to prometheus.Registerer) error {
 		Name: "stuck_transactions",
 		Help: "Transactions that have kept keys of this node locked for more than a second.",
 	}, rt.stuckTransactions)
+	quota := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "memory_quota_used_bytes",
+		Help: "Values and unsent responses that small requests hold. Beyond the quota, requests wait as large ones.",
+	}, func() float64 { return float64(rt.quota.Used()) })
 	m := rt.metrics
-	return errors.Join(to.Register(m.requests), to.Register(m.duration), to.Register(m.reads), to.Register(m.panics), to.Register(stuck))
+	return errors.Join(to.Register(m.requests), to.Register(m.duration), to.Register(m.reads), to.Register(m.panics), to.Register(stuck), to.Register(quota))
 }
 
 // SetSlowRequest sets the time from which on a request is logged as slow, at most one per

@@ -1,9 +1,11 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
 	"log/slog"
+	"math"
 	"net/http"
 	"strings"
 	"sync"
@@ -31,7 +33,7 @@ type Cluster interface {
 	PartitionIndex(key []byte) (int, error)
 }
 
-// Options configures a [Router]. All fields but Large are required.
+// Options configures a [Router]. All fields but Large and QuotaBytes are required.
 type Options struct {
 	Cluster    Cluster
 	Replicas   *replica.Node
@@ -39,6 +41,8 @@ type Options struct {
 	Registerer prometheus.Registerer
 	// Large is what the node can afford for large requests. The default is one at a time, of any size.
 	Large memory.Large
+	// QuotaBytes is the size of [Router.Quota]. The default is no limit.
+	QuotaBytes int
 }
 
 // Router executes a request for any key, on any node. It answers a read from this
@@ -63,6 +67,7 @@ type Router struct {
 	coordinators *task.Runner
 	busyKeys     busyKeys
 	large        largeRequests
+	quota        *memory.Quota
 	// round counts how often this node has revoked its permits to write ([message.Permit]). Each new
 	// permit carries the count, so a primary can tell whether it is older than a revocation: see
 	// [Router.NewRound].
@@ -86,13 +91,14 @@ func New(opts Options) (*Router, error) {
 		engine:   opts.Replicas.Engine(),
 		log:      opts.Logger,
 		metrics:  newMetrics(),
-		large:    newLargeRequests(opts.Large),
+		large:    newLargeRequests(opts.Cluster.Self().ID, opts.Large),
+		quota:    memory.NewQuota(cmp.Or(opts.QuotaBytes, math.MaxInt)),
 		started:  make(chan struct{}),
 	}
 	if err := rt.registerMetrics(opts.Registerer); err != nil {
 		return nil, err
 	}
-	if rt.large.limits != limits.Large {
+	if rt.large.limits.Lowered {
 		rt.log.Info("this node has little memory, and so lower limits for one request: raise MEMORY_BUDGET for the usual ones",
 			"data_bytes", opts.Large.DataBytes, "usual_data_bytes", limits.MaxData)
 	}

@@ -90,7 +90,7 @@ func (c *call) explainLargeGroup() {
 		err = c.answers[0].Err
 	}
 	if command.Outgrown(err) {
-		c.answers = []command.Answer{{Err: c.explainLimit(err)}}
+		c.answers = []command.Answer{{Err: err}}
 		c.err = nil
 	}
 }

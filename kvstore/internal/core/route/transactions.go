@@ -86,6 +86,8 @@ func (c *call) readOnce(requests *command.Group, usesCopies bool) ([]command.Ans
 	}
 	sender := c.router.newSender(c.caller, home, c.deadline)
 	sender.limitPages(requests)
+	sender.memory = new(c.router.quota.NewClaim())
+	defer sender.memory.Release()
 	if !requests.Lone() && !requests.Large {
 		sender.limitPatience()
 	}
@@ -177,6 +179,7 @@ func (c *call) requests() *command.Group {
 
 // setAnswers records the result for [call.requests], and returns the error of the attempt.
 func (c *call) setAnswers(answers []command.Answer, err error) error {
+	c.claim().Add(command.AnswerBytes(answers))
 	if c.group != nil {
 		c.answers = answers
 		return err

@@ -67,7 +67,7 @@ type mark struct {
 
 // Read evaluates a plan, and appends its replies to dst. The keys may be in any partitions. If it
 // succeeds, all keys that this Reader has read since the last Reset had their values at one moment
-// during the call. The only error is [ErrUnsettled].
+// during the call. The only errors are [ErrUnsettled] and [command.ErrOverQuota].
 //
 //  1. Before it reads a key, it checks that the key is settled.
 //  2. It gives up if the commands would write, or have read a value that is about to expire.
@@ -78,6 +78,10 @@ func (r *Reader) Read(plan *command.Plan, dst []message.Reply) (command.Outcome,
 	plan.Host.OnCopies = true
 	outcome, err := r.tx.Evaluate(plan, r.Env.Time(), (*source)(r), dst)
 	plan.Host.OnCopies = false
+	if err != nil && command.IsOverQuota(err) {
+		r.forget(earlier)
+		return command.Outcome{}, err
+	}
 	if repeat := command.AsksForRepetition(err); repeat != nil { // a script has found undeclared keys
 		outcome, err = command.Outcome{Refused: repeat, ValidUntil: math.MaxUint64}, nil
 	}
@@ -95,6 +99,7 @@ const keptMarks = 1024
 // Reset forgets the keys that were read.
 func (r *Reader) Reset() {
 	r.forget(0)
+	r.tx = command.Tx{} // an idle reader keeps no value in memory
 	if cap(r.marks) > keptMarks {
 		r.marks = nil
 	}

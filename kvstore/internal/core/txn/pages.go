@@ -60,6 +60,7 @@ func (r *remotePages) Page(partitionID uint32, head *command.State, id collectio
 		hint = new(hint.WithSiblings())
 	}
 	s := pagesStep(partitionID, &command.PageFetch{Head: head.Key, Version: head.Version, ID: id, Hint: hint.Append(nil)})
+	s.Large = r.large
 	r.cluster.Do(s)
 	if s.Err != nil {
 		return nil, r.failed(s)
@@ -99,13 +100,15 @@ func (s *Step) appendPagesQuestion(b []byte) []byte {
 
 // parsePagesQuestion decodes a step of the kind [Pages]. The caller has read its first byte, the
 // kind.
-func parsePagesQuestion(d *message.Decoder) (*Step, error) {
+func parsePagesQuestion(d *message.Decoder, large bool) (*Step, error) {
 	partitionID := uint32(d.Unsigned())
 	fetch, valid := readPageFetch(d)
 	if d.End() != nil || !valid {
 		return nil, errInvalidStep
 	}
-	return pagesStep(partitionID, &fetch), nil
+	s := pagesStep(partitionID, &fetch)
+	s.Large = large
+	return s, nil
 }
 
 func appendPageFetch(b []byte, fetch *command.PageFetch) []byte {

@@ -58,8 +58,12 @@ func checkSize(wants []command.State, limit *limits.Request) error {
 		size += len(wants[i].Key) - 1
 	}
 	if len(wants) > limit.Keys || size > limit.KeyNames {
-		return api.Errorf(api.CodeTooLarge, "commands: the transaction has %d keys with %d bytes of names or more, at most %d keys and %d bytes are allowed: use smaller transactions",
+		e := api.Errorf(api.CodeTooLarge, "commands: the transaction has %d keys with %d bytes of names or more, at most %d keys and %d bytes are allowed: use smaller transactions",
 			len(wants), size, limit.Keys, limit.KeyNames)
+		if len(wants) > limit.Keys {
+			return e
+		}
+		return limit.Explain(e, size, limits.Large.KeyNames)
 	}
 	return nil
 }

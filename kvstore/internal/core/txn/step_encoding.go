@@ -25,7 +25,9 @@ func IsStep(r message.Request) bool {
 // Message encodes the step for another node.
 func (s *Step) Message() message.Request {
 	if s.Kind == Pages {
-		return stepRequest(s.appendPagesQuestion(nil))
+		request := stepRequest(s.appendPagesQuestion(nil))
+		request.Large = s.Large
+		return request
 	}
 	if s.Kind == Prefetch {
 		return stepRequest(s.appendPrefetchRequest(nil))
@@ -68,7 +70,7 @@ func ParseStep(r message.Request) (*Step, error) {
 	d := message.NewDecoder(r.Commands[0][1])
 	kind := Kind(d.Byte())
 	if kind == Pages {
-		return parsePagesQuestion(&d)
+		return parsePagesQuestion(&d, r.Large)
 	}
 	if kind == Prefetch {
 		return parsePrefetchRequest(&d)

@@ -7,6 +7,7 @@ package cache
 
 import (
 	"hash/maphash"
+	"math"
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/offheap"
@@ -79,10 +80,16 @@ func (c *Cache) Close() {
 // like other unused items.
 func (c *Cache) NewOwner() Owner { return Owner(c.owners.Add(1)) }
 
-// Get returns the item of a key. The caller owns its data. Without withData, Get leaves them out.
-func (c *Cache) Get(owner Owner, key []byte, withData bool) (Item, bool) {
+// These are the extremes for the argument maxData of [Cache.Get].
+const (
+	NoData  = -1
+	AllData = math.MaxInt
+)
+
+// Get returns the item of a key. The caller owns its data. Get leaves out data of more than maxData bytes.
+func (c *Cache) Get(owner Owner, key []byte, maxData int) (Item, bool) {
 	s, n := c.locate(owner, key)
-	return s.get(n, withData)
+	return s.get(n, maxData)
 }
 
 // Put caches an item that was just read, and evicts others if it needs their room.

@@ -73,10 +73,10 @@ func (c *cursor) uvarint() uint64 {
 	return number
 }
 
-// item returns the item, with a copy of its data if withData is set.
-func (r *record) item(withData bool) Item {
+// item returns the item, with a copy of its data if they have at most maxData bytes.
+func (r *record) item(maxData int) Item {
 	item := r.header
-	if withData && item.Found {
+	if item.Found && item.Unread <= maxData {
 		item.Data = make([]byte, item.Unread)
 		item.Unread = 0
 		r.data.read(item.Data)

@@ -55,7 +55,7 @@ func (s *shard) find(n name) (first uint32, r record, ok bool) {
 	return first, r, ok
 }
 
-func (s *shard) get(n name, withData bool) (Item, bool) {
+func (s *shard) get(n name, maxData int) (Item, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	first, r, ok := s.find(n)
@@ -65,7 +65,7 @@ func (s *shard) get(n name, withData bool) (Item, bool) {
 	}
 	s.hits++
 	s.pool.cells[first].role = firstRead
-	return r.item(withData), true
+	return r.item(maxData), true
 }
 
 func (s *shard) put(n name, item Item, admit admission) {

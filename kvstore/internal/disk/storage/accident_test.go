@@ -113,7 +113,7 @@ func TestLostKeysAreNeverReportedAsAbsent(t *testing.T) {
 		r, err := s.ReadSnapshot(1)
 		check(t, err)
 		left := 0
-		err = r.Items(nil, nil, false, func(Item) bool { left++; return true })
+		err = r.Items(nil, nil, AllValues, func(Item) bool { left++; return true })
 		r.Close()
 		if left != 1 || !errors.Is(err, ErrCorrupt) {
 			t.Errorf("a scan returns %d items and ends with %v", left, err)
@@ -172,7 +172,7 @@ func TestOpenSnapshotKeepsOnlyItsOwnValues(t *testing.T) {
 			return files <= 3*keys*size
 		})
 		old := 0
-		check(t, r.Items(nil, nil, false, func(i Item) bool {
+		check(t, r.Items(nil, nil, AllValues, func(i Item) bool {
 			old += strings.Count(string(i.Data), "0")
 			return true
 		}))

@@ -65,7 +65,7 @@ func Inspect(dir string, spaces []byte, visit func(partition uint32, key, value 
 func (s *Store) visitSpace(it *badger.Iterator, g layout.Generation, space byte, visit func(partition uint32, key, value []byte)) error {
 	prefix := g.Key([]byte{space})
 	for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
-		v, err := s.readItem(it.Item(), g)
+		v, _, err := s.readItemUpTo(it.Item(), g, AllValues)
 		if err != nil {
 			return err
 		}

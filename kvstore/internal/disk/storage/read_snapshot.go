@@ -64,14 +64,22 @@ func (e *ItemError) Error() string { return e.Err.Error() }
 
 func (e *ItemError) Unwrap() error { return e.Err }
 
+// These are the extremes for the argument maxValue of [ReadSnapshot.Items].
+const (
+	KeysOnly  = 0
+	AllValues = math.MaxInt
+)
+
 // Items calls f for each item whose key has the prefix and is not below from, in
 // order of the keys, until f returns false. f may keep the items.
 //
 // Items returns an [ItemError] at a damaged item. It does not notice missing items. If the
 // partition is known to lack some, it returns ErrCorrupt after the last one, so that the
-// others can be rescued. With keysOnly, the items have no data, and damage to those is not
-// noticed.
-func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bool) (err error) {
+// others can be rescued.
+//
+// A value with more than maxValue bytes may be left out, with its size in [Item.Unread]. With
+// [KeysOnly], the items have neither data nor sizes. Corruption of unread data is not noticed.
+func (r *ReadSnapshot) Items(prefix, from []byte, maxValue int, f func(Item) bool) (err error) {
 	if r.empty {
 		return nil
 	}
@@ -85,24 +93,30 @@ func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bo
 		return err
 	}
 	defer it.Close()
-	read := r.store.readItem
-	if keysOnly {
-		read = readHeader
-	}
 	for it.Seek(r.generation.Key(from)); it.Valid(); it.Next() {
 		key := bytes.Clone(it.Item().Key()[layout.ItemPrefix:])
-		v, err := read(it.Item(), r.generation)
+		v, unread, err := r.readUpTo(it.Item(), maxValue)
 		if errors.Is(err, ErrCorrupt) {
 			return &ItemError{Key: key, Err: err}
 		}
 		if err != nil {
 			return err
 		}
-		if !f(Item{Key: key, Value: v}) {
+		if !f(Item{Key: key, Value: v, Unread: unread}) {
 			return nil
 		}
 	}
 	return r.store.incomplete(r.generation.Partition)
+}
+
+// readUpTo returns a value for [ReadSnapshot.Items], and its [Item.Unread].
+func (r *ReadSnapshot) readUpTo(item *badger.Item, maxValue int) (v Value, unread int, err error) {
+	if maxValue == KeysOnly {
+		v, err = readHeader(item, r.generation)
+		return v, 0, err
+	}
+	v, size, err := r.store.readItemUpTo(item, r.generation, maxValue)
+	return v, size - len(v.Data), err
 }
 
 // Incomplete reports whether [ReadSnapshot.Items] has returned all items, but the partition lacks some.

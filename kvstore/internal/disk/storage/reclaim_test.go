@@ -92,7 +92,7 @@ func TestSpaceComesBackFromFewTables(t *testing.T) {
 		}
 		await.True(t, "all is marked as deleted", func() bool { return s.Garbage().Generations == 0 })
 		shown := 0
-		if err := snapshot.Items(nil, nil, false, func(Item) bool { shown++; return true }); err != nil || shown != items {
+		if err := snapshot.Items(nil, nil, AllValues, func(Item) bool { shown++; return true }); err != nil || shown != items {
 			t.Errorf("the snapshot has %d items, %v", shown, err)
 		}
 		if !s.shown() {

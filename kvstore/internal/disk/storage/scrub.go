@@ -101,7 +101,7 @@ func (s *Store) verify(ctx context.Context, partition uint32, limit *rate.Limite
 		n := 0
 		err = s.withSnapshot(partition, func(r *ReadSnapshot) error {
 			var next []byte
-			err := r.Items(nil, from, false, func(i Item) bool {
+			err := r.Items(nil, from, AllValues, func(i Item) bool {
 				if n += s.readCost(i); n >= scrubStep {
 					next = append(i.Key, 0)
 				}

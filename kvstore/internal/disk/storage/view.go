@@ -147,6 +147,12 @@ func (s *Store) get(v *view, partition uint32, key []byte, maxSize int) (_ Value
 	if err != nil {
 		return Value{}, 0, translate(err)
 	}
+	return s.readItemUpTo(item, g, maxSize)
+}
+
+// readItemUpTo returns the value of an item and its size. It leaves out the data of a value in the value log
+// that has more than maxSize bytes.
+func (s *Store) readItemUpTo(item *badger.Item, g layout.Generation, maxSize int) (_ Value, size int, err error) {
 	b, err := item.ValueCopy(nil)
 	if err != nil {
 		return Value{}, 0, err
@@ -181,14 +187,4 @@ func (s *Store) read(g layout.Generation, key []byte, b layout.Stored) (Value, e
 		return Value{}, mismatch(g, key)
 	}
 	return v, nil
-}
-
-// readItem returns the verified value of an item of generation g. The caller owns
-// the data.
-func (s *Store) readItem(item *badger.Item, g layout.Generation) (Value, error) {
-	b, err := item.ValueCopy(nil)
-	if err != nil {
-		return Value{}, err
-	}
-	return s.read(g, item.Key()[layout.ItemPrefix:], b)
 }

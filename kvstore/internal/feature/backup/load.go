@@ -101,7 +101,11 @@ func commandOf(name string, key []byte, argument any) message.Args {
 // execute runs commands with the rights and in the database of an HTTP request.
 func (s *Service) execute(r *http.Request, request message.Request) ([]message.Reply, error) {
 	if count := len(request.Commands); count == 0 || count > api.MaxLoadParts {
-		return nil, api.Errorf(api.CodeBadRequest, "body: it names %d keys, use 1 to %d", count, api.MaxLoadParts)
+		code := api.CodeTooLarge
+		if count == 0 {
+			code = api.CodeBadRequest
+		}
+		return nil, api.Errorf(code, "body: it names %d keys, use 1 to %d", count, api.MaxLoadParts)
 	}
 	client, err := access.ClientOf(r)
 	if err != nil {

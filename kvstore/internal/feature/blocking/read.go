@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -52,7 +53,7 @@ func (w *waiter) readFirst(args message.Args) (message.Reply, error) {
 		}
 		ids[i] = last
 	}
-	return w.executeRead(keys[0], args)
+	return w.readRecords(keys[0], args)
 }
 
 // readAgain reads the streams after a write. As in Redis, a key that has got another type during the
@@ -74,7 +75,7 @@ func (w *waiter) readAgain(args message.Args) (message.Reply, error) {
 	if len(keys) == 0 {
 		return message.Reply{}, nil
 	}
-	reply, err := w.executeRead(keys[0], slices.Concat(options, keys, ids))
+	reply, err := w.readRecords(keys[0], slices.Concat(options, keys, ids))
 	if api.IsWrongType(err) {
 		// A key has changed its type since noteVersions. The next wait finds its new version and
 		// returns at once, and the read after that leaves the key out.
@@ -112,6 +113,39 @@ func (w *waiter) lastID(key []byte, found size) ([]byte, error) {
 		}
 	}
 	return none, err
+}
+
+// LargeRead is the error of an XREAD whose records exceed the small limits or the client's claim on memory.
+// One write may wake thousands of readers, so each must wait for admission before it reads. The caller does
+// that by executing Args as an ordinary request.
+type LargeRead struct {
+	// Args is the command, with an ID in place of each "$".
+	Args message.Args
+}
+
+func (*LargeRead) Error() string { return "the records need a large request" }
+
+// readRecords executes an XREAD once. If the client has a claim on memory, the reply counts towards that,
+// and the error may be a [LargeRead].
+func (w *waiter) readRecords(key []byte, args message.Args) (message.Reply, error) {
+	claim := w.client.Memory
+	if claim == nil {
+		return w.executeRead(key, args)
+	}
+	s := w.service
+	release, err := s.takeSlot(&s.commandSlots, key)
+	if err != nil {
+		return message.Reply{}, err
+	}
+	defer release()
+	caller := newCaller(s.running, w.client.Database)
+	caller.Memory = claim
+	reply, err := s.executeAs(caller, message.Request{Commands: []message.Args{args}})
+	claim.Release() // the router has added the reply of another node even if it does not fit
+	if command.Outgrown(err) || !claim.TrySet(message.Size(reply)) {
+		return message.Reply{}, &LargeRead{Args: args}
+	}
+	return reply, err
 }
 
 // executeRead executes one command in the client's database. key is one of its keys, and selects the

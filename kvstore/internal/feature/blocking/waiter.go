@@ -53,7 +53,7 @@ type waiter struct {
 // cancels the context when the client is gone. The command then no longer waits, but may still take an
 // element that is already there.
 //
-// Errors are of package api. Run waits through failovers. It reports an unknown outcome only if the
+// Errors are of package api, or a [LargeRead]. Run waits through failovers. It reports an unknown outcome only if the
 // answer to a pop is lost, and the node stops, the client leaves, or the partition is unavailable for
 // minutes.
 func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.Reply, error) {

@@ -25,6 +25,18 @@ const (
 	minScanPages = 256
 )
 
+// KeyOverhead is about the memory that a listed key takes beyond its name, in its page and in a reply.
+const KeyOverhead = 128
+
+// PageMemory is the most memory that one page of [Keyspace.Each] takes.
+const PageMemory = api.MaxScanBytes + api.MaxScanItems*KeyOverhead
+
+// ScanMemory returns the most memory that the keys from one call of [Keyspace.Scan] take.
+func ScanMemory(count int) int {
+	count = min(count, maxScanKeys)
+	return min(count*api.MaxKeyBytes, maxScanBytes+api.MaxScanBytes) + count*KeyOverhead
+}
+
 // randomAmong is the number of keys among which [Keyspace.Random] chooses.
 const randomAmong = 100
 

@@ -102,13 +102,18 @@ func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, query Query)
 			if !errors.As(err, &e) {
 				e = api.Errorf(api.CodeUnavailable, "%v", err)
 			}
-			writeLine(w, api.ErrorBody{Error: e})
+			_, _ = w.Write(appendLine(nil, api.ErrorBody{Error: e})) // it fails only if the client has disconnected
 			return
 		}
+		var lines []byte
 		for _, item := range page.Items {
-			writeLine(w, itemInVersionOf(r, item))
+			lines = appendLine(lines, itemInVersionOf(r, item))
 		}
 		left -= len(page.Items)
+		page.Items = nil // only the lines count towards the memory of the request while its client reads
+		if _, err := w.Write(lines); err != nil {
+			return // the client has disconnected
+		}
 		if page.Cursor == "" || left == 0 {
 			return
 		}
@@ -119,9 +124,10 @@ func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, query Query)
 	}
 }
 
-func writeLine(w http.ResponseWriter, v any) {
-	line, _ := api.Marshal(v)          // plain data can always be encoded
-	_, _ = w.Write(append(line, '\n')) // it fails only if the client has disconnected
+func appendLine(lines []byte, v any) []byte {
+	line, _ := api.Marshal(v) // plain data can always be encoded
+	lines = append(lines, line...)
+	return append(lines, '\n')
 }
 
 // scanRequest reads the query of a scan.

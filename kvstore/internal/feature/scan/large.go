@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -30,11 +31,33 @@ var (
 			With("reason", api.ReasonBehindLarge)
 )
 
+// itemOverhead is about the memory that an item of a page takes beyond its key and value.
+const itemOverhead = 192
+
+// reservePage waits until an HTTP request has memory for a page without a large value. A page for another node
+// needs none: that node has reserved it, and two nodes could otherwise wait for each other.
+func reservePage(ctx context.Context, query Query) error {
+	if query.NoForward {
+		return nil
+	}
+	items := min(cmp.Or(query.Limit, api.DefaultScanItems), MaxSortedItems)
+	bytes := api.MaxScanBytes
+	if query.KeysOnly {
+		bytes = min(bytes, items*api.MaxKeyBytes)
+	}
+	return rest.TicketOf(ctx).Reserve(bytes + items*itemOverhead)
+}
+
 // admitPage returns nil if the request may have these items now. It does not wait.
 func admitPage(ctx context.Context, items []api.ScanItem) error {
 	if !slices.ContainsFunc(items, isLarge) {
 		return nil
 	}
+	return admitLargeValue(ctx)
+}
+
+// admitLargeValue returns nil if the request may read a large value now. It does not wait.
+func admitLargeValue(ctx context.Context) error {
 	ticket := rest.TicketOf(ctx)
 	if err := ticket.CheckClient(); err != nil {
 		return err
@@ -86,7 +109,7 @@ func askingForClient(e *peer.Endpoint[Query, api.ScanAnswer]) *peer.Endpoint[Que
 	forwarding := e.Header
 	e.Header = func(ctx context.Context, h http.Header) {
 		forwarding(ctx, h)
-		if ticket := rest.TicketOf(ctx); ticket.CheckClient() != nil || !ticket.HasRoom() {
+		if ticket := rest.TicketOf(ctx); ticket.CheckClient() != nil || !ticket.HasRoom(maxPageBytes) {
 			h.Set(api.HeaderLarge, api.LargeAsk)
 		}
 	}

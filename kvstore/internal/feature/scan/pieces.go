@@ -20,10 +20,10 @@ import (
 //
 // Pages are sorted by the length of their head's key, and then by that key. So the selected ones are in
 // many ranges. The scan jumps from any other page to the next of these.
-func (s *scan) pagesOfCollections(ctx context.Context, from []byte) iter.Seq2[storage.Item, error] {
+func (s *scan) pagesOfCollections(ctx context.Context, from []byte, maxValue int) iter.Seq2[storage.Item, error] {
 	return func(yield func(storage.Item, error) bool) {
 		for next := from; next != nil; {
-			pages := s.snapshot.Items(ctx, []byte{pagekey.PageSpace}, next, false)
+			pages := s.snapshot.Items(ctx, []byte{pagekey.PageSpace}, next, maxValue)
 			next = nil
 			for item, err := range pages {
 				head, _, _ := pagekey.Split(item.Key)

@@ -17,6 +17,9 @@ func scanAs(ctx context.Context, session *access.Session, pages pager, query Que
 	if err := checkRights(session, api.RoleReadOnly, query); err != nil {
 		return api.ScanAnswer{}, err
 	}
+	if err := reservePage(ctx, query); err != nil {
+		return api.ScanAnswer{}, err
+	}
 	return pages.Scan(ctx, query)
 }
 

@@ -111,7 +111,17 @@ func (s *scan) close() { s.snapshot.Close() }
 // Expired values are deleted before they are left out. The error is [engine.ErrNotServing] if that
 // is impossible because the view's epoch has ended, or if the snapshot is outdated.
 func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) (items []api.ScanItem, next []byte, err error) {
-	p, err := s.read(ctx, from, limit, keysOnly)
+	maxValue := api.MaxScanBytes
+	if keysOnly {
+		maxValue = storage.KeysOnly
+	}
+	p, err := s.read(ctx, from, limit, maxValue)
+	if p.largeValue > 0 {
+		if err := admitLargeValue(ctx); err != nil {
+			return nil, nil, err
+		}
+		p, err = s.read(ctx, from, limit, p.largeValue)
+	}
 	if err == nil && s.whole {
 		err = s.snapshot.CheckKeys(ctx, p.next) // after the last page, it notices lost keys
 	}
@@ -141,14 +151,16 @@ type rawPage struct {
 	next []byte
 	// lostKeys is set if a scan that salvages has found that the partition lacks keys.
 	lostKeys bool
+	// largeValue is the size of the first value, if the page is empty because that was too long to read.
+	largeValue int
 }
 
 // read fills a page. Expired values count towards its limits. With an error, the page has the keys
-// that were read before it.
-func (s *scan) read(ctx context.Context, from []byte, limit int, keysOnly bool) (rawPage, error) {
+// that were read before it. It reads no value from the disk that has more than maxValue bytes.
+func (s *scan) read(ctx context.Context, from []byte, limit, maxValue int) (rawPage, error) {
 	p := rawPage{items: []api.ScanItem{}}
 	size := 0
-	for items := range s.spaces(ctx, from, keysOnly) {
+	for items := range s.spaces(ctx, from, maxValue) {
 		for item, err := range items {
 			if err != nil && !s.salvages(err) {
 				return p, err
@@ -161,7 +173,7 @@ func (s *scan) read(ctx context.Context, from []byte, limit int, keysOnly bool) 
 			if !shown {
 				continue
 			}
-			size += len(found.Key) + len(item.Data)
+			size += len(found.Key) + len(item.Data) + item.Unread
 			count := len(p.items) + len(p.expired)
 			switch {
 			case count == limit, count > 0 && size > api.MaxScanBytes:
@@ -169,6 +181,9 @@ func (s *scan) read(ctx context.Context, from []byte, limit int, keysOnly bool) 
 				return p, nil
 			case s.view.Expired(item.Value):
 				p.expired = append(p.expired, item.Key)
+			case item.Unread > 0 && (s.pieces || !item.Type.IsCollection()):
+				p.largeValue = item.Unread
+				return p, nil
 			default:
 				p.items = append(p.items, found)
 			}
@@ -178,16 +193,16 @@ func (s *scan) read(ctx context.Context, from []byte, limit int, keysOnly bool) 
 }
 
 // spaces yields the items of the scan in each key space, in the order of the storage, beginning at from.
-func (s *scan) spaces(ctx context.Context, from []byte, keysOnly bool) iter.Seq[iter.Seq2[storage.Item, error]] {
+func (s *scan) spaces(ctx context.Context, from []byte, maxValue int) iter.Seq[iter.Seq2[storage.Item, error]] {
 	return func(yield func(iter.Seq2[storage.Item, error]) bool) {
 		for space := from[0]; space < command.SpacesEnd; space++ {
 			var items iter.Seq2[storage.Item, error]
 			database, _, isDatabase := command.SplitKey([]byte{space, 0})
 			switch {
 			case isDatabase && s.hasDatabase(database):
-				items = s.snapshot.Items(ctx, command.StoredKey(database, s.prefix), from, keysOnly)
+				items = s.snapshot.Items(ctx, command.StoredKey(database, s.prefix), from, maxValue)
 			case space == pagekey.PageSpace && s.pieces:
-				items = s.pagesOfCollections(ctx, from)
+				items = s.pagesOfCollections(ctx, from, maxValue)
 			default:
 				continue
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // A sorted page is merged twice. Each primary merges its partitions into a run, and the node that
@@ -46,9 +47,11 @@ func (sc *Scanner) sorted(ctx context.Context, query Query) (api.ScanAnswer, err
 		return api.ScanAnswer{Partition: -1}, nil
 	}
 
+	// Only a request with a turn may read an item that exceeds the size of a page.
+	anySize := rest.TicketOf(ctx).HasTurn()
 	page := runQuery{
 		span:     s,
-		room:     room{items: query.Limit, bytes: api.MaxScanBytes, empty: true},
+		room:     room{items: query.Limit, bytes: api.MaxScanBytes, empty: anySize},
 		keysOnly: query.KeysOnly,
 	}
 	retries := sc.core.Engine.Retries(ctx)
@@ -173,6 +176,9 @@ func mergeRuns(q runQuery, nodes []*primary, late func() bool, refill func(*prim
 				return api.ScanAnswer{}, err
 			}
 			if len(p.Items) == 0 && bytes.Equal(p.Next, at) {
+				if len(page.Items) == 0 && !left.empty {
+					return api.ScanAnswer{}, errNeedsTurn
+				}
 				break // its next item does not fit
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -119,8 +120,12 @@ func (a *answer) grow(bytes, items int) {
 	a.bytes += bytes
 	a.items += items
 	if a.bytes > a.maxBytes || a.items > a.script.MaxItems {
-		a.Abort(api.Errorf(api.CodeTooLarge, "the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items",
-			a.maxBytes, a.script.Limits().Items))
+		e := api.Errorf(api.CodeTooLarge, "the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items",
+			a.maxBytes, a.script.Limits().Items)
+		if a.items <= a.script.MaxItems {
+			e = a.script.Limits().Explain(e, a.bytes, limits.Large.Answer)
+		}
+		a.Abort(e)
 	}
 	memory := bytes + items*message.Size(message.Reply{})
 	a.earnFor(memory)

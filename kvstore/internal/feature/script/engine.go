@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -57,7 +58,7 @@ var (
 	errBusy = command.ScriptError("BUSY too many long scripts are running, so this one was not executed: retry")
 )
 
-func errMemory(memory, oneString int) error {
+func errMemory(memory, oneString int) *api.Error {
 	return api.Errorf(api.CodeTooLarge, "the script needs more than %d MiB of memory, or %d MiB for one string, and has written nothing: do less in one script",
 		memory>>20, oneString>>20)
 }
@@ -184,20 +185,22 @@ func (e *Engine) runOnce(j *job) (message.Reply, error) {
 	return r, err
 }
 
+// largeMemory returns the memory for the values, the writes and the reply of a script in a large request. It is
+// a little over three times the data that the request may write, and enough to return the largest value.
+func largeMemory(large *limits.Request) int { return max(large.Arguments+large.Written, 3*large.Value) }
+
 // runLarge runs the script of a large request, which has left the round of its task.
 func (e *Engine) runLarge(j *job) (message.Reply, error) {
-	// The memory covers the script's values, its writes and its reply. It is a little over three times
-	// the data that the request may write, and enough to read and return the largest value.
 	large := j.script.Limits()
-	limits := sandbox.Limits{
+	allowed := sandbox.Limits{
 		Steps:    math.MaxInt,
-		Memory:   max(large.Arguments+large.Written, 3*large.Value),
+		Memory:   largeMemory(large),
 		Collects: true,
 		String:   large.Loaded,
 		Deadline: earlier(time.Now().Add(e.largeTime), j.deadline),
 	}
 	in, _ := e.large.Get().(*interpreter)
-	r, err := in.run(limits, j.deadline, j)
+	r, err := in.run(allowed, j.deadline, j)
 	if !in.Worn() {
 		e.large.Put(in)
 	}
@@ -205,7 +208,7 @@ func (e *Engine) runLarge(j *job) (message.Reply, error) {
 	case errors.Is(err, sandbox.ErrTime):
 		err = errLargeTime
 	case errors.Is(err, sandbox.ErrMemory):
-		err = errMemory(limits.Memory, limits.String)
+		err = large.Explain(errMemory(allowed.Memory, allowed.String), allowed.Memory+1, largeMemory(&limits.Large))
 	}
 	return r, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/extension"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -162,7 +163,8 @@ func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
 		}
 		size += len(text)
 		if size > in.script.Limits().Arguments {
-			in.Abort(api.Errorf(api.CodeTooLarge, "the script calls a command with more than %d bytes, and has written nothing", in.script.Limits().Arguments))
+			e := api.Errorf(api.CodeTooLarge, "the script calls a command with more than %d bytes, and has written nothing", in.script.Limits().Arguments)
+			in.Abort(in.script.Limits().Explain(e, size, limits.Large.Arguments))
 		}
 		args[i] = []byte(text)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -12,10 +13,11 @@ import (
 
 // catchUp asks each primary once for the changes of some partitions, and reports them.
 func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err error) {
+	claim := w.core.Router.Quota().NewClaim()
 	for primary, indexes := range w.byPrimary(behind) {
 		q := w.questionAbout(indexes)
 		q.StopAtLarge = true
-		moved, stopped, err := w.readLog(ctx, primary, q)
+		moved, stopped, err := w.readLog(ctx, primary, q, &claim)
 		if err != nil {
 			return false, err
 		}
@@ -32,7 +34,7 @@ func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err e
 	return advanced, nil
 }
 
-// readLarge reports the changes in a large entry, with which one of some partitions continues. This watch
+// readLarge reports the next changes of some partitions, which are in a large entry or exceed the quota. This watch
 // shares that memory with no other, so it waits for a turn, and keeps it until its client has the event.
 func (w *watch) readLarge(ctx context.Context, primary string, indexes []int) (advanced bool, err error) {
 	select {
@@ -43,7 +45,7 @@ func (w *watch) readLarge(ctx context.Context, primary string, indexes []int) (a
 	case <-ctx.Done():
 		return false, nil
 	}
-	advanced, _, err = w.readLog(ctx, primary, w.questionAbout(indexes))
+	advanced, _, err = w.readLog(ctx, primary, w.questionAbout(indexes), nil)
 	return advanced, err
 }
 
@@ -57,9 +59,16 @@ func (w *watch) questionAbout(indexes []int) changesQuestion {
 }
 
 // readLog asks a primary, and reports the changes in its answers. stopped has the indexes of the partitions
-// that continue with a large entry. A failed call is no error: the watch stays behind, and asks again.
-func (w *watch) readLog(ctx context.Context, primary string, q changesQuestion) (advanced bool, stopped []int, err error) {
+// that continue with a large entry, or whose changes do not fit into the claim.
+// A failed call is no error: the watch stays behind, and asks again.
+func (w *watch) readLog(ctx context.Context, primary string, q changesQuestion, claim *memory.Claim) (advanced bool, stopped []int, err error) {
 	answers, _ := w.fetchAlone(ctx, primary, q) // there are none after a failure
+	size := 0
+	for _, a := range answers {
+		size += changeBytes(a.Changes)
+	}
+	fits := claim.TrySet(size)
+	defer claim.Release()
 	for _, a := range answers {
 		i, ok := w.indexOf(a.Partition)
 		if !ok || w.positions[i].At != a.From {
@@ -67,6 +76,10 @@ func (w *watch) readLog(ctx context.Context, primary string, q changesQuestion) 
 		}
 		if a.Gone {
 			return false, nil, api.ErrHistoryGone
+		}
+		if !fits {
+			stopped = append(stopped, i)
+			continue
 		}
 		if err := w.advance(i, a.To, a.Changes); err != nil {
 			return false, nil, err

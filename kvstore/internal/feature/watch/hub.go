@@ -247,10 +247,7 @@ func (h *hub) dispatch(a changesAnswer) {
 		}
 	}
 	for t, changes := range matches {
-		size := 0
-		for _, c := range changes {
-			size += len(c.Key) + len(c.Value) + changeOverhead
-		}
+		size := changeBytes(changes)
 		for s := range t.subscribers {
 			if s.queued >= maxQueued {
 				s.interrupt(a.Partition, a.From)
@@ -259,4 +256,12 @@ func (h *hub) dispatch(a changesAnswer) {
 			}
 		}
 	}
+}
+
+// changeBytes returns about how much memory some changes take.
+func changeBytes(changes []api.Change) (size int) {
+	for _, c := range changes {
+		size += len(c.Key) + len(c.Value) + changeOverhead
+	}
+	return size
 }

@@ -42,13 +42,15 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 		return
 	}
 	caller, _ := callers.Get().(*route.Caller)
-	defer callers.Put(caller)
+	defer recycle(caller)
+	r.Memory = c.server.core.Router.Quota().NewClaim()
 	*caller = route.Caller{
 		Context:     c.server.running,
 		Task:        t,
 		Timeout:     rest.WithoutMargin(r.Timeout),
 		Rights:      c.session,
 		BeforeLarge: c.beforeLarge,
+		Memory:      &r.Memory,
 		Forwarded:   c.ofNode,
 		Relayed:     c.ofNode,
 	}
@@ -64,6 +66,12 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 		defer t.Return()
 	}
 	r.Answer(t, replies, err)
+}
+
+// recycle returns a caller to the pool. It clears the caller, whose last replies would stay in memory.
+func recycle(caller *route.Caller) {
+	*caller = route.Caller{}
+	callers.Put(caller)
 }
 
 // mustDrop reports whether the connection has no room for the replies, and the client can safely

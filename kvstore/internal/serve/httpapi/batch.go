@@ -79,7 +79,7 @@ func admitLists(r *http.Request, text []byte) error {
 		return nil
 	}
 	if err := body.CheckLists(text, api.MaxLargeBatchCommands); err != nil {
-		return api.Errorf(api.CodeBadRequest, "%v", err)
+		return api.Errorf(api.CodeTooLarge, "%v", err)
 	}
 	return rest.TicketOf(r.Context()).AwaitTurn()
 }

@@ -24,8 +24,9 @@ const commandsTimeout = 5 * time.Second
 
 // CommandRoutes returns the route of [api.PathCommands]. Every user may send the request, because the
 // store checks the rights for each key.
-func CommandRoutes(next route.Executor, keys scripting.Keyspace, broker *pubsub.Broker) []rest.Route {
-	store := scripting.New(next)
+func CommandRoutes(router *route.Router, keys scripting.Keyspace, broker *pubsub.Broker) []rest.Route {
+	store := scripting.New(router)
+	store.Limits = router.LargeLimits()
 	store.Keyspace = keys
 	store.Broker = broker
 	s := commandServer{store}

@@ -416,7 +416,7 @@ func TestBatch(t *testing.T) {
 		"no JSON":        {"x", http.StatusBadRequest},
 		"unknown field":  {`{"command":[]}`, http.StatusBadRequest},
 		"two values":     {`{"commands":[]} {}`, http.StatusBadRequest},
-		"too many":       {`{"commands":[` + strings.Repeat("{},", api.MaxLargeBatchCommands) + `{}]}`, http.StatusBadRequest},
+		"too many":       {`{"commands":[` + strings.Repeat("{},", api.MaxLargeBatchCommands) + `{}]}`, http.StatusRequestEntityTooLarge},
 		"key not base64": {`{"commands":[{"op":"get","key_base64":"%"}]}`, http.StatusBadRequest},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -24,8 +25,35 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 			return reply{}, err
 		}
 	}
+	r, err := c.awaitElements(waiting)
+	if large, ok := errors.AsType[*blocking.LargeRead](err); ok {
+		return c.readLarge(cmd, large.Args)
+	}
+	return r, err
+}
+
+// readLarge executes an XREAD that has found records. If they were deleted meanwhile, it waits again.
+func (c *client) readLarge(cmd *row, a args) (reply, error) {
+	elsewhere := c.caller.Elsewhere
+	c.caller.Elsewhere = route.Forward // after MOVED, the client would resolve "$" again, and skip these records
+	replies, err := c.server.opts.Store.Do(&c.caller, message.Request{Commands: []args{a}})
+	c.caller.Elsewhere = elsewhere
+	done := c.complete(answer{}, replies, err)
+	if done.err == nil && len(done.reply.Items) == 0 {
+		return c.block(cmd, a)
+	}
+	return done.reply, done.err
+}
+
+// awaitElements runs a blocking command, and counts its reply towards the client's claim.
+func (c *client) awaitElements(waiting *blocking.Command) (reply, error) {
+	claim := c.server.opts.Quota.NewClaim() // the command runs on another goroutine
+	defer func() {
+		c.claim.Add(claim.Bytes())
+		claim.Release()
+	}()
 	sender := blocking.Client{
-		Client:  route.Client{Database: c.caller.Database, Rights: c.caller.Rights},
+		Client:  route.Client{Database: c.caller.Database, Rights: c.caller.Rights, Memory: &claim},
 		Conn:    c.counted,
 		History: &c.lastWait,
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
@@ -46,6 +47,8 @@ type client struct {
 	answers []answer
 	held    int
 	out     []byte
+	// claim counts the replies to small requests towards [Options.Quota].
+	claim memory.Claim
 	// share is the memory for a large command, transaction or reply. executesLarge is set during
 	// [client.executeLarge].
 	share         pool.Share
@@ -180,8 +183,8 @@ func (c *client) next() bool {
 	a, err := c.in.Next()
 	switch {
 	case a != nil:
-		if memory := c.largeMemory(a); memory > 0 {
-			c.executeLarge(a, memory)
+		if bytes := c.largeMemory(a); bytes > 0 {
+			c.executeLarge(a, bytes)
 		} else {
 			c.executeWithMap(a)
 		}

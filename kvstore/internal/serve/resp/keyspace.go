@@ -97,7 +97,11 @@ func (c *client) scan(a args) (reply, error) {
 	var keys [][]byte
 	err = c.list(func(ctx context.Context, k Keyspace, v keyspace.View) (err error) {
 		v.Type = typeName
-		keys, cursor, err = k.Scan(ctx, v, cursor, pattern, int(min(count, 1<<30)))
+		count := int(min(count, 1<<30))
+		if err := c.holdAndReserve(0, keyspace.ScanMemory(count)); err != nil {
+			return err
+		}
+		keys, cursor, err = k.Scan(ctx, v, cursor, pattern, count)
 		return err
 	})
 	return replyOf(strconv.FormatUint(cursor, 10), message.List(valuesOf(keys)...)), err
@@ -106,12 +110,15 @@ func (c *client) scan(a args) (reply, error) {
 func (c *client) keys(a args) (reply, error) {
 	all := message.List()
 	err := c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
+		if err := c.holdAndReserve(0, keyspace.PageMemory); err != nil {
+			return err
+		}
 		return k.Each(ctx, v, a[1], func(page []api.ScanItem) error {
 			before := len(all.Items)
 			for _, item := range page {
 				all.Items = append(all.Items, message.Value(item.Key))
 			}
-			return c.hold(message.Size(all.Items[before:]...))
+			return c.holdAndReserve(message.Size(all.Items[before:]...), keyspace.PageMemory)
 		})
 	})
 	return all, err

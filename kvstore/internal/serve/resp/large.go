@@ -42,23 +42,24 @@ func (c *client) errSkipped(err error) refusal {
 	case err == input.ErrLongArgument: //nolint:errorlint // it is never wrapped
 		return refusal(fmt.Sprintf(command.Limit+"the command is too large: a value may have at most %d bytes", limits.MaxValue))
 	case c.transaction != nil:
-		return c.server.errTransactionBytes()
+		return c.server.errTransactionBytes(c.transaction.bytes + c.in.SkippedBytes())
 	default:
-		return c.server.errLimit("the command is too large: its arguments may have at most %d bytes in total", bytes)
+		text := fmt.Sprintf("the command is too large: its arguments may have at most %d bytes in total", bytes)
+		return c.server.errLimit(text, c.in.SkippedBytes(), limits.Large.Arguments)
 	}
 }
 
-func (s *Server) errTransactionBytes() refusal {
-	return s.errLimit("the transaction is too large: its arguments may have at most %d bytes in total: "+splitTransaction, s.opts.Limits.Arguments)
+// errTransactionBytes returns the error for a transaction whose arguments have at least some bytes.
+func (s *Server) errTransactionBytes(bytes int) refusal {
+	text := fmt.Sprintf("the transaction is too large: its arguments may have at most %d bytes in total: "+splitTransaction, s.opts.Limits.Arguments)
+	return s.errLimit(text, bytes, limits.Large.Arguments)
 }
 
-// errLimit returns the refusal for a limit that depends on the memory of the node.
-func (s *Server) errLimit(format string, limit int) refusal {
-	text := command.Limit + fmt.Sprintf(format, limit)
-	if *s.opts.Limits != limits.Large {
-		text += fmt.Sprintf("; %s has lower limits than usual because it has little memory: raise its MEMORY_BUDGET", s.opts.Node)
-	}
-	return refusal(text)
+// errLimit returns the error for a limit that depends on the memory of the node. needed and usual are as in
+// [limits.Request.Explain].
+func (s *Server) errLimit(text string, needed, usual int) refusal {
+	e := s.opts.Limits.Explain(api.Errorf(api.CodeTooLarge, "%s", text), needed, usual)
+	return refusal(command.Limit + e.Message)
 }
 
 // largeMemory returns the memory of a command that is large, or of the large transaction that it
@@ -88,9 +89,10 @@ func (c *client) executeLarge(a args, memory int) {
 	c.dropHeld()
 }
 
-// dropHeld records that all answers are encoded, and so frees their share of the pool.
+// dropHeld records that all answers are encoded, and so frees their claim and their share of the pool.
 func (c *client) dropHeld() {
 	c.held = 0
+	c.claim.Release()
 	if !c.executesLarge && !c.transaction.isLarge() {
 		c.share.Set(0)
 	}

@@ -16,7 +16,11 @@ import (
 )
 
 // littleMemory are limits that a test reaches with few bytes.
-var littleMemory = limits.ForData(2 << 20)
+var littleMemory = func() limits.Request {
+	lowered := limits.ForData(2 << 20)
+	lowered.Node = "a"
+	return lowered
+}()
 
 const littleMemoryHint = "; a has lower limits than usual because it has little memory: raise its MEMORY_BUDGET"
 
@@ -93,7 +97,7 @@ func TestRefusalsOfLargeCommandsNameTheLimit(t *testing.T) {
 	c.want("MSET a "+half+" b "+half, "-LIMIT the command is too large: its arguments may have at most 2359296 bytes in total"+littleMemoryHint)
 	c.want("MULTI", "+OK")
 	c.want("SET a 1", "+QUEUED")
-	c.want("SET b "+half, "-"+string(server.errTransactionBytes()))
+	c.want("SET b "+half, "-"+string(server.errTransactionBytes(2*len(half))))
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 	c.want("EXISTS a", ":0")
 	await.True(t, "the pool is empty", func() bool { return server.pool.Bytes() == 0 })

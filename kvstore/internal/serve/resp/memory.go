@@ -3,12 +3,11 @@ package resp
 import (
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
-const errNoMemory = refusal(command.Limit + "the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN")
+const noMemoryText = "the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN"
 
 // collectedAnswers limits an answer that is collected in parts, as that of KEYS is, on a node with little
 // memory. It may be this many times as large as the answer to one request.
@@ -41,18 +40,24 @@ func sizeOf(a args) (n int) {
 	return n
 }
 
-// hold counts a part of an answer that is being collected. If the answer becomes large, it waits for a
-// share of the pool. It returns an error if the answer does not fit.
-func (c *client) hold(bytes int) error {
+// hold counts a part of an answer that is being collected. It returns an error if the answer does not fit.
+func (c *client) hold(bytes int) error { return c.holdAndReserve(bytes, 0) }
+
+// holdAndReserve is like hold, and also reserves memory for the next part. The memory comes from the quota. If
+// that is used up or the answer has become large, the client waits for a share of the pool.
+func (c *client) holdAndReserve(bytes, next int) error {
 	c.held += bytes
-	if c.held > maxHeld {
-		most := min(c.server.opts.MaxMemory, collectedAnswers*int64(c.server.opts.Limits.Answer))
-		if int64(c.held) > most {
-			return errNoMemory
-		}
-		if !c.awaitShare(c.memory(), txn.LargeTimeout) {
+	opts := &c.server.opts
+	most := min(opts.MaxMemory, collectedAnswers*int64(opts.Limits.Answer))
+	if c.held > maxHeld && int64(c.held) > most {
+		return c.server.errLimit(noMemoryText, c.held, int(opts.MaxMemory))
+	}
+	fitsQuota := c.held <= maxHeld && c.share.Bytes() == 0 && c.claim.TrySet(c.held+next)
+	if !fitsQuota {
+		if !c.awaitShare(c.memory()+next, txn.LargeTimeout) {
 			return errNoRoom
 		}
+		c.claim.Release()
 	}
 	c.conn.account(time.Time{})
 	return nil

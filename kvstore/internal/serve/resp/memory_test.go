@@ -60,8 +60,8 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 	each(t, func(t *testing.T, listen listener) {
 		server, addr := serve(t, listen, s, func(o *Options) { o.MaxMemory = maxHeld + 1<<20 })
 		c := dial(t, addr)
-		c.want("MGET b"+strings.Repeat(" a", 20), "-"+string(errNoMemory))
-		c.want("KEYS *", "-"+string(errNoMemory))
+		c.want("MGET b"+strings.Repeat(" a", 20), "-LIMIT "+noMemoryText)
+		c.want("KEYS *", "-LIMIT "+noMemoryText)
 		c.want("MGET b c", "[nil nil]")
 		await.True(t, "the answers no longer count", func() bool { return server.memory.Load() <= input.KeptBuffer })
 	})

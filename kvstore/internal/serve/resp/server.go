@@ -26,6 +26,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -135,6 +136,8 @@ type Options struct {
 	// LargeAtOnce is how many large requests the node executes at a time. The pool of memory for large
 	// commands and replies has room for the arguments of one more.
 	LargeAtOnce int
+	// Quota counts the replies to small requests until they are sent. Default: no limit.
+	Quota *memory.Quota
 	// IdleTimeout is how long a client may stay connected without sending anything, unless
 	// it has subscribed. Default 15 minutes.
 	IdleTimeout time.Duration
@@ -216,6 +219,7 @@ func New(o Options) *Server {
 	s.tracker = tracking.New(o.Writes, o.Map)
 	s.scripts = scripting.New(o.Store)
 	s.scripts.Broker = o.Broker
+	s.scripts.Limits = o.Limits
 	s.scripts.Keyspace = o.Keyspace
 	s.opts.Store = s.scripts
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -283,11 +287,13 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	c.conn = newSocket(c, raw, port.Secure)
 	c.in = input.NewReader(c.conn, c.inputLimit())
 	c.share = s.pool.NewShare(c)
+	c.claim = s.opts.Quota.NewClaim()
 	c.caller = route.Caller{
 		Context:         s.ctx,
 		Timeout:         s.opts.Timeout,
 		Patient:         true,
 		BeforeLarge:     c.awaitRoomForReply,
+		Memory:          &c.claim,
 		ReportsRefusals: true,
 	}
 	c.redirected.Wake = c.conn.interrupt
@@ -328,6 +334,7 @@ func (s *Server) forget(c *client) {
 	c.counted.Remove()
 	c.conn.release()
 	c.share.Set(0)
+	c.claim.Release()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.clients, c)

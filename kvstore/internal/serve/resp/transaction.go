@@ -70,7 +70,7 @@ func (c *client) enqueue(cmd *row, a args) error {
 	case cmd.lists(), cmd.traits&subscribes != 0:
 		return refusal(fmt.Sprintf(command.Unsupported+"'%s' is not supported in a transaction", cmd.Name))
 	case t.bytes+size > c.server.opts.Limits.Arguments:
-		return c.server.errTransactionBytes()
+		return c.server.errTransactionBytes(t.bytes + size)
 	case len(t.commands)+t.args+len(a) >= limits.MaxItems:
 		return errTransactionItems
 	}

@@ -61,8 +61,9 @@ func (c *client) checkWatched(more args) error {
 		return refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed"+notAdded, maxKeys))
 	}
 	maxNames := max(c.server.opts.Limits.KeyNames, limits.Small.Batch.Commands*api.MaxKeyBytes)
-	if c.watched.names+sizeOf(more) > maxNames {
-		return c.server.errLimit("the watched keys are too long: they may have at most %d bytes in total"+notAdded, maxNames)
+	if names := c.watched.names + sizeOf(more); names > maxNames {
+		text := fmt.Sprintf("the watched keys are too long: they may have at most %d bytes in total"+notAdded, maxNames)
+		return c.server.errLimit(text, names, limits.Large.KeyNames)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -31,6 +32,8 @@ var (
 	ErrNotSent = errors.New("the connection is closed, or the node does not answer on it")
 	// ErrLost is returned for a request that may have been executed.
 	ErrLost = errors.New("the connection broke before the answer")
+	// ErrDropped is returned for an answer that did not fit into [Options.Quota].
+	ErrDropped = errors.New("the answer was dropped for lack of memory")
 )
 
 // Options say how a node executes a request.
@@ -42,6 +45,11 @@ type Options struct {
 	// Pipelined asks the node to report when the request has its place in the log. It need not
 	// write the log before [Conn.EndPipeline].
 	Pipelined bool
+
+	// The other fields are not sent. Quota, if set, counts the answer from its arrival until the caller takes
+	// it. MayDrop lets the connection drop an answer that does not fit, unless the node has reported its place.
+	Quota   *memory.Quota
+	MayDrop bool
 }
 
 const (
@@ -95,6 +103,8 @@ type Conn struct {
 	// heard is when the last frame arrived, as the time since started.
 	heard   atomic.Int64
 	retired atomic.Bool
+	// largeBytes is the result of [Conn.LargeBytes].
+	largeBytes atomic.Int64
 
 	mu    sync.Mutex
 	calls map[uint64]*Call
@@ -118,6 +128,9 @@ type Call struct {
 	done   atomic.Bool
 	answer []byte
 	err    error
+	// claim counts the answer towards [Options.Quota].
+	claim   memory.Claim
+	mayDrop bool
 }
 
 func newConn(conn net.Conn, id Identity, pool *Pool) *Conn {
@@ -136,6 +149,10 @@ func newConn(conn net.Conn, id Identity, pool *Pool) *Conn {
 // Silent reports whether the node has stopped answering.
 func (c *Conn) Silent() bool { return time.Since(started)-time.Duration(c.heard.Load()) > maxSilence }
 
+// LargeBytes returns about how many bytes of large answers have arrived so far. These arrive one after the
+// other, so its growth shows that an answer may be late because of other ones.
+func (c *Conn) LargeBytes() int64 { return c.largeBytes.Load() }
+
 // Usable reports whether the connection takes new requests.
 func (c *Conn) Usable() bool { return !c.retired.Load() && !c.Silent() }
 
@@ -149,7 +166,7 @@ func (c *Conn) Send(call *Call, r message.Request, o Options, w Waker) error {
 		return ErrNotSent
 	}
 	c.lastID++
-	*call = Call{conn: c, id: c.lastID, bytes: size, waker: w}
+	*call = Call{conn: c, id: c.lastID, bytes: size, waker: w, claim: o.Quota.NewClaim(), mayDrop: o.MayDrop}
 	c.calls[call.id] = call
 	c.unanswered += size
 	c.mu.Unlock()
@@ -199,8 +216,9 @@ func (call *Call) Placed() (size int, ok bool) {
 // Done reports whether the answer has arrived, or never will.
 func (call *Call) Done() bool { return call.done.Load() }
 
-// Answer returns the answer to a call that is done. The error is of package api, or [ErrLost].
+// Answer returns the answer to a call that is done. The error is of package api, [ErrLost] or [ErrDropped].
 func (call *Call) Answer(commands int) ([]message.Reply, error) {
+	call.claim.Release()
 	if call.err != nil {
 		return nil, call.err
 	}
@@ -216,6 +234,7 @@ func (call *Call) Abandon() {
 	c := call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	call.claim.Release()     // the answer may have just arrived
 	delete(c.calls, call.id) // its bytes stay unanswered, because they may still be in the socket
 }
 
@@ -289,6 +308,8 @@ func (c *Conn) receive() error {
 			c.heard.Store(int64(time.Since(started)))
 		}
 		switch k {
+		case incomplete:
+			c.largeBytes.Add(frameBytes)
 		case kindAnswer:
 			c.receiveAnswer(id, body)
 		case kindPlaced:
@@ -307,9 +328,18 @@ func (c *Conn) receive() error {
 func (c *Conn) receiveAnswer(id uint64, body []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if call := c.calls[id]; call != nil {
-		c.finish(call, body, nil)
+	call := c.calls[id]
+	if call == nil {
+		return
 	}
+	if !call.claim.TrySet(len(body)) {
+		if _, placed := call.Placed(); call.mayDrop && !placed {
+			c.finish(call, nil, ErrDropped)
+			return
+		}
+		call.claim.Set(len(body))
+	}
+	c.finish(call, body, nil)
 }
 
 func (c *Conn) receivePlaced(id uint64, body []byte) {

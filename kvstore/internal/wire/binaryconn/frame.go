@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
@@ -160,6 +161,8 @@ type largeMessage struct {
 	kind kind
 	id   uint64
 	rest []byte
+	// claim counts the message until its last frame. It may be nil.
+	claim *memory.Claim
 }
 
 var scratch = sync.Pool{New: func() any { return new([]byte) }}
@@ -172,7 +175,10 @@ func appendFrame(dst []byte, k kind, id uint64, body []byte) []byte {
 }
 
 // add queues a message, whose body encode appends to its argument.
-func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) {
+func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) { w.addClaimed(k, id, encode, nil) }
+
+// addClaimed is like add, and takes over a claim. That counts a large message for as long as it is queued.
+func (w *writer) addClaimed(k kind, id uint64, encode func([]byte) []byte, claim *memory.Claim) {
 	buf, _ := scratch.Get().(*[]byte)
 	defer scratch.Put(buf)
 	body := (*buf)[:0]
@@ -182,11 +188,13 @@ func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(body) > frameBytes {
-		w.large = append(w.large, largeMessage{kind: k, id: id, rest: body})
+		w.large = append(w.large, largeMessage{kind: k, id: id, rest: body, claim: claim})
+		claim.Set(len(body))
 		w.count(len(body))
 		*buf = nil // the message keeps the memory
 	} else {
 		w.small = appendFrame(w.small, k, id, body)
+		claim.Release()
 		*buf = body
 	}
 }
@@ -251,6 +259,7 @@ func (w *writer) appendPart(out []byte) []byte {
 		return appendFrame(out, m.kind|inParts|unfinished, m.id, part)
 	}
 	out = appendFrame(out, m.kind|inParts, m.id, part)
+	m.claim.Release()
 	w.large[0] = largeMessage{}
 	w.large = w.large[1:]
 	return out

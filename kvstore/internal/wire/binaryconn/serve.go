@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -57,7 +58,10 @@ type Incoming struct {
 	message.Request
 	Options
 	// Size is that of the encoded request.
-	Size   int
+	Size int
+	// Memory is for the handler to count what the request reads. The connection releases it when it has sent
+	// the answer.
+	Memory memory.Claim
 	served *Served
 	id     uint64
 }
@@ -70,7 +74,8 @@ func (r *Incoming) Placed(t *task.Task, size int) {
 
 // Answer sends the replies or the error.
 func (r *Incoming) Answer(t *task.Task, replies []message.Reply, err error) {
-	r.served.out.add(kindAnswer, r.id, func(b []byte) []byte { return message.AppendAnswer(b, replies, err) })
+	encode := func(b []byte) []byte { return message.AppendAnswer(b, replies, err) }
+	r.served.out.addClaimed(kindAnswer, r.id, encode, &r.Memory)
 	t.Defer(r.served)
 }
 

@@ -1,7 +1,7 @@
 // Package limits has the sizes that one request may reach.
 //
-// There are two sets of limits. Every request first runs within [Small], which cost a node so little
-// that any number of such requests may run at once. If it exceeds one of them, nothing is written, and
+// There are two sets of limits. Every request first runs within [Small], without waiting for
+// admission. If it exceeds one of them, or the node's memory quota for small requests, nothing is written, and
 // the node of its client repeats it as a large request, within [Large]. A large request waits for its
 // turn, runs as a transaction, and writes in pieces. Clients see only the large limits, unless the
 // cluster still uses a protocol before 4. kvstore/DESIGN.md has the rules, under "Large requests".
@@ -40,6 +40,10 @@ type Request struct {
 	Answer int
 	// Batch has the further limits of a batch, which is a request with only operations of package api.
 	Batch Batch
+
+	// Lowered is set for the large limits of a node with little memory. Node is the ID of that node, if known.
+	Lowered bool
+	Node    string
 }
 
 // Batch is a set of limits for a batch.
@@ -95,6 +99,7 @@ func ForData(data int) Request {
 	arguments := data + data/8
 	written := 2*data + data/4
 	return Request{
+		Lowered:    data < MaxData,
 		Items:      MaxItems,
 		Arguments:  arguments,
 		Value:      MaxValue,

@@ -38,7 +38,7 @@ func ReadBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	text, err := read(w, r, t, allowed)
 	if errors.Is(err, errLongBody) {
 		e := api.Errorf(api.CodeTooLarge, "body: more than %d bytes: split the request, and send large values with PUT %sKEY", allowed, api.PathKV)
-		return nil, withLimit(e, allowed, limit)
+		return nil, t.withLimit(e, allowed, limit)
 	}
 	if err == nil && len(text) > limits.Small.Arguments {
 		err = t.AwaitTurn() // decoding takes several times the memory of the text
@@ -55,19 +55,18 @@ func ReadValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	}
 	value, err := read(w, r, t, allowed)
 	if errors.Is(err, errLongBody) {
-		return nil, withLimit(api.Errorf(api.CodeTooLarge, "value: more than %d bytes", allowed), allowed, api.MaxLargeValueBytes)
+		return nil, t.withLimit(api.Errorf(api.CodeTooLarge, "value: more than %d bytes", allowed), allowed, api.MaxLargeValueBytes)
 	}
 	return value, CutShort("value", err)
 }
 
-// withLimit adds the limit to a refusal, and the reason if it is lower than the usual one.
-func withLimit(e *api.Error, limit, usual int64) error {
+// withLimit adds the limit to the error for a long body, and how to raise it if the usual one may suffice.
+func (t *Ticket) withLimit(e *api.Error, limit, usual int64) error {
 	e = e.With("limit", strconv.FormatInt(limit, 10))
-	if limit < usual {
-		e = e.With("limited_by", "memory")
-		e.Message += "; this node has lower limits than usual because it has little memory: raise its MEMORY_BUDGET"
+	if t == nil || t.request.ContentLength > usual {
+		return e
 	}
-	return e
+	return t.room.limits.Explain(e, int(limit)+1, int(usual))
 }
 
 // read returns the body, or [errLongBody]. It reads none of a body that announces too great a length.

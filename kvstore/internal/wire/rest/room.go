@@ -4,10 +4,12 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -40,15 +42,20 @@ type Room struct {
 	capacity int64
 	// turns has a token for each turn that is taken.
 	turns chan struct{}
+	// quota counts the responses of small requests, which need neither space nor a turn while it has room.
+	quota *memory.Quota
+	// waiting is the number of requests that wait for space or for a turn.
+	waiting atomic.Int64
 }
 
 // NewRoom returns the room of a node that runs some large requests at once, each within these limits.
-func NewRoom(large *limits.Request, turns int) *Room {
+func NewRoom(large *limits.Request, turns int, quota *memory.Quota) *Room {
 	capacity := int64(large.Arguments) * int64(turns)
 	return &Room{
 		limits:   large,
 		space:    semaphore.NewWeighted(capacity),
 		capacity: capacity,
+		quota:    quota,
 		turns:    make(chan struct{}, turns),
 	}
 }
@@ -72,7 +79,7 @@ func (room *Room) Guard(routes []Route) []Route {
 
 func (room *Room) withTicket(handle http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		t := &Ticket{room: room, writer: w, request: r, unread: r.ContentLength > freeBytes}
+		t := &Ticket{room: room, writer: w, request: r, claim: room.quota.NewClaim(), unread: r.ContentLength > freeBytes}
 		defer t.release()
 		handle(answerWriter{t}, r.WithContext(context.WithValue(r.Context(), ticketKey{}, t)))
 		t.release() // before the drain, which may take long

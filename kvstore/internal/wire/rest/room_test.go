@@ -20,7 +20,7 @@ const mib = 1 << 20
 
 // roomFor returns a handler whose room has one turn, and 4.5 MiB of space.
 func roomFor(handle http.HandlerFunc) http.Handler {
-	room := rest.NewRoom(new(limits.ForData(4*mib)), 1)
+	room := rest.NewRoom(new(limits.ForData(4*mib)), 1, nil)
 	return rest.NewRouter(room.Guard([]rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
 }
 

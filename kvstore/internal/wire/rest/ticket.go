@@ -4,14 +4,11 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 )
-
-// slowestLink is the rate, in bytes per second, at which a client must read a large answer.
-const slowestLink = 1 << 20
 
 var (
 	// ErrRepeatAsLarge refuses a large request of a client that has sent [api.LargeAsk].
@@ -32,6 +29,7 @@ type Ticket struct {
 	writer  http.ResponseWriter
 	request *http.Request
 
+	claim   memory.Claim
 	space   int64
 	hasTurn bool
 	// unread is set while the client may still be sending much of the body.
@@ -46,6 +44,14 @@ type ticketKey struct{}
 func TicketOf(ctx context.Context) *Ticket {
 	t, _ := ctx.Value(ticketKey{}).(*Ticket)
 	return t
+}
+
+// Memory returns the request's claim on the quota of its node.
+func (t *Ticket) Memory() *memory.Claim {
+	if t == nil {
+		return nil
+	}
+	return &t.claim
 }
 
 // Outdated reports whether the request is from a Go client of release 0.3.0 or earlier.
@@ -82,6 +88,9 @@ func (t *Ticket) AwaitTurn() error {
 	}
 	ctx, cancel := waitContext(t.request.Context())
 	defer cancel()
+	t.claim.Release() // the request starts again when it has the turn
+	t.room.waiting.Add(1)
+	defer t.room.waiting.Add(-1)
 	select {
 	case t.room.turns <- struct{}{}:
 		t.hasTurn = true
@@ -104,16 +113,34 @@ func (t *Ticket) TryTurn() bool {
 	return t.hasTurn
 }
 
-// HasRoom reports whether the request holds a turn or some space.
-func (t *Ticket) HasRoom() bool { return t == nil || t.hasTurn || t.space > 0 }
+// HasTurn reports whether the request holds a turn.
+func (t *Ticket) HasTurn() bool { return t == nil || t.hasTurn }
 
-// AwaitSpace waits until the request has space for a body or an answer of some size.
+// HasRoom reports whether the request holds a turn, or space for some bytes.
+func (t *Ticket) HasRoom(size int64) bool {
+	return t.HasTurn() || t.space >= min(size, t.room.capacity)
+}
+
+// Reserve returns nil when the request may read some bytes, such as the page of a scan. It takes them from
+// the quota, or else waits for space.
+func (t *Ticket) Reserve(size int) error {
+	if t.HasRoom(int64(size)) || t.claim.TrySet(size) {
+		return nil
+	}
+	return t.AwaitSpace(int64(size))
+}
+
+// AwaitSpace waits until the request has space for a body or an answer of some size. It first releases
+// what the request holds, so that two requests cannot wait for each other.
 func (t *Ticket) AwaitSpace(size int64) error {
 	if t == nil {
 		return nil
 	}
 	ctx, cancel := waitContext(t.request.Context())
 	defer cancel()
+	t.release()
+	t.room.waiting.Add(1)
+	defer t.room.waiting.Add(-1)
 	size = min(size, t.room.capacity)
 	if t.room.space.Acquire(ctx, size) != nil {
 		return errNoRoom
@@ -122,20 +149,37 @@ func (t *Ticket) AwaitSpace(size int64) error {
 	return RenewDeadline(t.writer) // the node may still have to write "100 Continue"
 }
 
-// holdAnswer exchanges what the request holds for the space of its answer, so that the next large request
-// need not wait for a slow client. If no space is free, the request keeps its turn instead.
-func (t *Ticket) holdAnswer(size int64) {
-	t.releaseSpace()
-	if size > freeBytes {
-		if !t.room.space.TryAcquire(size) {
-			return
-		}
-		t.space = size
+// holdAnswer exchanges what the request holds for the memory of its answer, so that the next large request
+// need not wait for a slow client. If no space is free, the request keeps what it has instead.
+func (t *Ticket) holdAnswer(size int) {
+	if !t.hasTurn && t.space == 0 {
+		t.claim.Set(size)
+		return
 	}
-	t.releaseTurn()
+	if size <= freeBytes && t.claim.TrySet(size) {
+		t.releaseSpace()
+		t.releaseTurn()
+		return
+	}
+	t.claim.Release()
+	if t.resizeSpace(int64(size)) {
+		t.releaseTurn()
+	}
+}
+
+// resizeSpace changes the space of the request if that needs no wait, and reports whether it did.
+func (t *Ticket) resizeSpace(size int64) bool {
+	if size <= t.space {
+		t.room.space.Release(t.space - size)
+	} else if !t.room.space.TryAcquire(size - t.space) {
+		return false
+	}
+	t.space = size
+	return true
 }
 
 func (t *Ticket) release() {
+	t.claim.Release()
 	t.releaseSpace()
 	t.releaseTurn()
 }
@@ -166,41 +210,4 @@ func (t *Ticket) drain() {
 	if http.NewResponseController(t.writer).Flush() == nil {
 		_, _ = io.CopyN(io.Discard, inTime(t.request.Body), api.MaxLargeCommandJSON) // the connection is closed anyway
 	}
-}
-
-// answerWriter is the [http.ResponseWriter] of a request with a ticket.
-type answerWriter struct{ *Ticket }
-
-// Unwrap is for [http.ResponseController].
-func (w answerWriter) Unwrap() http.ResponseWriter { return w.writer }
-
-func (w answerWriter) Header() http.Header { return w.writer.Header() }
-
-func (w answerWriter) WriteHeader(status int) {
-	w.begin(status)
-	w.writer.WriteHeader(status)
-}
-
-// begin renews the deadline for the answer, because a large request may have taken longer than that.
-func (w answerWriter) begin(status int) {
-	w.status = status
-	if w.refusesUnread() {
-		w.Header().Set("Connection", "close") // or the server would read the body before it answers
-	}
-	_ = RenewDeadline(w.writer) // if it fails, so does the write
-}
-
-// Write releases all that the request holds. So a handler writes a large answer, or each large part of a
-// stream, with a single call.
-func (w answerWriter) Write(p []byte) (int, error) {
-	if w.status == 0 {
-		w.begin(http.StatusOK)
-	}
-	if w.hasTurn || w.space > 0 {
-		w.holdAnswer(int64(len(p)))
-		defer w.release()
-		allowed := AnswerTimeout + time.Duration(len(p)/slowestLink)*time.Second
-		_ = http.NewResponseController(w.writer).SetWriteDeadline(time.Now().Add(allowed)) // if it fails, so does the write
-	}
-	return w.writer.Write(p)
 }

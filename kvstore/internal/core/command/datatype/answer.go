@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -20,11 +21,11 @@ var itemBytes = message.Size(reply{})
 // value.
 func checkItems(tx Tx, elements, itemsEach int) error {
 	const envelope = 4 // the list itself, and a key or a cursor around it
-	limits := tx.Limits()
+	limit := tx.Limits()
 	switch {
-	case elements > (limits.Items-envelope)/itemsEach:
+	case elements > (limit.Items-envelope)/itemsEach:
 		return ErrManyItems(tx)
-	case elements*itemsEach*itemBytes > limits.Answer:
+	case elements*itemsEach*itemBytes > limit.Answer:
 		return errLargeAnswer(tx)
 	default:
 		return nil
@@ -32,8 +33,9 @@ func checkItems(tx Tx, elements, itemsEach int) error {
 }
 
 func errLargeAnswer(tx Tx) error {
-	return api.Errorf(api.CodeTooLarge, "commands: the answer would have more than %d bytes: "+
+	e := api.Errorf(api.CodeTooLarge, "commands: the answer would have more than %d bytes: "+
 		"read the collection in parts, by ranges or with a scan", tx.Limits().Answer)
+	return tx.Limits().Explain(e, tx.Limits().Answer+1, limits.Large.Answer)
 }
 
 // answerSize counts the elements that a command gathers for its reply.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // result collects the elements that a command such as SUNION computes, and stops the command early if they
@@ -33,7 +34,8 @@ func storedResult(tx Tx, leastCost func(member []byte) int) *result {
 }
 
 func errLargeResult(tx Tx) error {
-	return api.Errorf(api.CodeTooLarge, "commands: the result would take more than %d bytes of memory: build it in parts", tx.Limits().Answer)
+	e := api.Errorf(api.CodeTooLarge, "commands: the result would take more than %d bytes of memory: build it in parts", tx.Limits().Answer)
+	return tx.Limits().Explain(e, tx.Limits().Answer+1, limits.Large.Answer)
 }
 
 // expect announces that the result will have at least some elements. It returns an error if these are too many.

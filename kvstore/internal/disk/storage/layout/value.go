@@ -21,6 +21,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type Item struct {
 	Key []byte
 	Value
+	// Unread is the size of the data if a read has left them out because they are too long.
+	Unread int
 }
 
 // Value is the value of a key. Its version is the position of the entry that set

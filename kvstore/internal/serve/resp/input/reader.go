@@ -82,6 +82,8 @@ type Reader struct {
 	dropped error
 	// skipped are copies of its first arguments from before that.
 	skipped [][]byte
+	// skippedBytes is the size of all its arguments whose headers have arrived.
+	skippedBytes int64
 	// earlier has those of its arguments that are no longer in buf.
 	earlier chunks
 
@@ -217,7 +219,10 @@ func (r *Reader) checkSize() {
 		r.skip(ErrLongArgument)
 	case r.size+r.bulk > r.Limit.Bytes:
 		r.skip(ErrTooLarge)
+	default:
+		return
 	}
+	r.skippedBytes += int64(r.bulk)
 }
 
 // skip makes the reader discard the command, and return err for it.
@@ -225,6 +230,7 @@ func (r *Reader) skip(err error) {
 	const enough = 4 // for the first key of EVAL
 	r.dropped = err
 	r.skipped = nil
+	r.skippedBytes = int64(r.size)
 	parsed := r.appendMarked(slices.Clip(r.earlier.args[:min(len(r.earlier.args), enough)]))
 	for _, arg := range parsed[:min(len(parsed), enough)] {
 		r.skipped = append(r.skipped, bytes.Clone(arg[:min(len(arg), MaxLine)]))
@@ -237,6 +243,9 @@ func (r *Reader) skip(err error) {
 // Skipped returns the beginnings of the first arguments of the last command that was too large, as far
 // as they had arrived when that became clear.
 func (r *Reader) Skipped() [][]byte { return r.skipped }
+
+// SkippedBytes returns the total size of the arguments of that command, or 1 GiB if that is less.
+func (r *Reader) SkippedBytes() int { return int(min(r.skippedBytes, 1<<30)) }
 
 // drop discards the parsed data, and the part of the next argument that has
 // arrived.

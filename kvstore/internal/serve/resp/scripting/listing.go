@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
@@ -23,27 +24,45 @@ type Keyspace interface {
 // maxSharedKeys limits a listing that serves several patterns. Each of its keys is compared with all of them.
 const maxSharedKeys = 4096
 
-var (
-	errNoKeyspace = command.ScriptError(command.Unsupported + "scripts on this server have no 'keys'")
-	errManyListed = api.Errorf(api.CodeTooLarge, "KEYS in the script matches more than %d keys or %d bytes of names, so it has written nothing: use narrower patterns",
-		limits.MaxItems, limits.Large.Arguments)
-)
+var errNoKeyspace = command.ScriptError(command.Unsupported + "scripts on this server have no 'keys'")
 
-// list adds the listings for some sorted patterns to the request.
+// list adds the listings for some sorted patterns to the request. They count as its arguments. If they exceed
+// the small limits or the node's quota, list drops them, waits for admission as a large request, and
+// starts again.
 func (a *attempts) list(database int, patterns [][]byte) error {
 	if a.store.Keyspace == nil {
 		return errNoKeyspace
 	}
 	a.caller.Task.Leave()
 	defer a.caller.Task.Return()
+
+	if !a.request.Large {
+		err := a.listWithin(&limits.Small, a.caller.Memory, database, patterns)
+		if !command.Outgrown(err) {
+			return err
+		}
+		a.request.Large = true
+	}
+	if a.caller.BeforeLarge != nil {
+		if err := a.caller.BeforeLarge(); err != nil {
+			return err
+		}
+	}
+	return a.listWithin(a.store.Limits, nil, database, patterns)
+}
+
+// listWithin makes one attempt of [attempts.list]. It adds the new listings to claim, which may be nil.
+func (a *attempts) listWithin(limit *limits.Request, claim *memory.Claim, database int, patterns [][]byte) error {
 	ctx, cancel := context.WithDeadline(a.caller.Context, a.time.latest)
 	defer cancel()
 
 	l := lister{
 		keyspace: a.store.Keyspace,
 		view:     keyspace.View{Database: database, Timeout: a.time.left(true)}, // it may wait for a large request
+		limits:   limit,
+		claim:    claim,
 		listings: slices.Clip(a.request.Listings),
-		keysLeft: limits.MaxItems - a.listed,
+		keysLeft: limit.Items - a.listed,
 	}
 	if rights := a.caller.Rights; rights != nil {
 		if err := cmp.Or(rights.Check(api.RoleReadOnly), rights.CheckDatabase(database)); err != nil {
@@ -54,11 +73,13 @@ func (a *attempts) list(database int, patterns [][]byte) error {
 			l.view.Prefixes = user.Prefixes()
 		}
 	}
+	claimed := claim.Bytes()
 	if err := l.addAll(ctx, patterns); err != nil {
+		claim.Set(claimed)
 		return err
 	}
 	a.request.Listings = l.listings
-	a.listed = limits.MaxItems - l.keysLeft
+	a.listed = limit.Items - l.keysLeft
 	a.time.renew()
 	return nil
 }
@@ -69,6 +90,9 @@ type lister struct {
 	view     keyspace.View
 	// rights are nil if the client may see all keys.
 	rights command.Rights
+	limits *limits.Request
+	// claim counts the listings, and the keys that are being read. It is nil in a large request.
+	claim *memory.Claim
 	// listings is the result, and keysLeft the number of keys for which it has room.
 	listings []byte
 	keysLeft int
@@ -87,7 +111,7 @@ func (l *lister) addAll(ctx context.Context, patterns [][]byte) error {
 	}
 
 	shared, err := l.read(ctx, covering(patterns), maxSharedKeys)
-	if command.Outgrown(err) {
+	if command.Outgrown(err) && !command.IsOverQuota(err) {
 		half := len(patterns) / 2
 		if err := l.addAll(ctx, patterns[:half]); err != nil {
 			return err
@@ -107,17 +131,29 @@ func (l *lister) addAll(ctx context.Context, patterns [][]byte) error {
 }
 
 func (l *lister) add(pattern []byte, keys [][]byte) error {
+	before := len(l.listings)
 	l.listings = command.AppendListing(l.listings, l.view.Database, pattern, keys)
 	l.keysLeft -= len(keys)
-	if l.keysLeft < 0 || len(l.listings) > limits.Large.Arguments {
-		return errManyListed
+	if !l.claim.TryAdd(len(l.listings) - before + len(keys)*keyspace.KeyOverhead) {
+		return command.ErrOverQuota
 	}
-	return nil
+	return l.checkSize(l.keysLeft, len(l.listings))
 }
 
-// read returns the keys that match a pattern, or [errManyListed] if there are more than limit.
+// read returns the keys that match a pattern, or an error if there are more than limit.
 func (l *lister) read(ctx context.Context, pattern []byte, limit int) (keys [][]byte, err error) {
-	bytes := len(l.listings)
+	claimed := l.claim.Bytes()
+	defer l.claim.Set(claimed)
+	bytes := 0
+	reserveNextPage := func() error {
+		if !l.claim.TrySet(claimed + bytes + len(keys)*keyspace.KeyOverhead + keyspace.PageMemory) {
+			return command.ErrOverQuota
+		}
+		return nil
+	}
+	if err := reserveNextPage(); err != nil {
+		return nil, err
+	}
 	err = l.keyspace.Each(ctx, l.view, pattern, func(page []api.ScanItem) error {
 		for _, item := range page {
 			if l.rights == nil || l.rights.CheckKey(api.RoleReadOnly, item.Key) == nil {
@@ -125,12 +161,25 @@ func (l *lister) read(ctx context.Context, pattern []byte, limit int) (keys [][]
 				bytes += len(item.Key)
 			}
 		}
-		if len(keys) > limit || bytes > limits.Large.Arguments {
-			return errManyListed
+		if err := l.checkSize(limit-len(keys), len(l.listings)+bytes); err != nil {
+			return err
 		}
-		return nil
+		return reserveNextPage()
 	})
 	return keys, err
+}
+
+// checkSize returns an error if keysLeft is negative, or listings of some bytes exceed the limits.
+func (l *lister) checkSize(keysLeft, bytes int) error {
+	if keysLeft >= 0 && bytes <= l.limits.Arguments {
+		return nil
+	}
+	e := api.Errorf(api.CodeTooLarge, "KEYS in the script matches more than %d keys or %d bytes of names, so it has written nothing: use narrower patterns",
+		l.limits.Items, l.limits.Arguments)
+	if keysLeft < 0 {
+		return e
+	}
+	return l.limits.Explain(e, bytes, limits.Large.Arguments)
 }
 
 // covering returns a pattern that matches all keys which any of the patterns matches.

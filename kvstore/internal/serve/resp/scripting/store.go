@@ -26,6 +26,8 @@ type Store struct {
 	Broker *pubsub.Broker
 	// Keyspace is nil if scripts cannot call KEYS.
 	Keyspace Keyspace
+	// Limits are those of a large request on this node. The default is [limits.Large].
+	Limits *limits.Request
 
 	sources  *script.Sources
 	unstable *unstableScripts
@@ -33,7 +35,7 @@ type Store struct {
 
 // New returns a store that passes its requests on to another.
 func New(next route.Executor) *Store {
-	return &Store{Executor: next, sources: script.NewSources(), unstable: newUnstableScripts()}
+	return &Store{Executor: next, Limits: &limits.Large, sources: script.NewSources(), unstable: newUnstableScripts()}
 }
 
 func isScript(a message.Args) bool {

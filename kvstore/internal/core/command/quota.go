@@ -1,0 +1,145 @@
+package command
+
+import (
+	"cmp"
+	"errors"
+	"math"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// This file counts the memory of an evaluation towards the node's [memory.Quota]. The limits of a request
+// bound only that request: 500 concurrent GETs of 1 MB are each small, and together take 500 MB.
+
+const reasonQuota = "memory_quota"
+
+// ErrOverQuota ends the attempt of a small request if other requests hold the node's [memory.Quota].
+// Nothing was executed. It counts as [Outgrown], so the client's node retries the request as a large one.
+var ErrOverQuota = api.Errorf(api.CodeTooLarge, "other requests use the memory of the node, so this one was not executed: retry").
+	With("reason", reasonQuota)
+
+// IsOverQuota reports whether err is [ErrOverQuota], perhaps from another node.
+func IsOverQuota(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Details["reason"] == reasonQuota
+}
+
+const (
+	// claimStep is by how much the memory of an evaluation grows before it asks the quota again. One that
+	// stays below it, such as a plain SET, never asks.
+	claimStep = 4 << 10
+	// decodedPageBytes is about what a page of a collection takes beyond its data when it is decoded.
+	decodedPageBytes = 1 << 10
+)
+
+// usedMemory is what one evaluation holds of the claim of its request.
+type usedMemory struct {
+	// claim is nil if the evaluation does not count. That is so in a nested [Tx], which reads through the
+	// outer one.
+	claim *memory.Claim
+	// read is the memory of the values and pages so far. claimed is how much the evaluation has added to claim.
+	read, claimed int
+}
+
+// claim returns the claim towards which the plan counts, or nil. Only work that can be retried in a large
+// request counts. The steps of a large request have no [Host.Memory].
+func (p *Plan) claim() *memory.Claim {
+	counts := false
+	switch work := p.Work.(type) {
+	case *Request:
+		counts = work.MayGrow()
+	case *Group, *PageFetch, *PageBatch:
+		counts = true
+	case *Fetch:
+		// A retried lock must not fail, because its first attempt has locked the keys.
+		counts = !work.KeepsExpired
+	}
+	if !counts || p.Host.BeforeLarge {
+		return nil
+	}
+	return p.Host.Memory
+}
+
+// add counts data that the evaluation reads. It returns [ErrOverQuota] if they do not fit.
+func (m *usedMemory) add(bytes int) error {
+	m.read += bytes
+	return m.resize(m.read)
+}
+
+func (m *usedMemory) resize(bytes int) error {
+	change := bytes - m.claimed
+	if change >= 0 && change < claimStep {
+		return nil
+	}
+	if !m.claim.TryAdd(change) {
+		return ErrOverQuota
+	}
+	m.claimed = bytes
+	return nil
+}
+
+// release gives back all that the evaluation has claimed.
+func (m *usedMemory) release() {
+	m.claim.Add(-m.claimed)
+	*m = usedMemory{claim: m.claim}
+}
+
+// sourceItem reads a key from the source, and counts its value. It claims the memory of a long value before
+// it reads that from the disk.
+func (tx *Tx) sourceItem(key []byte, want Want) (Item, error) {
+	if tx.memory.claim == nil || !want.Value {
+		return tx.source.Item(key, want)
+	}
+	short := want
+	short.MaxValue = memory.FreeBytes
+	item, err := tx.source.Item(key, short)
+	if err != nil || item.Unread > cmp.Or(want.MaxValue, math.MaxInt) {
+		return item, err
+	}
+	if err := tx.memory.add(len(item.Data) + item.Unread); err != nil {
+		return Item{}, err
+	}
+	if item.Unread > 0 {
+		return tx.source.Item(key, want)
+	}
+	return item, nil
+}
+
+// keepResult ends an evaluation that has returned err, which may be nil. It changes the claim from what the
+// evaluation has read to what outlives it. It returns err, or [ErrOverQuota] if the result does not fit.
+func (tx *Tx) keepResult(work Work, outcome *Outcome, err error) error {
+	if err == nil {
+		err = tx.memory.resize(tx.resultBytes(work, outcome))
+	}
+	if err != nil {
+		tx.memory.release()
+	}
+	return err
+}
+
+// resultBytes returns the memory that outlives an evaluation: its replies, or what it has fetched.
+// Data that it has read and written again count too, as those of a COPY, which stay until the commit.
+func (tx *Tx) resultBytes(work Work, outcome *Outcome) int {
+	switch work.(type) {
+	case *Fetch, *PageFetch, *PageBatch:
+		return tx.memory.read
+	}
+	rewritten := 0
+	if outcome.Changes {
+		rewritten = min(tx.written, tx.memory.read)
+	}
+	if outcome.Answers != nil {
+		return rewritten + AnswerBytes(outcome.Answers)
+	}
+	return rewritten + message.Size(outcome.Replies...)
+}
+
+// AnswerBytes returns the memory of the replies in some answers.
+func AnswerBytes(answers []Answer) (bytes int) {
+	for i := range answers {
+		bytes += message.Size(answers[i].Replies...)
+	}
+	return bytes
+}
