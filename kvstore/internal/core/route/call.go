@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -47,8 +46,6 @@ const (
 type call struct {
 	router *Router
 	caller *Caller
-	// memory counts what the call reads. It is the claim of the caller, or for a step that of its coordinator.
-	memory *memory.Claim
 
 	// Only one of these three is in use. group has several requests of a [Pipeline].
 	request command.Request
@@ -93,7 +90,7 @@ type call struct {
 
 // open makes c a new call, whose time begins now. A timeout of 0 stands for the default.
 func (c *call) open(rt *Router, caller *Caller, timeout time.Duration) {
-	*c = call{router: rt, caller: caller, memory: caller.Memory, elsewhere: caller.Elsewhere, start: time.Now(), partition: -1}
+	*c = call{router: rt, caller: caller, elsewhere: caller.Elsewhere, start: time.Now(), partition: -1}
 	c.deadline = caller.deadline(c.start, timeout)
 }
 

@@ -42,8 +42,9 @@ func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
 	}
 
 	sender := rt.newSender(nil, home, group.Deadline())
-	sender.memory = new(rt.quota.NewClaim())
-	defer sender.memory.Release()
+	claim := rt.quota.NewClaim()
+	defer claim.Release()
+	sender.uncancelled.Memory = &claim
 	sender.uncancelled.Task = t
 	sender.caller = &sender.uncancelled
 	sender.limitPages(requests)

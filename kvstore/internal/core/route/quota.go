@@ -20,7 +20,19 @@ func (c *call) claim() *memory.Claim {
 	if c.step != nil && c.step.Kind == txn.Pages && c.router.cluster.Map().Protocol < protocol.LargePageSteps {
 		return nil // it may belong to a large request
 	}
-	return c.memory
+	return c.caller.Memory
+}
+
+// claimForSteps gives a caller a separate claim while it coordinates a request. That counts the values which
+// the steps fetch, and which do not outlive the request. release restores the caller's own claim.
+func (rt *Router) claimForSteps(caller *Caller) (release func()) {
+	own := caller.Memory
+	steps := new(rt.quota.NewClaim())
+	caller.Memory = steps
+	return func() {
+		steps.Release()
+		caller.Memory = own
+	}
 }
 
 // claimReceived counts the replies that another node has sent. If the quota has no room for those of a

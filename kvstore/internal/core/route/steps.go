@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
@@ -41,8 +40,6 @@ type stepSender struct {
 	copies stepReader
 	// pages limits the time for the steps that fetch pages.
 	pages pageTimer
-	// memory counts what the steps read. It is nil for work that reads no values.
-	memory *memory.Claim
 	// leftNode is set once a step was sent to another node.
 	leftNode bool
 	// calls is the memory for the steps that are under way.
@@ -122,7 +119,6 @@ func (s *stepSender) Do(steps ...*txn.Step) {
 func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.router = s.router
 	c.caller = s.caller
-	c.memory = s.memory
 	c.plan = step.Plan
 	c.step = step
 	c.pipelined = step.Lazy

@@ -86,8 +86,8 @@ func (c *call) readOnce(requests *command.Group, usesCopies bool) ([]command.Ans
 	}
 	sender := c.router.newSender(c.caller, home, c.deadline)
 	sender.limitPages(requests)
-	sender.memory = new(c.router.quota.NewClaim())
-	defer sender.memory.Release()
+	releaseSteps := c.router.claimForSteps(c.caller)
+	defer releaseSteps()
 	if !requests.Lone() && !requests.Large {
 		sender.limitPatience()
 	}
