@@ -93,6 +93,7 @@ func TestAmbiguousRequestsAreRejected(t *testing.T) {
 		expectHTTP(w, "PUT /v1/kv/k", "v", 400, "neither", api.HeaderLarge, "deny")
 		expectHTTP(w, "POST /v1/users/x/token", "", 400, "request ID", "Idempotency-Key", "a")
 		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"delete","key":"a","k\u0065y":"b"}]}`, 400, "twice")
+		expectHTTP(w, "POST /v1/batch", `{"id":{"client":"b","seq":1},"commands":[]}`, 400, "id differs", api.HeaderClient, "b", api.HeaderSeq, "2")
 		const withID = `{"id":{"client":"a","seq":1},"commands":[["DEL","a"]]}`
 		expectHTTP(w, "POST /v1/commands", withID, 400, "id differs", api.HeaderClient, "a", api.HeaderSeq, "2")
 		expectHTTP(w, "POST /v1/commands", withID, 200, "", api.HeaderClient, "a", api.HeaderSeq, "1")

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -19,7 +18,10 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = readJSON(w, r, &b, `{"commands":[{"op":"set","key":"greeting","value":"hello"}]}`)
 	}
-	if err := cmp.Or(err, completeBatch(r, &b)); err != nil {
+	if err == nil {
+		b.ID, err = rest.RequestIDWith(r.Header, b.ID)
+	}
+	if err != nil {
 		s.store.Refused(req, "batch", nil, err)
 		rest.Fail(w, err)
 		return
@@ -41,22 +43,6 @@ func (s server) mget(w http.ResponseWriter, r *http.Request) {
 	}
 	results, err := s.store.MGet(r.Context(), req, keys.Keys)
 	rest.Respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
-}
-
-// completeBatch uses the ID in the headers if the body has none. It refuses
-// conditions in the headers, because it is not clear to which command they apply.
-func completeBatch(r *http.Request, b *api.Batch) (err error) {
-	if rest.IsLegacy(r) {
-		return nil // that version ignores these headers
-	}
-	h := r.Header
-	if h.Get("If-Match") != "" || h.Get("If-None-Match") != "" {
-		return api.Errorf(api.CodeBadRequest, "headers If-Match and If-None-Match: a batch does not support them; set the field if of each command instead")
-	}
-	if b.ID == nil {
-		b.ID, err = rest.RequestID(h)
-	}
-	return err
 }
 
 // readJSON decodes a body that is one JSON value. If that fails, the error shows the
