@@ -53,7 +53,7 @@ func TestEveryWriteRejectsWhatItWouldIgnore(t *testing.T) {
 			rejects("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT")
 			rejects("X-Http-Method-Override", "GET")
 			rejects("Clusterkit-Db", "1")
-			rejects("Idempotency-Key", "")
+			rejects(api.HeaderClient, "")
 			rejects(api.HeaderSeq, "1", api.HeaderSeq, "2")
 			onKey := strings.Contains(request, api.PathKV)
 			if !onKey {
@@ -91,7 +91,7 @@ func TestAmbiguousRequestsAreRejected(t *testing.T) {
 		expectHTTP(w, "POST /moves/cancel", `{"partitions":[]}`, 400, "is empty")
 		expectHTTP(w, "PUT /v1/kv/k", "v", 400, "If-Match", "If-Match", "")
 		expectHTTP(w, "PUT /v1/kv/k", "v", 400, "neither", api.HeaderLarge, "deny")
-		expectHTTP(w, "POST /v1/users/x/token", "", 400, "request ID", "Idempotency-Key", "a")
+		expectHTTP(w, "POST /v1/users/x/token", "", 400, "request ID", api.HeaderClient, "a", api.HeaderSeq, "1")
 		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"delete","key":"a","k\u0065y":"b"}]}`, 400, "twice")
 		expectHTTP(w, "POST /v1/batch", `{"id":{"client":"b","seq":1},"commands":[]}`, 400, "id differs", api.HeaderClient, "b", api.HeaderSeq, "2")
 		const withID = `{"id":{"client":"a","seq":1},"commands":[["DEL","a"]]}`
@@ -100,18 +100,14 @@ func TestAmbiguousRequestsAreRejected(t *testing.T) {
 	})
 }
 
-func TestStandardHeadersAreHonoured(t *testing.T) {
+func TestAReadHonoursIfMatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		const increment = "POST /v1/kv/n?op=increment"
-		expectHTTP(w, increment, "", 200, `"number":1`, "Idempotency-Key", "first")
-		expectHTTP(w, increment, "", 200, `"number":2`, "Idempotency-Key", "second")
-		expectHTTP(w, increment, "", 200, `"number":1`, "Idempotency-Key", "first")
-
 		_, text := w.Send(identity.Login{}, increment, nil)
 		var result api.Result
 		must(t, json.Unmarshal([]byte(text), &result))
-		expectHTTP(w, "GET /v1/kv/n", "", 200, "3", "If-Match", `"9.9", "`+result.Version+`"`)
+		expectHTTP(w, "GET /v1/kv/n", "", 200, "1", "If-Match", `"9.9", "`+result.Version+`"`)
 		expectHTTP(w, "GET /v1/kv/n", "", 412, result.Version, "If-Match", `"9.9"`)
 	})
 }
@@ -119,7 +115,9 @@ func TestStandardHeadersAreHonoured(t *testing.T) {
 func TestHarmlessInputIsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
-		expectHTTP(w, "PUT /v1/kv/k", "value", 204, "", "Content-Encoding", "UTF-8", "Content-Range", "bytes 0-4/5",
+		// A service may pass the idempotency key of its own caller on to several writes.
+		expectHTTP(w, "PUT /v1/kv/k", "first", 204, "", "Idempotency-Key", "order-1")
+		expectHTTP(w, "PUT /v1/kv/k", "value", 204, "", "Idempotency-Key", "order-1", "Content-Encoding", "UTF-8", "Content-Range", "bytes 0-4/5",
 			"If-Modified-Since", "0", "X-Forwarded-For", "10.0.0.1")
 		expectHTTP(w, "GET /v1/kv/k", "", 200, "value", "If-None-Match", `"9.9"`, "Range", "bytes=0-", api.HeaderTTL, "5")
 		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, "value", api.HeaderClient, "a", api.HeaderSeq, "1")

@@ -13,9 +13,6 @@ import (
 	"strings"
 )
 
-// IdempotencyKey is the header with which many HTTP clients identify the retries of one request.
-const IdempotencyKey = "Idempotency-Key"
-
 // Traits says which optional parts of a request a handler implements.
 type Traits uint8
 
@@ -109,7 +106,7 @@ func checkWriteHeader(r *http.Request, traits Traits, name, value string) error 
 			return errors.New("this request sets no expiry: leave it out; a batch takes ttl_ms in each command")
 		}
 		return checkSingle(r, name, value)
-	case "Clusterkit-Client", "Clusterkit-Seq", IdempotencyKey:
+	case "Clusterkit-Client", "Clusterkit-Seq":
 		if !traits.Has(Idempotent) {
 			return errors.New("this request does not support a request ID, so a retry would execute it again: leave it out")
 		}

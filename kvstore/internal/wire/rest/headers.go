@@ -1,12 +1,9 @@
 package rest
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"net/http"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -24,7 +21,7 @@ func NoForward(r *http.Request) bool { return r.Header.Get(api.HeaderNoForward) 
 func RequestID(h http.Header) (*api.RequestID, error) {
 	client, seq := h.Get(api.HeaderClient), h.Get(api.HeaderSeq)
 	if client == "" && seq == "" {
-		return idOfKey(h.Get(httpcheck.IdempotencyKey)), nil
+		return nil, nil
 	}
 	n, err := strconv.ParseUint(seq, 10, 64)
 	if client == "" || err != nil {
@@ -33,22 +30,13 @@ func RequestID(h http.Header) (*api.RequestID, error) {
 	return &api.RequestID{Client: client, Seq: n}, nil
 }
 
-// idOfKey returns the request ID that stands for an idempotency key of any length, or nil for "".
-func idOfKey(key string) *api.RequestID {
-	if key == "" {
-		return nil
-	}
-	sum := sha256.Sum256([]byte(key))
-	return &api.RequestID{Client: hex.EncodeToString(sum[:16]), Seq: 1}
-}
-
 // RequestIDWith is like [RequestID], for a request whose body may have an ID too.
 func RequestIDWith(h http.Header, inBody *api.RequestID) (*api.RequestID, error) {
 	id, err := RequestID(h)
 	if err != nil || inBody == nil {
 		return id, err
 	}
-	if h.Get(api.HeaderClient) != "" && *id != *inBody {
+	if id != nil && *id != *inBody {
 		return nil, api.Errorf(api.CodeBadRequest, "id differs from the headers %s and %s: send only one request ID", api.HeaderClient, api.HeaderSeq)
 	}
 	return inBody, nil
