@@ -43,7 +43,12 @@ func (t *transport) admit(ctx context.Context, op *operation, deadline time.Time
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	began := time.Now()
 	op.slot = t.slotsFor(op).acquire(ctx)
+	if time.Since(began) > minWriteTime && !op.hasTimeLeft(ctx) {
+		op.releaseSlot() // a write that is cut off would have an unknown outcome
+		<-ctx.Done()
+	}
 	if op.slot == nil && op.cause == nil {
 		op.cause = errNoSlot
 	}

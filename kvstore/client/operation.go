@@ -231,6 +231,9 @@ func (op *operation) settle(resp *http.Response, err error) {
 	}
 	a.sent, a.err = op.sent.Load(), err
 	op.conclude(a)
+	if op.slot != nil {
+		op.slot.record(op.verdict)
+	}
 }
 
 // conclude records the verdict on an attempt, over HTTP or on a binary connection.

@@ -18,6 +18,9 @@ const (
 	// overdueSlots is the size up to which a pool grows at once for operations that have waited for
 	// half of their time.
 	overdueSlots = 1024
+	// outageAfter is how long all attempts must have failed before a pool stops that. More connections
+	// would only burden a cluster that is down.
+	outageAfter = 2 * time.Second
 	// slotLifetime is how long an unused slot is kept. Its connections have closed by then.
 	slotLifetime = 30 * time.Second
 )
@@ -38,6 +41,8 @@ type slotPool struct {
 	waiting list.List
 	// growing is set while a call of grow is scheduled.
 	growing bool
+	// servedAt and failedAt are when the last attempts ended that the cluster has served, and has not.
+	servedAt, failedAt time.Time
 }
 
 // slot is the right to have one request in flight. It has its own connection to each node: a shared
@@ -76,10 +81,12 @@ func (p *slotPool) acquire(ctx context.Context) *slot {
 			return s
 		case <-overdue.C:
 			p.mu.Lock()
-			if len(granted) == 0 && len(p.all) < overdueSlots {
+			isOutage := p.failedAt.Sub(p.servedAt) > outageAfter
+			if len(granted) == 0 && len(p.all) < overdueSlots && !isOutage {
 				p.grant(place, p.add())
 			}
 			p.mu.Unlock()
+			overdue.Reset(max(growthInterval, time.Until(deadline)/4)) // the outage may end
 		case <-ctx.Done():
 			p.mu.Lock()
 			p.waiting.Remove(place)
@@ -89,6 +96,18 @@ func (p *slotPool) acquire(ctx context.Context) *slot {
 			}
 			return nil
 		}
+	}
+}
+
+// record notes the verdict on an attempt that has used the slot.
+func (s *slot) record(v verdict) {
+	p := s.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if v == succeeded || v == refused {
+		p.servedAt = time.Now()
+	} else {
+		p.failedAt = time.Now()
 	}
 }
 

@@ -3,9 +3,11 @@ package client
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,4 +79,30 @@ func TestBurstOverSlowLinkSucceeds(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOutageCausesNoConnectionStorm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		addr, _ := n.node(func(w http.ResponseWriter, _ *http.Request, _ int64) {
+			<-time.After(3 * time.Second) // a node waits for a failover
+			fail(w, api.CodeUnavailable)
+		})
+		var dials atomic.Int64
+		dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+			dials.Add(1)
+			return n.caller.DialContext(ctx, network, addr)
+		}
+		c := newClientWith(t, Config{Endpoints: []string{addr}, Dial: dial})
+		var writers sync.WaitGroup
+		for range 1000 {
+			writers.Go(func() { _ = c.Delete(t.Context(), "k") })
+		}
+		<-time.After(defaultTimeout - time.Second)
+		if n := dials.Load(); n > 120 {
+			t.Errorf("%d connections", n)
+		}
+		writers.Wait()
+		<-time.After(3 * time.Second) // the handlers end
+	})
 }

@@ -2,8 +2,10 @@ package session
 
 import (
 	"context"
+	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -51,4 +53,23 @@ func (k *Session) NewClientWith(cfg client.Config) (*client.Client, error) {
 		return nil, Usage(err)
 	}
 	return c.Database(k.Database.Number), nil
+}
+
+// ConnectEarly makes a client connect in the background if the command has run for a second. A command
+// that first reads a large file then knows the members, even if its endpoints are replaced meanwhile.
+func ConnectEarly(ctx context.Context, c *client.Client) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var connecting sync.WaitGroup
+	connecting.Go(func() {
+		if sleep.For(ctx, time.Second) != nil {
+			return
+		}
+		quiet, cancel := context.WithTimeout(ctx, NoticeDelay/2)
+		defer cancel()
+		_, _ = c.Status(quiet) // after a failure, the client keeps asking its endpoints
+	})
+	return func() {
+		cancel()
+		connecting.Wait()
+	}
 }
