@@ -98,7 +98,7 @@ func (n *Node) handler(conns *connlimit.Limit) http.Handler {
 	h = resetIfCut(n.routes, h)
 	h = binaryapi.Offer(h)
 	h = n.admit(h)
-	h = httpapi.CheckCluster(n.ck.Map, h)
+	h = httpapi.CheckCluster(n.ck, h)
 	h = httpapi.AwaitStart(n.core.Router, n.routes, h)
 	h = n.application.before(h)
 	h = leaveRoom(conns, n.ck.FromNode, h)

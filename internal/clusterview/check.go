@@ -80,17 +80,20 @@ func (v *View) askAll(ctx context.Context, addrs []string, known []report) []rep
 	return slices.Concat(known, reports)
 }
 
-// proxyToConfirm returns an endpoint that may be a load balancer, if the reports would cause a switch.
+// proxyToConfirm returns an endpoint that may be a load balancer, if the reports would cause a switch
+// or end a conflict.
 func (v *View) proxyToConfirm(reports []report) (addr string, ok bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	k := &v.knowledge
-	next := k.decide(reports).uuid
-	if k.uuid == "" || next == k.uuid {
+	d := k.decide(reports)
+	switches := k.uuid != "" && d.uuid != k.uuid
+	endsConflict := d.conflict == nil && v.Current().conflict != nil
+	if !switches && !endsConflict {
 		return "", false
 	}
 	for _, r := range reports {
-		if r.uuid == next && !k.isOfNodeAddress(r) {
+		if r.uuid == d.uuid && !k.isOfNodeAddress(r) {
 			return r.addr, true
 		}
 	}

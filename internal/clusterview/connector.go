@@ -3,6 +3,7 @@ package clusterview
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -118,6 +119,10 @@ func (c *connector) clusterOn(ctx context.Context, conn net.Conn, addr string) (
 	var r report
 	if err := r.decode(resp); err != nil {
 		return "", false, err
+	}
+	if r.uuid == "" && r.status >= http.StatusInternalServerError {
+		// A node that is starting would execute later requests on this connection, whatever its cluster.
+		return "", false, fmt.Errorf("the node is not ready: GET %s returns %s", pathCluster, resp.Status)
 	}
 	isOpen := keepOpen()
 	return r.uuid, isOpen && !resp.Close, nil

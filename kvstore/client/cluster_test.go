@@ -12,13 +12,16 @@ import (
 )
 
 // The node is of release 0.4.0, and ignores the cluster that a request names. It loses its first write,
-// and a node of another cluster takes its address. That one does not know the request ID.
+// and a node of another cluster takes its address. That one names no cluster while it starts, and
+// does not know the request ID.
 func TestUncertainWriteIsNotRetriedInAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newFakeNetwork(t)
-		var writes atomic.Int64
+		var writes, reportsSince atomic.Int64
 		addr := n.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
+			case asksForCluster(r) && writes.Load() > 0 && reportsSince.Add(1) < 5:
+				fail(w, api.CodeUnavailable)
 			case r.Method == http.MethodGet:
 				fmt.Fprintf(w, `{"cluster_uuid":"cluster-%d"}`, min(writes.Load(), 1))
 			case writes.Add(1) == 1:

@@ -18,6 +18,7 @@ func (k *kvctl) withCluster(ctx context.Context, do func(backup.Cluster) error) 
 		return err
 	}
 	defer c.Close()
+	defer session.ConnectEarly(ctx, c)()
 	return k.AsAdmin(ctx, func(_ context.Context, a *session.Admin) error {
 		authority, err := a.Login.Fingerprint()
 		if err != nil {

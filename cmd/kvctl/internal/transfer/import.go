@@ -103,6 +103,7 @@ func (im *importer) run(ctx context.Context, source string) error {
 		return err
 	}
 	defer c.Close()
+	defer session.ConnectEarly(ctx, c)()
 	defer im.spool.Close()
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // -1 only reads the limit
 	im.limitMemory(importMemory)

@@ -6,20 +6,25 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // CheckCluster rejects requests whose [api.HeaderCluster] names another cluster. It must come before
 // the check of tokens, because the client's user may exist only in the cluster that it expects.
-func CheckCluster(currentMap func() *clusterkit.Map, next http.Handler) http.Handler {
+func CheckCluster(ck *clusterkit.ClusterKit, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		values, isNamed := r.Header[api.HeaderCluster]
-		m := currentMap()
-		if !isNamed || m == nil { // without a map, a node only reports on itself
+		expected := strings.Join(values, ", ")
+		m := ck.Map()
+		if !isNamed || m == nil && expected == api.AnyCluster {
 			next.ServeHTTP(w, r)
 			return
 		}
+		if m == nil {
+			refuse(w, r, route.ErrNoMap(ck))
+			return
+		}
 		w.Header().Set(api.HeaderCluster, m.ClusterUUID)
-		expected := strings.Join(values, ", ")
 		if expected == m.ClusterUUID || expected == api.AnyCluster {
 			next.ServeHTTP(w, r)
 			return
