@@ -55,10 +55,9 @@ func (w *Watch) adopts(g dumped, records []record) bool {
 			return false
 		case r.isLabelled():
 			return byCode || byParent || t.sharesSpan(r)
-		case duringTracedCall:
-			return byCode || (byParent && t.brief) // the end of a span leaves no labels at all
 		default:
-			return byCode && byParent // nothing explains the missing label, so one sign is too weak
+			// The goroutines of timers and plain servers have no labels either, so one sign is too weak.
+			return byCode && (byParent || duringTracedCall)
 		}
 	})
 	return w.adopted[g.origin]

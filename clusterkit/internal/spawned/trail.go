@@ -118,5 +118,7 @@ func (t *trail) isBetweenProbes(id goroutineID) bool {
 	if batchOf(t.idBefore) == batchOf(t.idAfter) {
 		return followsFirst && precedesSecond
 	}
-	return followsFirst || precedesSecond
+	// If the second probe began a batch, the last child ended the processor's previous one.
+	endsPreviousBatch := t.idAfter%idBatch == 1 && id%idBatch == 0 && id < t.idAfter
+	return followsFirst || precedesSecond || endsPreviousBatch
 }
