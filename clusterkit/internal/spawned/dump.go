@@ -34,6 +34,8 @@ type dumped struct {
 	creator runtime.Frame
 	// bubble is that of package synctest, or "". No goroutine starts one in another bubble.
 	bubble string
+	// text is the goroutine's part of the dump.
+	text string
 	// origin is set by [lineage.trace].
 	origin *origin
 }
@@ -78,6 +80,7 @@ func parseDumped(paragraph string) (g dumped, ok bool) {
 	if head == nil {
 		return g, false
 	}
+	g.text = paragraph
 	g.id = parseID(head[1])
 	g.parked = !slices.Contains([]string{"running", "runnable", "syscall", "preempted"}, head[2])
 	if bubble := dumpBubble.FindStringSubmatch(lines[0]); bubble != nil {

@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"context"
 	"database/sql"
+	"fmt"
 	"io"
 	"runtime"
 	"runtime/pprof"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -48,6 +50,26 @@ func startTracedCopy(end <-chan struct{}) { inSpan(func() { startCopy(end) }) }
 
 //go:noinline
 func safeGo(f func()) { go func() { f() }() }
+
+//go:noinline
+func startTracedCopyOf(partition string, end <-chan struct{}) {
+	inSpan(func() { go copyAndReport(partition, end) })
+}
+
+//go:noinline
+func startCopyAfterSpan(partition string, end <-chan struct{}) {
+	inSpan(func() {})
+	go copyAndReport(partition, end)
+}
+
+// taggedPartition stands for the argument of each hook.
+var taggedPartition = strings.Clone("partition-1")
+
+//go:noinline
+func copyAndReport(partition string, end <-chan struct{}) {
+	<-end
+	fmt.Fprintln(io.Discard, partition, "is copied")
+}
 
 func listKeysAndFanOut(end <-chan struct{}) {
 	<-time.After(2 * Interval)
@@ -102,6 +124,13 @@ var hookCases = []struct {
 	{"its starter is in the hook's second span", true, false, func(end chan struct{}) {
 		inRequestSpan(func() { <-time.After(2 * briefCall) })
 		inSpan(func() { go startCopy(end) })
+	}},
+	{"a slow hook's helper has passed it an argument in a span, and ended", true, true, func(end chan struct{}) {
+		<-time.After(2 * briefCall)
+		go startTracedCopyOf(taggedPartition, end)
+	}},
+	{"a helper has passed it an argument after a span, and ended", true, true, func(end chan struct{}) {
+		go startCopyAfterSpan(taggedPartition, end)
 	}},
 	{"it fans out later in a span", true, false, func(end chan struct{}) { inSpan(func() { go listKeysAndFanOut(end) }) }},
 	{"it outlasts a goroutine with the label", true, false, func(end chan struct{}) {

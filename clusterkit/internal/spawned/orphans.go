@@ -43,7 +43,8 @@ func (w *Watch) adopts(g dumped, records []record) bool {
 	byCode := t.hasCode(g.origin.creator) || isHooksTask
 	byParent := t.appearedDuringCall(g.origin) && t.hasChild(g.origin.lostParent)
 	duringTracedCall := t.appearedDuringCall(g.origin) && t.replacedLabels
-	if !byCode && !byParent && !duringTracedCall {
+	byArgument := t.sharesArgument(g)
+	if !byArgument && !byCode && !byParent && !duringTracedCall {
 		return false
 	}
 	if len(records) == 0 {
@@ -53,6 +54,8 @@ func (w *Watch) adopts(g dumped, records []record) bool {
 		switch {
 		case !w.isNewWork(r):
 			return false
+		case byArgument:
+			return true
 		case r.isLabelled():
 			return byCode || byParent || t.sharesSpan(r)
 		default:

@@ -21,6 +21,8 @@ const (
 type trail struct {
 	// code has the name of the hook, and of each function in which one of its goroutines began.
 	code map[string]bool
+	// arguments are those of [Watch.Tag].
+	arguments []argument
 	// The dumps with these numbers were the last before the call, and the first after it.
 	dumpBefore, dumpAfter uint64
 	// The caller started probes with these IDs right before and right after the hook. If they are
