@@ -95,3 +95,17 @@ func TestAStoppingNodeCompletesItsLargeRequests(t *testing.T) {
 		w.Stop(stopping)
 	})
 }
+
+// The large request has its response at the commit, and then unlocks one partition after the other.
+func TestASmallTransactionOutlastsTheUnlockingOfALargeOne(t *testing.T) {
+	short.Heavy(t)
+	run(t, partitions(16), func(t *testing.T, w *world) {
+		const setAll = "for _, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1]) end return 1"
+		keys := namesWithNumbers("key:", 100)
+		r := w.patientRedis("node-1")
+		must(t, "the first script", r.Eval(t.Context(), setAll, keys, "first").Err()) // it opens the connections
+		w.setAllRoundTrips(slowRoundTrip)
+		must(t, "the large script", r.Eval(t.Context(), setAll, keys, strings.Repeat("v", 200_000)).Err())
+		must(t, "the small script", r.Eval(t.Context(), setAll, keys, "small").Err())
+	})
+}

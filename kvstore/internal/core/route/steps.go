@@ -40,6 +40,8 @@ type stepSender struct {
 	copies stepReader
 	// pages limits the time for the steps that fetch pages.
 	pages pageTimer
+	// behindLarge limits the time for locks that a large request holds.
+	behindLarge largeWait
 	// leftNode is set once a step was sent to another node.
 	leftNode bool
 	// calls is the memory for the steps that are under way.
@@ -107,6 +109,7 @@ func (s *stepSender) Do(steps ...*txn.Step) {
 			step.Answered(c.finish())
 		}
 		s.leftNode = s.leftNode || c.leftNode
+		s.behindLarge.observe(step)
 		if step.Kind == txn.Prefetch {
 			s.caller.prefetchedAt = time.Now()
 		}
@@ -127,6 +130,9 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.partition = int(step.Partition)
 	if step.Kind.FetchesPages() {
 		c.err = s.pages.admit(now)
+	}
+	if step.Kind.Locks() {
+		c.err = s.behindLarge.admit(now)
 	}
 
 	patience := engine.RouteTimeout

@@ -198,7 +198,8 @@ func (g *Group) Fail(err error) {
 // submissions without a key there start again as one group. Those with the same keys there start
 // again together, as a patient group.
 func (g *Group) failIn(partition uint32, err error) {
-	if g.patient {
+	// A single submission behind a large request would only lose more of its time, while a retry gets new time.
+	if g.patient || len(g.Submissions) == 1 && IsBehindLarge(err) {
 		g.Fail(err)
 		return
 	}

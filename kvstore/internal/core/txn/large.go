@@ -42,6 +42,23 @@ func IsBehindLarge(err error) bool {
 	return ok && e.Details["reason"] == api.ReasonBehindLarge
 }
 
+var errBusyWithLarge = ErrBusy.With("holder", "large")
+
+// errBusy returns the [ErrBusy] for a waiter that may not wait.
+func (w *Waiter) errBusy() error {
+	if w.behindLarge {
+		return errBusyWithLarge
+	}
+	return ErrBusy
+}
+
+// IsBusyWithLarge reports whether err is an [ErrBusy] for keys that a large request has locked. Nodes of release
+// 0.4.0 do not tell that.
+func IsBusyWithLarge(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Details["holder"] == errBusyWithLarge.Details["holder"]
+}
+
 var errLostLock = api.Errorf(api.CodeUnavailable, "the large request has lost a lock, and was not executed: retry")
 
 // decideLarge takes the place of a single [Decide] for a large request. remote has all its keys. It

@@ -59,7 +59,7 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	}
 	if t.blocked(w, kind, owner) {
 		if kind == TryLock || kind == Decide && w.Step.failsIfBusy {
-			return false, ErrBusy
+			return false, w.errBusy()
 		}
 		t.enqueue(w)
 		return false, nil

@@ -82,6 +82,9 @@ func (k Kind) Waits() bool {
 	return k == Lock || k == Reserve || k == Drain || k == Hold || k == Await || k == Decide
 }
 
+// Locks reports whether a step of this kind stores an [Intent].
+func (k Kind) Locks() bool { return k == Lock || k == TryLock }
+
 // FetchesPages reports whether a step of this kind reads pages of collections during an evaluation.
 func (k Kind) FetchesPages() bool { return k == Pages || k == Prefetch }
 
