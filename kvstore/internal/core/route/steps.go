@@ -152,9 +152,10 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 			c.deadline = now.Add(replica.CommitTimeout) // it may wait for the storage
 		}
 		patience = 0 // one attempt
-	case !s.keysDeadline.IsZero() && step.Kind.FetchesPages():
-		// A large collection may need many of these steps, one after the other. So each gets a deadline of
-		// its own, instead of sharing keysDeadline.
+	case !s.keysDeadline.IsZero() && (step.Kind.FetchesPages() || step.Kind == txn.TryLock):
+		// These steps wait for no key, and each gets a deadline of its own instead of sharing keysDeadline. A
+		// large collection may need many fetches. A TryLock that is abandoned early leaves an intent behind,
+		// which blocks the next attempt.
 		c.deadline = s.patienceFrom(now)
 		patience = routePatience
 	case !s.keysDeadline.IsZero():

@@ -121,9 +121,10 @@ func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, err
 	locks = append(locks, tries...)
 	var failure error
 	busy := 0
+	keepsSkipped := !c.requests.Large && c.cannotFetchAll(locks)
 	for _, s := range tries {
 		switch {
-		case s.Err == nil && !s.skipped():
+		case s.Err == nil && (!s.skipped() || keepsSkipped):
 			continue
 		case errors.Is(s.Err, ErrBusy):
 			busy++
@@ -141,6 +142,25 @@ func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, err
 		failure = errRetry
 	}
 	return locks, failure
+}
+
+// cannotFetchAll reports whether many locks have skipped values, and all values together exceed what the
+// transaction may fetch. Locking again would cost a commit for each of these partitions, and still skip some
+// values. If a command needs one, the request is retried as a large one anyway.
+func (c *coordinator) cannotFetchAll(locks []*Step) bool {
+	partitions, skippedBytes := 0, 0
+	for _, s := range locks {
+		if !s.skipped() {
+			continue
+		}
+		partitions++
+		for _, state := range s.fetch.States {
+			if state.Skipped {
+				skippedBytes += state.Unread
+			}
+		}
+	}
+	return partitions > maxNewWaits && skippedBytes > budgetAfter(locks, c.requests)
 }
 
 // lockMore tries to lock the undeclared keys that scripts have turned out to use, and keeps the
