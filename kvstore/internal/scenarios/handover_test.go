@@ -79,6 +79,29 @@ func TestAPlannedHandoverFailsNoWrite(t *testing.T) {
 	}
 }
 
+// Each attempt of the write takes longer than the time between two moves.
+func TestHandoversInARowDoNotStarveALargeWrite(t *testing.T) {
+	short.Heavy(t)
+	run(t, partitions(1), func(t *testing.T, w *world) {
+		w.setAllRoundTrips(slowRoundTrip)
+		mset := []any{"MSET"}
+		for _, key := range namesWithNumbers("key:", 16) {
+			mset = append(mset, key, strings.Repeat("v", 1<<20))
+		}
+		r := w.patientRedis("node-1")
+		written := make(chan error, 1)
+		go func() { written <- r.Do(t.Context(), mset...).Err() }()
+		moves := 0
+		for ; len(written) == 0; moves++ {
+			w.movePrimary(0, w.others(w.Map().Partitions[0].Primary)[0])
+		}
+		must(t, "MSET", <-written)
+		if moves > 5 {
+			t.Errorf("the write has ended only after %d handovers", moves)
+		}
+	})
+}
+
 func TestAStoppingNodeCompletesItsLargeRequests(t *testing.T) {
 	short.Heavy(t)
 	run(t, partitions(2), func(t *testing.T, w *world) {
