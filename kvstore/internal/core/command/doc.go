@@ -52,6 +52,7 @@
 //	group.go, group_run.go                 a [Group] of requests that commit together
 //	group_wants.go                         which keys it needs
 //	fetch.go, fetch_pages.go               how other partitions read these keys for it
+//	dryrun.go, dryrun_guesses.go           how it finds the pages to prefetch from them
 //	remote.go                              how its commands use the fetched keys
 //	group_versions.go                      the versions of keys that several members write
 //	group_scripts.go, guess.go             further locks for keys that scripts have not declared
