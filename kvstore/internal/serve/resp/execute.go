@@ -87,6 +87,11 @@ func (c *client) eachKey(a args) (reply, error) {
 			done := c.complete(answer{}, replies, err)
 			return done.reply, done.err
 		}
+		if command.Is(a[0], "MGET") {
+			if err := c.checkValuesFit(a[1:]); err != nil {
+				return reply{}, err
+			}
+		}
 	}
 	return c.spread(a)
 }

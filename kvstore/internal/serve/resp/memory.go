@@ -1,10 +1,12 @@
 package resp
 
 import (
+	"math"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 const noMemoryText = "the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN"
@@ -47,10 +49,8 @@ func (c *client) hold(bytes int) error { return c.holdAndReserve(bytes, 0) }
 // that is used up or the answer has become large, the client waits for a share of the pool.
 func (c *client) holdAndReserve(bytes, next int) error {
 	c.held += bytes
-	opts := &c.server.opts
-	most := min(opts.MaxMemory, collectedAnswers*int64(opts.Limits.Answer))
-	if c.held > maxHeld && int64(c.held) > most {
-		return c.server.errLimit(noMemoryText, c.held, int(opts.MaxMemory))
+	if err := c.checkCollected(c.held); err != nil {
+		return err
 	}
 	fitsQuota := c.held <= maxHeld && c.share.Bytes() == 0 && c.claim.TrySet(c.held+next)
 	if !fitsQuota {
@@ -61,6 +61,31 @@ func (c *client) holdAndReserve(bytes, next int) error {
 	}
 	c.conn.account(time.Time{})
 	return nil
+}
+
+// checkCollected returns an error if an answer that is collected in parts may not have this size.
+func (c *client) checkCollected(bytes int) error {
+	opts := &c.server.opts
+	most := min(opts.MaxMemory, collectedAnswers*int64(opts.Limits.Answer))
+	if bytes > maxHeld && int64(bytes) > most {
+		return c.server.errLimit(noMemoryText, bytes, int(opts.MaxMemory))
+	}
+	return nil
+}
+
+// checkValuesFit returns an error if the values of some keys are too large for one answer. It reads only
+// their sizes.
+func (c *client) checkValuesFit(keys args) error {
+	var request message.Request
+	for _, key := range keys {
+		request.Commands = append(request.Commands, args{[]byte("STRLEN"), key})
+	}
+	sizes, _ := c.server.opts.Store.Do(&c.caller, request) // after an error, hold still enforces the limit
+	var total int64
+	for _, size := range sizes {
+		total += size.Int
+	}
+	return c.checkCollected(int(min(total, math.MaxInt32)))
 }
 
 // account records the memory of the client, and since when the server waits for it.

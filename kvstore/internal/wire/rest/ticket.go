@@ -124,7 +124,11 @@ func (t *Ticket) HasRoom(size int64) bool {
 // Reserve returns nil when the request may read some bytes, such as the page of a scan. It takes them from
 // the quota, or else waits for space.
 func (t *Ticket) Reserve(size int) error {
-	if t.HasRoom(int64(size)) || t.claim.TrySet(size) {
+	if t.HasTurn() {
+		return nil
+	}
+	t.releaseSpace() // that of the previous page, or a long count would keep it from a large body
+	if t.claim.TrySet(size) {
 		return nil
 	}
 	return t.AwaitSpace(int64(size))

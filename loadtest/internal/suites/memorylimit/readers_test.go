@@ -126,7 +126,7 @@ func discardReplies(in *bufio.Reader, count int) (size int, err error) {
 type binaryRead struct{ keys []string }
 
 func (r binaryRead) run(ctx context.Context, n node) error {
-	kv, err := client.New(client.Config{Endpoints: []string{n.httpAddr}})
+	kv, err := client.New(client.Config{Endpoints: []string{n.httpAddr}, Timeout: 2 * time.Minute})
 	if err != nil {
 		return err
 	}
