@@ -95,7 +95,7 @@ func newNode(i int, o Options) (*Node, error) {
 		n.releasePorts()
 		return nil, err
 	}
-	cl, err := client.New(client.Config{Endpoints: []string{n.HTTPAddr}, JoinToken: o.JoinToken, Timeout: statusTimeout})
+	cl, err := client.New(client.Config{Endpoints: []string{n.HTTPAddr}, JoinToken: o.JoinToken, Timeout: statusTimeout, Dial: dialOnly(n.HTTPAddr)})
 	if err != nil {
 		n.releasePorts()
 		return nil, err
@@ -368,4 +368,15 @@ func tail(path string) string {
 		return err.Error()
 	}
 	return string(b[max(0, len(b)-tailBytes):])
+}
+
+// dialOnly keeps a client on one node. While that is down, the client would otherwise return the status
+// of another member.
+func dialOnly(allowed string) func(ctx context.Context, network, addr string) (net.Conn, error) {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if addr != allowed {
+			return nil, fmt.Errorf("this client connects only to %s", allowed)
+		}
+		return new(net.Dialer).DialContext(ctx, network, addr)
+	}
 }
