@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -63,6 +64,18 @@ func hasOption(options args, word string) bool {
 	return slices.ContainsFunc(options, func(option []byte) bool { return Is(option, word) })
 }
 
+// willLoadTooMuch reports whether a batch of gets is sure to exceed [limits.Request.Loaded], so that it can be
+// rejected before it has read a value. It does not check a long batch, for which a second lookup of each key
+// would cost more than it saves.
+func (tx *Tx) willLoadTooMuch() bool {
+	r := tx.request
+	isOther := func(a args) bool { return lookup(a[0]).Op != api.OpGet }
+	if !r.Operations || len(r.Commands) > limits.Small.Batch.Commands || slices.ContainsFunc(r.Commands, isOther) {
+		return false
+	}
+	return tx.valueBytes() > tx.limits.Loaded
+}
+
 // valueBytes returns the total size of the values that the commands of the request read, judging by the
 // metadata of their keys. It returns 0 if the commands do not show that, as those of a script.
 func (tx *Tx) valueBytes() (total int) {
@@ -84,7 +97,9 @@ func (tx *Tx) valueBytes() (total int) {
 			}
 			seen[string(key)] = true
 			item, _ := tx.load(&entry{key: appendKey(nil, tx.space, key)}, false) // an unreadable key counts as empty
-			total += len(item.Data) + item.Unread
+			if !item.Expired(tx.now.Clock) {
+				total += len(item.Data) + item.Unread
+			}
 		}
 	}
 	return total

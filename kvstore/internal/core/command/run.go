@@ -44,6 +44,9 @@ func (tx *Tx) begin(r *Request) {
 //
 // The outcome is empty if tx has failed, which the caller checks.
 func (tx *Tx) run(replies []message.Reply) Outcome {
+	if tx.request.Large && tx.willLoadTooMuch() {
+		return tx.refuse(tx.errLoaded())
+	}
 	commands := tx.request.Commands
 	answerBytes, items := 0, 0
 	for i, args := range commands {

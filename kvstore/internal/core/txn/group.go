@@ -175,12 +175,13 @@ func (g *Group) release() {
 // So they start again as two groups of half the size, until the one at fault is alone. The
 // exception is [api.ErrOutcomeUnknown]: the group may have committed, so the submissions that write
 // get this error, and only the others start again. And all get [ErrBehindLarge], which they repeat.
+// All get [command.ErrOverQuota] too: ever smaller groups would use up their time competing for the same locks.
 func (g *Group) Fail(err error) {
 	unknown := errors.Is(err, api.ErrOutcomeUnknown)
 	g.end(func() {
 		var again []*Submission
 		for _, s := range g.Submissions {
-			if len(g.Submissions) == 1 || IsBehindLarge(err) || unknown && s.Writes() {
+			if len(g.Submissions) == 1 || IsBehindLarge(err) || command.IsOverQuota(err) || unknown && s.Writes() {
 				s.finish(nil, err)
 			} else {
 				again = append(again, s)
@@ -199,7 +200,7 @@ func (g *Group) Fail(err error) {
 // again together, as a patient group.
 func (g *Group) failIn(partition uint32, err error) {
 	// A single submission behind a large request would only lose more of its time, while a retry gets new time.
-	if g.patient || len(g.Submissions) == 1 && IsBehindLarge(err) {
+	if g.patient || len(g.Submissions) == 1 && IsBehindLarge(err) || command.IsOverQuota(err) {
 		g.Fail(err)
 		return
 	}

@@ -61,7 +61,6 @@ var defaultLoads = []load{
 	{"HTTP mget over the limit", 60, httpRead{method: http.MethodPost, path: "/v1/mget", body: mgetBody(100), status: http.StatusRequestEntityTooLarge}},
 	{"MEMORY USAGE", 20, redisRead{commands: "MEMORY USAGE list"}},
 	{"HTTP mget", 100, post("/v1/mget", mgetBody(3), 3*megabyte)},
-	{"scan of large values", 30, get("/v1/scan?prefix=large", 8*megabyte)},
 }
 
 var furtherLoads = []load{
@@ -87,6 +86,7 @@ var furtherLoads = []load{
 	{"HTTP commands at the limit", 20, post("/v1/commands", `{"commands":[["LRANGE","list","0","1"]]}`, 14*megabyte)},
 	{"elements", 200, get("/v1/elements/stream?limit=1000", 3000)},
 	{"scan", 300, get("/v1/scan?prefix=value:", megabyte)},
+	{"scan of large values", 30, get("/v1/scan?prefix=large&stream=true", 8*megabyte)},
 	{"sorted stream", 100, get("/v1/scan?prefix=value:&sorted=true&stream=true&limit=3", 3*megabyte)},
 	{"sorted scan of large values", 30, get("/v1/scan?prefix=large&sorted=true", 8*megabyte)},
 	{"Go client", 6, binaryRead{keys: values(100)}},
