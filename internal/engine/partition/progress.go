@@ -33,6 +33,8 @@ type progress struct {
 	unhurried bool
 	// next is the LSN of the next entry to send.
 	next uint64
+	// probeStart is the value of next when the last probe began.
+	probeStart uint64
 	// inflight are the messages with entries that the peer has not acknowledged,
 	// oldest first. bytes is their total size.
 	inflight []sent
@@ -78,7 +80,7 @@ type sent struct {
 }
 
 func newProgress(m Member, next uint64, now time.Duration) *progress {
-	return &progress{member: m, next: next, roundEnd: next - 1, roundBegan: now, heard: now, reached: now, sentAt: now, heartbeat: true}
+	return &progress{member: m, next: next, probeStart: next, roundEnd: next - 1, roundBegan: now, heard: now, reached: now, sentAt: now, heartbeat: true}
 }
 
 // wantsAppend reports whether NextAppend has a message for the peer.
@@ -190,6 +192,7 @@ func (p *progress) sent(entries []Entry) {
 // probe restarts the search for the position where the logs agree, at next.
 func (p *progress) probe(next uint64) {
 	p.state, p.next, p.waiting = probing, max(next, p.match+1), false
+	p.probeStart = p.next
 	p.inflight, p.bytes = nil, 0
 	p.heartbeat = true
 }
@@ -237,9 +240,10 @@ func (r *Replica) Hold(to Member, hold bool) {
 }
 
 // Reconnected reports that the connection to a peer is new, so messages may have
-// been lost.
+// been lost. The primary continues after the last acknowledged entry. If there is none in this
+// epoch, it repeats its last probe, because the peer may already have most of the log.
 func (r *Replica) Reconnected(to Member) {
 	if p := r.peer(to); p != nil {
-		p.probe(p.match + 1)
+		p.probe(p.probeStart)
 	}
 }
