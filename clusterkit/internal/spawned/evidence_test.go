@@ -128,9 +128,18 @@ var hookCases = []struct {
 	{"a slow hook's helper has passed it an argument in a span, and ended", true, true, func(end chan struct{}) {
 		<-time.After(2 * briefCall)
 		go startTracedCopyOf(taggedPartition, end)
+		<-time.After(2 * briefCall)
 	}},
 	{"a helper has passed it an argument after a span, and ended", true, true, func(end chan struct{}) {
 		go startCopyAfterSpan(taggedPartition, end)
+	}},
+	{"a slow hook ends with a helper that opens a span and exits", true, true, func(end chan struct{}) {
+		<-time.After(2 * briefCall)
+		go startTracedCopy(end)
+	}},
+	{"a slow hook begins with such a helper", true, false, func(end chan struct{}) {
+		go startTracedCopy(end)
+		<-time.After(2 * briefCall)
 	}},
 	{"it fans out later in a span", true, false, func(end chan struct{}) { inSpan(func() { go listKeysAndFanOut(end) }) }},
 	{"it outlasts a goroutine with the label", true, false, func(end chan struct{}) {

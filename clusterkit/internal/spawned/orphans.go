@@ -41,7 +41,7 @@ func (w *Watch) adopts(g dumped, records []record) bool {
 	t := &w.trail
 	isHooksTask := !w.app.owns(g.creator) && t.hasCode(w.app.kindOf(g.stack)) // as in "group.Go(func() {...})"
 	byCode := t.hasCode(g.origin.creator) || isHooksTask
-	byParent := t.appearedDuringCall(g.origin) && t.hasChild(g.origin.lostParent)
+	byParent := t.appearedDuringCall(g.origin) && t.hasParentOf(g.origin)
 	duringTracedCall := t.appearedDuringCall(g.origin) && t.replacedLabels
 	byArgument := t.sharesArgument(g)
 	if !byArgument && !byCode && !byParent && !duringTracedCall {

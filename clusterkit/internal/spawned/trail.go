@@ -25,6 +25,8 @@ type trail struct {
 	arguments []argument
 	// The dumps with these numbers were the last before the call, and the first after it.
 	dumpBefore, dumpAfter uint64
+	// dumpDuring is the number of a dump early in a long call, or 0.
+	dumpDuring uint64
 	// The caller started probes with these IDs right before and right after the hook. If they are
 	// 36 and 38, the hook has started goroutine 37.
 	idBefore, idAfter goroutineID
@@ -39,24 +41,26 @@ type trail struct {
 	copySeen bool
 }
 
-// sampleSpanLabels returns the labels with which running hooks have replaced ours. It takes one
-// snapshot after briefCall, unless the context ends first.
-func (o *observer) sampleSpanLabels(ctx context.Context) (labels []string) {
+// sampleLongCall takes one snapshot after briefCall, unless the context ends first. It records the
+// labels with which running hooks have replaced ours.
+func (w *Watch) sampleLongCall(ctx context.Context) {
+	o := &w.app.observer
 	for {
 		wait.Sleep(ctx, briefCall)
 		if ctx.Err() != nil {
-			return nil
+			return
 		}
 		s, ok := o.snapshotAfter(o.begun.Load(), restCredit)
 		if !ok {
 			continue
 		}
+		w.trail.dumpDuring = s.dumpNumber
 		for _, r := range s.profile {
 			if r.owner == "" && r.calls(nameOf((*Watch).Run)) {
-				labels = append(labels, r.labels...)
+				w.trail.spanLabels = append(w.trail.spanLabels, r.labels...)
 			}
 		}
-		return labels
+		return
 	}
 }
 
@@ -97,19 +101,24 @@ func (t *trail) sharesSpan(r record) bool {
 	return slices.ContainsFunc(r.labels, func(pair string) bool { return slices.Contains(t.spanLabels, pair) })
 }
 
-// hasChild reports whether an ID is likely that of a goroutine that the hook has started. After a long
-// call the IDs say little, so they count only if the hook has replaced its labels.
-func (t *trail) hasChild(id goroutineID) bool {
-	switch {
-	case t.brief:
+// hasParentOf reports whether the hook has likely started the lost parent of an orphan. During a long
+// call, unrelated goroutines take IDs too. Then only the hook's first and last children stand out.
+func (t *trail) hasParentOf(o *origin) bool {
+	id := o.lostParent
+	if t.brief || t.replacedLabels && len(t.spanLabels) == 0 {
 		return t.isBetweenProbes(id)
-	case !t.replacedLabels:
-		return false
-	case len(t.spanLabels) == 0:
-		return t.isBetweenProbes(id)
-	default:
-		return id == t.idAfter-1 // the last child may be in a later span than the sampled one
 	}
+	isFirstChild := o.firstDump <= t.dumpDuring && isNextID(t.idBefore, id)
+	return isFirstChild || isNextID(id, t.idAfter)
+}
+
+// isNextID reports whether one processor may have given out the two IDs in a row.
+func isNextID(first, second goroutineID) bool {
+	endsBatch := first%idBatch == 0
+	if endsBatch {
+		return second%idBatch == 1 && second > first
+	}
+	return second == first+1
 }
 
 func batchOf(id goroutineID) goroutineID { return (id - 1) / idBatch }
@@ -120,7 +129,5 @@ func (t *trail) isBetweenProbes(id goroutineID) bool {
 	if batchOf(t.idBefore) == batchOf(t.idAfter) {
 		return followsFirst && precedesSecond
 	}
-	// If the second probe began a batch, the last child ended the processor's previous one.
-	endsPreviousBatch := t.idAfter%idBatch == 1 && id%idBatch == 0 && id < t.idAfter
-	return followsFirst || precedesSecond || endsPreviousBatch
+	return followsFirst || precedesSecond || isNextID(id, t.idAfter)
 }

@@ -92,7 +92,7 @@ func (w *Watch) Run(ctx context.Context, f func(context.Context)) {
 	defer sampler.Wait()
 	defer returned()
 	Detach(func() {
-		sampler.Go(func() { w.trail.spanLabels = w.app.observer.sampleSpanLabels(running) })
+		sampler.Go(func() { w.sampleLongCall(running) })
 	})
 
 	before := startProbe(w.closed)
