@@ -136,8 +136,10 @@ func TestClientFollowsItsProxyToAnotherCluster(t *testing.T) {
 			defer stopWatch()
 			nextItem, stopScan := iter.Pull2(kv.Scan(ctx, "", client.ScanOptions{Sorted: true, PageItems: 1}))
 			defer stopScan()
-			nextEvent()
-			nextItem()
+			_, watchErr, _ := nextEvent()
+			must(t, watchErr)
+			_, scanErr, _ := nextItem()
+			must(t, scanErr)
 			synctest.Wait()
 
 			err = kv.Update(ctx, func(tx *client.Tx) error {
@@ -189,7 +191,8 @@ func TestClientOutlivesItsEndpoints(t *testing.T) {
 		must(t, err)
 		nextEvent, stop := iter.Pull2(busy.Watch(ctx, "app/", ""))
 		defer stop()
-		nextEvent()
+		_, watchErr, _ := nextEvent()
+		must(t, watchErr)
 
 		c.Add("node-4")
 		c.Add("node-5")

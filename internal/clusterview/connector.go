@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
@@ -69,6 +70,7 @@ func (v *View) Dial(ctx context.Context, network, addr string) (net.Conn, error)
 
 // dialVerified opens a connection for a [Transport]. Nodes up to release 0.4.0, and applications without
 // the store, execute a request that names another cluster. So they must first name theirs on the connection.
+// So must any node behind a proxy, which may have been pointed at an older release since the last check.
 func (v *View) dialVerified(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := v.Dial(ctx, network, addr)
 	if err != nil {
@@ -77,8 +79,9 @@ func (v *View) dialVerified(ctx context.Context, network, addr string) (net.Conn
 	v.mu.Lock()
 	expected := v.knowledge.uuid
 	checksHeader := v.knowledge.last[addr].checksHeader
+	isMember := slices.Contains(v.knowledge.members, addr)
 	v.mu.Unlock()
-	if expected == "" || checksHeader {
+	if expected == "" || checksHeader && isMember {
 		return conn, nil
 	}
 

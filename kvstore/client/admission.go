@@ -11,7 +11,7 @@ import (
 type requestClass int
 
 const (
-	ordinaryRequest requestClass = iota
+	_ requestClass = iota // the zero value is for ordinary requests
 	// slowRequest is a large request or a verification.
 	slowRequest
 	// lockRequest takes a lock without waiting, or releases it.
