@@ -115,6 +115,7 @@ func TestAReadHonoursIfMatch(t *testing.T) {
 func TestHarmlessInputIsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
+		expectHTTP(w, "POST /v1/locks/annotated?ttl=1s", `{"owner":"me"}`, 200, "token")
 		// A service may pass the idempotency key of its own caller on to several writes.
 		expectHTTP(w, "PUT /v1/kv/k", "first", 204, "", "Idempotency-Key", "order-1")
 		expectHTTP(w, "PUT /v1/kv/k", "value", 204, "", "Idempotency-Key", "order-1", "Content-Encoding", "UTF-8", "Content-Range", "bytes 0-4/5",

@@ -2,6 +2,7 @@ package httpcheck
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,8 +26,23 @@ func checkNoBody(r *http.Request) error {
 	if err != nil {
 		return fmt.Errorf("body: this request takes none, and it did not arrive completely: %w", err)
 	}
-	if len(start) == maxFiller || bytes.ContainsAny(start, argumentSyntax) {
+	if len(start) == maxFiller || hasArguments(start) {
 		return errors.New("body: this request takes none: leave it out; GET /openapi.json lists the query parameters")
 	}
 	return nil
+}
+
+// hasArguments reports whether a body may be meant to change the request. A JSON object that only
+// annotates it, such as {"reason":"maintenance"}, is not.
+func hasArguments(body []byte) bool {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(body, &fields); err != nil {
+		return bytes.ContainsAny(body, argumentSyntax)
+	}
+	for name := range fields {
+		if !annotationName.MatchString(name) {
+			return true
+		}
+	}
+	return false
 }

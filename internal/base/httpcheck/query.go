@@ -13,8 +13,13 @@ import (
 var harmlessName = regexp.MustCompile(`(?i)^(` +
 	`_|[\d.]*|_*(t|ts|time|timestamp|v|r|rnd|rand|random|nonce|cb|dc|bust|.*cache.*)` + // cache busters
 	`|auth|.*token|api[-_]?key|sig|signature|x-amz-.*` + // credentials for a proxy
-	`|utm_.*|trace.*|(req|request|correlation)[-_]?id|source|reason|comment|pretty|verbose` + // tracing and display
+	`|utm_.*|pretty|verbose|` + annotations +
 	`)$`)
+
+// annotations are the names of values that describe a request for a log, and do not change it.
+const annotations = `trace.*|(req|request|correlation)[-_]?id|source|reason|comment|note|description|owner|holder|by`
+
+var annotationName = regexp.MustCompile(`(?i)^(` + annotations + `)$`)
 
 // LenientQuery checks the query of a route that has always accepted unknown parameters. A known
 // parameter must be well formed and have one value. A read may have any others. A write may have only

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -47,12 +48,22 @@ func CheckFlags(cmd *cobra.Command, commandLine []string) error {
 			return fmt.Errorf("--%s is empty: give it a value, or leave it out", f.Name)
 		case namesFlag(cmd, value) && !slices.Contains(words, "--"+f.Name+"="+value):
 			return fmt.Errorf("--%s is followed by the flag %s: give it a value, or write --%[1]s=%[2]s if that is the value", f.Name, value)
-		case repeated && value != earlier && !mayRepeat(f):
+		case repeated && !sameValue(f, value, earlier) && !mayRepeat(f):
 			return fmt.Errorf("--%s is both %q and %q: use it only once", f.Name, earlier, value)
 		default:
 			return nil
 		}
 	})
+}
+
+// sameValue reports whether two values of a flag mean the same, such as 60s and 1m.
+func sameValue(f *pflag.Flag, a, b string) bool {
+	first, errFirst := time.ParseDuration(a)
+	second, errSecond := time.ParseDuration(b)
+	if f.Value.Type() == "duration" && errFirst == nil && errSecond == nil {
+		return first == second
+	}
+	return a == b
 }
 
 // namesFlag reports whether a word is a flag of cmd, as in --dry-run, --db=1 or -o.
