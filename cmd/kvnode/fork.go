@@ -75,6 +75,7 @@ func newForkCommand() *cobra.Command {
 				}
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "When the copies of all nodes are forked, start them with a JOIN_ADDR that names the other copies.")
+			fmt.Fprintln(cmd.OutOrStdout(), "Start them with this version of kvnode: release 0.4.0 and earlier ones reissue fencing tokens and versions.")
 			return nil
 		},
 	}
