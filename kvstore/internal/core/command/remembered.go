@@ -248,10 +248,10 @@ func (tx *Tx) checkAnswerFits(remember effect.Effect) error {
 	case tx.request.Operations:
 		e := api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
 			"at most %d are allowed: use smaller batches, and head in place of get", size, limit)
-		return tx.limits.Explain(e, size, usual)
+		return message.ExplainLimit(tx.limits, e, size, usual)
 	default:
 		e := api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
 			"so that a failover cannot lose it, and at most %d are allowed: take fewer elements", size, limit)
-		return tx.limits.Explain(e, size, usual)
+		return message.ExplainLimit(tx.limits, e, size, usual)
 	}
 }

@@ -158,7 +158,7 @@ func (r *Request) checkSize() error {
 		return api.Errorf(api.CodeTooLarge, "commands: there are %d, at most %d are allowed", len(r.Commands), r.limits.Batch.Commands)
 	case size > limit:
 		e := api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
-		return r.limits.Explain(e, size, r.sizeLimit(&limits.Large))
+		return message.ExplainLimit(r.limits, e, size, r.sizeLimit(&limits.Large))
 	default:
 		return nil
 	}

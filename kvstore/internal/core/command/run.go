@@ -117,7 +117,7 @@ func (tx *Tx) checkLimits(answerBytes, items int) error {
 	}
 	if answerBytes > limit {
 		e := api.Errorf(api.CodeTooLarge, "commands: the answer would have at least %d bytes, at most %d are allowed: use smaller batches", answerBytes, limit)
-		return tx.limits.Explain(e, answerBytes, usual)
+		return message.ExplainLimit(tx.limits, e, answerBytes, usual)
 	}
 	return nil
 }
@@ -135,5 +135,5 @@ func (tx *Tx) refuse(err error) Outcome {
 func (tx *Tx) errWritten() error {
 	e := api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: "+
 		"use smaller batches, or change a collection in parts", tx.written, tx.limits.Written)
-	return tx.limits.Explain(e, tx.written, limits.Large.Written)
+	return message.ExplainLimit(tx.limits, e, tx.written, limits.Large.Written)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // Item is the state of a key: whether it exists, and its type, value, expiry and version.
@@ -361,7 +362,7 @@ func (tx *Tx) errLoaded() *api.Error {
 	if !tx.limits.Lowered {
 		return e
 	}
-	return tx.limits.Explain(e, tx.valueBytes(), limits.Large.Loaded)
+	return message.ExplainLimit(tx.limits, e, tx.valueBytes(), limits.Large.Loaded)
 }
 
 func errValue(size, limit int) *api.Error {

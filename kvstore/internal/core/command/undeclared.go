@@ -130,7 +130,7 @@ func (u *keyUse) use(key []byte, limit *limits.Request) {
 		u.overflow = errManyUndeclared(limit.Undeclared)
 	case u.bytesLeft < 0:
 		e := api.Errorf(api.CodeTooLarge, "the keys that the scripts have not declared take more than %d bytes: do less in one request", limit.Arguments)
-		u.overflow = limit.Explain(e, limit.Arguments+1, limits.Large.Arguments)
+		u.overflow = message.ExplainLimit(limit, e, limit.Arguments+1, limits.Large.Arguments)
 	default:
 		u.known[string(key)] = false
 		u.missing = append(u.missing, key)

@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // part is the keys of a transaction that are in one partition. For example, "MSET a 1 b 2 c 3" has
@@ -63,7 +64,7 @@ func checkSize(wants []command.State, limit *limits.Request) error {
 		if len(wants) > limit.Keys {
 			return e
 		}
-		return limit.Explain(e, size, limits.Large.KeyNames)
+		return message.ExplainLimit(limit, e, size, limits.Large.KeyNames)
 	}
 	return nil
 }

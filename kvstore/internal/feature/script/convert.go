@@ -123,7 +123,7 @@ func (a *answer) grow(bytes, items int) {
 		e := api.Errorf(api.CodeTooLarge, "the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items",
 			a.maxBytes, a.script.Limits().Items)
 		if a.items <= a.script.MaxItems {
-			e = a.script.Limits().Explain(e, a.bytes, limits.Large.Answer)
+			e = message.ExplainLimit(a.script.Limits(), e, a.bytes, limits.Large.Answer)
 		}
 		a.Abort(e)
 	}

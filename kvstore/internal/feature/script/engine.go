@@ -208,7 +208,7 @@ func (e *Engine) runLarge(j *job) (message.Reply, error) {
 	case errors.Is(err, sandbox.ErrTime):
 		err = errLargeTime
 	case errors.Is(err, sandbox.ErrMemory):
-		err = large.Explain(errMemory(allowed.Memory, allowed.String), allowed.Memory+1, largeMemory(&limits.Large))
+		err = message.ExplainLimit(large, errMemory(allowed.Memory, allowed.String), allowed.Memory+1, largeMemory(&limits.Large))
 	}
 	return r, err
 }

@@ -164,7 +164,7 @@ func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
 		size += len(text)
 		if size > in.script.Limits().Arguments {
 			e := api.Errorf(api.CodeTooLarge, "the script calls a command with more than %d bytes, and has written nothing", in.script.Limits().Arguments)
-			in.Abort(in.script.Limits().Explain(e, size, limits.Large.Arguments))
+			in.Abort(message.ExplainLimit(in.script.Limits(), e, size, limits.Large.Arguments))
 		}
 		args[i] = []byte(text)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file handles large commands, transactions and replies. Their memory does not count towards
@@ -58,7 +59,7 @@ func (s *Server) errTransactionBytes(bytes int) refusal {
 // errLimit returns the error for a limit that depends on the memory of the node. needed and usual are as in
 // [limits.Request.Explain].
 func (s *Server) errLimit(text string, needed, usual int) refusal {
-	e := s.opts.Limits.Explain(api.Errorf(api.CodeTooLarge, "%s", text), needed, usual)
+	e := message.ExplainLimit(s.opts.Limits, api.Errorf(api.CodeTooLarge, "%s", text), needed, usual)
 	return refusal(command.Limit + e.Message)
 }
 

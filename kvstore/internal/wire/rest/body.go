@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 const (
@@ -66,7 +67,7 @@ func (t *Ticket) withLimit(e *api.Error, limit, usual int64) error {
 	if t == nil || t.request.ContentLength > usual {
 		return e
 	}
-	return t.room.limits.Explain(e, int(limit)+1, int(usual))
+	return message.ExplainLimit(t.room.limits, e, int(limit)+1, int(usual))
 }
 
 // read returns the body, or [errLongBody]. It reads none of a body that announces too great a length.

@@ -35,7 +35,7 @@ func checkItems(tx Tx, elements, itemsEach int) error {
 func errLargeAnswer(tx Tx) error {
 	e := api.Errorf(api.CodeTooLarge, "commands: the answer would have more than %d bytes: "+
 		"read the collection in parts, by ranges or with a scan", tx.Limits().Answer)
-	return tx.Limits().Explain(e, tx.Limits().Answer+1, limits.Large.Answer)
+	return message.ExplainLimit(tx.Limits(), e, tx.Limits().Answer+1, limits.Large.Answer)
 }
 
 // answerSize counts the elements that a command gathers for its reply.

@@ -76,7 +76,7 @@ func ErrManyItems(tx Tx) error {
 // ErrLargeChange returns the error for a command that would write more pages than the request may.
 func ErrLargeChange(tx Tx) *api.Error {
 	e := api.Errorf(api.CodeTooLarge, "commands: the command would write more than %d bytes of a collection: do it in parts", tx.Limits().Written)
-	return tx.Limits().Explain(e, tx.Limits().Written+1, limits.Large.Written)
+	return message.ExplainLimit(tx.Limits(), e, tx.Limits().Written+1, limits.Large.Written)
 }
 
 // ErrLargeRead returns the error for a request that would read more pages than it may.

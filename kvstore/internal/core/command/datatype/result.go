@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // result collects the elements that a command such as SUNION computes, and stops the command early if they
@@ -35,7 +36,7 @@ func storedResult(tx Tx, leastCost func(member []byte) int) *result {
 
 func errLargeResult(tx Tx) error {
 	e := api.Errorf(api.CodeTooLarge, "commands: the result would take more than %d bytes of memory: build it in parts", tx.Limits().Answer)
-	return tx.Limits().Explain(e, tx.Limits().Answer+1, limits.Large.Answer)
+	return message.ExplainLimit(tx.Limits(), e, tx.Limits().Answer+1, limits.Large.Answer)
 }
 
 // expect announces that the result will have at least some elements. It returns an error if these are too many.

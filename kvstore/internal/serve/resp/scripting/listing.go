@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file lists the keys for a script that calls KEYS. It does so between two attempts, when the request
@@ -179,7 +180,7 @@ func (l *lister) checkSize(keysLeft, bytes int) error {
 	if keysLeft < 0 {
 		return e
 	}
-	return l.limits.Explain(e, bytes, limits.Large.Arguments)
+	return message.ExplainLimit(l.limits, e, bytes, limits.Large.Arguments)
 }
 
 // covering returns a pattern that matches all keys which any of the patterns matches.
