@@ -26,7 +26,7 @@ func (w *Watch) findOrphan(s snapshot) (stack, bool) {
 		if g.isStartingTask() && !w.app.owns(g.creator) && w.trail.appearedDuringCall(g.origin) {
 			return g.stack, true // the next snapshot shows what it runs
 		}
-		if w.app.mayCopy(g.stack) && w.adopts(g, byKind[w.app.kindOf(g.stack)]) {
+		if w.app.mayCopy(g.stack) && w.adopts(g, byKind[w.app.kindOf(g.stack)], s.dump) {
 			return g.stack, true
 		}
 	}
@@ -34,14 +34,14 @@ func (w *Watch) findOrphan(s snapshot) (stack, bool) {
 }
 
 // adopts reports whether an orphan counts as a goroutine of the call. records are those of its kind.
-func (w *Watch) adopts(g dumped, records []record) bool {
+func (w *Watch) adopts(g dumped, records []record, dump []dumped) bool {
 	if w.adopted[g.origin] {
 		return true
 	}
 	t := &w.trail
 	isHooksTask := !w.app.owns(g.creator) && t.hasCode(w.app.kindOf(g.stack)) // as in "group.Go(func() {...})"
 	byCode := t.hasCode(g.origin.creator) || isHooksTask
-	byParent := t.appearedDuringCall(g.origin) && t.hasParentOf(g.origin)
+	byParent := t.appearedDuringCall(g.origin) && t.hasParentOf(g.origin, dump)
 	duringTracedCall := t.appearedDuringCall(g.origin) && t.replacedLabels
 	byArgument := t.sharesArgument(g)
 	if !byArgument && !byCode && !byParent && !duringTracedCall {

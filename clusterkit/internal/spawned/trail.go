@@ -9,13 +9,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
 
-const (
-	// idBatch is the number of consecutive goroutine IDs that the runtime gives a processor at a time.
-	idBatch = 16
-	// briefCall is the longest call during which unrelated goroutines are unlikely to take IDs from
-	// the hook's batch.
-	briefCall = 20 * time.Millisecond
-)
+// briefCall is the longest call during which unrelated goroutines are unlikely to take IDs between
+// those of the hook's goroutines.
+const briefCall = 20 * time.Millisecond
 
 // trail is what a watch knows about its call, to recognize the orphans that descend from it.
 type trail struct {
@@ -99,35 +95,4 @@ func (t *trail) hasCode(function string) bool {
 // sharesSpan reports whether goroutines have a label with which the hook has replaced ours.
 func (t *trail) sharesSpan(r record) bool {
 	return slices.ContainsFunc(r.labels, func(pair string) bool { return slices.Contains(t.spanLabels, pair) })
-}
-
-// hasParentOf reports whether the hook has likely started the lost parent of an orphan. During a long
-// call, unrelated goroutines take IDs too. Then only the hook's first and last children stand out.
-func (t *trail) hasParentOf(o *origin) bool {
-	id := o.lostParent
-	if t.brief || t.replacedLabels && len(t.spanLabels) == 0 {
-		return t.isBetweenProbes(id)
-	}
-	isFirstChild := o.firstDump <= t.dumpDuring && isNextID(t.idBefore, id)
-	return isFirstChild || isNextID(id, t.idAfter)
-}
-
-// isNextID reports whether one processor may have given out the two IDs in a row.
-func isNextID(first, second goroutineID) bool {
-	endsBatch := first%idBatch == 0
-	if endsBatch {
-		return second%idBatch == 1 && second > first
-	}
-	return second == first+1
-}
-
-func batchOf(id goroutineID) goroutineID { return (id - 1) / idBatch }
-
-func (t *trail) isBetweenProbes(id goroutineID) bool {
-	followsFirst := batchOf(id) == batchOf(t.idBefore) && id > t.idBefore
-	precedesSecond := batchOf(id) == batchOf(t.idAfter) && id < t.idAfter
-	if batchOf(t.idBefore) == batchOf(t.idAfter) {
-		return followsFirst && precedesSecond
-	}
-	return followsFirst || precedesSecond || isNextID(id, t.idAfter)
 }

@@ -57,7 +57,7 @@ func (s *Server) errTransactionBytes(bytes int) refusal {
 }
 
 // errLimit returns the error for a limit that depends on the memory of the node. needed and usual are as in
-// [limits.Request.Explain].
+// [message.ExplainLimit].
 func (s *Server) errLimit(text string, needed, usual int) refusal {
 	e := message.ExplainLimit(s.opts.Limits, api.Errorf(api.CodeTooLarge, "%s", text), needed, usual)
 	return refusal(command.Limit + e.Message)
