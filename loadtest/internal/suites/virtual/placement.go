@@ -58,6 +58,10 @@ func checkPlacement(before, now *clusterkit.Map) error {
 	if now == nil || now.Version <= before.Version || now.ClusterUUID != before.ClusterUUID {
 		return nil
 	}
+	sameShare := func(a, b clusterkit.Node) bool { return a.Weight == b.Weight && a.Draining == b.Draining }
+	if !slices.EqualFunc(before.Nodes, now.Nodes, sameShare) {
+		return nil // an operator's change from an earlier episode, whose outcome was unknown, has taken effect
+	}
 	for i, p := range now.Partitions {
 		was := before.Partitions[i]
 		if !slices.Equal(p.Desired, was.Desired) {

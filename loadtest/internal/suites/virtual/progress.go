@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -92,6 +93,9 @@ func (e *episode) checkHealth() error {
 	if err := e.cluster.CheckHealthy(); err != nil {
 		return err
 	}
+	if err := e.checkLinks(); err != nil {
+		return err
+	}
 	status, err := e.adminClient().Status(e.t.Context())
 	if err != nil {
 		return err
@@ -103,6 +107,22 @@ func (e *episode) checkHealth() error {
 		if health := status.Health(p); health != client.Healthy {
 			return fmt.Errorf("the status calls %s %v", p.ID, health)
 		}
+	}
+	return nil
+}
+
+// checkLinks returns an error while a node may still give up its session because of a cut. The nodes
+// notice the end of a cut up to two seconds late, and the map looks healthy meanwhile.
+func (e *episode) checkLinks() error {
+	for _, id := range e.members {
+		for _, warning := range e.cluster.Node(id).ClusterWarnings() {
+			if strings.Contains(warning, "the network is cut") {
+				return fmt.Errorf("%s warns: %s", id, warning)
+			}
+		}
+	}
+	if ready := e.ready(); len(ready) < len(e.members) {
+		return fmt.Errorf("only %s are ready", list(ready))
 	}
 	return nil
 }
