@@ -22,24 +22,23 @@ func TestAGoroutineThatLostItsLabelHoldsUpTheCopy(t *testing.T) {
 		pprof.Do(context.Background(), pprof.Labels("span", "17"), func(context.Context) { f() })
 	}
 	var end chan struct{}
-	for says, start := range map[string]func(){
-		"still works": func() { inSpan(func() { go collectGarbage(end) }) },
-		"cannot tell": func() {
+	for name, start := range map[string]func(){
+		"the hook starts it": func() { inSpan(func() { go collectGarbage(end) }) },
+		"its parent has exited": func() {
 			inSpan(func() {
 				go func() { go collectGarbage(end) }()
 				<-time.After(100 * time.Millisecond) // on virtual time, so the parent exits before any dump
 			})
 		},
-		// The first dump may or may not show the parent, so the status may give either reason.
-		"collectGarbage": func() { go inSpan(func() { go collectGarbage(end) }) },
+		"its parent has the span": func() { go inSpan(func() { go collectGarbage(end) }) },
 	} {
-		t.Run(says, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			withHookOnSecondNode(t, func(*testing.T, *clusterkit.ClusterKit) { start() }, func(t *testing.T, c *clustertest.Cluster, _ *prometheus.Registry) {
 				end = make(chan struct{})
 				node := c.Node("node-2")
 				c.Eventually("the warning", func() bool { return strings.Contains(strings.Join(node.Warnings(), ""), "collectGarbage") })
 				for _, move := range node.Moves() {
-					if move.Kind == "copy" && (!strings.Contains(move.Waiting, says) || !strings.Contains(move.Waiting, "Detach")) {
+					if move.Kind == "copy" && (!strings.Contains(move.Waiting, "still works") || !strings.Contains(move.Waiting, "Detach")) {
 						t.Errorf("the move is %+v", move)
 					}
 				}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -244,12 +243,9 @@ func (h *Runner) callEach(ctx context.Context, j *copyJob, hooks []Hook, change 
 			switch {
 			case acknowledges:
 				watches[i] = h.application.Watch()
-				own.PartitionID = strings.Clone(own.PartitionID)
-				watches[i].Tag(own.PartitionID)
-				watches[i].Tag(own.CopyFrom)
 				watches[i].Run(ctx, call)
 			case h.Acknowledge != nil:
-				// This call runs the same code as the watched ones, which must not adopt its goroutines.
+				// A watch without the execution trace must not suspect this call's goroutines.
 				spawned.Detach(func() { call(ctx) })
 			default:
 				call(ctx)

@@ -49,6 +49,7 @@ func (h *Runner) describeGoroutines(j *copyJob) string {
 // no longer needed.
 func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 	defer h.awaits(j, spawned.Goroutine{})
+	defer h.warnIfUntraced(j, watches)
 	began := time.Now()
 	warned := false
 	for len(watches) > 0 && j.ctx.Err() == nil {
@@ -68,6 +69,18 @@ func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 		wait.Sleep(j.ctx, spawned.Interval)
 	}
 	h.abandon(j.partition, watches)
+}
+
+// warnIfUntraced logs that the library may have missed a goroutine of the hooks.
+func (h *Runner) warnIfUntraced(j *copyJob, watches []*spawned.Watch) {
+	for _, w := range watches {
+		if err := w.TraceError(); err != nil {
+			h.log.Warn("a partition hook ran without the execution trace, so the wait for goroutines that lost both their parent "+
+				"and their profiler labels was limited: if the hook has such goroutines, wait for them in the hook, or "+blindFix,
+				"partition", j.partitionID, "limit", spawned.OrphanWait, "error", err)
+			return
+		}
+	}
 }
 
 // unfinished checks the watches once. It returns those that are not done, and a goroutine that

@@ -14,9 +14,7 @@ import (
 // the application: that can delay a watch, but never ends one too early.
 type Application struct {
 	// modules says for the path of each module whether it belongs to the application.
-	modules map[string]bool
-	// hooks has the names of the functions that were passed to Include.
-	hooks    map[string]bool
+	modules  map[string]bool
 	observer observer
 	// blind is the result of Prepare.
 	blind error
@@ -31,7 +29,7 @@ func NewApplication() *Application {
 
 // applicationOf accepts nil, for a program that was built without modules.
 func applicationOf(build *debug.BuildInfo) *Application {
-	a := &Application{modules: map[string]bool{"main": true}, hooks: map[string]bool{}}
+	a := &Application{modules: map[string]bool{"main": true}}
 	if build == nil {
 		return a
 	}
@@ -50,11 +48,9 @@ func isLocal(module *debug.Module) bool {
 	return module.Version == "" || module.Version == "(devel)"
 }
 
-// Include records a hook, and adds its module to the application. Call it before the first watch.
+// Include adds the module of a function to the application. Call it before the first watch.
 func (a *Application) Include(function any) {
-	name := strings.TrimSuffix(nameOf(function), "-fm") // the suffix of a method value
-	a.hooks[name] = true
-	pkg := packageOf(name)
+	pkg := packageOf(nameOf(function))
 	module, known := a.moduleOf(pkg)
 	if !known {
 		module = pkg
@@ -137,10 +133,6 @@ func isClusterKit(f runtime.Frame) bool {
 	top, _, _ := strings.Cut(inModule, "/")
 	return ok && slices.Contains([]string{"clusterkit", "internal", "kvstore", "replicated"}, top) && !strings.HasSuffix(f.File, "_test.go")
 }
-
-// kindOf returns the outermost function of the application in a stack, or else its entry. For
-// example, all goroutines of "go serve(conn)" are of the kind "main.serve", wherever they are.
-func (a *Application) kindOf(s stack) string { return s.frames[max(0, a.firstFrame(s))].Function }
 
 // firstFrame returns the index of the outermost function of the application, or -1.
 func (a *Application) firstFrame(s stack) int {

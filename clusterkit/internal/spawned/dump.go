@@ -6,16 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/gotrace"
 )
-
-// goroutineID is the runtime's number for a goroutine. It starts at 1, and is never reused.
-type goroutineID uint64
-
-// parseID returns 0 if the text is no number.
-func parseID(text string) goroutineID {
-	id, _ := strconv.ParseUint(text, 10, 64)
-	return goroutineID(id)
-}
 
 // dumped is a goroutine in a dump, which is the text of [runtime.Stack]:
 //
@@ -29,27 +22,21 @@ func parseID(text string) goroutineID {
 type dumped struct {
 	stack
 	// id and parent are 31 and 7 above. parent is 0 if the runtime has started the goroutine.
-	id, parent goroutineID
+	id, parent gotrace.ID
 	// creator is the function with the go statement.
 	creator runtime.Frame
-	// bubble is that of package synctest, or "". No goroutine starts one in another bubble.
-	bubble string
-	// text is the goroutine's part of the dump.
-	text string
-	// origin is set by [lineage.trace].
-	origin *origin
+	// owner and orphanSince are set by [lineage.dump]. See [owners] and [orphans].
+	owner       watchID
+	orphanSince uint64
 }
 
-var (
-	dumpHead   = regexp.MustCompile(`^goroutine (\d+) [^\[]*\[(\w*)`)
-	dumpBubble = regexp.MustCompile(`synctest bubble (\d+)`)
-)
+var dumpHead = regexp.MustCompile(`^goroutine (\d+) [^\[]*\[(\w*)`)
 
 // takeDump returns all goroutines by their IDs.
-func takeDump() map[goroutineID]dumped {
+func takeDump() map[gotrace.ID]dumped {
 	count := runtime.NumGoroutine()
 	const usualBytes = 2 << 10 // for one goroutine
-	all := make(map[goroutineID]dumped, count)
+	all := make(map[gotrace.ID]dumped, count)
 	for paragraph := range strings.SplitSeq(stacks(count*usualBytes, true), "\n\n") {
 		if g, ok := parseDumped(paragraph); ok {
 			all[g.id] = g
@@ -80,12 +67,8 @@ func parseDumped(paragraph string) (g dumped, ok bool) {
 	if head == nil {
 		return g, false
 	}
-	g.text = paragraph
-	g.id = parseID(head[1])
+	g.id = gotrace.ParseID(head[1])
 	g.parked = !slices.Contains([]string{"running", "runnable", "syscall", "preempted"}, head[2])
-	if bubble := dumpBubble.FindStringSubmatch(lines[0]); bubble != nil {
-		g.bubble = bubble[1]
-	}
 	for i := 1; i+1 < len(lines); i++ {
 		place, isFrame := strings.CutPrefix(lines[i+1], "\t")
 		if !isFrame {
@@ -93,7 +76,7 @@ func parseDumped(paragraph string) (g dumped, ok bool) {
 		}
 		if creation, isLast := strings.CutPrefix(lines[i], "created by "); isLast {
 			creator, parent, _ := strings.Cut(creation, " in goroutine ")
-			g.creator, g.parent = frameAt(creator, place), parseID(parent)
+			g.creator, g.parent = frameAt(creator, place), gotrace.ParseID(parent)
 			break
 		}
 		arguments := max(0, strings.LastIndex(lines[i], "("))

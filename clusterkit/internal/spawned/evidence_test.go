@@ -4,11 +4,8 @@ import (
 	"bufio"
 	"context"
 	"database/sql"
-	"fmt"
 	"io"
-	"runtime"
 	"runtime/pprof"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -16,6 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 )
+
+const slowStep = 40 * time.Millisecond
 
 // inSpan calls f like a tracer that knows nothing of the hook's context.
 func inSpan(f func()) {
@@ -52,23 +51,21 @@ func startTracedCopy(end <-chan struct{}) { inSpan(func() { startCopy(end) }) }
 func safeGo(f func()) { go func() { f() }() }
 
 //go:noinline
-func startTracedCopyOf(partition string, end <-chan struct{}) {
-	inSpan(func() { go copyAndReport(partition, end) })
-}
-
-//go:noinline
-func startCopyAfterSpan(partition string, end <-chan struct{}) {
+func startCopyAfterSpan(end <-chan struct{}) {
 	inSpan(func() {})
-	go copyAndReport(partition, end)
+	go copyPartitionData(end)
 }
 
-// taggedPartition stands for the argument of each hook.
-var taggedPartition = strings.Clone("partition-1")
-
 //go:noinline
-func copyAndReport(partition string, end <-chan struct{}) {
-	<-end
-	fmt.Fprintln(io.Discard, partition, "is copied")
+func startTracedPump(end <-chan struct{}) { inRequestSpan(func() { go readPump(end) }) }
+
+func relay(helpers int, end <-chan struct{}) {
+	pprof.SetGoroutineLabels(context.Background())
+	if helpers > 0 {
+		go relay(helpers-1, end)
+		return
+	}
+	copyPartitionData(end)
 }
 
 func listKeysAndFanOut(end <-chan struct{}) {
@@ -108,39 +105,39 @@ var hookCases = []struct {
 		go func() { <-time.After(2 * Interval); startTracedCopy(end) }()
 	}},
 	{"a slow hook's starter has opened a span, and ended", true, false, func(end chan struct{}) {
-		<-time.After(2 * briefCall)
+		<-time.After(slowStep)
 		go inSpan(func() { go copyPartitionData(end) })
 	}},
 	{"a slow hook in a span has a starter that has ended", true, false, func(end chan struct{}) {
-		<-time.After(2 * briefCall)
+		<-time.After(slowStep)
 		inSpan(func() { go startCopy(end) })
 	}},
 	{"its starters have ended long before the hook's span", true, false, func(end chan struct{}) {
 		inSpan(func() {
 			go safeGo(func() { startCopy(end) })
-			<-time.After(2 * briefCall)
+			<-time.After(slowStep)
 		})
 	}},
 	{"its starter is in the hook's second span", true, false, func(end chan struct{}) {
-		inRequestSpan(func() { <-time.After(2 * briefCall) })
+		inRequestSpan(func() { <-time.After(slowStep) })
 		inSpan(func() { go startCopy(end) })
 	}},
-	{"a slow hook's helper has passed it an argument in a span, and ended", true, true, func(end chan struct{}) {
-		<-time.After(2 * briefCall)
-		go startTracedCopyOf(taggedPartition, end)
-		<-time.After(2 * briefCall)
-	}},
-	{"a helper has passed it an argument after a span, and ended", true, true, func(end chan struct{}) {
-		go startCopyAfterSpan(taggedPartition, end)
-	}},
+	{"a helper has started it after a span, and ended", true, true, func(end chan struct{}) { go startCopyAfterSpan(end) }},
 	{"a slow hook ends with a helper that opens a span and exits", true, true, func(end chan struct{}) {
-		<-time.After(2 * briefCall)
+		<-time.After(slowStep)
 		go startTracedCopy(end)
 	}},
 	{"a slow hook begins with such a helper", true, false, func(end chan struct{}) {
 		go startTracedCopy(end)
-		<-time.After(2 * briefCall)
+		<-time.After(slowStep)
 	}},
+	{"a slow hook has such a helper in the middle", true, true, func(end chan struct{}) {
+		<-time.After(slowStep)
+		go startTracedCopy(end)
+		<-time.After(slowStep)
+	}},
+	{"a chain of helpers has dropped the labels, and ended", true, true, func(end chan struct{}) { go relay(100, end) }},
+	{"it is a traced orphan of the server's kind", true, true, func(end chan struct{}) { go startTracedPump(end) }},
 	{"it fans out later in a span", true, false, func(end chan struct{}) { inSpan(func() { go listKeysAndFanOut(end) }) }},
 	{"it outlasts a goroutine with the label", true, false, func(end chan struct{}) {
 		go sendReceipt(end)
@@ -173,7 +170,7 @@ var hookCases = []struct {
 	{"the hook does nothing", false, false, func(chan struct{}) {}},
 	{"the hook copies by itself", false, true, func(chan struct{}) { <-time.After(time.Second) }},
 	{"the hook copies by itself in a span", false, false, func(chan struct{}) {
-		inSpan(func() { <-time.After(time.Second + briefCall) })
+		inSpan(func() { <-time.After(time.Second + slowStep) })
 	}},
 	{"its goroutine ends at once in a span", false, false, func(chan struct{}) { inSpan(func() { go func() {}() }) }},
 	{"it is detached", false, true, func(end chan struct{}) { Detach(func() { go refreshLoop(end) }) }},
@@ -208,14 +205,14 @@ func serve(end <-chan struct{}, middleware func(func()), handler func()) {
 }
 
 // services are what the rest of the program does during the hook, until end is closed.
-var services = map[string]func(end chan struct{}){
-	"quiet":             func(chan struct{}) {},
-	"WebSockets":        func(end chan struct{}) { serve(end, withoutSpan, func() { go readPump(end) }) },
-	"traced WebSockets": func(end chan struct{}) { serve(end, inRequestSpan, func() { go readPump(end) }) },
-	"receipts":          func(end chan struct{}) { serve(end, withoutSpan, func() { go sendReceipt(end) }) },
-	"traced receipts":   func(end chan struct{}) { serve(end, inRequestSpan, func() { go sendReceipt(end) }) },
-	"traced helper":     func(end chan struct{}) { serve(end, inRequestSpan, func() { safeGo(func() { readPump(end) }) }) },
-	"timer":             func(end chan struct{}) { time.AfterFunc(briefCall, func() { go refreshLoop(end) }) },
+var services = map[string]func(end <-chan struct{}){
+	"quiet":             func(<-chan struct{}) {},
+	"WebSockets":        func(end <-chan struct{}) { serve(end, withoutSpan, func() { go readPump(end) }) },
+	"traced WebSockets": func(end <-chan struct{}) { serve(end, inRequestSpan, func() { go readPump(end) }) },
+	"receipts":          func(end <-chan struct{}) { serve(end, withoutSpan, func() { go sendReceipt(end) }) },
+	"traced receipts":   func(end <-chan struct{}) { serve(end, inRequestSpan, func() { go sendReceipt(end) }) },
+	"traced helper":     func(end <-chan struct{}) { serve(end, inRequestSpan, func() { safeGo(func() { readPump(end) }) }) },
+	"timer":             func(end <-chan struct{}) { time.AfterFunc(slowStep, func() { go refreshLoop(end) }) },
 }
 
 // growLarge gives the program too many goroutines for regular dumps, until the test ends.
@@ -228,10 +225,8 @@ func growLarge(t *testing.T) {
 
 // Each hook runs beside each service. The watch must wait for the hook's work, and for nothing else.
 func TestAWatchWaitsOnlyForTheHook(t *testing.T) {
-	// With one processor, the order of the goroutine IDs does not depend on the scheduler.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, tc := range hookCases {
-		runBeside := func(t *testing.T, service func(end chan struct{})) {
+		runBeside := func(t *testing.T, service func(end <-chan struct{})) {
 			serviceEnd, hookEnd := make(chan struct{}), make(chan struct{})
 			defer close(serviceEnd)
 			endHook := sync.OnceFunc(func() { close(hookEnd) })
@@ -281,7 +276,6 @@ func endsSoon(t *testing.T, w *Watch) {
 
 // The second call begins while the goroutine of the first one runs, and outlasts it.
 func TestAnEarlierCallHidesNoGoroutineOfALaterOne(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for size, grow := range map[string]func(*testing.T){"small": func(*testing.T) {}, "large": growLarge} {
 		t.Run(size, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

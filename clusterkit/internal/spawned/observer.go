@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/gotrace"
 )
 
 // A snapshot costs time in proportion to the number of goroutines. So the observer rests between
@@ -13,8 +15,7 @@ import (
 const (
 	restFactor          = 32
 	maxRestPerGoroutine = 500 * time.Microsecond
-	// restCredit is how much rest the observer postpones for the snapshots right before and after a
-	// call. The sooner it looks, the fewer parents have exited.
+	// restCredit is how much rest the observer postpones for the first snapshot after a call.
 	restCredit = time.Second
 )
 
@@ -27,7 +28,9 @@ type snapshot struct {
 	// number counts the snapshots of the observer, from 1.
 	number  uint64
 	profile []record
-	// dump is nil in a large program, until a watch asks for it. dumpNumber is from [lineage.trace].
+	// owners is from [lineage.profile], and only set in a large program.
+	owners map[gotrace.ID]watchID
+	// dump is nil in a large program, until a watch asks for it. dumpNumber is from [lineage.dump].
 	dump       []dumped
 	dumpNumber uint64
 }
@@ -40,9 +43,6 @@ type observer struct {
 	mu        sync.Mutex
 	latest    snapshot
 	restUntil time.Time
-	// openWatches counts the watches that are not done. baseline is from before the first of them.
-	openWatches int
-	baseline    baseline
 }
 
 // timed calls f, which looks at all goroutines, and extends the rest accordingly. The lock is held.
@@ -61,9 +61,11 @@ func (o *observer) refresh(credit time.Duration) {
 	}
 	o.timed(func() {
 		o.latest = snapshot{number: o.begun.Add(1)}
-		if runtime.NumGoroutine() <= maxDumped {
-			o.latest.dump, o.latest.dumpNumber = processLineage.trace()
+		if runtime.NumGoroutine() > maxDumped {
+			o.latest.profile, o.latest.owners = processLineage.profile()
+			return
 		}
+		o.latest.dump, o.latest.dumpNumber = processLineage.dump()
 		o.latest.profile = takeProfile()
 	})
 }
@@ -83,26 +85,7 @@ func (o *observer) latestWithDump() snapshot {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.latest.dump == nil {
-		o.timed(func() { o.latest.dump, o.latest.dumpNumber = processLineage.trace() })
+		o.timed(func() { o.latest.dump, o.latest.dumpNumber = processLineage.dump() })
 	}
 	return o.latest
-}
-
-// open counts a new watch, and returns its baseline. Overlapping watches share one, because a later
-// baseline would include the work of the earlier calls.
-func (o *observer) open() baseline {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.openWatches == 0 {
-		o.refresh(restCredit)
-		o.baseline = baselineOf(o.latest.profile)
-	}
-	o.openWatches++
-	return o.baseline
-}
-
-func (o *observer) close() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.openWatches--
 }

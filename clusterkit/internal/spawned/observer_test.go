@@ -1,6 +1,7 @@
 package spawned
 
 import (
+	"database/sql"
 	"os"
 	"os/exec"
 	"runtime"
@@ -14,6 +15,7 @@ func TestALargeProgramIsLookedAtRarely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		growLarge(t)
 		app := NewApplication()
+		watchIn(t, app, func() {})
 		const took = 20 * time.Millisecond
 		app.observer.timed(func() { <-time.After(took) })
 		<-time.After(restFactor*took - time.Millisecond)
@@ -35,12 +37,18 @@ func TestMoreConnectionsCauseNoDumpOfALargeProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		growLarge(t)
 		end := make(chan struct{})
-		w := watch(t, func() { go copyPartitionData(end) })
-		go idleConnection(t.Context().Done())
+		dumps := processLineage.orphans.dumps
+		var pool *sql.DB
+		w := watch(t, func() {
+			pool = sql.OpenDB(noDatabase{})
+			go copyPartitionData(end)
+		})
+		defer pool.Close()
+		go startTracedPump(t.Context().Done())
 		staysOpen(t, w)
 		close(end)
 		endsSoon(t, w)
-		if w.trail.dumpAfter != 0 {
+		if processLineage.orphans.dumps != dumps {
 			t.Error("the program was stopped for a dump")
 		}
 	})

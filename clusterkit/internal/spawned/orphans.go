@@ -1,67 +1,82 @@
 package spawned
 
-import "slices"
+import (
+	"time"
 
-// An orphan is a goroutine whose parent exited before any dump showed it. If it lacks our label too,
-// the runtime no longer knows where it comes from. These two look alike:
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/gotrace"
+)
+
+// An orphan is a goroutine whose parent exited before any dump showed it, or a descendant of one.
+// Only the execution trace tells these two apart:
 //
 //	go traced(func() { go copyPartition() }) // in a hook
 //	go traced(func() { go readPump() })      // in a server
-//
-// So a watch ignores an orphan, unless the call's [trail] leads to it.
 
-// findOrphan returns an orphan of the call that has work to finish, or a descendant of one.
-func (w *Watch) findOrphan(s snapshot) (stack, bool) {
-	// A dump has no labels, and the profile has no IDs. So the records of its kind stand in for an orphan.
-	byKind := map[string][]record{}
-	for _, r := range s.profile {
-		kind := w.app.kindOf(r.stack)
-		byKind[kind] = append(byKind[kind], r)
+// OrphanWait is how long a watch without the trace waits for the orphans that appeared during its call.
+const OrphanWait = time.Minute
+
+// orphans compares each dump with the one before.
+type orphans struct {
+	dumps uint64
+	// since has each goroutine of the last dump. The value is the number of the dump in which its
+	// parent chain broke, or 0 if it is no orphan.
+	since map[gotrace.ID]uint64
+}
+
+// update records a dump. It returns the goroutines that have exited, and whether there is a new orphan.
+func (o *orphans) update(dump map[gotrace.ID]dumped) (exited []gotrace.ID, found bool) {
+	o.dumps++
+	since := make(map[gotrace.ID]uint64, len(dump))
+	for id := range dump {
+		since[id] = o.chainBreak(id, dump)
+		found = found || since[id] == o.dumps
+	}
+	for id := range o.since {
+		if _, alive := dump[id]; !alive {
+			exited = append(exited, id)
+		}
+	}
+	o.since = since
+	return exited, found
+}
+
+// chainBreak follows the parents of a goroutine, and returns its value for since.
+func (o *orphans) chainBreak(id gotrace.ID, dump map[gotrace.ID]dumped) uint64 {
+	for id != 0 {
+		if number, known := o.since[id]; known {
+			return number
+		}
+		g, alive := dump[id]
+		if !alive {
+			return o.dumps
+		}
+		id = g.parent
+	}
+	return 0
+}
+
+// suspects are the orphans that a watch without the trace cannot rule out.
+type suspects struct {
+	// They appeared after dumpBefore, and by dumpAfter. That is the first dump in which the call's known
+	// goroutines had finished their work, or 0.
+	dumpBefore, dumpAfter uint64
+	deadline              time.Time
+}
+
+// find returns a suspect that could be copying. The snapshot shows no other work of the call.
+func (u *suspects) find(s snapshot, app *Application) (stack, bool) {
+	if u.dumpAfter == 0 {
+		u.dumpAfter = s.dumpNumber
+		u.deadline = time.Now().Add(OrphanWait)
+	}
+	if time.Now().After(u.deadline) {
+		return stack{}, false
 	}
 	for _, g := range s.dump {
-		isNewOrphan := g.origin.lostParent != 0 && g.origin.firstDump > w.trail.dumpBefore
-		if !isNewOrphan || g.bubble != w.caller.bubble {
-			continue
-		}
-		if g.isStartingTask() && !w.app.owns(g.creator) && w.trail.appearedDuringCall(g.origin) {
-			return g.stack, true // the next snapshot shows what it runs
-		}
-		if w.app.mayCopy(g.stack) && w.adopts(g, byKind[w.app.kindOf(g.stack)], s.dump) {
+		appeared := u.dumpBefore < g.orphanSince && g.orphanSince <= u.dumpAfter
+		if appeared && g.owner == "" && app.mayCopy(g.stack) {
 			return g.stack, true
 		}
 	}
 	return stack{}, false
-}
-
-// adopts reports whether an orphan counts as a goroutine of the call. records are those of its kind.
-func (w *Watch) adopts(g dumped, records []record, dump []dumped) bool {
-	if w.adopted[g.origin] {
-		return true
-	}
-	t := &w.trail
-	isHooksTask := !w.app.owns(g.creator) && t.hasCode(w.app.kindOf(g.stack)) // as in "group.Go(func() {...})"
-	byCode := t.hasCode(g.origin.creator) || isHooksTask
-	byParent := t.appearedDuringCall(g.origin) && t.hasParentOf(g.origin, dump)
-	duringTracedCall := t.appearedDuringCall(g.origin) && t.replacedLabels
-	byArgument := t.sharesArgument(g)
-	if !byArgument && !byCode && !byParent && !duringTracedCall {
-		return false
-	}
-	if len(records) == 0 {
-		return true // it has moved on between the dump and the profile, so the next snapshot decides
-	}
-	w.adopted[g.origin] = slices.ContainsFunc(records, func(r record) bool {
-		switch {
-		case !w.isNewWork(r):
-			return false
-		case byArgument:
-			return true
-		case r.isLabelled():
-			return byCode || byParent || t.sharesSpan(r)
-		default:
-			// The goroutines of timers and plain servers have no labels either, so one sign is too weak.
-			return byCode && (byParent || duringTracedCall)
-		}
-	})
-	return w.adopted[g.origin]
 }

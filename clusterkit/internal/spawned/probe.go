@@ -8,7 +8,6 @@ import (
 )
 
 // startProbe starts a goroutine that describes itself on the returned channel, and then waits for end.
-// It inherits the caller's labels, so the profile shows what they were.
 func startProbe(end <-chan struct{}) <-chan dumped {
 	self := make(chan dumped, 1)
 	go probe(self, end)

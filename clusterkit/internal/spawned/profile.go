@@ -14,20 +14,16 @@ import (
 type record struct {
 	stack
 	// owner is the value of our label, or "" if the goroutines lack it.
-	owner string
-	// labels has all their labels, each in the form "span":"17".
-	labels []string
+	owner watchID
+	count int
 }
 
-func (r record) isLabelled() bool { return len(r.labels) > 0 }
-
 var (
-	// recordHead matches the head of a record, and captures its program counters and its labels:
+	// recordHead matches the head of a record, and captures its count, its program counters and its labels:
 	//
 	//	1 @ 0x47faee 0x482ce5 0x486001
 	//	# labels: {"clusterkit_hook":"7"}
-	recordHead = regexp.MustCompile(`^\d+ @(.*)(?:\n# labels: \{(.*)\})?`)
-	labelPair  = regexp.MustCompile(`"(?:[^"\\]|\\.)*":"(?:[^"\\]|\\.)*"`)
+	recordHead = regexp.MustCompile(`^(\d+) @(.*)(?:\n# labels: \{(.*)\})?`)
 	ourLabel   = regexp.MustCompile(`"` + label + `":"(\w+)"`)
 )
 
@@ -42,9 +38,10 @@ func takeProfile() []record {
 		if head == nil {
 			continue
 		}
-		r := record{stack: stackAt(head[1]), labels: labelPair.FindAllString(head[2], -1)}
-		if ours := ourLabel.FindStringSubmatch(head[2]); ours != nil {
-			r.owner = ours[1]
+		r := record{stack: stackAt(head[2])}
+		r.count, _ = strconv.Atoi(head[1]) // it has only digits
+		if ours := ourLabel.FindStringSubmatch(head[3]); ours != nil {
+			r.owner = watchID(ours[1])
 		}
 		records = append(records, r)
 	}

@@ -4,7 +4,6 @@ import (
 	"go/token"
 	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 )
 
@@ -21,20 +20,6 @@ type stack struct {
 
 // entry returns the function in which the goroutine began.
 func (s stack) entry() string { return s.frames[0].Function }
-
-// calls reports whether the function with this name is on the stack.
-func (s stack) calls(function string) bool {
-	return slices.ContainsFunc(s.frames, func(f runtime.Frame) bool { return f.Function == function })
-}
-
-// isStartingTask reports whether a goroutine such as that of "group.Go(f)" has not called f yet.
-func (s stack) isStartingTask() bool {
-	if s.parked || len(s.frames) > 1 {
-		return false
-	}
-	exported, inLiteral := s.beganInExported()
-	return exported && inLiteral
-}
 
 // literal matches what the compiler appends to the name of a function to name a function literal in it.
 var literal = regexp.MustCompile(`(\.func\d+|\.gowrap\d+|\.\d+)+$`)

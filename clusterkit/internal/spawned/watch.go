@@ -1,10 +1,9 @@
 // Package spawned tells when the goroutines that a hook has started are done with their work.
-// Go has no call for that, so a [Watch] waits for the goroutines that evidence ties to the call:
+// Go has no call for that, so a [Watch] finds the goroutines of a call in two ways:
 //
-//  1. The label. A goroutine inherits the profiler labels of its parent. So our label finds all
-//     goroutines of a call, unless the program replaces it, as tracers do.
-//  2. The parent chain. A dump names the parent of each goroutine, whatever its labels are.
-//  3. For a goroutine that has lost both, the [trail] of the call.
+//  1. By the label. A goroutine inherits the profiler labels of its parent, unless the program
+//     replaces them, as tracers do. The goroutine profile shows labels without stopping the program.
+//  2. By the parent chain, whatever the labels are. See [lineage].
 //
 // All other goroutines are unrelated, however many of them start during the call.
 //
@@ -14,13 +13,13 @@ package spawned
 
 import (
 	"context"
-	"maps"
 	"runtime/pprof"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/gotrace"
 )
 
 const (
@@ -32,11 +31,14 @@ const (
 )
 
 const (
-	// label is the key of the profiler label. Its value is the ID of a [Watch], or noWatch.
+	// label is the key of the profiler label. Its value is a watchID.
 	label = "clusterkit_hook"
 	// noWatch marks the goroutines of [Detach].
 	noWatch = "none"
 )
+
+// watchID is the number of a watch, or noWatch.
+type watchID string
 
 // watches numbers the watches of the process, which may have several nodes.
 var watches atomic.Uint64
@@ -44,15 +46,11 @@ var watches atomic.Uint64
 // Watch follows the goroutines of one call. Only one goroutine at a time may use it.
 type Watch struct {
 	app *Application
-	id  string
-	// caller is the goroutine that has made the call, and root is the origin of its descendants.
-	caller dumped
-	root   *origin
-
-	baseline baseline
-	trail    trail
-	// adopted has the orphans that count as goroutines of the call.
-	adopted map[*origin]bool
+	id  watchID
+	// caller is the goroutine that has made the call.
+	caller   gotrace.ID
+	trace    *tracing
+	suspects suspects
 
 	// seen is the number of the last snapshot that was judged, or that began before the call returned.
 	seen uint64
@@ -62,50 +60,27 @@ type Watch struct {
 	idleSince time.Time
 	awaited   Goroutine
 	done      bool
-	// closed ends the probes of the watch.
-	closed chan struct{}
 }
 
 // Watch returns a watch for a new call. The caller must call Run, and then Check until the watch is
 // done, or Close.
 func (a *Application) Watch() *Watch {
-	return &Watch{
-		app:      a,
-		id:       strconv.FormatUint(watches.Add(1), 10),
-		baseline: a.observer.open(),
-		trail:    trail{code: maps.Clone(a.hooks)},
-		adopted:  map[*origin]bool{},
-		credit:   restCredit,
-		closed:   make(chan struct{}),
-	}
+	id := strconv.FormatUint(watches.Add(1), 10)
+	w := &Watch{app: a, id: watchID(id), credit: restCredit}
+	Detach(func() { w.trace, w.suspects.dumpBefore = processLineage.open() }) // the trace has goroutines
+	return w
 }
+
+// TraceError says why the watch lacks the execution trace, or is nil. See [OrphanWait].
+func (w *Watch) TraceError() error { return w.trace.err() }
 
 // Run calls f. The watch follows all goroutines that f starts, and those that they start. The calling
 // goroutine must start no others, before or afterwards.
 func (w *Watch) Run(ctx context.Context, f func(context.Context)) {
-	w.caller = current()
-	w.root, w.trail.dumpBefore = processLineage.open(w.caller.id)
+	w.caller = gotrace.CurrentID()
+	processLineage.owners.assign(w.caller, w.id)
 	defer func() { w.seen = w.app.observer.begun.Load() }()
-
-	running, returned := context.WithCancel(ctx)
-	var sampler sync.WaitGroup
-	defer sampler.Wait()
-	defer returned()
-	Detach(func() {
-		sampler.Go(func() { w.sampleLongCall(running) })
-	})
-
-	before := startProbe(w.closed)
-	began := time.Now()
-	pprof.Do(ctx, pprof.Labels(label, w.id), func(ctx context.Context) {
-		defer func() {
-			after := startProbe(w.closed) // it has our label, unless f has replaced it
-			w.trail.brief = time.Since(began) <= briefCall
-			w.trail.idBefore = (<-before).id
-			w.trail.idAfter = (<-after).id
-		}()
-		f(ctx)
-	})
+	pprof.Do(ctx, pprof.Labels(label, string(w.id)), f)
 }
 
 // Check reports whether the goroutines are done. If not, it returns the one for which the watch waits,
@@ -138,9 +113,7 @@ func (w *Watch) Check() (awaited Goroutine, done bool) {
 func (w *Watch) Close() {
 	if !w.done {
 		w.done = true
-		close(w.closed)
 		processLineage.close()
-		w.app.observer.close()
 	}
 }
 
@@ -150,19 +123,36 @@ func (w *Watch) needsDump(s snapshot) bool {
 	if slices.ContainsFunc(labelled, w.app.works) {
 		return false
 	}
-	return slices.ContainsFunc(labelled, w.app.mayCopy) || slices.ContainsFunc(s.profile, w.isNewWork)
+	return slices.ContainsFunc(labelled, w.app.mayCopy) || !w.allAreLabelled(s)
+}
+
+// allAreLabelled reports whether the label has found as many goroutines as the trace.
+func (w *Watch) allAreLabelled(s snapshot) bool {
+	var labelled, descendants int
+	for _, r := range s.profile {
+		if r.owner == w.id {
+			labelled += r.count
+		}
+	}
+	for goroutine, owner := range s.owners {
+		if owner == w.id && goroutine != w.caller {
+			descendants++
+		}
+	}
+	return w.trace.err() == nil && labelled == descendants
 }
 
 func (w *Watch) judge(s snapshot) (awaited Goroutine, done bool) {
 	own := w.goroutinesIn(s)
-	w.extendTrail(s, own)
 	if working, found := w.findWork(s, own); found {
 		w.idleSince = time.Time{}
+		w.suspects.dumpAfter = 0
 		return w.app.describe(working, ""), false
 	}
-	if orphan, found := w.findOrphan(s); found {
-		w.idleSince = time.Time{}
-		return w.app.describe(orphan, "the hook seems to have started it, but its profiler label and its parent are gone"), false
+	if err := w.trace.err(); err != nil {
+		if orphan, found := w.suspects.find(s, w.app); found {
+			return w.app.describe(orphan, "its parent has exited, and "+err.Error()), false
+		}
 	}
 	for _, g := range own {
 		if !g.parked {
@@ -184,11 +174,11 @@ func (w *Watch) goroutinesIn(s snapshot) (own []stack) {
 		}
 	}
 	for _, g := range s.dump {
-		if g.origin == w.root && g.id != w.caller.id {
+		if g.owner == w.id && g.id != w.caller {
 			own = append(own, g.stack)
 		}
 	}
-	return slices.DeleteFunc(own, stack.isProbe)
+	return own
 }
 
 // findWork returns one of the call's goroutines that has work to finish.
@@ -196,7 +186,8 @@ func (w *Watch) findWork(s snapshot, own []stack) (stack, bool) {
 	// The stack of "go library.Copy(...)" has no function of the application. Only a dump names its creator.
 	startedByApplication := map[string]bool{}
 	for _, g := range s.dump {
-		if g.origin != unrelated && w.app.owns(g.creator) {
+		mayBeOwn := g.owner == w.id || g.owner == "" && w.trace.err() != nil
+		if mayBeOwn && w.app.owns(g.creator) {
 			startedByApplication[g.entry()] = true
 		}
 	}

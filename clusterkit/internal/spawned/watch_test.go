@@ -28,7 +28,6 @@ func watch(t *testing.T, f func()) *Watch { return watchIn(t, NewApplication(), 
 // watchIn calls f in a goroutine that starts no others, as the hook runner does.
 func watchIn(t *testing.T, app *Application, f func()) *Watch {
 	w := app.Watch()
-	w.Tag(taggedPartition)
 	var call sync.WaitGroup
 	call.Go(func() { w.Run(t.Context(), func(context.Context) { f() }) })
 	call.Wait()

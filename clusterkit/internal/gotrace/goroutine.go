@@ -1,0 +1,50 @@
+package gotrace
+
+import (
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// ID is the runtime's number for a goroutine. It starts at 1, and is never reused.
+type ID uint64
+
+// ParseID returns 0 if the text is no number.
+func ParseID(text string) ID {
+	id, _ := strconv.ParseUint(text, 10, 64)
+	return ID(id)
+}
+
+// CurrentID returns the ID of the calling goroutine.
+func CurrentID() ID {
+	id, _, _ := strings.Cut(strings.TrimPrefix(stackHead(), "goroutine "), " ")
+	return ParseID(id)
+}
+
+// stackHead returns the first line of the caller's stack, such as "goroutine 7 [running, synctest bubble 1]:".
+func stackHead() string {
+	text := make([]byte, 256)
+	length := runtime.Stack(text, false)
+	head, _, _ := strings.Cut(string(text[:length]), "\n")
+	return head
+}
+
+// outsideBubble calls f outside the caller's bubble of package synctest, if there is one. The goroutines
+// of the trace are never durably blocked, so inside a bubble they would stop its virtual time.
+func outsideBubble(f func()) {
+	if !strings.Contains(stackHead(), "synctest bubble") {
+		f()
+		return
+	}
+	// Cleanup functions run outside any bubble. Unlike a channel, a mutex works across its border.
+	var pending sync.Mutex
+	pending.Lock()
+	runtime.AddCleanup(new([64]byte), func(f func()) {
+		defer pending.Unlock()
+		f()
+	}, f)
+	for !pending.TryLock() {
+		runtime.GC()
+	}
+}

@@ -1,0 +1,44 @@
+package gotrace
+
+import (
+	"errors"
+	"io"
+	"runtime/trace"
+	"time"
+)
+
+// flightBuffer is the size of the flight recorder's buffer. A busy server traces some MB per second.
+const flightBuffer = 32 << 20
+
+// source is a subscription to the execution trace. Go allows one of each of the two kinds at a time.
+type source interface {
+	// drain writes the events that the source has buffered. It may repeat earlier generations.
+	drain()
+	stop()
+}
+
+// openSource prefers the flight recorder, because /debug/pprof/trace and profilers need the stream.
+func openSource(w io.Writer) (source, error) {
+	recorder := trace.NewFlightRecorder(trace.FlightRecorderConfig{MaxBytes: flightBuffer, MinAge: time.Hour})
+	if recorder.Start() == nil {
+		return flightRecorder{recorder, w}, nil
+	}
+	if trace.Start(w) == nil {
+		return stream{}, nil
+	}
+	return nil, errors.New("the program uses both the flight recorder and trace.Start")
+}
+
+type flightRecorder struct {
+	recorder *trace.FlightRecorder
+	w        io.Writer
+}
+
+func (f flightRecorder) drain() { _, _ = f.recorder.WriteTo(f.w) } // the decoder keeps its error
+func (f flightRecorder) stop()  { f.recorder.Stop() }
+
+// stream is the trace of [trace.Start]. The runtime writes each generation when it ends.
+type stream struct{}
+
+func (stream) drain() {}
+func (stream) stop()  { trace.Stop() }

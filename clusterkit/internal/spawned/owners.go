@@ -1,0 +1,83 @@
+package spawned
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/gotrace"
+)
+
+// owners maps each descendant of a watched call to its watch, and each one of [Detach] to noWatch.
+// A goroutine inherits the owner of its parent, like a label that the program cannot replace.
+type owners struct {
+	mu sync.Mutex
+	// byGoroutine is nil while no watch is open.
+	byGoroutine map[gotrace.ID]watchID
+	// While pinned is set, goroutines that exit keep their entries, and are listed in exited.
+	pinned bool
+	exited []gotrace.ID
+}
+
+func (o *owners) reset(byGoroutine map[gotrace.ID]watchID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.byGoroutine = byGoroutine
+}
+
+// assign sets the owner of a goroutine that has no children yet.
+func (o *owners) assign(goroutine gotrace.ID, owner watchID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.byGoroutine != nil {
+		o.byGoroutine[goroutine] = owner
+	}
+}
+
+// update passes the owners on to new goroutines, and forgets those that have exited.
+func (o *owners) update(changes gotrace.Generation) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for parent := range changes.Children {
+		if o.byGoroutine[parent] != "" {
+			o.passOn(parent, changes.Children)
+		}
+	}
+	o.exited = append(o.exited, changes.Exited...)
+	if !o.pinned {
+		o.forgetExited()
+	}
+}
+
+// passOn gives the owner of a goroutine to its descendants that have none. The lock is held.
+func (o *owners) passOn(parent gotrace.ID, children map[gotrace.ID][]gotrace.ID) {
+	for _, child := range children[parent] {
+		if o.byGoroutine[child] == "" {
+			o.byGoroutine[child] = o.byGoroutine[parent]
+			o.passOn(child, children)
+		}
+	}
+}
+
+func (o *owners) forgetExited() {
+	for _, goroutine := range o.exited {
+		delete(o.byGoroutine, goroutine)
+	}
+	o.exited = nil
+}
+
+// during calls f, and returns the owners of all goroutines that may have been alive meanwhile.
+// Calls must not overlap.
+func (o *owners) during(f func()) map[gotrace.ID]watchID {
+	o.mu.Lock()
+	o.pinned = true
+	o.mu.Unlock()
+
+	f()
+
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	all := maps.Clone(o.byGoroutine)
+	o.pinned = false
+	o.forgetExited()
+	return all
+}
