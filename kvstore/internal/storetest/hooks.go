@@ -38,7 +38,7 @@ type call struct {
 }
 
 func (k *hooks) follow(ctx context.Context, h *Handle, m *clusterkit.Map, running map[copyOf]*call, hook func(context.Context, clusterkit.PartitionChange) error) {
-	if m.Node(h.id).Incarnation < h.Session.Load() {
+	if self := m.Node(h.id); self == nil || self.Incarnation < h.Session.Load() {
 		return // an old map
 	}
 	for of, c := range running {

@@ -87,7 +87,11 @@ func (s *Service) states(ctx context.Context, noForward bool, check keyCheck) (s
 		}
 		out.Nodes = append(out.Nodes, node)
 	}
-	// After a restart, the map may be an old snapshot with other nodes. Raft knows its voters.
+	// After a restart, the map may be an old one with other nodes.
+	if m.Node(c.ID) == nil {
+		out.Warnings = append(out.Warnings, s.ownStates(ctx, m).Warnings...)
+	}
+	// Raft knows its voters even then.
 	if err := c.Cluster.CheckMajority(); err != nil {
 		out.Warnings = append(out.Warnings, api.Warning{Node: c.ID, Message: err.Error()})
 	}
