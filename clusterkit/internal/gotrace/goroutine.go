@@ -30,10 +30,12 @@ func stackHead() string {
 	return head
 }
 
+func inBubble() bool { return strings.Contains(stackHead(), "synctest bubble") }
+
 // outsideBubble calls f outside the caller's bubble of package synctest, if there is one. The goroutines
 // of the trace are never durably blocked, so inside a bubble they would stop its virtual time.
 func outsideBubble(f func()) {
-	if !strings.Contains(stackHead(), "synctest bubble") {
+	if !inBubble() {
 		f()
 		return
 	}

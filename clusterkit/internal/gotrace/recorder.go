@@ -32,8 +32,13 @@ type Recorder struct {
 	markerFound chan struct{}
 
 	// The goroutine of the recorder answers each request with a result. Stop closes requests.
-	requests chan struct{}
+	requests chan flushRequest
 	results  chan error
+}
+
+type flushRequest struct {
+	// virtualTime is set for a test that must not wait a real second for each flush.
+	virtualTime bool
 }
 
 // Start begins to pass each generation to handle, in order and in another goroutine. It fails if the
@@ -46,7 +51,7 @@ func Start(handle func(Generation)) (r *Recorder, err error) {
 func start(handle func(Generation)) (*Recorder, error) {
 	r := &Recorder{
 		markerFound: make(chan struct{}, 1),
-		requests:    make(chan struct{}),
+		requests:    make(chan flushRequest),
 		results:     make(chan error),
 	}
 	r.decoder = newDecoder(func(g Generation) {
@@ -61,10 +66,10 @@ func start(handle func(Generation)) (*Recorder, error) {
 	return r, nil
 }
 
-// Flush returns when all earlier events are handled. After an error, events are missing, and the
-// caller must stop the recorder.
+// Flush returns when all earlier events are handled, which can take a second. After an error, events
+// are missing, and the caller must stop the recorder.
 func (r *Recorder) Flush() error {
-	r.requests <- struct{}{}
+	r.requests <- flushRequest{virtualTime: inBubble()}
 	return <-r.results
 }
 
@@ -81,19 +86,22 @@ func (r *Recorder) serve() {
 		select {
 		case <-time.After(drainInterval):
 			r.source.drain()
-		case _, open := <-r.requests:
+		case request, open := <-r.requests:
 			if !open {
 				return
 			}
-			r.results <- r.flush()
+			r.results <- r.flush(request)
 		}
 	}
 }
 
 // flush waits until the trace shows a marker. That also proves that the decoder understands this
 // release of Go.
-func (r *Recorder) flush() error {
+func (r *Recorder) flush(request flushRequest) error {
 	r.writeMarker()
+	if request.virtualTime {
+		endGenerationNow()
+	}
 	r.source.drain()
 	select {
 	case <-r.markerFound:

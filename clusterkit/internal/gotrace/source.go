@@ -17,14 +17,15 @@ type source interface {
 	stop()
 }
 
-// openSource prefers the flight recorder, because /debug/pprof/trace and profilers need the stream.
+// openSource prefers the stream. Profilers take that for a few seconds and expect it to be busy at times,
+// whereas a program starts its flight recorder once, and may exit if that fails.
 func openSource(w io.Writer) (source, error) {
+	if trace.Start(w) == nil {
+		return stream{}, nil
+	}
 	recorder := trace.NewFlightRecorder(trace.FlightRecorderConfig{MaxBytes: flightBuffer, MinAge: time.Hour})
 	if recorder.Start() == nil {
 		return flightRecorder{recorder, w}, nil
-	}
-	if trace.Start(w) == nil {
-		return stream{}, nil
 	}
 	return nil, errors.New("the program uses both the flight recorder and trace.Start")
 }
@@ -42,3 +43,11 @@ type stream struct{}
 
 func (stream) drain() {}
 func (stream) stop()  { trace.Stop() }
+
+// endGenerationNow spares the wait for the runtime, which also ends a generation for each new subscriber.
+func endGenerationNow() {
+	recorder := trace.NewFlightRecorder(trace.FlightRecorderConfig{})
+	if recorder.Start() == nil {
+		recorder.Stop()
+	}
+}

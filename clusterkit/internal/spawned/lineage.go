@@ -13,8 +13,12 @@ type lineage struct {
 
 	mu          sync.Mutex
 	openWatches int
-	trace       *tracing
-	orphans     orphans
+
+	// looking guards the rest. It is held during a flush, for which a new call need not wait.
+	// To replace the trace takes both locks.
+	looking sync.Mutex
+	trace   *tracing
+	orphans orphans
 }
 
 // processLineage is shared by all nodes of the process, like the execution trace.
@@ -26,36 +30,54 @@ func (l *lineage) open() (trace *tracing, lastDump uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.openWatches == 0 {
-		l.owners.reset(map[gotrace.ID]watchID{})
-	}
-	if l.openWatches == 0 || l.trace.err() != nil {
-		l.trace = startTracing(l.owners.update)
-	}
-	if l.openWatches == 0 && l.trace.err() != nil {
-		l.orphans.update(takeDump()) // these are older than the call
+		l.begin()
+	} else if l.trace.err() != nil {
+		l.retryTrace()
 	}
 	l.openWatches++
-	return l.trace, l.orphans.dumps
+	return l.trace, l.orphans.dumps.Load()
+}
+
+func (l *lineage) begin() {
+	l.looking.Lock()
+	defer l.looking.Unlock()
+	l.owners.reset(map[gotrace.ID]watchID{})
+	l.trace = startTracing(l.owners.update)
+	if !isLargeProgram() || l.trace.err() != nil {
+		l.orphans.update(takeDump()) // these are older than the call
+	}
+}
+
+func (l *lineage) retryTrace() {
+	l.looking.Lock()
+	defer l.looking.Unlock()
+	l.trace = startTracing(l.owners.update)
 }
 
 func (l *lineage) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.openWatches--
-	if l.openWatches == 0 {
-		l.trace.stop()
-		l.owners.reset(nil)
-		l.orphans.since = nil
+	if l.openWatches > 0 {
+		return
 	}
+	l.looking.Lock()
+	defer l.looking.Unlock()
+	l.trace.stop()
+	l.owners.reset(nil)
+	l.orphans.since = nil
 }
 
+// stopwatch calls a function that costs processor time, unlike the wait for the trace.
+type stopwatch func(func())
+
 // dump returns all goroutines with their owners, and the number of the dump.
-func (l *lineage) dump() (goroutines []dumped, number uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (l *lineage) dump(timed stopwatch) (goroutines []dumped, number uint64) {
+	l.looking.Lock()
+	defer l.looking.Unlock()
 	var all map[gotrace.ID]dumped
 	owners := l.owners.during(func() {
-		all = takeDump()
+		timed(func() { all = takeDump() })
 		exited, foundOrphan := l.orphans.update(all)
 		if foundOrphan {
 			l.trace.flush()
@@ -71,7 +93,7 @@ func (l *lineage) dump() (goroutines []dumped, number uint64) {
 		g.orphanSince = l.orphans.since[id]
 		goroutines = append(goroutines, g)
 	}
-	return goroutines, l.orphans.dumps
+	return goroutines, l.orphans.dumps.Load()
 }
 
 func childrenIn(dump map[gotrace.ID]dumped) map[gotrace.ID][]gotrace.ID {
@@ -83,12 +105,12 @@ func childrenIn(dump map[gotrace.ID]dumped) map[gotrace.ID][]gotrace.ID {
 }
 
 // profile returns the goroutine profile, and the owners of all goroutines that can be in it.
-func (l *lineage) profile() (profile []record, owners map[gotrace.ID]watchID) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.trace.flush()
+func (l *lineage) profile(timed stopwatch) (profile []record, owners map[gotrace.ID]watchID) {
+	l.looking.Lock()
+	defer l.looking.Unlock()
+	l.trace.flush() // to forget the goroutines that have exited
 	owners = l.owners.during(func() {
-		profile = takeProfile()
+		timed(func() { profile = takeProfile() })
 		l.trace.flush()
 	})
 	return profile, owners

@@ -23,10 +23,13 @@ const (
 // the program, for some microseconds per goroutine.
 const maxDumped = 5000
 
+func isLargeProgram() bool { return runtime.NumGoroutine() > maxDumped }
+
 // snapshot shows the goroutines of the program. It is immutable.
 type snapshot struct {
 	// number counts the snapshots of the observer, from 1.
 	number  uint64
+	began   time.Time
 	profile []record
 	// owners is from [lineage.profile], and only set in a large program.
 	owners map[gotrace.ID]watchID
@@ -59,15 +62,13 @@ func (o *observer) refresh(credit time.Duration) {
 	if time.Until(o.restUntil) > credit {
 		return
 	}
-	o.timed(func() {
-		o.latest = snapshot{number: o.begun.Add(1)}
-		if runtime.NumGoroutine() > maxDumped {
-			o.latest.profile, o.latest.owners = processLineage.profile()
-			return
-		}
-		o.latest.dump, o.latest.dumpNumber = processLineage.dump()
-		o.latest.profile = takeProfile()
-	})
+	o.latest = snapshot{number: o.begun.Add(1), began: time.Now()}
+	if isLargeProgram() {
+		o.latest.profile, o.latest.owners = processLineage.profile(o.timed)
+		return
+	}
+	o.latest.dump, o.latest.dumpNumber = processLineage.dump(o.timed)
+	o.timed(func() { o.latest.profile = takeProfile() })
 }
 
 // snapshotAfter returns a snapshot with a higher number, or false while the observer rests.
@@ -85,7 +86,7 @@ func (o *observer) latestWithDump() snapshot {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.latest.dump == nil {
-		o.timed(func() { o.latest.dump, o.latest.dumpNumber = processLineage.dump() })
+		o.latest.dump, o.latest.dumpNumber = processLineage.dump(o.timed)
 	}
 	return o.latest
 }

@@ -37,7 +37,7 @@ func TestMoreConnectionsCauseNoDumpOfALargeProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		growLarge(t)
 		end := make(chan struct{})
-		dumps := processLineage.orphans.dumps
+		dumps := processLineage.orphans.dumps.Load()
 		var pool *sql.DB
 		w := watch(t, func() {
 			pool = sql.OpenDB(noDatabase{})
@@ -48,7 +48,7 @@ func TestMoreConnectionsCauseNoDumpOfALargeProgram(t *testing.T) {
 		staysOpen(t, w)
 		close(end)
 		endsSoon(t, w)
-		if processLineage.orphans.dumps != dumps {
+		if processLineage.orphans.dumps.Load() != dumps {
 			t.Error("the program was stopped for a dump")
 		}
 	})

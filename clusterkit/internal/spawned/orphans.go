@@ -1,6 +1,7 @@
 package spawned
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/gotrace"
@@ -17,7 +18,7 @@ const OrphanWait = time.Minute
 
 // orphans compares each dump with the one before.
 type orphans struct {
-	dumps uint64
+	dumps atomic.Uint64
 	// since has each goroutine of the last dump. The value is the number of the dump in which its
 	// parent chain broke, or 0 if it is no orphan.
 	since map[gotrace.ID]uint64
@@ -25,11 +26,11 @@ type orphans struct {
 
 // update records a dump. It returns the goroutines that have exited, and whether there is a new orphan.
 func (o *orphans) update(dump map[gotrace.ID]dumped) (exited []gotrace.ID, found bool) {
-	o.dumps++
+	number := o.dumps.Add(1)
 	since := make(map[gotrace.ID]uint64, len(dump))
 	for id := range dump {
 		since[id] = o.chainBreak(id, dump)
-		found = found || since[id] == o.dumps
+		found = found || since[id] == number
 	}
 	for id := range o.since {
 		if _, alive := dump[id]; !alive {
@@ -48,7 +49,7 @@ func (o *orphans) chainBreak(id gotrace.ID, dump map[gotrace.ID]dumped) uint64 {
 		}
 		g, alive := dump[id]
 		if !alive {
-			return o.dumps
+			return o.dumps.Load()
 		}
 		id = g.parent
 	}

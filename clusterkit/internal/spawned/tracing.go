@@ -18,7 +18,6 @@ func startTracing(handle func(gotrace.Generation)) *tracing {
 	if err != nil {
 		t.failure.Store(&err)
 	}
-	t.flush() // an unknown format fails now, before the call
 	return t
 }
 

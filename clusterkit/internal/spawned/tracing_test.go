@@ -54,7 +54,7 @@ func TestAWatchWorksBesideTheProgramsTrace(t *testing.T) {
 	synctest.Test(t, tellsOrphansApart)
 }
 
-func TestAProgramCanTraceDuringAWatch(t *testing.T) {
+func TestAProgramCanStartItsFlightRecorderDuringAWatch(t *testing.T) {
 	traced, started, end := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	w := watch(t, func() {
 		go func() {
@@ -62,7 +62,7 @@ func TestAProgramCanTraceDuringAWatch(t *testing.T) {
 			go func() { startTracedCopy(end); close(started) }()
 		}()
 	})
-	t.Run("trace", takeStream)
+	t.Run("recorder", func(t *testing.T) { takeFlightRecorder(t) })
 	close(traced)
 	<-started
 	if got := staysOpen(t, w); got.Doubt != "" {
@@ -117,7 +117,7 @@ func TestGoroutinesThatExitAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		watch(t, func() { go relay(10000, t.Context().Done()) })
 		synctest.Wait()
-		if _, owners := processLineage.profile(); len(owners) == 0 || len(owners) > 100 {
+		if _, owners := processLineage.profile(withoutSpan); len(owners) == 0 || len(owners) > 100 {
 			t.Errorf("%d goroutines have owners", len(owners))
 		}
 	})

@@ -163,7 +163,7 @@ func (w *Watch) judge(s snapshot) (awaited Goroutine, done bool) {
 	if len(own) > 0 && w.idleSince.IsZero() {
 		w.idleSince = time.Now()
 	}
-	return Goroutine{}, len(own) == 0 || time.Since(w.idleSince) >= idleTime
+	return Goroutine{}, len(own) == 0 || s.began.Sub(w.idleSince) >= idleTime
 }
 
 // goroutinesIn returns the goroutines that certainly descend from the call. Some may be there twice.

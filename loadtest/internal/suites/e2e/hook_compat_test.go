@@ -21,9 +21,10 @@ func TestCompatPlainHookInABusyService(t *testing.T) {
 		binary string
 		env    []string
 	}{
-		"the release":          {old, nil},
-		"today":                {today, nil},
-		"today, with a tracer": {today, []string{"TRACED_HOOK=1"}},
+		"the release":                 {old, nil},
+		"today":                       {today, nil},
+		"today, with a tracer":        {today, []string{"TRACED=hook"}},
+		"today, with a traced helper": {today, []string{"TRACED=helper"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,8 +1,9 @@
 // Command shop is a service with a plain partition hook, which compiles with release 0.3.0. As soon as
 // its first copy begins, its servers and a timer start goroutines that have nothing to do with the hook.
 //
-// With TRACED_HOOK set, the hook starts its copy inside pprof.Do. GET /copied returns the number of
-// partitions whose data arrived before the library counted the copy as complete.
+// With TRACED=hook, the hook starts its copy inside pprof.Do. With TRACED=helper, a goroutine of the hook
+// does that, and exits. GET /copied returns the number of partitions whose data arrived before the
+// library counted the copy as complete.
 package main
 
 import (
@@ -67,10 +68,17 @@ func (s *shop) onPartitionChange(partitionID string, copyFrom, copyTo *clusterki
 		return
 	}
 	s.startTraffic()
-	if os.Getenv("TRACED_HOOK") == "" {
+	switch os.Getenv("TRACED") {
+	case "hook":
+		s.startTracedCopy(partitionID, copyFrom)
+	case "helper":
+		go s.startTracedCopy(partitionID, copyFrom)
+	default:
 		go s.copyPartitionData(partitionID, copyFrom)
-		return
 	}
+}
+
+func (s *shop) startTracedCopy(partitionID string, copyFrom *clusterkit.Node) {
 	pprof.Do(context.Background(), pprof.Labels("partition", partitionID), func(context.Context) {
 		go s.copyPartitionData(partitionID, copyFrom)
 	})
