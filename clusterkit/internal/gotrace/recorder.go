@@ -12,9 +12,15 @@ import (
 const (
 	// drainInterval is how often a recorder reads its source, so that the source's buffer does not overflow.
 	drainInterval = time.Second
-	// flushTimeout is how long a flush waits for the runtime, which ends a generation every second.
-	flushTimeout = 10 * time.Second
+	// A call waits for maxTicks ticks at most. Unlike a deadline, they do not pass while the process is paused.
+	tick     = 100 * time.Millisecond
+	maxTicks = 50
 )
+
+var errStalled = errors.New("the execution trace has stalled: the program has called trace.Stop, or does not read its own trace")
+
+// active is set until the goroutine of a recorder has ended. After Stop, a stalled trace can still block it.
+var active atomic.Bool
 
 // Generation is what happened in one part of the trace, which lasts about a second at most.
 type Generation struct {
@@ -23,17 +29,22 @@ type Generation struct {
 	Exited   []ID
 }
 
-// Recorder traces the program. Only one goroutine at a time may call its methods.
+// Recorder traces the program. A process has one at a time, and its methods must not overlap.
+//
+// A goroutine of its own makes all calls to the runtime, because another reader of the trace can block them.
 type Recorder struct {
-	source  source
 	decoder *decoder
 	// marker is the ID from writeMarker, until the trace has shown it.
 	marker      atomic.Uint64
 	markerFound chan struct{}
 
-	// The goroutine of the recorder answers each request with a result. Stop closes requests.
+	// The goroutine sends a result for its start and for each request. Stop closes requests, and the
+	// goroutine then closes results.
 	requests chan flushRequest
 	results  chan error
+	// ticks are in real time.
+	ticks   <-chan time.Time
+	stalled bool
 }
 
 type flushRequest struct {
@@ -43,73 +54,100 @@ type flushRequest struct {
 
 // Start begins to pass each generation to handle, in order and in another goroutine. It fails if the
 // program itself uses both the flight recorder and [runtime/trace.Start].
-func Start(handle func(Generation)) (r *Recorder, err error) {
-	outsideBubble(func() { r, err = start(handle) })
-	return r, err
+func Start(handle func(Generation)) (*Recorder, error) {
+	if !active.CompareAndSwap(false, true) {
+		return nil, errStalled
+	}
+	var r *Recorder
+	outsideBubble(func() {
+		r = newRecorder(handle)
+		go r.serve()
+	})
+	if err := r.awaitResult(); err != nil {
+		r.Stop()
+		return nil, err
+	}
+	return r, nil
 }
 
-func start(handle func(Generation)) (*Recorder, error) {
+func newRecorder(handle func(Generation)) *Recorder {
 	r := &Recorder{
 		markerFound: make(chan struct{}, 1),
-		requests:    make(chan flushRequest),
-		results:     make(chan error),
+		requests:    make(chan flushRequest, 1),
+		results:     make(chan error, 1),
+		ticks:       time.Tick(tick),
 	}
 	r.decoder = newDecoder(func(g Generation) {
 		handle(g)
 		r.findMarker(g)
 	})
-	var err error
-	if r.source, err = openSource(r.decoder); err != nil {
-		return nil, err
-	}
-	go r.serve()
-	return r, nil
+	return r
 }
 
 // Flush returns when all earlier events are handled, which can take a second. After an error, events
 // are missing, and the caller must stop the recorder.
 func (r *Recorder) Flush() error {
 	r.requests <- flushRequest{virtualTime: inBubble()}
-	return <-r.results
+	return r.awaitResult()
 }
 
-// Stop ends the trace.
+// Stop ends the trace. It does not wait for one that has stalled.
 func (r *Recorder) Stop() {
 	close(r.requests)
-	<-r.results
+	if !r.stalled {
+		_ = r.awaitResult() // if it stalls now, the next Start says so
+	}
+}
+
+func (r *Recorder) awaitResult() error {
+	for range maxTicks {
+		select {
+		case err := <-r.results:
+			return err
+		case <-r.ticks:
+		}
+	}
+	r.stalled = true
+	return errStalled
 }
 
 func (r *Recorder) serve() {
 	defer close(r.results)
-	defer r.source.stop()
+	defer active.Store(false)
+	source, err := openSource(r.decoder)
+	r.results <- err
+	if err != nil {
+		return
+	}
+	defer source.stop()
 	for {
 		select {
 		case <-time.After(drainInterval):
-			r.source.drain()
+			source.drain()
 		case request, open := <-r.requests:
 			if !open {
 				return
 			}
-			r.results <- r.flush(request)
+			r.results <- r.flush(source, request)
 		}
 	}
 }
 
 // flush waits until the trace shows a marker. That also proves that the decoder understands this
 // release of Go.
-func (r *Recorder) flush(request flushRequest) error {
+func (r *Recorder) flush(source source, request flushRequest) error {
 	r.writeMarker()
 	if request.virtualTime {
 		endGenerationNow()
 	}
-	r.source.drain()
+	source.drain()
 	select {
 	case <-r.markerFound:
 		return nil
 	case <-r.decoder.failed:
 		return r.decoder.err
-	case <-time.After(flushTimeout):
-		return errors.New("the execution trace does not show new goroutines")
+	case <-r.requests: // Stop has closed it
+		return errStalled
 	}
 }
 

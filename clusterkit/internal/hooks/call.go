@@ -253,8 +253,14 @@ func (h *Runner) callEach(ctx context.Context, j *copyJob, hooks []Hook, change 
 		})
 	}
 	wg.Wait()
-	watches = slices.DeleteFunc(watches, func(w *spawned.Watch) bool { return w == nil })
-	h.awaitGoroutines(j, watches)
+	if acknowledges {
+		h.awaitGoroutines(j, watches)
+		for i, w := range watches {
+			if errs[i] == nil && j.ctx.Err() == nil {
+				errs[i] = h.checkDoubt(w, change)
+			}
+		}
+	}
 	var failed []Hook
 	for i, err := range errs {
 		if err != nil {

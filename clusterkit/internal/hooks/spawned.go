@@ -49,7 +49,6 @@ func (h *Runner) describeGoroutines(j *copyJob) string {
 // no longer needed.
 func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 	defer h.awaits(j, spawned.Goroutine{})
-	defer h.warnIfUntraced(j, watches)
 	began := time.Now()
 	warned := false
 	for len(watches) > 0 && j.ctx.Err() == nil {
@@ -71,16 +70,22 @@ func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 	h.abandon(j.partition, watches)
 }
 
-// warnIfUntraced logs that the library may have missed a goroutine of the hooks.
-func (h *Runner) warnIfUntraced(j *copyJob, watches []*spawned.Watch) {
-	for _, w := range watches {
-		if err := w.TraceError(); err != nil {
-			h.log.Warn("a partition hook ran without the execution trace, so the wait for goroutines that lost both their parent "+
-				"and their profiler labels was limited: if the hook has such goroutines, wait for them in the hook, or "+blindFix,
-				"partition", j.partitionID, "limit", spawned.OrphanWait, "error", err)
-			return
-		}
+// maxDoubtfulAttempts ends the repeated calls of a hook during which the execution trace always fails.
+const maxDoubtfulAttempts = 3
+
+// checkDoubt returns an error if a finished watch may have missed a goroutine, and the watch of another
+// call would not.
+func (h *Runner) checkDoubt(w *spawned.Watch, change Change) error {
+	doubt := w.Doubt()
+	if doubt == nil {
+		return nil
 	}
+	if change.Attempt < maxDoubtfulAttempts && spawned.CanTrace() {
+		return fmt.Errorf("the library could not tell whether the hook's goroutines were done, because %w", doubt)
+	}
+	h.log.Warn("a copy no longer waits for goroutines of unknown origin: if the hook replaces its profiler labels, let it wait for its goroutines, or "+blindFix,
+		"partition", change.PartitionID, "waited", spawned.OrphanWait, "error", doubt)
+	return nil
 }
 
 // unfinished checks the watches once. It returns those that are not done, and a goroutine that

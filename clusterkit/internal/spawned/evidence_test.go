@@ -68,6 +68,14 @@ func relay(helpers int, end <-chan struct{}) {
 	copyPartitionData(end)
 }
 
+func copyPage(end <-chan struct{}) {
+	select {
+	case <-end:
+	case <-time.After(Interval / 5):
+		go copyPage(end)
+	}
+}
+
 func listKeysAndFanOut(end <-chan struct{}) {
 	<-time.After(2 * Interval)
 	go func() { go copyPartitionData(end) }()
@@ -137,6 +145,7 @@ var hookCases = []struct {
 		<-time.After(slowStep)
 	}},
 	{"a chain of helpers has dropped the labels, and ended", true, true, func(end chan struct{}) { go relay(100, end) }},
+	{"each page starts the next one in a span", true, false, func(end chan struct{}) { go inSpan(func() { copyPage(end) }) }},
 	{"it is a traced orphan of the server's kind", true, true, func(end chan struct{}) { go startTracedPump(end) }},
 	{"it fans out later in a span", true, false, func(end chan struct{}) { inSpan(func() { go listKeysAndFanOut(end) }) }},
 	{"it outlasts a goroutine with the label", true, false, func(end chan struct{}) {

@@ -68,11 +68,21 @@ func (l *lineage) close() {
 	l.orphans.since = nil
 }
 
+// CanTrace reports whether a new watch would have the execution trace.
+func CanTrace() bool {
+	trace, _ := processLineage.open()
+	defer processLineage.close()
+	processLineage.looking.Lock()
+	defer processLineage.looking.Unlock()
+	trace.flush()
+	return trace.err() == nil
+}
+
 // stopwatch calls a function that costs processor time, unlike the wait for the trace.
 type stopwatch func(func())
 
-// dump returns all goroutines with their owners, and the number of the dump.
-func (l *lineage) dump(timed stopwatch) (goroutines []dumped, number uint64) {
+// dump returns all goroutines with their owners.
+func (l *lineage) dump(timed stopwatch) (goroutines []dumped) {
 	l.looking.Lock()
 	defer l.looking.Unlock()
 	var all map[gotrace.ID]dumped
@@ -93,7 +103,7 @@ func (l *lineage) dump(timed stopwatch) (goroutines []dumped, number uint64) {
 		g.orphanSince = l.orphans.since[id]
 		goroutines = append(goroutines, g)
 	}
-	return goroutines, l.orphans.dumps.Load()
+	return goroutines
 }
 
 func childrenIn(dump map[gotrace.ID]dumped) map[gotrace.ID][]gotrace.ID {

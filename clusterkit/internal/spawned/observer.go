@@ -19,7 +19,7 @@ const (
 	restCredit = time.Second
 )
 
-// maxDumped is the highest number of goroutines for which every snapshot has a dump. A dump stops
+// maxDumped is the highest number of goroutines for which no effort is made to avoid a dump. A dump stops
 // the program, for some microseconds per goroutine.
 const maxDumped = 5000
 
@@ -33,9 +33,8 @@ type snapshot struct {
 	profile []record
 	// owners is from [lineage.profile], and only set in a large program.
 	owners map[gotrace.ID]watchID
-	// dump is nil in a large program, until a watch asks for it. dumpNumber is from [lineage.dump].
-	dump       []dumped
-	dumpNumber uint64
+	// dump is nil until a watch asks for it.
+	dump []dumped
 }
 
 // observer takes the snapshots that all watches of an application share.
@@ -67,7 +66,6 @@ func (o *observer) refresh(credit time.Duration) {
 		o.latest.profile, o.latest.owners = processLineage.profile(o.timed)
 		return
 	}
-	o.latest.dump, o.latest.dumpNumber = processLineage.dump(o.timed)
 	o.timed(func() { o.latest.profile = takeProfile() })
 }
 
@@ -86,7 +84,7 @@ func (o *observer) latestWithDump() snapshot {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.latest.dump == nil {
-		o.latest.dump, o.latest.dumpNumber = processLineage.dump(o.timed)
+		o.latest.dump = processLineage.dump(o.timed)
 	}
 	return o.latest
 }

@@ -13,7 +13,7 @@ import (
 //	go traced(func() { go copyPartition() }) // in a hook
 //	go traced(func() { go readPump() })      // in a server
 
-// OrphanWait is how long a watch without the trace waits for the orphans that appeared during its call.
+// OrphanWait is how long a watch without the trace waits for the orphans that appeared since its call.
 const OrphanWait = time.Minute
 
 // orphans compares each dump with the one before.
@@ -58,25 +58,23 @@ func (o *orphans) chainBreak(id gotrace.ID, dump map[gotrace.ID]dumped) uint64 {
 
 // suspects are the orphans that a watch without the trace cannot rule out.
 type suspects struct {
-	// They appeared after dumpBefore, and by dumpAfter. That is the first dump in which the call's known
-	// goroutines had finished their work, or 0.
-	dumpBefore, dumpAfter uint64
-	deadline              time.Time
+	// They appeared after the dump with this number.
+	dumpBefore uint64
+	// deadline is zero while the call's known goroutines work.
+	deadline time.Time
+	// abandoned is set if a suspect has outlasted the deadline.
+	abandoned bool
 }
 
-// find returns a suspect that could be copying. The snapshot shows no other work of the call.
-func (u *suspects) find(s snapshot, app *Application) (stack, bool) {
-	if u.dumpAfter == 0 {
-		u.dumpAfter = s.dumpNumber
-		u.deadline = time.Now().Add(OrphanWait)
+// find returns a suspect that could be copying. The dump shows no other work of the call.
+func (s *suspects) find(dump []dumped, app *Application) (stack, bool) {
+	if s.deadline.IsZero() {
+		s.deadline = time.Now().Add(OrphanWait)
 	}
-	if time.Now().After(u.deadline) {
-		return stack{}, false
-	}
-	for _, g := range s.dump {
-		appeared := u.dumpBefore < g.orphanSince && g.orphanSince <= u.dumpAfter
-		if appeared && g.owner == "" && app.mayCopy(g.stack) {
-			return g.stack, true
+	for _, g := range dump {
+		if g.orphanSince > s.dumpBefore && g.owner == "" && app.mayCopy(g.stack) {
+			s.abandoned = time.Now().After(s.deadline)
+			return g.stack, !s.abandoned
 		}
 	}
 	return stack{}, false

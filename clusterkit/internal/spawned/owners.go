@@ -2,6 +2,7 @@ package spawned
 
 import (
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/gotrace"
@@ -49,11 +50,14 @@ func (o *owners) update(changes gotrace.Generation) {
 }
 
 // passOn gives the owner of a goroutine to its descendants that have none. The lock is held.
-func (o *owners) passOn(parent gotrace.ID, children map[gotrace.ID][]gotrace.ID) {
-	for _, child := range children[parent] {
-		if o.byGoroutine[child] == "" {
-			o.byGoroutine[child] = o.byGoroutine[parent]
-			o.passOn(child, children)
+func (o *owners) passOn(ancestor gotrace.ID, children map[gotrace.ID][]gotrace.ID) {
+	queue := slices.Clone(children[ancestor])
+	for len(queue) > 0 {
+		goroutine := queue[0]
+		queue = queue[1:]
+		if o.byGoroutine[goroutine] == "" {
+			o.byGoroutine[goroutine] = o.byGoroutine[ancestor]
+			queue = append(queue, children[goroutine]...)
 		}
 	}
 }

@@ -85,7 +85,6 @@ func TestWithoutTheTraceAWatchStillWaitsForTheHook(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				go startTracedPump(t.Context().Done()) // an orphan from before the call
-				go services["traced receipts"](t.Context().Done())
 				synctest.Wait()
 				end := make(chan struct{})
 				w := watch(t, func() { tc.hook(end) })
@@ -105,11 +104,14 @@ func TestWithoutTheTraceAnUnrelatedOrphanOnlyDelaysAWatch(t *testing.T) {
 		w := watch(t, func() {})
 		go startTracedPump(t.Context().Done())
 		synctest.Wait()
-		if got := staysOpen(t, w); !strings.Contains(got.Doubt, "flight recorder") || w.TraceError() == nil {
+		if got := staysOpen(t, w); !strings.Contains(got.Doubt, "flight recorder") {
 			t.Errorf("the watch waits for %+v", got)
 		}
 		<-time.After(OrphanWait)
 		endsSoon(t, w)
+		if w.Doubt() == nil || CanTrace() {
+			t.Error("the watch hides that it gave up")
+		}
 	})
 }
 

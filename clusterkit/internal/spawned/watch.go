@@ -71,8 +71,14 @@ func (a *Application) Watch() *Watch {
 	return w
 }
 
-// TraceError says why the watch lacks the execution trace, or is nil. See [OrphanWait].
-func (w *Watch) TraceError() error { return w.trace.err() }
+// Doubt is nil unless the watch has stopped waiting for an orphan that may belong to the call. It then
+// says why the execution trace could not tell. See [OrphanWait].
+func (w *Watch) Doubt() error {
+	if !w.suspects.abandoned {
+		return nil
+	}
+	return w.trace.err()
+}
 
 // Run calls f. The watch follows all goroutines that f starts, and those that they start. The calling
 // goroutine must start no others, before or afterwards.
@@ -119,11 +125,15 @@ func (w *Watch) Close() {
 
 // needsDump reports whether a dump could show work of the call that the profile alone does not.
 func (w *Watch) needsDump(s snapshot) bool {
+	isSmall := s.owners == nil
+	if isSmall && w.trace.err() != nil {
+		return true // only frequent dumps keep the parent chains
+	}
 	labelled := w.goroutinesIn(s)
 	if slices.ContainsFunc(labelled, w.app.works) {
 		return false
 	}
-	return slices.ContainsFunc(labelled, w.app.mayCopy) || !w.allAreLabelled(s)
+	return isSmall || slices.ContainsFunc(labelled, w.app.mayCopy) || !w.allAreLabelled(s)
 }
 
 // allAreLabelled reports whether the label has found as many goroutines as the trace.
@@ -146,11 +156,11 @@ func (w *Watch) judge(s snapshot) (awaited Goroutine, done bool) {
 	own := w.goroutinesIn(s)
 	if working, found := w.findWork(s, own); found {
 		w.idleSince = time.Time{}
-		w.suspects.dumpAfter = 0
+		w.suspects.deadline = time.Time{}
 		return w.app.describe(working, ""), false
 	}
 	if err := w.trace.err(); err != nil {
-		if orphan, found := w.suspects.find(s, w.app); found {
+		if orphan, found := w.suspects.find(s.dump, w.app); found {
 			return w.app.describe(orphan, "its parent has exited, and "+err.Error()), false
 		}
 	}

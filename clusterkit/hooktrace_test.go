@@ -1,0 +1,51 @@
+package clusterkit_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"runtime/pprof"
+	"runtime/trace"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
+)
+
+// The program has a flight recorder, and a profiler takes a short trace just as the hook is called.
+func TestAHookIsCalledAgainIfAProfilerHidItsGoroutine(t *testing.T) {
+	recorder := trace.NewFlightRecorder(trace.FlightRecorderConfig{})
+	if err := errors.Join(recorder.Start(), trace.Start(io.Discard)); err != nil {
+		t.Fatal(err)
+	}
+	defer recorder.Stop()
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int32
+		end := make(chan struct{})
+		config := clustertest.Config{Nodes: 1, Cluster: clusterkit.Config{ReplicationFactor: 2, PartitionCount: 1}}
+		config.Prepare = func(ck *clusterkit.ClusterKit) {
+			ck.OnPartitionChange(func(string, *clusterkit.Node, *clusterkit.Node) {
+				if ck.GetMyNodeID() == "node-2" {
+					calls.Add(1)
+					go pprof.Do(context.Background(), pprof.Labels(), func(context.Context) { go collectGarbage(end) })
+					<-time.After(time.Millisecond) // so the parent exits before any dump
+				}
+			})
+		}
+		c := clustertest.New(t, config)
+		c.Add("node-2")
+		c.Eventually("the first call", func() bool { return calls.Load() == 1 })
+		trace.Stop()
+
+		<-time.After(spawned.OrphanWait + 5*time.Second)
+		if calls.Load() != 2 || copiedToSecondNode(c.Map()) {
+			t.Errorf("after %d calls, the partition is %+v", calls.Load(), c.Map().Partitions[0])
+		}
+		close(end)
+		c.WaitFor("the copy", copiedToSecondNode)
+	})
+}
