@@ -276,6 +276,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		CacheBytes:   budget.ReadCache(),
 		OverlayBytes: budget.Overlay(),
 		QuotaBytes:   budget.Quota(),
+		Buffers:      budget.Buffers(limits),
 		Large:        budget.Large(runtime.GOMAXPROCS(0)),
 	})
 	if err != nil {
@@ -296,7 +297,7 @@ func (n *Node) openFeatures(o Options) error {
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}
-	room := rest.NewRoom(n.core.Router.LargeLimits(), n.core.Router.LargeAtOnce(), n.core.Router.Quota())
+	room := rest.NewRoom(n.core.Router.LargeLimits(), n.core.Router.LargeAtOnce(), n.core.Router.Quota(), n.core.Buffers.Input)
 	n.routes, err = rest.NewTable(room.Guard(routes)...)
 	return err
 }
@@ -334,6 +335,8 @@ func (n *Node) prepareRedis(o Options) {
 		Store:       n.core.Router,
 		Limits:      n.core.Router.LargeLimits(),
 		Quota:       n.core.Router.Quota(),
+		InputQuota:  n.core.Buffers.Input,
+		MaxMemory:   int64(n.core.Buffers.Limit()),
 		LargeAtOnce: n.core.Router.LargeAtOnce(),
 		Parts:       n.core.Batches,
 		Keyspace:    n.features.keys,

@@ -23,6 +23,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
@@ -55,6 +56,9 @@ type Core struct {
 	Log *slog.Logger
 	// Metrics is where features register their metrics. It puts "kvstore_" before each name.
 	Metrics prometheus.Registerer
+
+	// Buffers limits the memory for the input of clients.
+	Buffers memory.Buffers
 
 	// Waiters counts the clients that are blocked on this node, for example in BLPOP or for a lock.
 	// [Core.MaxWaiters] is their limit.
@@ -101,6 +105,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	if err != nil {
 		return nil, errors.Join(err, c.Replicas.Close())
 	}
+	c.Buffers = opts.Buffers
 	c.Batches = batch.New(c.Router, cluster)
 	return c, nil
 }

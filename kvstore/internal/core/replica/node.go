@@ -39,6 +39,8 @@ type Options struct {
 	Large memory.Large
 	// QuotaBytes is the size of the router's [memory.Quota]. 0 is no limit.
 	QuotaBytes int
+	// Buffers is what the node can afford for the input of clients. The servers enforce it.
+	Buffers memory.Buffers
 	// StoreAfter is how long a committed write may stay in memory before it is moved
 	// to the storage. Later writes of the same key replace it in this time. Default 30
 	// seconds.

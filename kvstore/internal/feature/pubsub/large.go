@@ -20,7 +20,7 @@ const (
 	// enough for a network of 2 MiB/s.
 	largeDeliverTimeout = deliverTimeout + 8*time.Second
 	// A large message waits for at most maxRoomWait while the subscribers of a node are behind by half of
-	// [maxNodeQueueBytes]. It checks that at each roomInterval.
+	// [Broker.queueLimit]. It checks that at each roomInterval.
 	maxRoomWait  = time.Second
 	roomInterval = 5 * time.Millisecond
 )
@@ -67,5 +67,5 @@ func (b *Broker) awaitRoom(ctx context.Context) {
 func (b *Broker) hasRoom() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.queues.bytes < maxNodeQueueBytes/2
+	return b.queues.bytes < b.queueLimit()/2
 }

@@ -300,16 +300,16 @@ func (b *Broker) dropStalled() {
 	}
 }
 
-// limitQueues calls [Broker.dropStalled]. If the node is still above [maxNodeQueueBytes], it disconnects
+// limitQueues calls [Broker.dropStalled]. If the node is still above its limit, it disconnects
 // the subscribers with the most queued bytes until it is not. Below that limit, it looks only once per
 // [checkEveryBytes].
 func (b *Broker) limitQueues() {
-	if b.queues.unchecked < checkEveryBytes && b.queues.bytes <= maxNodeQueueBytes {
+	if b.queues.unchecked < checkEveryBytes && b.queues.bytes <= b.queueLimit() {
 		return
 	}
 	b.queues.unchecked = 0
 	b.dropStalled()
-	if b.queues.bytes <= maxNodeQueueBytes {
+	if b.queues.bytes <= b.queueLimit() {
 		return
 	}
 
@@ -317,8 +317,11 @@ func (b *Broker) limitQueues() {
 		return cmp.Compare(b.checkedBytes, a.checkedBytes)
 	})
 	for _, s := range longestFirst {
-		if b.queues.bytes > maxNodeQueueBytes && !s.disconnected {
+		if b.queues.bytes > b.queueLimit() && !s.disconnected {
 			s.disconnectSlow()
 		}
 	}
 }
+
+// queueLimit is [maxNodeQueueBytes], or less on a node with little memory.
+func (b *Broker) queueLimit() int { return min(maxNodeQueueBytes, b.core.Buffers.Limit()) }

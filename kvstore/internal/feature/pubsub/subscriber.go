@@ -103,7 +103,6 @@ type Change struct {
 var (
 	errDisconnected   = api.Errorf(api.CodeConflict, "the subscriber was disconnected")
 	errSubscriberFull = api.Errorf(api.CodeTooLarge, "the subscriptions of this connection would take more than %d MiB: use patterns, or several connections", maxSubscriberNameBytes>>20)
-	errNodeFull       = api.Errorf(api.CodeTooLarge, "the subscriptions on this node would take more than %d MiB: use patterns, or another node", maxNodeNameBytes>>20)
 )
 
 // Subscribe subscribes to all the names, or to none if it returns an error. After it has returned, the
@@ -152,8 +151,8 @@ func (s *Subscriber) check(kind Kind, names [][]byte) error {
 	switch {
 	case s.nameBytes+size > maxSubscriberNameBytes:
 		return errSubscriberFull
-	case s.broker.subscriptions.bytes+size > maxNodeNameBytes:
-		return errNodeFull
+	case s.broker.subscriptions.bytes+size > s.broker.nameLimit():
+		return api.Errorf(api.CodeTooLarge, "the subscriptions on this node would take more than %d MiB: use patterns, or another node", s.broker.nameLimit()>>20)
 	default:
 		return nil
 	}

@@ -145,3 +145,6 @@ func (b *Broker) disconnectFrom(channels prefixes, why reason, node string) {
 		b.core.Log.Warn("disconnecting subscribers, because they may miss messages", "reason", why, "peer", node, "subscribers", count)
 	}
 }
+
+// nameLimit is [maxNodeNameBytes], or less on a node with little memory.
+func (b *Broker) nameLimit() int { return min(maxNodeNameBytes, b.core.Buffers.Limit()) }

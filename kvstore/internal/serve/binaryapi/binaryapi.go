@@ -55,7 +55,7 @@ type Server struct {
 
 // New returns a server whose connections count towards conns. fromNode recognizes other nodes.
 func New(c *core.Core, conns *connlimit.Limit, fromNode func(*http.Request) bool) *Server {
-	s := &Server{core: c, conns: conns, fromNode: fromNode}
+	s := &Server{core: c, conns: conns, fromNode: fromNode, budget: budget{limit: c.Buffers.Limit()}}
 	s.running, s.kill = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(s.running)
 	s.draining, s.drain = context.WithCancel(s.stopping)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -16,10 +17,8 @@ import (
 )
 
 const (
-	// maxUnderWay limits the memory of the requests on all connections. Each counts with taskBytes more
-	// than its size.
-	maxUnderWay = 256 << 20
-	taskBytes   = 16 << 10
+	// taskBytes is the memory of a request beside its data.
+	taskBytes = 16 << 10
 	// noPartition has the budget for requests without a key.
 	noPartition = -1
 	// largePartition has the budget for large requests and their steps, so that they leave room for the
@@ -93,7 +92,7 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 			err = s.core.Router.Recovered(value)
 		}
 	}()
-	size := taskBytes + r.Size
+	size := s.budget.costOf(r.Size)
 	part := noPartition
 	switch {
 	case r.Size > limits.Small.Arguments:
@@ -120,20 +119,32 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 	return placed.Wait()
 }
 
-// budget divides maxUnderWay among the partitions. One may take as much as is left for the others,
-// so partitions that are stalled never use all.
+// budget divides the memory for the requests of all connections among the partitions. One may take as
+// much as is left for the others, so partitions that are stalled never use all.
 //
-// Invariant: total is the sum of used, and at most maxUnderWay.
+// Invariant: total is the sum of used, and at most the limit plus one large request.
 type budget struct {
+	limit int
+
 	mu    sync.Mutex
 	used  map[int]int
 	total int
 }
 
+// costOf returns what a request of some size counts. A write is copied several times on its way to the
+// disk. A node with little memory has no reserve for those copies, so there the data count up to four times.
+func (b *budget) costOf(size int) int {
+	if size > limits.Small.Arguments {
+		return taskBytes + size // the router admits only a few at a time
+	}
+	return taskBytes + size*(memory.MaxBuffers/b.limit)
+}
+
 func (b *budget) take(part, size int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.used[part]+size > maxUnderWay-b.total {
+	isOnlyLarge := part == largePartition && b.used[part] == 0
+	if b.used[part]+size > b.limit-b.total && !isOnlyLarge {
 		return false
 	}
 	if b.used == nil {

@@ -4,7 +4,8 @@ import "testing"
 
 func TestStalledPartitionsLeaveRoomForOthers(t *testing.T) {
 	const size = 1 << 20
-	var b budget
+	const maxUnderWay = 256 << 20
+	b := budget{limit: maxUnderWay}
 	taken := map[int]int{}
 	for part := range 5 {
 		for b.take(part, size) {

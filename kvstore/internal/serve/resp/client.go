@@ -49,6 +49,8 @@ type client struct {
 	out     []byte
 	// claim counts the replies to small requests towards [Options.Quota].
 	claim memory.Claim
+	// inputClaim is its part of [Options.InputQuota].
+	inputClaim memory.Claim
 	// share is the memory for a large command, transaction or reply. executesLarge is set during
 	// [client.executeLarge].
 	share         pool.Share

@@ -101,6 +101,7 @@ func (c *client) dropHeld() {
 
 // awaitRoomForInput waits until the client may read on. It returns false if the server stops first.
 func (c *client) awaitRoomForInput() bool {
+	c.claimInput()
 	if !c.in.Large() && !c.transaction.isLarge() {
 		c.share.Set(0)
 		return true
@@ -110,6 +111,22 @@ func (c *client) awaitRoomForInput() bool {
 		bytes += c.transaction.memory
 	}
 	return c.awaitShare(bytes, never)
+}
+
+// claimInput takes the memory of the arriving command and its transaction from the input quota. If that
+// is used up, they count as large, so the client waits for the pool.
+func (c *client) claimInput() {
+	bytes := c.in.Expected()
+	if c.transaction != nil {
+		bytes += c.transaction.memory
+	}
+	if c.share.Bytes() > 0 {
+		bytes = 0
+	}
+	c.in.Scarce = !c.inputClaim.TrySet(bytes)
+	if c.in.Scarce && c.transaction != nil {
+		c.transaction.overQuota = true
+	}
 }
 
 var errNoRoom = api.Errorf(api.CodeUnavailable,

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -51,6 +52,25 @@ func TestClientsWithLargeCommandsTakeTurns(t *testing.T) {
 			})
 		}
 		clients.Wait()
+		await.True(t, "the pool is empty", func() bool { return server.pool.Bytes() == 0 })
+	})
+}
+
+// No command is large, but the input quota has room for none of them.
+func TestCommandsOverTheInputQuotaUseThePool(t *testing.T) {
+	value := strings.Repeat("0123456789", 20_000)
+	part := value[:1000]
+	sent := encode("ECHO "+value) + encode("MULTI") + strings.Repeat(encode("ECHO "+part), 200) + encode("EXEC") + encode("PING")
+	want := bulk(value) + "+OK\r\n" + strings.Repeat("+QUEUED\r\n", 200) + "*200\r\n" + strings.Repeat(bulk(part), 200) + "+PONG\r\n"
+	eachWithTLS(t, func(t *testing.T, listen listener, dial dialer) {
+		server, addr := serve(t, listen, newStore(), func(o *Options) { o.InputQuota = memory.NewQuota(0) })
+		c := dial(t, addr)
+		fmt.Fprint(c.conn, sent[:100_000])
+		await.True(t, "the client has a share", func() bool { return server.pool.Bytes() > len(value) })
+		var sending sync.WaitGroup
+		sending.Go(func() { fmt.Fprint(c.conn, sent[100_000:]) })
+		c.expect(want)
+		sending.Wait()
 		await.True(t, "the pool is empty", func() bool { return server.pool.Bytes() == 0 })
 	})
 }

@@ -131,6 +131,8 @@ type Options struct {
 	// their answers or do not complete a command. Pipelines that wait for their client to
 	// read may fill seven eighths of it. Default 256 MiB.
 	MaxMemory int64
+	// InputQuota is [memory.Buffers.Input]. The default is no limit.
+	InputQuota *memory.Quota
 	// Limits are those of a large request on this node. Default [limits.Large].
 	Limits *limits.Request
 	// LargeAtOnce is how many large requests the node executes at a time. The pool of memory for large
@@ -198,7 +200,7 @@ func New(o Options) *Server {
 		o.MaxClients = connlimit.PerPort()
 	}
 	if o.MaxMemory == 0 {
-		o.MaxMemory = 256 << 20
+		o.MaxMemory = memory.MaxBuffers
 	}
 	if o.Limits == nil {
 		o.Limits = &limits.Large
@@ -287,6 +289,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	c.conn = newSocket(c, raw, port.Secure)
 	c.in = input.NewReader(c.conn, c.inputLimit())
 	c.share = s.pool.NewShare(c)
+	c.inputClaim = s.opts.InputQuota.NewClaim()
 	c.claim = s.opts.Quota.NewClaim()
 	c.caller = route.Caller{
 		Context:         s.ctx,
@@ -335,6 +338,7 @@ func (s *Server) forget(c *client) {
 	c.conn.release()
 	c.share.Set(0)
 	c.claim.Release()
+	c.inputClaim.Release()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.clients, c)

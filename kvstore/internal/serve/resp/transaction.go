@@ -38,10 +38,14 @@ type transaction struct {
 	// sent and watches are set by EXEC.
 	sent    execCommands
 	watches bool
+	// overQuota is set if the input quota had no room for the transaction.
+	overQuota bool
 }
 
 // isLarge reports whether the transaction needs a share of the pool. It may be nil.
-func (t *transaction) isLarge() bool { return t != nil && t.memory > input.LargeCommand }
+func (t *transaction) isLarge() bool {
+	return t != nil && (t.memory > input.LargeCommand || t.overQuota)
+}
 
 // abort makes EXEC fail, and frees the commands.
 func (t *transaction) abort() { *t = transaction{key: t.key, broken: true} }

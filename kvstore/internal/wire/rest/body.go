@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -77,7 +78,7 @@ func read(w http.ResponseWriter, r *http.Request, t *Ticket, limit int64) ([]byt
 		return nil, errLongBody
 	case size < 0:
 		return readChunked(http.MaxBytesReader(w, r.Body, limit), t, limit)
-	case size <= freeBytes:
+	case size <= freeBytes && t.claimInput(int(size)):
 		return body.Read(r.Body, int(size))
 	default:
 		if err := t.AwaitSpace(size); err != nil {
@@ -88,11 +89,21 @@ func read(w http.ResponseWriter, r *http.Request, t *Ticket, limit int64) ([]byt
 	}
 }
 
-// readChunked reads a body of unknown length. If that turns out to be large, it takes space for the limit.
+// readChunked reads a body of unknown length. If that turns out to be large, or too large for the input
+// quota, it takes space for the limit.
 func readChunked(limited io.Reader, t *Ticket, limit int64) ([]byte, error) {
 	var b bytes.Buffer
-	_, err := b.ReadFrom(io.LimitReader(limited, freeBytes))
-	if err == nil && b.Len() == freeBytes {
+	allowed := memory.FreeBytes
+	_, err := b.ReadFrom(io.LimitReader(limited, int64(allowed)))
+	for err == nil && b.Len() == allowed && allowed < freeBytes {
+		doubled := min(2*allowed, freeBytes)
+		if !t.claimInput(doubled) {
+			break
+		}
+		allowed = doubled
+		_, err = b.ReadFrom(io.LimitReader(limited, int64(allowed-b.Len())))
+	}
+	if err == nil && b.Len() == allowed {
 		t.setUnread(true)
 		if err := t.AwaitSpace(limit); err != nil {
 			return nil, err
@@ -105,6 +116,8 @@ func readChunked(limited io.Reader, t *Ticket, limit int64) ([]byte, error) {
 	t.setUnread(false)
 	return b.Bytes(), err
 }
+
+func (t *Ticket) claimInput(size int) bool { return t == nil || t.input.TrySet(size) }
 
 func (t *Ticket) setUnread(unread bool) {
 	if t != nil {

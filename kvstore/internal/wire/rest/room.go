@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// freeBytes is the size up to which a body needs no space in the [Room].
+	// freeBytes is the size up to which a body needs no space in the [Room], while the input quota has room.
 	freeBytes = 1<<20 + 64<<10
 	// maxWait limits each wait for space or for a turn. It leaves the request time to run.
 	maxWait = 45 * time.Second
@@ -44,18 +44,21 @@ type Room struct {
 	turns chan struct{}
 	// quota counts the responses of small requests, which need neither space nor a turn while it has room.
 	quota *memory.Quota
+	// input counts their bodies in the same way.
+	input *memory.Quota
 	// waiting is the number of requests that wait for space or for a turn.
 	waiting atomic.Int64
 }
 
 // NewRoom returns the room of a node that runs some large requests at once, each within these limits.
-func NewRoom(large *limits.Request, turns int, quota *memory.Quota) *Room {
+func NewRoom(large *limits.Request, turns int, quota, input *memory.Quota) *Room {
 	capacity := int64(large.Arguments) * int64(turns)
 	return &Room{
 		limits:   large,
 		space:    semaphore.NewWeighted(capacity),
 		capacity: capacity,
 		quota:    quota,
+		input:    input,
 		turns:    make(chan struct{}, turns),
 	}
 }
@@ -80,6 +83,8 @@ func (room *Room) Guard(routes []Route) []Route {
 func (room *Room) withTicket(handle http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		t := &Ticket{room: room, writer: w, request: r, claim: room.quota.NewClaim(), unread: r.ContentLength > freeBytes}
+		t.input = room.input.NewClaim()
+		defer t.input.Release()
 		defer t.release()
 		handle(answerWriter{t}, r.WithContext(context.WithValue(r.Context(), ticketKey{}, t)))
 		t.release() // before the drain, which may take long

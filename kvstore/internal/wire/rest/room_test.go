@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -20,7 +21,7 @@ const mib = 1 << 20
 
 // roomFor returns a handler whose room has one turn, and 4.5 MiB of space.
 func roomFor(handle http.HandlerFunc) http.Handler {
-	room := rest.NewRoom(new(limits.ForData(4*mib)), 1, nil)
+	room := rest.NewRoom(new(limits.ForData(4*mib)), 1, nil, nil)
 	return rest.NewRouter(room.Guard([]rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
 }
 
@@ -68,6 +69,38 @@ func TestLargeBodiesWaitForSpace(t *testing.T) {
 			}
 			close(answer)
 			clients.Wait()
+		})
+	}
+}
+
+func TestSmallBodiesWaitWhenTheInputQuotaIsUsedUp(t *testing.T) {
+	for _, chunked := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var read atomic.Int32
+			answer := make(chan struct{})
+			handle := func(w http.ResponseWriter, r *http.Request) {
+				if value, err := rest.ReadValue(w, r); err != nil || len(value) != mib {
+					t.Errorf("%d bytes: %v", len(value), err)
+				}
+				read.Add(1)
+				<-answer
+			}
+			input := memory.NewQuota(2 * mib)
+			room := rest.NewRoom(new(limits.ForData(4*mib)), 1, nil, input)
+			h := rest.NewRouter(room.Guard([]rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
+			var clients sync.WaitGroup
+			for range 20 {
+				clients.Go(func() { put(h, httptest.NewRecorder(), mib, chunked, func() {}) })
+			}
+			synctest.Wait()
+			if got := read.Load(); got == 0 || got > 6 {
+				t.Errorf("chunked %t: %d bodies are in memory", chunked, got)
+			}
+			close(answer)
+			clients.Wait()
+			if input.Used() != 0 {
+				t.Errorf("%d bytes of the quota stay used", input.Used())
+			}
 		})
 	}
 }

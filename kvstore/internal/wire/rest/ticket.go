@@ -29,7 +29,9 @@ type Ticket struct {
 	writer  http.ResponseWriter
 	request *http.Request
 
+	// claim counts the response, and input the body.
 	claim   memory.Claim
+	input   memory.Claim
 	space   int64
 	hasTurn bool
 	// unread is set while the client may still be sending much of the body.

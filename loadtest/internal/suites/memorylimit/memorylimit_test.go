@@ -61,6 +61,7 @@ var defaultLoads = []load{
 	{"HTTP mget over the limit", 60, httpRead{method: http.MethodPost, path: "/v1/mget", body: mgetBody(100), status: http.StatusRequestEntityTooLarge}},
 	{"MEMORY USAGE", 20, redisRead{commands: "MEMORY USAGE list"}},
 	{"HTTP mget", 100, post("/v1/mget", mgetBody(3), 3*megabyte)},
+	{"unread pipelines", 4, redisSend{command: "ECHO", size: 10_000, times: 10_000, unread: true}},
 }
 
 var furtherLoads = []load{
@@ -90,6 +91,13 @@ var furtherLoads = []load{
 	{"sorted stream", 100, get("/v1/scan?prefix=value:&sorted=true&stream=true&limit=3", 3*megabyte)},
 	{"sorted scan of large values", 30, get("/v1/scan?prefix=large&sorted=true", 8*megabyte)},
 	{"Go client", 6, binaryRead{keys: values(100)}},
+	{"COPY", 100, redisRead{commands: "COPY hash copy REPLACE\nCOPY value:1 copy:1 REPLACE"}},
+	{"slow subscribers", 2, slowSubscriber{redisSend{command: "PUBLISH news", size: 100_000, times: 3000}}},
+	{"SET", 600, redisSend{command: "SET written", size: megabyte, times: 2}},
+	{"SET of 100 kB", 200, redisSend{command: "SET written", size: 100_000, times: 10}},
+	{"transactions that write", 200, redisRead{commands: "MULTI\n" + strings.Repeat("SET written "+strings.Repeat("x", 10_000)+"\n", 80) + "EXEC"}},
+	{"HTTP PUT", 900, httpRead{method: http.MethodPut, path: "/v1/kv/value:0", body: strings.Repeat("x", megabyte), status: http.StatusNoContent}},
+	{"Go client writes", 12, binaryWrite{keys: values(100)}},
 	{"both ports", 15, together{
 		post("/v1/mget", mgetBody(17), 17*megabyte),
 		redisRead{commands: mget(17), minBytes: 17 * megabyte},

@@ -36,6 +36,18 @@ func (r *Reader) Needs() int {
 	return bytes
 }
 
+// Expected estimates the memory that the reader needs for a command that is not large. It is 0 for an
+// idle connection.
+func (r *Reader) Expected() (bytes int) {
+	if r.missing > 0 && r.dropped == nil {
+		bytes = int(min(r.expectedMemory(), LargeCommand))
+	}
+	if len(r.buf) > KeptBuffer {
+		return max(bytes, len(r.buf))
+	}
+	return bytes
+}
+
 // Owned returns the memory of the command that [Reader.Next] has just returned, if it is large, and
 // otherwise 0. The arguments of a large command stay valid after Fill.
 func (r *Reader) Owned() int { return r.owned }
@@ -45,7 +57,7 @@ func (r *Reader) needsChunk() bool {
 	if r.end < len(r.buf) || r.missing == 0 || r.dropped != nil {
 		return false
 	}
-	return r.earlier.bytes > 0 || r.expectedMemory() > LargeCommand
+	return r.earlier.bytes > 0 || r.Scarce || r.expectedMemory() > LargeCommand
 }
 
 // expectedMemory estimates the memory of the current command. It assumes that the arguments which have

@@ -62,6 +62,8 @@ type Reader struct {
 	buf []byte
 	// Limit may be changed by the caller at any time.
 	Limit Limit
+	// Scarce makes any command large that does not fit into the buffer. The caller may change it too.
+	Scarce bool
 	// buf[start:end] has been read from the connection and is not yet returned as a
 	// command.
 	start, end int
