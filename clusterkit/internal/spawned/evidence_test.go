@@ -93,107 +93,105 @@ func awaitClient(middleware func(func()), pump func()) {
 var hookCases = []struct {
 	name    string
 	awaited bool
-	// large also runs the case in a program with more than maxDumped goroutines.
-	large bool
-	hook  func(end chan struct{})
+	hook    func(end chan struct{})
 }{
-	{"a go statement", true, true, func(end chan struct{}) { go copyPartitionData(end) }},
-	{"its starter has ended", true, false, func(end chan struct{}) { go startCopy(end) }},
-	{"the hook starts it in a span", true, true, func(end chan struct{}) { inSpan(func() { go copyPartitionData(end) }) }},
-	{"the hook starts it after a span", true, true, func(end chan struct{}) { inSpan(func() {}); go copyPartitionData(end) }},
-	{"it works in a span", true, true, func(end chan struct{}) { go inSpan(func() { copyPartitionData(end) }) }},
-	{"it works after a span", true, true, func(end chan struct{}) {
+	{"a go statement", true, func(end chan struct{}) { go copyPartitionData(end) }},
+	{"its starter has ended", true, func(end chan struct{}) { go startCopy(end) }},
+	{"the hook starts it in a span", true, func(end chan struct{}) { inSpan(func() { go copyPartitionData(end) }) }},
+	{"the hook starts it after a span", true, func(end chan struct{}) { inSpan(func() {}); go copyPartitionData(end) }},
+	{"it works in a span", true, func(end chan struct{}) { go inSpan(func() { copyPartitionData(end) }) }},
+	{"it works after a span", true, func(end chan struct{}) {
 		go func() { inSpan(func() {}); copyPartitionData(end) }()
 	}},
-	{"its starter has dropped the labels, and ended", true, true, func(end chan struct{}) {
+	{"its starter has dropped the labels, and ended", true, func(end chan struct{}) {
 		go func() { pprof.SetGoroutineLabels(context.Background()); go copyPartitionData(end) }()
 	}},
-	{"its starter has opened a span, and ended", true, true, func(end chan struct{}) { go startTracedCopy(end) }},
-	{"its starter opens a span later, and ends", true, false, func(end chan struct{}) {
+	{"its starter has opened a span, and ended", true, func(end chan struct{}) { go startTracedCopy(end) }},
+	{"its starter opens a span later, and ends", true, func(end chan struct{}) {
 		go func() { <-time.After(2 * Interval); startTracedCopy(end) }()
 	}},
-	{"a slow hook's starter has opened a span, and ended", true, false, func(end chan struct{}) {
+	{"a slow hook's starter has opened a span, and ended", true, func(end chan struct{}) {
 		<-time.After(slowStep)
 		go inSpan(func() { go copyPartitionData(end) })
 	}},
-	{"a slow hook in a span has a starter that has ended", true, false, func(end chan struct{}) {
+	{"a slow hook in a span has a starter that has ended", true, func(end chan struct{}) {
 		<-time.After(slowStep)
 		inSpan(func() { go startCopy(end) })
 	}},
-	{"its starters have ended long before the hook's span", true, false, func(end chan struct{}) {
+	{"its starters have ended long before the hook's span", true, func(end chan struct{}) {
 		inSpan(func() {
 			go safeGo(func() { startCopy(end) })
 			<-time.After(slowStep)
 		})
 	}},
-	{"its starter is in the hook's second span", true, false, func(end chan struct{}) {
+	{"its starter is in the hook's second span", true, func(end chan struct{}) {
 		inRequestSpan(func() { <-time.After(slowStep) })
 		inSpan(func() { go startCopy(end) })
 	}},
-	{"a helper has started it after a span, and ended", true, true, func(end chan struct{}) { go startCopyAfterSpan(end) }},
-	{"a slow hook ends with a helper that opens a span and exits", true, true, func(end chan struct{}) {
+	{"a helper has started it after a span, and ended", true, func(end chan struct{}) { go startCopyAfterSpan(end) }},
+	{"a slow hook ends with a helper that opens a span and exits", true, func(end chan struct{}) {
 		<-time.After(slowStep)
 		go startTracedCopy(end)
 	}},
-	{"a slow hook begins with such a helper", true, false, func(end chan struct{}) {
+	{"a slow hook begins with such a helper", true, func(end chan struct{}) {
 		go startTracedCopy(end)
 		<-time.After(slowStep)
 	}},
-	{"a slow hook has such a helper in the middle", true, true, func(end chan struct{}) {
+	{"a slow hook has such a helper in the middle", true, func(end chan struct{}) {
 		<-time.After(slowStep)
 		go startTracedCopy(end)
 		<-time.After(slowStep)
 	}},
-	{"a chain of helpers has dropped the labels, and ended", true, true, func(end chan struct{}) { go relay(100, end) }},
-	{"each page starts the next one in a span", true, false, func(end chan struct{}) { go inSpan(func() { copyPage(end) }) }},
-	{"it is a traced orphan of the server's kind", true, true, func(end chan struct{}) { go startTracedPump(end) }},
-	{"it fans out later in a span", true, false, func(end chan struct{}) { inSpan(func() { go listKeysAndFanOut(end) }) }},
-	{"it outlasts a goroutine with the label", true, false, func(end chan struct{}) {
+	{"a chain of helpers has dropped the labels, and ended", true, func(end chan struct{}) { go relay(100, end) }},
+	{"each page starts the next one in a span", true, func(end chan struct{}) { go inSpan(func() { copyPage(end) }) }},
+	{"it is a traced orphan of the server's kind", true, func(end chan struct{}) { go startTracedPump(end) }},
+	{"it fans out later in a span", true, func(end chan struct{}) { inSpan(func() { go listKeysAndFanOut(end) }) }},
+	{"it outlasts a goroutine with the label", true, func(end chan struct{}) {
 		go sendReceipt(end)
 		go inSpan(func() { go copyPartitionData(end) })
 	}},
-	{"a WaitGroup runs it", true, true, func(end chan struct{}) {
+	{"a WaitGroup runs it", true, func(end chan struct{}) {
 		go inSpan(func() { new(sync.WaitGroup).Go(func() { copyPartitionData(end) }) })
 	}},
-	{"an errgroup runs it in a span", true, false, func(end chan struct{}) {
+	{"an errgroup runs it in a span", true, func(end chan struct{}) {
 		inSpan(func() { new(errgroup.Group).Go(func() error { <-end; return nil }) })
 	}},
-	{"the server's helper starts it in a span", true, false, func(end chan struct{}) {
+	{"the server's helper starts it in a span", true, func(end chan struct{}) {
 		inSpan(func() { safeGo(func() { copyPartitionData(end) }) })
 	}},
-	{"it is too deep for the profile", true, true, func(end chan struct{}) { go inSpan(func() { go recurse(500, end) }) }},
-	{"it calls only a library", true, true, func(end chan struct{}) {
+	{"it is too deep for the profile", true, func(end chan struct{}) { go inSpan(func() { go recurse(500, end) }) }},
+	{"it calls only a library", true, func(end chan struct{}) {
 		r, w := io.Pipe()
 		Detach(func() { go func() { <-end; _ = w.Close() }() })
 		go inSpan(func() { go bufio.NewScanner(r).Scan() })
 	}},
-	{"the program has others of its kind", true, true, func(end chan struct{}) { inSpan(func() { go idleConnection(end) }) }},
+	{"the program has others of its kind", true, func(end chan struct{}) { inSpan(func() { go idleConnection(end) }) }},
 
-	{"a client connects before the hook returns", false, true, func(end chan struct{}) {
+	{"a client connects before the hook returns", false, func(end chan struct{}) {
 		awaitClient(withoutSpan, func() { readPump(end) })
 	}},
-	{"a traced client connects before the hook starts a brief copy in a span", false, true, func(end chan struct{}) {
+	{"a traced client connects before the hook starts a brief copy in a span", false, func(end chan struct{}) {
 		awaitClient(inRequestSpan, func() { readPump(end) })
 		inSpan(func() { go sendReceipt(end) })
 	}},
-	{"the hook does nothing", false, false, func(chan struct{}) {}},
-	{"the hook copies by itself", false, true, func(chan struct{}) { <-time.After(time.Second) }},
-	{"the hook copies by itself in a span", false, false, func(chan struct{}) {
+	{"the hook does nothing", false, func(chan struct{}) {}},
+	{"the hook copies by itself", false, func(chan struct{}) { <-time.After(time.Second) }},
+	{"the hook copies by itself in a span", false, func(chan struct{}) {
 		inSpan(func() { <-time.After(time.Second + slowStep) })
 	}},
-	{"its goroutine ends at once in a span", false, false, func(chan struct{}) { inSpan(func() { go func() {}() }) }},
-	{"it is detached", false, true, func(end chan struct{}) { Detach(func() { go refreshLoop(end) }) }},
-	{"it is detached in a span", false, false, func(end chan struct{}) {
+	{"its goroutine ends at once in a span", false, func(chan struct{}) { inSpan(func() { go func() {}() }) }},
+	{"it is detached", false, func(end chan struct{}) { Detach(func() { go refreshLoop(end) }) }},
+	{"it is detached in a span", false, func(end chan struct{}) {
 		Detach(func() { inSpan(func() { go refreshLoop(end) }) })
 	}},
-	{"its starter is detached, and has ended", false, false, func(end chan struct{}) {
+	{"its starter is detached, and has ended", false, func(end chan struct{}) {
 		Detach(func() { go func() { go copyPartitionData(end) }() })
 	}},
-	{"a timer of the hook starts a loop", false, false, func(end chan struct{}) {
+	{"a timer of the hook starts a loop", false, func(end chan struct{}) {
 		time.AfterFunc(Interval, func() { go refreshLoop(end) })
 		go sendReceipt(end)
 	}},
-	{"a connection pool opens in a span", false, false, func(end chan struct{}) {
+	{"a connection pool opens in a span", false, func(end chan struct{}) {
 		inSpan(func() {
 			db := sql.OpenDB(noDatabase{})
 			Detach(func() { go func() { <-end; _ = db.Close() }() })
@@ -234,6 +232,8 @@ func growLarge(t *testing.T) {
 
 // Each hook runs beside each service. The watch must wait for the hook's work, and for nothing else.
 func TestAWatchWaitsOnlyForTheHook(t *testing.T) {
+	defer func(usual int) { maxDumped = usual }(maxDumped)
+	maxDumped = 200
 	for _, tc := range hookCases {
 		runBeside := func(t *testing.T, service func(end <-chan struct{})) {
 			serviceEnd, hookEnd := make(chan struct{}), make(chan struct{})
@@ -259,14 +259,12 @@ func TestAWatchWaitsOnlyForTheHook(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { runBeside(t, service) })
 			})
 		}
-		if tc.large {
-			t.Run(tc.name+"/large", func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					growLarge(t)
-					runBeside(t, services["traced WebSockets"])
-				})
+		t.Run(tc.name+"/large", func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				growLarge(t)
+				runBeside(t, services["traced WebSockets"])
 			})
-		}
+		})
 	}
 }
 

@@ -21,7 +21,8 @@ const (
 
 // maxDumped is the highest number of goroutines for which no effort is made to avoid a dump. A dump stops
 // the program, for some microseconds per goroutine.
-const maxDumped = 5000
+// Tests lower it.
+var maxDumped = 5000
 
 func isLargeProgram() bool { return runtime.NumGoroutine() > maxDumped }
 
