@@ -95,7 +95,7 @@ linter: $(LINTER) ## build golangci-lint into bin/
 # Most of the program are linters that we do not use, so only the analyzers are optimized.
 $(LINTER):
 	GOBIN="$(CURDIR)/bin" $(GO) install -ldflags=-w -gcflags='all=-N -l -dwarf=false' \
-		-gcflags=std= -gcflags=golang.org/x/...= -gcflags=honnef.co/...= \
+		-gcflags=std=-dwarf=false -gcflags=golang.org/x/...=-dwarf=false -gcflags=honnef.co/...=-dwarf=false \
 		github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINTER_VERSION)
 	mv bin/golangci-lint $@
 

@@ -32,7 +32,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN mkdir -p /image/data /image/token \
- && CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o /image/ ./cmd/kvnode ./cmd/kvctl
+ && CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -ldflags="-s -w" -o /image/ ./cmd/kvnode ./cmd/kvctl
 
 FROM host
 COPY --from=build --chown=65532:65532 /image/ /

@@ -49,7 +49,7 @@ tar -C "$goroot" -ch --exclude=src/cmd --exclude=testdata --exclude='*_test.go' 
 	tar -C "$root/usr/local/go" -x
 
 # The flags must be those of the Dockerfile, or the build compiles everything again.
-export CGO_ENABLED=0 GOFLAGS=-trimpath
+export CGO_ENABLED=0 GOFLAGS="-trimpath -gcflags=all=-dwarf=false"
 
 # Go finds a compiled package by a hash of its source and flags, so the image can use those of
 # this machine. The cache has two files for each: HASH-d is the package, and another one names HASH.

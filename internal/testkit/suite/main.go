@@ -28,6 +28,10 @@ import (
 // wrapFlag makes this program run one test binary: see [runBinary].
 const wrapFlag = "-wrap"
 
+// raceOptions only save time. By default, a process waits a second before it exits, and remaps the
+// detector's memory for each allocation above 64 KiB, which causes page faults.
+const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=4000000"
+
 func main() {
 	var err error
 	switch args := os.Args[1:]; {
@@ -70,7 +74,7 @@ func runSuite(suite string, args []string, goflags, cgo string) error {
 	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(),
 		"GOFLAGS=-ldflags=-w "+goflags, // the programs that tests build link faster without DWARF
-		"GORACE=atexit_sleep_ms=0",     // by default, each process waits a second before it exits
+		"GORACE="+raceOptions,
 	)
 	if slices.Contains(args, "-race") {
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=1") // the race detector needs cgo

@@ -126,7 +126,7 @@ func TestKubernetesSchema(t *testing.T) {
 	} {
 		// The packages of Kubernetes are large, and compile faster without optimizations.
 		validate := exec.CommandContext(harness.Within(t, 10*time.Minute), "go", "run", "-C", "../../../../packaging/kubernetes/validate",
-			"-race=false", "-gcflags=all=-N -l -dwarf=false", "-gcflags=std=", ".")
+			"-race=false", "-gcflags=all=-N -l -dwarf=false", "-gcflags=std=-dwarf=false", ".")
 		validate.Stdin = strings.NewReader(strings.Replace(string(text), tc.field, tc.wrong, 1))
 		out, err := validate.CombinedOutput()
 		if (err == nil) != (tc.complaint == "") || !strings.Contains(string(out), tc.complaint) {
