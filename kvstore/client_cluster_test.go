@@ -79,6 +79,8 @@ func TestClientRejectsMixedEndpoints(t *testing.T) {
 		for kind, request := range requestKinds {
 			kv := own.Client(client.Config{Endpoints: []string{own.HTTPAddr, "other:80"}, Dial: dial})
 			wantBothClusters(t, kind, request(t.Context(), kv, kind), api.ErrConflict, own, other)
+			synctest.Wait() // for the next check, which knows that both nodes have the same address
+			wantBothClusters(t, kind, request(t.Context(), kv, kind), api.ErrConflict, own, other)
 		}
 		status, _ := other.Send(identity.Login{}, "PUT /v1/kv/k", strings.NewReader("v"), api.HeaderCluster, own.ClusterKit.Map().ClusterUUID)
 		if status != http.StatusConflict {

@@ -95,6 +95,9 @@ func (k *knowledge) hasUnknownMembers(r report) bool {
 // isReusedAddress reports whether a neighbor has merely got the address of one of our nodes, for example
 // after a decommission. A cluster that has the addresses of most members has replaced ours instead.
 func (k *knowledge) isReusedAddress(r report, reports []report) bool {
+	if !k.hasAgreed {
+		return false // the endpoints were mixed from the start
+	}
 	if k.former[r.uuid] && r.hasLeader {
 		return false // the cluster that the view has left works again, so the switch may have been a mistake
 	}
