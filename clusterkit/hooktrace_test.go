@@ -28,12 +28,17 @@ func TestAHookIsCalledAgainIfAProfilerHidItsGoroutine(t *testing.T) {
 		end := make(chan struct{})
 		config := clustertest.Config{Nodes: 1, Cluster: clusterkit.Config{ReplicationFactor: 2, PartitionCount: 1}}
 		config.Prepare = func(ck *clusterkit.ClusterKit) {
-			ck.OnPartitionChange(func(string, *clusterkit.Node, *clusterkit.Node) {
-				if ck.GetMyNodeID() == "node-2" {
-					calls.Add(1)
-					go pprof.Do(context.Background(), pprof.Labels(), func(context.Context) { go collectGarbage(end) })
-					<-time.After(time.Millisecond) // so the parent exits before any dump
+			ck.HandlePartitionChange(func(_ context.Context, change clusterkit.PartitionChange) error {
+				if ck.GetMyNodeID() != "node-2" {
+					return nil
 				}
+				if change.Attempt <= 3 {
+					return errors.New("earlier failures must not use up the retries")
+				}
+				calls.Add(1)
+				go pprof.Do(context.Background(), pprof.Labels(), func(context.Context) { go collectGarbage(end) })
+				<-time.After(time.Millisecond) // so the parent exits before any dump
+				return nil
 			})
 		}
 		c := clustertest.New(t, config)

@@ -257,7 +257,7 @@ func (h *Runner) callEach(ctx context.Context, j *copyJob, hooks []Hook, change 
 		h.awaitGoroutines(j, watches)
 		for i, w := range watches {
 			if errs[i] == nil && j.ctx.Err() == nil {
-				errs[i] = h.checkDoubt(w, change)
+				errs[i] = h.checkDoubt(j, w)
 			}
 		}
 	}

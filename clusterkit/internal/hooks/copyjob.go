@@ -40,6 +40,8 @@ type copyJob struct {
 	// awaited is set while the hooks have returned and this goroutine of theirs still works.
 	awaited      spawned.Goroutine
 	awaitedSince time.Time
+	// doubtRetries counts the errors of [Runner.checkDoubt]. Only the partition's goroutine uses it.
+	doubtRetries int
 }
 
 // Phase is the progress of the hooks with a copy.

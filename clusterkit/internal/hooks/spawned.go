@@ -70,21 +70,22 @@ func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 	h.abandon(j.partition, watches)
 }
 
-// maxDoubtfulAttempts ends the repeated calls of a hook during which the execution trace always fails.
-const maxDoubtfulAttempts = 3
+// maxDoubtRetries limits the retries of a hook during which the execution trace always fails.
+const maxDoubtRetries = 2
 
 // checkDoubt returns an error if a finished watch may have missed a goroutine, and the watch of another
 // call would not.
-func (h *Runner) checkDoubt(w *spawned.Watch, change Change) error {
+func (h *Runner) checkDoubt(j *copyJob, w *spawned.Watch) error {
 	doubt := w.Doubt()
 	if doubt == nil {
 		return nil
 	}
-	if change.Attempt < maxDoubtfulAttempts && spawned.CanTrace() {
+	if j.doubtRetries < maxDoubtRetries*len(h.hooks) && spawned.CanTrace() {
+		j.doubtRetries++
 		return fmt.Errorf("the library could not tell whether the hook's goroutines were done, because %w", doubt)
 	}
 	h.log.Warn("a copy no longer waits for goroutines of unknown origin: if the hook replaces its profiler labels, let it wait for its goroutines, or "+blindFix,
-		"partition", change.PartitionID, "waited", spawned.OrphanWait, "error", doubt)
+		"partition", j.partitionID, "waited", spawned.OrphanWait, "error", doubt)
 	return nil
 }
 
