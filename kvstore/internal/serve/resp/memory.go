@@ -4,7 +4,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -69,7 +68,7 @@ func (c *client) checkCollected(bytes int) error {
 	opts := &c.server.opts
 	most := min(opts.MaxMemory, collectedAnswers*int64(opts.Limits.Answer))
 	if bytes > maxHeld && int64(bytes) > most {
-		return c.server.errLimit(noMemoryText, bytes, memory.MaxBuffers)
+		return c.server.errLimit(noMemoryText, bytes, int(opts.MaxMemory))
 	}
 	return nil
 }
