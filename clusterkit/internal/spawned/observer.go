@@ -19,9 +19,8 @@ const (
 	restCredit = time.Second
 )
 
-// maxDumped is the highest number of goroutines for which no effort is made to avoid a dump. A dump stops
-// the program, for some microseconds per goroutine.
-// Tests lower it.
+// maxDumped is the number of goroutines above which a watch avoids dumps. A dump stops the program for
+// some microseconds per goroutine. Tests lower the number.
 var maxDumped = 5000
 
 func isLargeProgram() bool { return runtime.NumGoroutine() > maxDumped }
