@@ -167,12 +167,12 @@ func (c *client) readAhead(lastRead time.Time) (arrived bool) {
 
 // hasRoomForBacklog leaves an eighth of the memory for clients to their commands and answers.
 func (s *Server) hasRoomForBacklog() bool {
-	return s.memory.Load() < s.opts.MaxMemory-s.opts.MaxMemory/8
+	return s.memory.Load() < s.opts.BacklogMemory-s.opts.BacklogMemory/8
 }
 
 func (c *client) overflow() {
 	c.warn("refusing the rest of a RESP pipeline: the client reads no answers, and the memory for clients is used up",
-		"pipeline_bytes", c.conn.backlog.memory(), "limit_bytes", c.server.opts.MaxMemory)
+		"pipeline_bytes", c.conn.backlog.memory(), "limit_bytes", c.server.opts.BacklogMemory)
 	c.overflowed = true
 	c.in.Detach()
 	c.in.Limit = input.Limit{} // the commands are only counted

@@ -128,9 +128,11 @@ type Options struct {
 	MaxClients int
 	// MaxMemory is the maximum memory for the commands and answers of all clients,
 	// in bytes, except the large ones. Above it, the server closes clients that do not read
-	// their answers or do not complete a command. Pipelines that wait for their client to
-	// read may fill seven eighths of it. Default 256 MiB.
+	// their answers or do not complete a command. Default 256 MiB.
 	MaxMemory int64
+	// BacklogMemory limits the pipelines that wait for their client to read. They grow only while all
+	// clients together use less than seven eighths of it. Default MaxMemory.
+	BacklogMemory int64
 	// InputQuota is [memory.Buffers.Input]. The default is no limit.
 	InputQuota *memory.Quota
 	// Limits are those of a large request on this node. Default [limits.Large].
@@ -201,6 +203,9 @@ func New(o Options) *Server {
 	}
 	if o.MaxMemory == 0 {
 		o.MaxMemory = memory.MaxBuffers
+	}
+	if o.BacklogMemory == 0 {
+		o.BacklogMemory = o.MaxMemory
 	}
 	if o.Limits == nil {
 		o.Limits = &limits.Large

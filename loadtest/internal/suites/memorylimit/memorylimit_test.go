@@ -61,6 +61,7 @@ var defaultLoads = []load{
 	{"HTTP mget over the limit", 60, httpRead{method: http.MethodPost, path: "/v1/mget", body: mgetBody(100), status: http.StatusRequestEntityTooLarge}},
 	{"MEMORY USAGE", 20, redisRead{commands: "MEMORY USAGE list"}},
 	{"HTTP mget", 100, post("/v1/mget", mgetBody(3), 3*megabyte)},
+	{"slow pipeline", 100, redisRead{commands: "GET " + strings.Join(values(10), "\nGET "), minBytes: 10 * megabyte, pause: time.Second}},
 	{"unread pipelines", 4, redisSend{command: "ECHO", size: 10_000, times: 10_000, unread: true}},
 }
 
@@ -73,7 +74,6 @@ var furtherLoads = []load{
 	{"MGET in parts", 12, redisRead{commands: mget(60), minBytes: 60 * megabyte}},
 	{"MGET over the limit", 12, redisRead{commands: mget(100), rejected: true}},
 	{"GET of a large value", 60, redisRead{commands: "GET large", minBytes: 8 * megabyte}},
-	{"slow pipeline", 100, redisRead{commands: "GET " + strings.Join(values(10), "\nGET "), minBytes: 10 * megabyte, pause: time.Second}},
 	{"transaction", 60, redisRead{commands: "MULTI\nINCR counter\n" + mget(4) + "\nEXEC", minBytes: 4 * megabyte}},
 	{"short replies", 30, redisRead{commands: "STRLEN large\nEXISTS large\nBITCOUNT large\nLPOS list none\nHSTRLEN hash 1"}},
 	{"pages of other partitions", 30, redisRead{commands: "MULTI\nLINDEX list 1\n" + mget(3) + "\nEXEC", minBytes: 10 * megabyte}},
