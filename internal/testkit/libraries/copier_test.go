@@ -123,3 +123,34 @@ func TestAPartitionMovesBetweenRealStorages(t *testing.T) {
 		})
 	}
 }
+
+// A source can lose its copy while it serves a page. Read may then fail, but it must not panic or
+// yield a damaged item.
+func TestRealStoragesCanBeReadDuringADeletion(t *testing.T) {
+	const rounds, items, valueBytes = 20, 3, 20
+	for kind, open := range storages {
+		t.Run(kind, func(t *testing.T) {
+			storage, err := open(placesFor(t, kind)())
+			must(t, err)
+			checkItem := func(item clusterkit.Item) bool {
+				if len(item.Value) != valueBytes {
+					t.Errorf("the value of %s has %d bytes, want %d", item.Key, len(item.Value), valueBytes)
+				}
+				return true
+			}
+			empty := contentOf(t, storage, 0)
+			for range rounds {
+				must(t, fill(storage, 0, items, valueBytes))
+				deleted := make(chan error, 1)
+				go func() { deleted <- storage.Delete(t.Context(), partitionID(0)) }()
+				for len(deleted) == 0 {
+					_ = storage.Read(t.Context(), partitionID(0), "", items, checkItem)
+				}
+				must(t, <-deleted)
+				if got := contentOf(t, storage, 0); got != empty {
+					t.Fatalf("the deleted partition has %s", got)
+				}
+			}
+		})
+	}
+}

@@ -164,7 +164,12 @@ func openRedis(address string) (clusterkit.Storage, error) {
 			}
 			records, err := client.HMGet(ctx, partitionID, keys...).Result()
 			for i, record := range records {
-				if !yield(itemOf(keys[i], []byte(record.(string)))) {
+				text, exists := record.(string)
+				if !exists {
+					// Delete has run between the two commands.
+					return fmt.Errorf("the key %q has disappeared from %s", keys[i], partitionID)
+				}
+				if !yield(itemOf(keys[i], []byte(text))) {
 					break
 				}
 			}
