@@ -102,7 +102,12 @@ func (c *simControl) changeServers() {
 		c.reviewed()
 		return
 	}
-	if change.Kind == voters.Resignation || change.Kind == voters.Removal && change.Id == c.servers.Self {
+	if change.Kind == voters.Resignation {
+		n.w.raft.handOnTo(n, voters.Successors(servers))
+		c.reviewed()
+		return
+	}
+	if change.Kind == voters.Removal && change.Id == c.servers.Self {
 		n.w.raft.handOn(n)
 		c.reviewed()
 		return

@@ -297,6 +297,18 @@ func (r *simRaft) handOn(n *simNode) {
 	}
 }
 
+// handOnTo is like handOn, and chooses among the given servers.
+func (r *simRaft) handOnTo(n *simNode, successors []raft.ServerID) {
+	if n.ruling != nil {
+		r.stepDown(n.ruling)
+	}
+	for _, other := range r.w.nodes {
+		if slices.Contains(successors, raft.ServerID(other.raftID)) && r.elect(other) {
+			return
+		}
+	}
+}
+
 // stepDown ends the term for its leader. The leader reports an unknown outcome
 // for its uncommitted entries, and some of them may still be committed.
 func (r *simRaft) stepDown(t *simTerm) {

@@ -37,3 +37,27 @@ func TestAVoteDoesNotStayWithADrainedNodeThatWasJustSwitchedOff(t *testing.T) {
 		}
 	}
 }
+
+// After a power outage, d and e are still down, but a new leader inherits their sessions. The drained
+// node c has restarted, and has no session yet. Without its vote, a and b would be two of four.
+func TestANewLeaderDoesNotRelyOnVotersThatItHasNotHeardFrom(t *testing.T) {
+	m := &topology.Map{Config: topology.Config{ReplicationFactor: 1}}
+	var servers []raft.Server
+	for _, id := range []string{"a", "b", "c", "d", "e"} {
+		raftID := raftnode.ServerID(id, "disk")
+		m.Nodes = append(m.Nodes, topology.Node{ID: id, RaftID: raftID, Alive: id != "c", Draining: id == "c" || id == "e"})
+		servers = append(servers, raft.Server{ID: raft.ServerID(raftID), Suffrage: raft.Voter})
+	}
+	watch := NewWatch(servers[0].ID, DefaultTimeouts)
+	renewed := map[string]bool{"a": true, "b": true}
+	next := func() (Change, bool) {
+		return Next(watch.Observe(servers, m, func(n topology.Node) bool { return renewed[n.ID] }, 0))
+	}
+	if change, ok := next(); ok {
+		t.Fatalf("with two known voters, the leader makes the %s of %s", change.Kind, change.Id)
+	}
+	renewed["d"] = true
+	if change, _ := next(); change.Kind != Demotion || change.Id != servers[2].ID {
+		t.Errorf("with three known voters, the change is the %q of %s, want the demotion of c", change.Kind, change.Id)
+	}
+}

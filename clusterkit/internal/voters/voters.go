@@ -55,6 +55,9 @@ type Server struct {
 	self bool
 	// live is true if its node has an open session with this Raft ID.
 	live bool
+	// unconfirmed is true if it is live, but this leader has not seen it catch up. A new leader inherits
+	// the sessions of nodes that are down.
+	unconfirmed bool
 	// caughtUp is true if it is live and has nearly all entries. proven is true if it
 	// has also stayed for the probation.
 	caughtUp, proven bool
@@ -131,7 +134,7 @@ func Next(servers []Server) (Change, bool) {
 	emptiest := emptiestFirst(servers, zones)
 	fullest := fullestFirst(servers, zones)
 
-	canTake := t.live >= quorum(t.voters-1)
+	canTake := t.canSpareOne()
 	even := t.voters%2 == 0 || t.voters > Max
 	surplus := t.voters > limit && even
 	room := t.voters <= limit && t.voters-t.leaving < limit && t.live >= quorum(t.voters)
@@ -178,6 +181,19 @@ type votes struct {
 	voters, live, leaving, draining int
 	// caughtUp counts the other servers that could vote immediately.
 	caughtUp int
+	// unconfirmed is a subset of the live voters.
+	unconfirmed int
+}
+
+// canSpareOne reports whether a quorum remains without the vote of a server that is not live. That
+// server may be running, and be part of this leader's majority.
+func (t votes) canSpareOne() bool {
+	needed := quorum(t.voters - 1)
+	if needed < quorum(t.voters) {
+		return t.live >= needed
+	}
+	// Four voters need three votes, as five do. So three others must be known to run.
+	return t.live-t.unconfirmed >= needed
 }
 
 func tally(servers []Server) votes {
@@ -192,6 +208,9 @@ func tally(servers []Server) votes {
 		t.voters++
 		if s.live {
 			t.live++
+		}
+		if s.unconfirmed {
+			t.unconfirmed++
 		}
 		if !s.keepsVote() {
 			t.leaving++
@@ -336,6 +355,7 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 		out.mayLead = !n.Stopping && n.Protocol >= protocol.VoteHandOver
 	}
 	out.live = registered && n.Alive
+	out.unconfirmed = is.condition == behind
 	out.caughtUp = registered && caught
 	out.proven = out.caughtUp && lasts >= w.timeouts.Probation
 	out.removed = WasRemoved(m, s.ID)
