@@ -99,7 +99,7 @@ func (m *machine[S]) load() {
 }
 
 // Replaced implements [engine.State].
-func (m *machine[S]) Replaced() {
+func (m *machine[S]) Replaced(partition.Position) {
 	m.change(func() {
 		m.discardPending()
 		m.load()

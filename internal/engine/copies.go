@@ -93,6 +93,6 @@ func (c copyReplica) Behind() (entries uint64) {
 }
 
 func (c copyReplica) SnapshotLoaded(at partition.Position) {
-	c.replica.state.Replaced()
+	c.replica.state.Replaced(at)
 	c.replica.do(func(sm *partition.Replica) { sm.SnapshotLoaded(at) })
 }

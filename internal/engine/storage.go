@@ -66,8 +66,9 @@ type State interface {
 	// on this node.
 	AfterApplied(f func())
 	// Replaced is called within AfterApplied, after a copy has replaced the data on
-	// disk. What the State holds in memory is outdated.
-	Replaced()
+	// disk. What the State holds in memory is outdated. The copy includes the entries through at,
+	// so those that were logged here never reach Commit.
+	Replaced(at partition.Position)
 	// DigestAt returns the checkpoint that the data have after the entry at lsn.
 	// It waits until that entry is stored. The error is [ErrForgotten] if the
 	// data are past it and the entry is not one of the last marks.

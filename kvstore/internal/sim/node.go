@@ -456,7 +456,7 @@ func (n *node) fetch(from partition.Member) {
 		stored := n.disk.Storage.Clone()
 		n.marks = map[uint64]uint64{}
 		n.items, n.committed = stored.Items, stored.At.LSN
-		n.unfinished.Replaced()
+		n.unfinished.Replaced(stored.At.LSN)
 		n.w.note("snapshot", n.id, n.committed, uint64(src.id), 0)
 		n.replica.SnapshotLoaded(stored.At)
 	})

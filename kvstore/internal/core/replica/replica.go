@@ -135,9 +135,9 @@ func (r *Replica) AfterApplied(f func()) { r.node.applier.between(r, f) }
 // Replaced implements [engine.State]. The engine calls it when a copy from another node has
 // replaced the partition's data in the storage, so that what this replica has in memory is
 // outdated.
-func (r *Replica) Replaced() {
+func (r *Replica) Replaced(at partition.Position) {
 	r.node.applier.clear(r)
-	r.unfinished.Replaced()
+	r.unfinished.Replaced(at.LSN)
 	r.expiries.Reset()
 	r.node.stored.Announce()
 }

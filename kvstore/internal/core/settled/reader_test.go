@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -47,7 +48,15 @@ func (*node) Return()                   {}
 func (*node) Time() command.Time        { return command.Time{Clock: now} }
 func (*node) ClockTolerance() uint64    { return tolerance }
 
-func (*node) Each(Copy, byte, func(key, value []byte, version partition.Position) error) error {
+func (n *node) Each(_ Copy, space byte, f func(key, value []byte, version partition.Position) error) error {
+	for key, item := range n.items {
+		if key[0] != space {
+			continue
+		}
+		if err := f([]byte(key), item.Data, item.Version); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -112,6 +121,39 @@ func TestAReplacedEntryLeavesItsKeySettled(t *testing.T) {
 	n.wantAnswer("GET b", false)
 }
 
+// A primary reuses the keys of intents. Here a replica has logged a change of one, falls behind, and gets
+// a snapshot in which that key has the intent of a later transaction.
+func TestTheIntentsOfASnapshotSupersedeTheLoggedOnes(t *testing.T) {
+	const snapshotLSN = 10
+	intentKey := []byte{txn.IntentSpace, 0}
+	intentOn := func(key string) []byte {
+		idAndKeyCount := []byte{1, 1, 1, 1}
+		return message.AppendBytes(idAndKeyCount, []byte(key))
+	}
+	for name, logged := range map[string]effect.Effect{
+		"a deletion":     {Kind: effect.Delete, Key: intentKey},
+		"another intent": {Kind: effect.Set, Key: intentKey, Value: intentOn("b")},
+	} {
+		for _, readsFirst := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, read before the next commit: %t", name, readsFirst), func(t *testing.T) {
+				n := newNode(t)
+				if err := n.unfinished.Logged(1, []effect.Effect{logged}); err != nil {
+					t.Fatal(err)
+				}
+				n.items[string(intentKey)] = command.Item{Found: true, Data: intentOn("a")}
+				n.lsn = snapshotLSN
+				n.unfinished.Replaced(snapshotLSN)
+				if readsFirst {
+					n.wantAnswer("GET a", false)
+				}
+				n.write("c")
+				n.wantAnswer("GET a", false)
+				n.wantAnswer("GET b", true)
+			})
+		}
+	}
+}
+
 func TestWhatHappensDuringARead(t *testing.T) {
 	writeOthers := func(count int) func(*node) {
 		return func(n *node) {
@@ -128,7 +170,7 @@ func TestWhatHappensDuringARead(t *testing.T) {
 		"other keys are written":        {writeOthers(recentNames), true},
 		"too many keys to remember":     {writeOthers(recentNames + 1), false},
 		"the lease ends":                {func(n *node) { n.isCurrent = false }, false},
-		"a copy replaces the partition": {func(n *node) { n.unfinished.Replaced() }, false},
+		"a copy replaces the partition": {func(n *node) { n.unfinished.Replaced(n.lsn) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)

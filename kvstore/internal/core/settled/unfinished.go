@@ -140,6 +140,10 @@ func (u *Unfinished) dropFrom(lsn uint64) {
 func (u *Unfinished) Committed(lsn uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	u.commitThrough(lsn)
+}
+
+func (u *Unfinished) commitThrough(lsn uint64) {
 	n := 0
 	for ; n < len(u.writes) && u.writes[n].lsn <= lsn; n++ {
 		u.end(u.writes[n].name)
@@ -162,13 +166,16 @@ func (u *Unfinished) Committed(lsn uint64) {
 }
 
 // Replaced records that a copy from another node has replaced the committed keys, and with them the
-// intents. The reads that are under way then fail.
-func (u *Unfinished) Replaced() {
+// intents. That copy includes the entries through lsn. The reads that are under way then fail.
+func (u *Unfinished) Replaced(lsn uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.loaded.Store(false)
 	u.replacements++
 	u.written.Add(recentNames + 1)
+	// These entries must not wait for the next commit. An old deletion of an intent would then hide a
+	// newer intent that the copy has under the same key.
+	u.commitThrough(lsn)
 	for _, names := range u.intents {
 		u.end(names...)
 	}
