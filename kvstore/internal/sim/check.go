@@ -180,6 +180,7 @@ func (w *world) checkHistory() {
 	})
 	for _, u := range w.units {
 		w.useStaleReads(u)
+		w.useCommitTimes(u)
 		var ops []model.Operation
 		for _, o := range w.history {
 			if o.unit == u && !o.stale {
@@ -226,6 +227,22 @@ func (w *world) useStaleReads(u *unit) {
 			}
 			by.end = min(by.end, o.end)
 		}
+	}
+}
+
+// useCommitTimes moves the start of each write of unknown outcome to its commit, before which no client may
+// see it. Otherwise the search tries every order of ten such appends before each earlier read, and times out.
+// A time to live counts from the real start, so such units stay as they are.
+func (w *world) useCommitTimes(u *unit) {
+	if u.expires {
+		return
+	}
+	for _, o := range w.history {
+		if o.unit != u || o.outcome != model.Unknown {
+			continue
+		}
+		first := o.appended[slices.IndexFunc(o.appended, w.ledger.has)]
+		o.call = w.ledger[first.LSN-1].when
 	}
 }
 

@@ -53,9 +53,11 @@ func (w *world) decode(n *node, e partition.Entry) committed {
 
 // hasAny reports whether any of the entries has been committed.
 func (l ledger) hasAny(entries []partition.Position) bool {
-	return slices.ContainsFunc(entries, func(p partition.Position) bool {
-		return p.LSN <= uint64(len(l)) && l[p.LSN-1].Epoch == p.Epoch
-	})
+	return slices.ContainsFunc(entries, l.has)
+}
+
+func (l ledger) has(p partition.Position) bool {
+	return p.LSN <= uint64(len(l)) && l[p.LSN-1].Epoch == p.Epoch
 }
 
 // state returns the items that each replica must hold after it has applied the
