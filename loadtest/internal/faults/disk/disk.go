@@ -22,6 +22,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // Disk is a disk that is mounted at Dir. Its methods must not be called
@@ -70,11 +71,41 @@ func (d *Disk) create(ctx context.Context, images string, size int64) error {
 
 // Mount mounts the disk again. The disk must not be mounted.
 func (d *Disk) Mount(ctx context.Context) error {
+	if err := retry(ctx, d.checkReleased); err != nil {
+		return err
+	}
 	if _, err := command(ctx, "mount", "-t", "ext4", d.device, d.Dir); err != nil {
 		return err
 	}
 	d.up = true
 	return nil
+}
+
+// checkReleased fails while the previous file system exists, for example in the mount namespace that
+// "ip -n" has copied. A new mount would share that file system, and its failure.
+func (d *Disk) checkReleased() error {
+	device, err := os.OpenFile(d.device, os.O_RDONLY|os.O_EXCL, 0)
+	if err != nil {
+		return err
+	}
+	return device.Close()
+}
+
+// retry calls try until it succeeds, for at most ten seconds, and returns its last error.
+func retry(ctx context.Context, try func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
 }
 
 // Fail makes all further writes and syncs fail. Data that has not been synced
@@ -86,7 +117,12 @@ func (d *Disk) Unmount(ctx context.Context) error {
 	if !d.up {
 		return nil
 	}
-	if _, err := command(ctx, "umount", d.Dir); err != nil {
+	// The kernel can hold the files of a killed process a little longer.
+	err := retry(ctx, func() error {
+		_, err := command(ctx, "umount", d.Dir)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	d.up = false

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -178,5 +179,28 @@ func TestDisksAreApart(t *testing.T) {
 		if got, err := os.ReadFile(filepath.Join(d.Dir, "file")); err != nil || string(got) != d.Dir {
 			t.Errorf("%s has %q, %v", d.Dir, got, err)
 		}
+	}
+}
+
+func TestAFailedDiskRecoversAlthoughAnotherProcessHoldsItBriefly(t *testing.T) {
+	for name, script := range map[string]string{
+		"in a mount namespace":     `exec unshare --mount sh -c 'echo; sleep 0.3'`,
+		"as its working directory": `cd "$0" && echo && sleep 0.3`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := open(t)
+			holder := exec.CommandContext(t.Context(), "sh", "-c", script, d.Dir)
+			ready, err := holder.StdoutPipe()
+			if err := errors.Join(err, holder.Start()); err != nil {
+				t.Fatal(err)
+			}
+			_, err = ready.Read(make([]byte, 1))
+			if err := errors.Join(err, d.Fail(), d.Unmount(t.Context()), d.Mount(t.Context()), holder.Wait()); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(filepath.Join(d.Dir, "new"), nil, 0o600); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
