@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -24,15 +25,8 @@ func TestRedisClientsOnThreeNodes(t *testing.T) {
 	threads := runtime.GOMAXPROCS(runtime.NumCPU())
 	t.Cleanup(func() { runtime.GOMAXPROCS(threads) })
 	nodes := testworld.StartThree(t, testworld.OnLoopback(t))
-	var plain []*redis.Client
-	for _, w := range nodes {
-		plain = append(plain, w.Redis(3))
-	}
+	plain := plainClients(nodes)
 	for name, test := range map[string]func(*testing.T, []*redis.Client){
-		"many keys of one tag":      func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "{tag}") },
-		"many keys of all slots":    func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "") },
-		"large values":              testLargeValues,
-		"a long transaction":        testLongTransaction,
 		"floats on a contended key": func(t *testing.T, _ []*redis.Client) { testContendedFloat(t, nodes) },
 		"cursors on other nodes":    testCursorsOnOtherNodes,
 		"each key once":             testEachKeyOnce,
@@ -44,6 +38,42 @@ func TestRedisClientsOnThreeNodes(t *testing.T) {
 		"scripts in a pipeline":             testPipelinedScripts,
 		"scripts of cluster clients":        testClusterScripts,
 	} {
+		t.Run(name, func(t *testing.T) {
+			must(t, plain[0].FlushAll(t.Context()).Err())
+			test(t, plain)
+		})
+	}
+}
+
+func plainClients(nodes []*testworld.World) (plain []*redis.Client) {
+	for _, w := range nodes {
+		plain = append(plain, w.Redis(3))
+	}
+	return plain
+}
+
+var bulkRequests = map[string]func(*testing.T, []*redis.Client){
+	"many keys of one tag":   func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "{tag}") },
+	"many keys of all slots": func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "") },
+	"large values":           testLargeValues,
+	"a long transaction":     testLongTransaction,
+}
+
+// On a busy machine, the race detector makes these requests miss their deadlines. So it checks them
+// on virtual time.
+func TestBulkRequestsOnVirtualTime(t *testing.T) {
+	short.Skip(t)
+	for name, test := range bulkRequests {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { test(t, plainClients(testworld.StartThree(t))) })
+		})
+	}
+}
+
+func TestBulkRequestsOnRealTime(t *testing.T) {
+	short.Heavy(t)
+	plain := plainClients(testworld.StartThree(t, testworld.OnLoopback(t)))
+	for name, test := range bulkRequests {
 		t.Run(name, func(t *testing.T) {
 			must(t, plain[0].FlushAll(t.Context()).Err())
 			test(t, plain)
