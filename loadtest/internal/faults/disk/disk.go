@@ -117,7 +117,7 @@ func (d *Disk) Unmount(ctx context.Context) error {
 	if !d.up {
 		return nil
 	}
-	// The kernel can hold the files of a killed process a little longer.
+	// Another process may still use the disk briefly, for example as its working directory.
 	err := retry(ctx, func() error {
 		_, err := command(ctx, "umount", d.Dir)
 		return err
