@@ -32,8 +32,9 @@
 //		// store the value here, and on ck.GetReplicas(partition)
 //	}
 //
-// The application stores the data itself. [ClusterKit.Replicate] brings a write to all copies, and
-// [ClusterKit.CopyPartitions] is a ready-made hook, which needs three functions of the storage.
+// The application stores the data itself. Given three functions of that storage, [NewDB] does the
+// rest: it replicates writes, serves linearizable reads, and moves partitions. An application with
+// its own transport uses [ClusterKit.Replicate] and [ClusterKit.CopyPartitions] instead.
 //
 // This package has everything that most applications need. The package
 // [github.com/skshohagmiah/clusterkit/clusterkit] has the same API, and also documents
@@ -192,6 +193,15 @@ func (ck *ClusterKit) IsReplica(partition *Partition) bool {
 // GetMyNodeID returns the ID of this node.
 func (ck *ClusterKit) GetMyNodeID() string { return ck.ClusterKit.GetMyNodeID() }
 
+// NewDB turns the local databases of all nodes into one sharded, replicated store. The application
+// supplies three functions: read a partition's items, store items, and delete a partition. Call it on
+// every node before [ClusterKit.Start], in place of [ClusterKit.CopyPartitions].
+func NewDB(ck *ClusterKit, storage Storage) *DB { return clusterkit.NewDB(ck.ClusterKit, storage) }
+
+// DB has the methods Write, Read and Update, which work on any node. [clusterkit.DB] has their
+// guarantees and errors.
+type DB = clusterkit.DB
+
 // CopyPartitions lets the library move the data of the application, which supplies three functions:
 // read a partition's items, store items, and delete a partition. The library copies each partition
 // that this node needs, at a limited rate, and deletes each one that has moved away. Call it on every
@@ -215,7 +225,7 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 }
 
 // OnPartitionChange is like [ClusterKit.HandlePartitionChange], for a hook that cannot
-// fail. Most applications take [ClusterKit.CopyPartitions] instead.
+// fail. Most applications use [NewDB] instead.
 //
 // A hook may retry copyFrom only while that node has a complete copy. When IsComplete is false for
 // it in the current partition, the hook must return. That return does not count as success: the
@@ -326,7 +336,7 @@ type (
 	// PartitionChange describes a copy of a partition that a node has to make.
 	// [clusterkit.PartitionChange] explains the fields.
 	PartitionChange = clusterkit.PartitionChange
-	// Storage has the three functions for [ClusterKit.CopyPartitions]. [clusterkit.Storage] has their rules.
+	// Storage has the three functions for [NewDB] and [ClusterKit.CopyPartitions]. [clusterkit.Storage] has their rules.
 	Storage = clusterkit.Storage
 	// Item is one entry of a partition: a key, a value, a version, and whether the key is deleted.
 	Item = clusterkit.Item
@@ -392,5 +402,6 @@ var (
 	ErrRefused     = clusterkit.ErrRefused
 	ErrStale       = clusterkit.ErrStale
 	ErrStopped     = clusterkit.ErrStopped
+	ErrUnavailable = clusterkit.ErrUnavailable
 	ErrUnknown     = clusterkit.ErrUnknown
 )

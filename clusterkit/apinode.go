@@ -37,10 +37,9 @@ func (n apiNode) HasCopier() bool               { return n.copier.Load() != nil 
 
 // These methods complete [httpapi.Checks].
 
-func (n apiNode) CheckMembership() httpapi.Check  { return n.checkMembership() }
-func (n apiNode) CheckLinks(m *Map) httpapi.Check { return n.checkLinks(m) }
-func (n apiNode) Readiness() []httpapi.Check      { return n.readiness() }
-func (n apiNode) HealthWarnings() []string        { return n.healthWarnings() }
+func (n apiNode) CheckMembership() httpapi.Check { return n.checkMembership() }
+func (n apiNode) Readiness() []httpapi.Check     { return n.readiness() }
+func (n apiNode) HealthWarnings() []string       { return n.healthWarnings() }
 
 // These methods complete [httpapi.Operator]. Relocate and DryRun convert the public types, which
 // package httpapi cannot import.

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
@@ -24,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -67,7 +69,7 @@ type ClusterKit struct {
 	addressBook *addresses.Book
 	addresses   addresses.File
 	links       *links.Monitor
-	// copier is nil unless the application has called CopyPartitions.
+	// copier is nil unless the application has called NewDB or CopyPartitions.
 	copier atomic.Pointer[copier.Copier]
 	// mustFollow is signalled while the links of this node forbid it to lead Raft.
 	mustFollow chan struct{}
@@ -85,14 +87,22 @@ type ClusterKit struct {
 	forwards *http.Transport
 	// peers holds the connections of endpoints.
 	peers *peer.Client
-	// writes counts the calls of Replicate. No epoch outlasts a process, so it can begin at 0.
-	writes  atomic.Uint64
-	metrics *metrics.Metrics
+	// sequencer and failures serve the writes of both Replicate and a DB.
+	sequencer replica.Sequencer
+	failures  *failures.Tracker
+	// storageCalls counts the goroutines that use the application's Storage outside of hooks.
+	storageCalls wait.Group
+	// hasDB is set by NewDB, and caughtUp once the node has had its data back after a restart.
+	hasDB, caughtUp atomic.Bool
+	losses          *failures.Losses
+	metrics         *metrics.Metrics
 	// ready is notified whenever HoldsLease may have changed.
 	ready *wait.Broadcast
 	// self describes this node as configured, without its session.
 	self     atomic.Pointer[Node]
 	stopping atomic.Bool
+	// portsClosed is set when a stopping node has finished its last HTTP request.
+	portsClosed atomic.Bool
 	// departing is true while this node decommissions itself.
 	departing atomic.Bool
 	// rollCall is the result of the last announcement. It is nil while this node has a lease.
@@ -199,6 +209,8 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)
 	ck.peers = peer.NewClient(ck.DialContext, ck.clusterUUID)
+	ck.failures = failures.NewTracker(ck.log)
+	ck.losses = failures.NewLosses(ck.log)
 	ck.proposer = &proposer{pending: &ck.pendingApplies}
 	ck.hooks = hooks.NewRunner(opts.NodeID, ck.storeID, ck.joined, ck.log)
 	if !opts.ManagedReplication && !opts.ExplicitAcknowledge {
@@ -244,7 +256,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.metrics = &metrics.Metrics{
 		Registerer: opts.Registerer, NodeID: opts.NodeID, Seen: metrics.NewMapCounters(ck.joined), Requests: ck.api.Requests,
 		Map: ck.Map, HoldsLease: ck.HoldsLease, OwnCopies: ck.ownCopies, Session: ck.session, AddressBook: ck.addressBook,
-		Links: ck.links, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs,
+		Links: ck.links, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs, Failures: ck.failures, Losses: ck.losses,
 	}
 	return ck, nil
 }

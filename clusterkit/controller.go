@@ -231,7 +231,10 @@ func (p *planner) move(ctx context.Context, now time.Duration) error {
 	m := p.state.Map()
 	awaited := p.absences.Awaited(m, now, p.reReplicationDelay)
 	steps := p.shortages.Substitutes(m, now)
-	if len(steps) > 0 {
+	if evacuations := state.Evacuations(m); len(evacuations) > 0 && !p.managed {
+		p.log.Info("adding temporary replicas to partitions whose last replica is stopping", "partitions", len(evacuations))
+		steps = evacuations
+	} else if len(steps) > 0 {
 		p.log.Info("adding temporary replicas to partitions below MinInSync", "partitions", len(steps))
 	} else if m != p.settled {
 		steps = state.NextMoves(m, awaited...)

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/verify"
 )
 
 // Item is one entry of a partition, such as a row, a key with its value, or a file.
@@ -15,32 +18,34 @@ type Item struct {
 	// With CopyPartitions, [ClusterKit.GetPartition] therefore refuses the empty key.
 	Key string
 	// Value may have up to 1 GiB in a copy. A node has a few values in memory at a time. A write
-	// is limited further, because it must reach all copies within a second.
+	// is limited further: see [DB.Write] and [ClusterKit.Replicate].
 	Value []byte
-	// Version is that of the write, from [ClusterKit.Replicate]. It must not be zero. Data that
+	// Version is that of the write. In the storage, it must not be zero. Data that
 	// never had a version can use Version{Counter: 1}, which is below those of all writes.
 	Version Version
-	// Deleted marks a key whose last write has deleted it. Keep such an item like any other.
-	// Otherwise a copy from another node, or a node that was down, brings the key back.
+	// Deleted marks a tombstone: the last write has deleted the key. If all writes go through a [DB],
+	// the storage may drop it at any time. Otherwise it must keep it, or a node that was down brings
+	// the key back.
 	Deleted bool
 }
 
-// Storage is how [ClusterKit.CopyPartitions] reaches the data of the application on this node. Its
+// Storage is how [NewDB] and [ClusterKit.CopyPartitions] reach the application's data on this node. Its
 // functions are called concurrently, with each other and with the application's own writes. Each
 // should return soon when its context ends. After an error or a panic, it is called again.
 type Storage struct {
 	// Read calls yield for the items whose keys are above after, deleted ones included, in the
-	// order of the bytes of their keys. after is "" at the beginning. Read stops when yield returns
-	// false, which it does at the latest for item number limit. So limit suits an SQL query.
+	// order of the bytes of their keys. after need not be a key, and is "" at the beginning. Read stops
+	// when yield returns false, which it does at the latest for item number limit. So limit suits an
+	// SQL query. A [DB] also reads single keys this way, so Read should seek and not scan.
 	//
 	// Read may stop earlier, but a call that yields nothing means that no item follows. A partition
 	// without data is no error. yield does not block, and copies what it needs, so Read may hold a
 	// lock or a transaction, and reuse its buffers.
 	Read func(ctx context.Context, partitionID, after string, limit int, yield func(Item) bool) error
 
-	// Store stores each item, unless its key already has a higher version. That comparison and the
-	// write must be one step, because new writes arrive meanwhile. When Store returns nil, the items
-	// must be as durable as an acknowledged write.
+	// Store stores each item, unless its key already has a higher version. So an item with an equal
+	// version replaces the stored one. That comparison and the write must be one step, because new
+	// writes arrive meanwhile. When Store returns nil, the items must be as durable as an acknowledged write.
 	//
 	// A call has up to 1,000 items in the order of their keys, with about 1 MiB or one larger item.
 	// Store may keep them, but must not change the bytes of their values.
@@ -53,7 +58,8 @@ type Storage struct {
 
 // CopyPartitions lets the library move the data of the application. It copies each partition that
 // this node needs from a node with a complete copy, and deletes each one that has moved away. The
-// application only sends its writes to all copies, with [ClusterKit.Replicate].
+// application only sends its writes to all copies, with [ClusterKit.Replicate]. [NewDB] does that too,
+// and is the better choice unless the application has its own transport.
 //
 // A copy travels in batches with checksums. If its source dies, it continues from another one at
 // the same key. After a restart, this node compares what it holds with the source, and receives only
@@ -61,49 +67,71 @@ type Storage struct {
 // much. "kvctl migration throttle" changes that, and [ClusterKit.PauseMoves] holds copies back.
 //
 // Call CopyPartitions once, on every node, before [ClusterKit.Start]. It adds a hook, as
-// [ClusterKit.HandlePartitionChange] does, and the route POST /clusterkit/copy. It panics if a
+// [ClusterKit.HandlePartitionChange] does, and routes below /clusterkit/. It panics if a
 // function is nil, and with [Options.ManagedReplication] or [Options.ExplicitAcknowledge].
 func (ck *ClusterKit) CopyPartitions(storage Storage) {
+	c, _ := ck.useStorage(storage, copier.KeepsTombstones)
+	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error { return c.Copy(ctx, change.Index, change.Member) })
+}
+
+// useStorage adds what CopyPartitions and NewDB have in common: the source's side of a copy, the
+// release hook, and the verification.
+func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) (*copier.Copier, *replica.Host) {
 	switch {
 	case storage.Read == nil || storage.Store == nil || storage.Delete == nil:
-		panic("clusterkit: CopyPartitions: a function is nil: set Read, Store and Delete")
+		panic("clusterkit: NewDB or CopyPartitions: a function is nil: set Read, Store and Delete")
 	case ck.opts.ManagedReplication || ck.opts.ExplicitAcknowledge:
-		panic("clusterkit: CopyPartitions decides when a copy is complete: remove ManagedReplication and ExplicitAcknowledge from the options")
+		panic("clusterkit: NewDB or CopyPartitions decides when a copy is complete: remove ManagedReplication and ExplicitAcknowledge from the options")
 	case ck.copier.Load() != nil:
-		panic("clusterkit: CopyPartitions is called twice: use one Storage, with a prefix in the keys for each kind of data")
+		panic("clusterkit: NewDB or CopyPartitions is called twice: call one of them with one Storage, and use a prefix in the keys for each kind of data")
 	}
-	node := copier.Node{
+	data := appdata.Storage{ReadFunc: storage.read, StoreFunc: storage.store, DeleteFunc: storage.Delete}
+	c := copier.New(copier.Node{
 		Map: ck.Map, Watch: ck.Watch, HoldsLease: ck.HoldsLease, ID: ck.opts.NodeID, Store: ck.storeID,
-		Peers: ck.peers, Progressed: ck.hooks.Progressed, Log: ck.log,
-	}
-	c := copier.New(node, copier.Storage{Read: storage.read, Store: storage.store})
-	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error { return c.Copy(ctx, change.Index, change.Member) })
-	ck.hooks.AddRelease(storage.delete)
+		Peers: ck.peers, Progressed: ck.hooks.Progressed, Tombstones: tombstones, Log: ck.log,
+	}, data)
+	host := replica.NewHost(replica.Node{
+		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
+		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, Calls: &ck.storageCalls, Log: ck.log,
+	}, data)
+	ck.hooks.AddRelease(host.Release)
 	ck.handleForNodes(copier.Pattern(), c)
+	ck.api.AddVerify(verify.New(host, c.Pace))
 	ck.copier.Store(c)
+	return c, host
 }
 
-// read and store convert the items for package copier, which cannot import this one.
-
-func (s Storage) read(ctx context.Context, partitionID, after string, limit int, yield func(copier.Item) bool) error {
-	return s.Read(ctx, partitionID, after, limit, func(i Item) bool {
-		return yield(copier.Item{Key: i.Key, Value: i.Value, Epoch: i.Version.Epoch, Counter: i.Version.Counter, Deleted: i.Deleted})
-	})
+// awaitStorage waits after the stop for the calls of the storage, so that the application can close it.
+func (ck *ClusterKit) awaitStorage(ctx context.Context) error {
+	if err := ck.storageCalls.Wait(ctx); err != nil {
+		return fmt.Errorf("a function of the Storage has not returned: %w", err)
+	}
+	return nil
 }
 
-func (s Storage) store(ctx context.Context, partitionID string, received []copier.Item) error {
+// The functions below convert items for the internal packages, which cannot import this one.
+
+func (s Storage) read(ctx context.Context, partitionID, after string, limit int, yield func(appdata.Item) bool) error {
+	return s.Read(ctx, partitionID, after, limit, func(item Item) bool { return yield(item.internal()) })
+}
+
+func (s Storage) store(ctx context.Context, partitionID string, received []appdata.Item) error {
 	items := make([]Item, len(received))
-	for n, i := range received {
-		items[n] = Item{Key: i.Key, Value: i.Value, Version: Version{Epoch: i.Epoch, Counter: i.Counter}, Deleted: i.Deleted}
+	for i, item := range received {
+		items[i] = publicItem(item)
 	}
 	return s.Store(ctx, partitionID, items)
 }
 
-func (s Storage) delete(ctx context.Context, partitionID string) error {
-	if err := s.Delete(ctx, partitionID); err != nil {
-		return fmt.Errorf("Storage.Delete: %w", err)
+func (i Item) internal() appdata.Item {
+	return appdata.Item{Key: i.Key, Value: i.Value, Version: appdata.Version(i.Version), Deleted: i.Deleted}
+}
+
+func publicItem(i appdata.Item) Item {
+	if i.Value == nil {
+		i.Value = []byte{} // an SQL driver would store nil as NULL
 	}
-	return nil
+	return Item{Key: i.Key, Value: i.Value, Version: Version(i.Version), Deleted: i.Deleted}
 }
 
 // errEmptyKey is the error of GetPartition("") with the copier. Storage.Read begins above "", so it

@@ -29,6 +29,9 @@ var (
 	// ErrNotPrimary is returned by [ClusterKit.Replicate] when this node is not the primary of
 	// the partition. Nothing was written.
 	ErrNotPrimary = fault.ErrNotPrimary
+	// ErrUnavailable is returned by a [DB] for a request that was certainly not executed, so a retry
+	// is safe. The message says why, for example that the partition is below Config.MinInSync.
+	ErrUnavailable = fault.ErrUnavailable
 )
 
 // Errors of methods that change the nodes or partitions, such as [ClusterKit.Drain].
@@ -59,8 +62,8 @@ var (
 	ErrStale = fault.ErrStale
 	// ErrUnknown is returned when it is not known whether the change was made. It may
 	// also still be made. Every change is conditional, so it can be repeated safely,
-	// and the map shows the outcome. [ClusterKit.Replicate] returns it for a write that
-	// may be on some copies.
+	// and the map shows the outcome. A [DB] and [ClusterKit.Replicate] return it for a write that
+	// may have taken effect.
 	ErrUnknown = fault.ErrUnknown
 	// ErrNoLeader is returned when no leader could be reached. Nothing was changed.
 	ErrNoLeader = fault.ErrNoLeader

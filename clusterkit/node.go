@@ -151,6 +151,9 @@ func (ck *ClusterKit) published(prev, next *Map) {
 	if prev != nil && prev.Config != next.Config && ck.joined(prev) {
 		ck.log.Info("the number of copies has changed", "replication_factor", next.Config.ReplicationFactor, "min_in_sync", next.Config.MinInSync)
 	}
+	if _, live := state.SessionOf(next, ck.opts.NodeID, ck.process); live { // Raft replays older maps
+		ck.losses.Observe(prev, next)
+	}
 	ck.hooks.Observe(prev, next)
 	ck.events.observe(next)
 	ck.watch.Publish(next)

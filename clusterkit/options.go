@@ -123,6 +123,9 @@ type Options struct {
 	// after each restart, is never elected for data that it has lost, and copies them
 	// again. If all in-sync copies of a partition are lost in this way, the partition
 	// starts empty; see [ClusterKit.OnPartitionChange].
+	//
+	// A rolling restart loses nothing: GET /readyz fails until a restarted node has its data
+	// back, and [ClusterKit.Shutdown] hands over a last replica.
 	VolatileStore bool
 	// ExplicitAcknowledge is for applications that copy data in the background. A copy
 	// is complete when the application calls [ClusterKit.Acknowledge], not when the

@@ -12,10 +12,10 @@ func (ck *ClusterKit) checkMembership() httpapi.Check {
 	return httpapi.Checked("membership", err == nil, fmt.Sprintf("this node is no longer part of the cluster: %v", err))
 }
 
-// readiness returns the separate checks behind [ClusterKit.HoldsLease], and that of the links.
+// readiness returns the separate checks behind [ClusterKit.HoldsLease], and those of the links and the data.
 func (ck *ClusterKit) readiness() []httpapi.Check {
 	m := ck.Map()
-	return []httpapi.Check{
+	checks := []httpapi.Check{
 		httpapi.Checked("running", !ck.stopping.Load() && ck.addressBook.Raft.Load() != nil, "this node was not started, or is stopping"),
 		ck.checkMembership(),
 		httpapi.Checked("map", m != nil, ErrNotReady.Error()),
@@ -23,4 +23,8 @@ func (ck *ClusterKit) readiness() []httpapi.Check {
 		httpapi.Checked("lease", ck.session.HoldsIn(m), "this node holds no lease: it has not joined yet, or cannot reach the leader"),
 		ck.checkLinks(m),
 	}
+	if ck.awaitsData() {
+		checks = append(checks, ck.checkData(m))
+	}
+	return checks
 }

@@ -28,7 +28,15 @@ const (
 
 // Ready waits until this node has joined the cluster and holds its lease. It returns
 // the error of the context, or that of [ClusterKit.Err] if the node can never be ready.
-func (ck *ClusterKit) Ready(ctx context.Context) error { return ck.await(ctx, ck.HoldsLease) }
+//
+// With a [DB], a node that has restarted also waits until its replicas have caught up, as GET /readyz
+// does. That needs the HTTP port, so it does not apply with [Options.ExternalHTTP].
+func (ck *ClusterKit) Ready(ctx context.Context) error {
+	if ck.hasDB.Load() && !ck.opts.ExternalHTTP {
+		return ck.await(ctx, func() bool { return ck.HoldsLease() && ck.missingReplicas(ck.Map()) == 0 })
+	}
+	return ck.await(ctx, ck.HoldsLease)
+}
 
 // await waits for a condition on the map and the lease. Its errors are those of Ready.
 func (ck *ClusterKit) await(ctx context.Context, condition func() bool) error {

@@ -45,11 +45,16 @@ func (ck *ClusterKit) Stop() error {
 // take over its partitions immediately. A [ClusterKit.Start] in progress returns
 // [ErrStopped]. When Shutdown returns nil, no goroutine of this node is left.
 //
+// With [Options.VolatileStore], a node that has the last in-sync replica of a partition first waits
+// until another node has copied it. That may take 70 % of the context's time, or 30 seconds if it has
+// no deadline. If no node can take the replica, Shutdown logs the loss and continues.
+//
 // The context limits the wait for running hooks, event handlers, functions of
 // WhilePrimary and disk writes. An application with Options.ManagedReplication hands
 // its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 	ck.awaitLastReleases(ctx)
+	ck.evacuate(ctx)
 	err := ck.halt(ctx, func() error {
 		if ck.started.Load() && ck.ctx.Err() == nil {
 			ck.tasks.stop(ctx)
@@ -61,7 +66,7 @@ func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 		return ck.tearDown(ctx)
 	})
 	// A hook may itself be what called this, and another one too.
-	return errors.Join(err, ck.hooks.Wait(ctx), ck.events.wait(ctx), ck.tasks.wait(ctx))
+	return errors.Join(err, ck.hooks.Wait(ctx), ck.events.wait(ctx), ck.tasks.wait(ctx), ck.awaitStorage(ctx))
 }
 
 // halt ends the node. It first aborts a start that is in progress.
@@ -162,6 +167,7 @@ func (ck *ClusterKit) release() error {
 	} else if ck.net != nil {
 		ck.net.close()
 	}
+	ck.portsClosed.Store(true)
 	errs = append(errs, ck.session.Stop(context.Background()))
 	ck.watch.Close()
 	ck.forwards.CloseIdleConnections()

@@ -9,9 +9,10 @@ import (
 
 // Warnings returns the problems of [Options.GetCertificate], each with its fix. Once the node has
 // joined, it also returns the options that do not fit the cluster, signs that the node has
-// created a second cluster, a disk that hangs, and hooks that keep failing or hold up copies.
+// created a second cluster, a disk that hangs, hooks that keep failing or hold up copies, and
+// replicas on which its writes fail.
 func (ck *ClusterKit) Warnings() []string {
-	return slices.Concat(ck.membershipWarnings(), ck.diskWarnings(), ck.hooks.Warnings(), ck.certificates.Report().Warnings())
+	return slices.Concat(ck.membershipWarnings(), ck.diskWarnings(), ck.hooks.Warnings(), ck.failures.Warnings(ck.Map()), ck.certificates.Report().Warnings())
 }
 
 func (ck *ClusterKit) membershipWarnings() []string {

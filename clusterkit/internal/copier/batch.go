@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 )
 
 // A batch is the answer to a request for a page. All numbers are unsigned varints, and a string is
@@ -15,8 +17,8 @@ import (
 //
 // The page has more items than the batch if the target already holds some.
 type batch struct {
-	items []Item
-	page  extent
+	items []appdata.Item
+	page  appdata.Extent
 	// encodedBytes is its size on the network.
 	encodedBytes int
 }
@@ -35,26 +37,28 @@ var (
 )
 
 // appendItemHead appends all of an item but the bytes of its value.
-func appendItemHead(b []byte, item Item) []byte {
+func appendItemHead(b []byte, item appdata.Item) []byte {
 	kind := uint64(kindValue)
 	if item.Deleted {
 		kind = kindDeleted
 	}
 	b = binary.AppendUvarint(b, kind)
-	b = binary.AppendUvarint(b, item.Epoch)
-	b = binary.AppendUvarint(b, item.Counter)
+	b = binary.AppendUvarint(b, item.Version.Epoch)
+	b = binary.AppendUvarint(b, item.Version.Counter)
 	b = appendString(b, item.Key)
 	return binary.AppendUvarint(b, uint64(len(item.Value)))
 }
 
-func appendItem(b []byte, item Item) []byte { return append(appendItemHead(b, item), item.Value...) }
+func appendItem(b []byte, item appdata.Item) []byte {
+	return append(appendItemHead(b, item), item.Value...)
+}
 
 // appendEnd completes a batch whose items are in b.
-func appendEnd(b []byte, page extent) []byte {
+func appendEnd(b []byte, page appdata.Extent) []byte {
 	b = binary.AppendUvarint(b, kindEnd)
-	b = binary.AppendUvarint(b, uint64(page.items))
-	b = binary.AppendUvarint(b, uint64(page.bytes))
-	b = appendString(b, page.last)
+	b = binary.AppendUvarint(b, uint64(page.Items))
+	b = binary.AppendUvarint(b, uint64(page.Bytes))
+	b = appendString(b, page.Last)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
@@ -71,18 +75,18 @@ func decodeBatch(encoded []byte) (batch, error) {
 	b := batch{encodedBytes: len(encoded)}
 	d := decoder{rest: encoded[:end]}
 	kind := d.number()
-	for !d.failed && (kind == kindValue || kind == kindDeleted) && len(b.items) < maxItems {
-		item := Item{Deleted: kind == kindDeleted}
-		item.Epoch = d.number()
-		item.Counter = d.number()
+	for !d.failed && (kind == kindValue || kind == kindDeleted) && len(b.items) < appdata.MaxItems {
+		item := appdata.Item{Deleted: kind == kindDeleted}
+		item.Version.Epoch = d.number()
+		item.Version.Counter = d.number()
 		item.Key = string(d.bytes())
 		item.Value = d.bytes()
 		b.items = append(b.items, item)
 		kind = d.number()
 	}
-	b.page.items = int(d.number())
-	b.page.bytes = int(d.number())
-	b.page.last = string(d.bytes())
+	b.page.Items = int(d.number())
+	b.page.Bytes = int(d.number())
+	b.page.Last = string(d.bytes())
 	if d.failed || kind != kindEnd || len(d.rest) > 0 {
 		return batch{}, errMalformed
 	}

@@ -5,14 +5,16 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 )
 
 var sample = batch{
-	items: []Item{
-		{Key: "a\x00\xff", Value: []byte("value"), Epoch: 1 << 40, Counter: 7},
-		{Key: "b", Value: []byte{}, Epoch: 2, Deleted: true},
+	items: []appdata.Item{
+		{Key: "a\x00\xff", Value: []byte("value"), Version: appdata.Version{Epoch: 1 << 40, Counter: 7}},
+		{Key: "b", Value: []byte{}, Version: appdata.Version{Epoch: 2}, Deleted: true},
 	},
-	page: extent{items: 3, bytes: 100, last: "c"},
+	page: appdata.Extent{Items: 3, Bytes: 100, Last: "c"},
 }
 
 func encode(b batch) (encoded []byte) {

@@ -8,7 +8,7 @@
 //   - transfer.go is the target's side: the slot, the choice of the source, and the loop.
 //   - fetch.go asks for one batch, and held.go tells the source which items it can leave out.
 //   - serve.go is the source's side.
-//   - batch.go has the format. storage.go calls the application, and readback.go checks it.
+//   - batch.go has the format. readback.go checks the application's storage.
 //   - progress.go says how far a copy is, and measure.go how large it will be.
 package copier
 
@@ -18,6 +18,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -34,13 +35,22 @@ type Node struct {
 	Peers     *peer.Client
 	// Progressed is called after each batch of a partition that this node receives.
 	Progressed func(partition int)
+	Tombstones Tombstones
 	Log        *slog.Logger
 }
+
+// Tombstones says what the storage may do with the items of deleted keys.
+type Tombstones int
+
+const (
+	KeepsTombstones Tombstones = iota
+	DropsTombstones
+)
 
 // Copier receives and sends the copies of one node.
 type Copier struct {
 	node    Node
-	storage Storage
+	storage appdata.Storage
 
 	limits   func(metadata map[string]string) migration.Settings
 	throttle *migration.Throttle
@@ -65,7 +75,7 @@ type copyID struct {
 }
 
 // New returns the copier of a node.
-func New(node Node, storage Storage) *Copier {
+func New(node Node, storage appdata.Storage) *Copier {
 	throttle := migration.NewThrottle(migration.Defaults())
 	return &Copier{
 		node:      node,
@@ -103,6 +113,13 @@ func (c *Copier) Copy(ctx context.Context, partition int, member topology.Member
 	}
 	c.mu.Unlock()
 	return t.run(ctx)
+}
+
+// Pace waits until this node may read that many more bytes for other bulk work, such as a verification.
+func (c *Copier) Pace(ctx context.Context, bytes int) {
+	for bytes > 0 && ctx.Err() == nil {
+		bytes -= c.pace(ctx, c.throttle.Out, bytes)
+	}
 }
 
 func (c *Copier) forget(id copyID) {

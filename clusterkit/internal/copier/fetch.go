@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -18,7 +19,7 @@ import (
 const silenceLimit = 30 * time.Second
 
 // maxBatchBytes has room for a full page, the largest item, and its key for a second time.
-const maxBatchBytes int64 = 3 * maxItemBytes
+const maxBatchBytes int64 = 3 * appdata.MaxItemBytes
 
 var errSilent = errors.New("it has sent nothing for too long")
 

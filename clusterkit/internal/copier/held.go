@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 )
 
 // The target may already hold most items: it has restarted in the middle of the copy, or has had a
@@ -21,7 +23,7 @@ type digester struct {
 	head []byte
 }
 
-func (d *digester) of(item Item) uint64 {
+func (d *digester) of(item appdata.Item) uint64 {
 	d.head = appendItemHead(d.head[:0], item)
 	d.hash.ResetWithSeed(d.seed)
 	_, _ = d.hash.Write(d.head) // it never fails
@@ -31,7 +33,7 @@ func (d *digester) of(item Item) uint64 {
 
 // heldItems reads the target's own items a little ahead of the cursor, each once.
 type heldItems struct {
-	storage     Storage
+	storage     appdata.Storage
 	partitionID string
 	digester    digester
 
@@ -39,17 +41,17 @@ type heldItems struct {
 	keys    []string
 	digests []uint64
 	// lastRead is the last page, and exhausted is set when none follows.
-	lastRead  extent
+	lastRead  appdata.Extent
 	exhausted bool
 }
 
-func newHeldItems(storage Storage, partitionID string) *heldItems {
+func newHeldItems(storage appdata.Storage, partitionID string) *heldItems {
 	return &heldItems{storage: storage, partitionID: partitionID, digester: digester{seed: rand.Uint64()}}
 }
 
 // in returns the digests of the held items that the source may find in the page. They are valid
 // until the next call.
-func (h *heldItems) in(ctx context.Context, p page) []uint64 {
+func (h *heldItems) in(ctx context.Context, p appdata.Page) []uint64 {
 	passed, isKey := slices.BinarySearch(h.keys, p.After)
 	if isKey {
 		passed++
@@ -58,15 +60,15 @@ func (h *heldItems) in(ctx context.Context, p page) []uint64 {
 	h.digests = slices.Delete(h.digests, 0, passed)
 
 	for !h.exhausted && len(h.keys) < p.MaxItems {
-		own := h.lastRead.next(p.MaxBytes)
+		own := h.lastRead.Next(p.MaxBytes)
 		own.After = max(own.After, p.After)
-		found, err := h.storage.read(ctx, h.partitionID, own, func(item Item) {
+		found, err := h.storage.Read(ctx, h.partitionID, own, func(item appdata.Item) {
 			h.keys = append(h.keys, item.Key)
 			h.digests = append(h.digests, h.digester.of(item))
 		})
 		h.lastRead = found
 		// Without digests the source sends everything, which may even repair what cannot be read.
-		h.exhausted = err != nil || found.items == 0
+		h.exhausted = err != nil || found.Items == 0
 	}
 	return h.digests
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
@@ -26,7 +27,7 @@ const (
 func (a *attempt) measure(ctx context.Context) {
 	for {
 		wait.Sleep(ctx, measureAfter)
-		var last extent
+		var last appdata.Extent
 		var bytes, total uint64
 		a.progress.update(func() { last, bytes, total = a.progress.last, a.progress.bytes, a.progress.total })
 		if ctx.Err() != nil || total > 0 {
@@ -42,14 +43,14 @@ func (a *attempt) measure(ctx context.Context) {
 }
 
 // sizeAfter returns the size of the items that follow a page.
-func (a *attempt) sizeAfter(ctx context.Context, last extent) (bytes uint64, err error) {
+func (a *attempt) sizeAfter(ctx context.Context, last appdata.Extent) (bytes uint64, err error) {
 	for {
 		began := time.Now()
-		b, err := a.fetch(ctx, request{Page: last.next(measuredBytes), Measure: true}, func(int) {})
-		if err != nil || b.page.items == 0 {
+		b, err := a.fetch(ctx, request{Page: last.Next(measuredBytes), Measure: true}, func(int) {})
+		if err != nil || b.page.Items == 0 {
 			return bytes, err
 		}
-		bytes += uint64(b.page.bytes)
+		bytes += uint64(b.page.Bytes)
 		last = b.page
 		if migration.Debt(a.throttle.In) == 0 {
 			wait.Sleep(ctx, measureRest*time.Since(began))

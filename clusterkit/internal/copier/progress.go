@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
@@ -24,7 +25,7 @@ type progress struct {
 
 	mu sync.Mutex
 	// last is the last page that was stored. Its last key is the cursor.
-	last extent
+	last appdata.Extent
 	// bytes is the size of the keys and values up to the cursor, and held the part that was already here.
 	bytes, held uint64
 	// total is the measured size of the partition, or 0.
@@ -50,7 +51,7 @@ func (p *progress) update(f func()) {
 	f()
 }
 
-func (p *progress) cursor() extent {
+func (p *progress) cursor() appdata.Extent {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.last
@@ -100,12 +101,12 @@ func (p *progress) arrived(bytes int) {
 func (p *progress) stored(b batch) {
 	sent := 0
 	for _, item := range b.items {
-		sent += item.size()
+		sent += item.Size()
 	}
 	p.update(func() {
 		p.last = b.page
-		p.bytes += uint64(b.page.bytes)
-		p.held += uint64(b.page.bytes - sent)
+		p.bytes += uint64(b.page.Bytes)
+		p.held += uint64(b.page.Bytes - sent)
 		p.unstored -= min(p.unstored, uint64(b.encodedBytes))
 		p.storingSince = time.Time{}
 		p.phase = phaseCopying

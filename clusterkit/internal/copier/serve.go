@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
@@ -24,7 +25,7 @@ type request struct {
 	Partition int
 	// Source is the complete copy from which the target expects the items.
 	Source topology.Member
-	Page   page
+	Page   appdata.Page
 	// Held has the digests of items that the source leaves out, made with Seed.
 	Held []uint64
 	Seed uint64
@@ -112,7 +113,7 @@ var errIncomplete = errors.New("it is not certain that its copy is complete")
 // encodePage appends the batch to b. The copy must be complete before and after the read, because
 // this node may lose it in between, and begin to delete it.
 func (c *Copier) encodePage(ctx context.Context, b []byte, req request) ([]byte, error) {
-	if req.Page.MaxItems < 1 || req.Page.MaxItems > maxItems || req.Page.MaxBytes < 1 || req.Page.MaxBytes > measuredBytes {
+	if req.Page.MaxItems < 1 || req.Page.MaxItems > appdata.MaxItems || req.Page.MaxBytes < 1 || req.Page.MaxBytes > measuredBytes {
 		return b, fmt.Errorf("a page cannot have %d items and %d bytes", req.Page.MaxItems, req.Page.MaxBytes)
 	}
 	partitionID, complete := c.completeCopy(req)
@@ -121,14 +122,14 @@ func (c *Copier) encodePage(ctx context.Context, b []byte, req request) ([]byte,
 	}
 	slices.Sort(req.Held)
 	digests := digester{seed: req.Seed}
-	isHeld := func(item Item) bool {
+	isHeld := func(item appdata.Item) bool {
 		if len(req.Held) == 0 {
 			return false
 		}
 		_, found := slices.BinarySearch(req.Held, digests.of(item))
 		return found
 	}
-	found, err := c.storage.read(ctx, partitionID, req.Page, func(item Item) {
+	found, err := c.storage.Read(ctx, partitionID, req.Page, func(item appdata.Item) {
 		if !req.Measure && !isHeld(item) {
 			b = appendItem(b, item)
 		}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
@@ -87,7 +88,7 @@ func (t *transfer) heldBack(m *topology.Map) string {
 	switch {
 	case topology.LiveInSync(m, p) == 0:
 		return "no node with a complete copy is up"
-	case m.Paused && !replacesLostCopy(m, p, t.node.ID):
+	case m.Paused && !replacesLostCopy(m, p, t.node.ID) && !state.Endangered(m, p):
 		return "moves are paused"
 	default:
 		return ""
@@ -182,10 +183,10 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 	held := newHeldItems(a.storage, a.partitionID)
 	last := a.progress.cursor()
 	for {
-		p := last.next(migration.ChunkBytes(a.throttle.Rate()))
+		p := last.Next(migration.ChunkBytes(a.throttle.Rate()))
 		req := request{Page: p, Held: held.in(ctx, p), Seed: held.digester.seed}
 		b, err := a.fetch(ctx, req, a.progress.arrived)
-		if err != nil || b.page.items == 0 {
+		if err != nil || b.page.Items == 0 {
 			return err
 		}
 		select {
@@ -201,11 +202,11 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 func (a *attempt) store(ctx context.Context, b batch) error {
 	if len(b.items) > 0 {
 		a.progress.storing()
-		if err := a.storage.store(ctx, a.partitionID, b.items); err != nil {
+		if err := a.storage.Store(ctx, a.partitionID, b.items); err != nil {
 			return err
 		}
 	}
-	if err := a.checkStorage(ctx, a.partitionID, a.progress.cursor().last, b.items); err != nil {
+	if err := a.checkStorage(ctx, a.partitionID, a.progress.cursor().Last, b.items); err != nil {
 		return err
 	}
 	a.progress.stored(b)

@@ -16,6 +16,7 @@ var (
 	ErrJoinRefused       = errors.New("join refused")
 	ErrNotReady          = errors.New("no current cluster map: this node has not joined yet, cannot reach the leader, or has stopped")
 	ErrNotPrimary        = errors.New("this node is not the primary of the partition, and has written nothing")
+	ErrUnavailable       = errors.New("the request was not executed")
 	ErrRefused           = errors.New("refused")
 	ErrNoNode      error = refusal("no such node")
 	ErrNoPartition error = refusal("no such partition")
@@ -40,6 +41,15 @@ type joinRefusal string
 func (r joinRefusal) Error() string { return string(r) }
 
 func (joinRefusal) Is(target error) bool { return target == ErrJoinRefused }
+
+// UnknownWrite is the error of a write that may be on some replicas. It matches [ErrUnknown].
+type UnknownWrite struct{ Cause error }
+
+func (e UnknownWrite) Error() string {
+	return "the outcome of the write is unknown: " + e.Cause.Error()
+}
+
+func (e UnknownWrite) Unwrap() []error { return []error{ErrUnknown, e.Cause} }
 
 // Code is the stable name of an outcome on the wire and in the state machine.
 type Code string

@@ -132,6 +132,13 @@ func (h *Runner) refuseIfSealed() {
 	}
 }
 
+// CopiesData reports whether the application has any hook that copies partitions.
+func (h *Runner) CopiesData() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.hooks) > 0 || h.copier != nil
+}
+
 // Seal is called when the node starts.
 func (h *Runner) Seal() {
 	h.mu.Lock()

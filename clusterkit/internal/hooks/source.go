@@ -102,7 +102,7 @@ func (h *Runner) sourceWarnings() (warnings []string) {
 		}
 	}
 	for _, fate := range slices.Sorted(maps.Keys(partitions)) {
-		warnings = append(warnings, fmt.Sprintf("the hook still runs for %s, although its source %s: %s", listSome(partitions[fate]), fate, deadSourceFix))
+		warnings = append(warnings, fmt.Sprintf("the hook still runs for %s, although its source %s: %s", ListSome(partitions[fate]), fate, deadSourceFix))
 	}
 	return warnings
 }

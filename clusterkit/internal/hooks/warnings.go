@@ -34,11 +34,11 @@ func (f *failing) warnings(hook string) []string {
 	if f.err == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s keeps failing for %s, and is called again: %s", hook, listSome(f.partitionIDs), firstLine(f.err))}
+	return []string{fmt.Sprintf("%s keeps failing for %s, and is called again: %s", hook, ListSome(f.partitionIDs), firstLine(f.err))}
 }
 
-// listSome names the first partitions, and counts the others.
-func listSome(partitionIDs []string) string {
+// ListSome names the first partitions, and counts the others.
+func ListSome(partitionIDs []string) string {
 	const shown = 8
 	list := strings.Join(partitionIDs[:min(shown, len(partitionIDs))], ", ")
 	if more := len(partitionIDs) - shown; more > 0 {

@@ -50,8 +50,6 @@ type Checks interface {
 	HoldsLease() bool
 	// CheckMembership fails if the node can no longer be part of the cluster.
 	CheckMembership() Check
-	// CheckLinks fails if a bad link keeps the node out of the cluster, or from a primary.
-	CheckLinks(m *topology.Map) Check
 	// Readiness returns all checks that the node must pass to get requests.
 	Readiness() []Check
 	// HealthWarnings returns the problems of this node, and then ClusterWarnings.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -85,7 +86,7 @@ func (a *API) healthDetailed(w *Responder, r *http.Request) error {
 func (a *API) ownHealth() healthAnswer {
 	health := healthAnswer{Status: "ok", Node: a.node.Self(), HoldsLease: a.checks.HoldsLease(), Copies: a.node.OwnCopies()}
 	health.Leader, _ = a.node.LeaderNode()
-	health.Ready = health.HoldsLease && a.checks.CheckLinks(a.node.Map()).Status != CheckFailed
+	health.Ready = health.HoldsLease && !slices.ContainsFunc(a.checks.Readiness(), func(c Check) bool { return c.Status == CheckFailed })
 	health.Warnings = a.checks.HealthWarnings()
 	if m := a.node.Map(); m != nil {
 		stats := status.Summarize(m)

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -41,6 +42,8 @@ type Metrics struct {
 	Hooks        *hooks.Runner
 	Certificates *certwatch.Watcher
 	Logs         *logqueue.Queue
+	Failures     *failures.Tracker
+	Losses       *failures.Losses
 }
 
 var (
@@ -65,6 +68,9 @@ var (
 	metricBadLinks   = desc("bad_links", "Links between this node and others that run, by whether they are cut or slow.", "problem")
 	metricDropped    = desc("log_lines_dropped_total", "Log lines that were lost, because the log was not read in time or could not be written.")
 
+	metricFailing = desc("failing_replicas", "Partitions whose replica on a node fails the application's writes, with the latest error.", "replica", "error")
+	metricLost    = desc("lost_partitions_total", "Partitions that this node has seen restart empty, because all their replicas were in the memory of ended processes.")
+
 	metricGoroutineWait = desc("hook_goroutine_wait_seconds", "How long a copy has waited for a goroutine that its hook started; "+hooks.GoroutineFix+".", "partition", "goroutine")
 
 	metricCertificateExpiry  = desc("certificate_expiry_timestamp_seconds", "Earliest end of a certificate in the chain for clients. It is +Inf if none expires, as with the cluster's own authority.")
@@ -81,6 +87,7 @@ func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
 		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers, metricBadLinks,
+		metricFailing, metricLost,
 		metricDropped, metricGoroutineWait, metricCertificateExpiry, metricCertificateProblem,
 	} {
 		ch <- d
@@ -122,6 +129,10 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	s.cluster(current, m.NodeID)
 	s.moves(current)
 	s.copies(m.OwnCopies())
+	s.counter(metricLost, m.Losses.Total())
+	for _, r := range m.Failures.Reports(current) {
+		s.gauge(metricFailing, float64(r.Partitions), r.Node, r.Error)
+	}
 	for _, w := range m.Hooks.GoroutineWaits() {
 		s.gauge(metricGoroutineWait, time.Since(w.Since).Seconds(), w.PartitionID, w.Goroutine.Function)
 	}

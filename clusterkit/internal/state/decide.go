@@ -160,6 +160,9 @@ func NextMoves(m *topology.Map, awaited ...string) []Step {
 			if !slices.ContainsFunc(withoutMember(p.InSync, next.Release), m.Present) {
 				continue
 			}
+			if m.Present(next.Release) && endangered(m, withoutMember(p.InSync, next.Release)) {
+				continue
+			}
 			if slices.Contains(awaited, next.Release.Node) && topology.LiveInSync(m, p) < len(p.Desired) {
 				continue
 			}

@@ -62,3 +62,11 @@ func ReplicasOf(m *topology.Map, p *topology.Partition) []topology.Node {
 	}
 	return nodes
 }
+
+// CheckMinInSync returns an error if the partition has too few in-sync replicas to accept a write.
+func CheckMinInSync(m *topology.Map, p *topology.Partition) error {
+	if inSync := topology.LiveInSync(m, p); inSync < m.Config.MinInSync {
+		return fmt.Errorf("%s needs %d in-sync replicas, and has %d: start the missing nodes, or lower MinInSync", p.ID, m.Config.MinInSync, inSync)
+	}
+	return nil
+}

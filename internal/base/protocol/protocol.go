@@ -79,6 +79,10 @@ const Collections = 3
 // depends only on the program of the other node.
 const LockBids = 3
 
+// LibraryWrites is the first version whose programs replicate and verify the items of an application.
+// Like [BinaryConns], it depends only on the program of the other node.
+const LibraryWrites = 5
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

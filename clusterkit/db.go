@@ -1,0 +1,124 @@
+package clusterkit
+
+import (
+	"context"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+)
+
+// DB turns the local databases of all nodes into one sharded, replicated store. Its operations work
+// on any node, and are linearizable for each key. Its methods may be called concurrently.
+//
+// An operation retries for up to ten seconds while its partition is unavailable, for example during
+// a failover. Its error matches exactly one of these:
+//
+//   - [ErrRefused]: the key is empty, or the item is too large. Nothing was written.
+//   - [ErrUnavailable]: nothing was written, so a retry is safe.
+//   - [ErrUnknown]: the write may have taken effect, or may still do so. All replicas end up with
+//     the same outcome.
+//
+// When the context ends, the call returns. A write that has begun continues without it.
+type DB struct{ inner *replication.DB }
+
+// NewDB lets the library write, read and move the data of the application. It includes
+// [ClusterKit.CopyPartitions], and panics for the same reasons. Call it once, on every node, before
+// [ClusterKit.Start].
+//
+// From then on, write items only through the DB or [ClusterKit.Replicate]. A replica that catches up
+// loses the items that its primary does not have.
+func NewDB(ck *ClusterKit, storage Storage) *DB {
+	c, host := ck.useStorage(storage, copier.DropsTombstones)
+	db := replication.NewDB(host, replication.Cluster{
+		Changed:  ck.ready.Wait,
+		CanRoute: ck.canRoute,
+		Failures: ck.failures,
+		Propose: func(ctx context.Context, command state.Command) error {
+			_, err := ck.proposer.propose(ctx, command)
+			return err
+		},
+		GiveUp: func(partition int, epoch uint64) {
+			ck.handover.GiveUp(partition, epoch)
+			ck.ready.Notify()
+		},
+	})
+	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
+		return db.CatchUp(ctx, change.Index, change.Member, func() error { return c.Copy(ctx, change.Index, change.Member) })
+	})
+	ck.WhilePrimary(db.Lead)
+	ck.hasDB.Store(true)
+	return &DB{inner: db}
+}
+
+// canRoute reports whether this node can find the primary of a key. A node that is stopping or has
+// left uses its last map, so that its clients' last requests succeed.
+func (ck *ClusterKit) canRoute() bool {
+	if ck.stopping.Load() || ck.hasLeft() {
+		return !ck.portsClosed.Load()
+	}
+	return ck.HoldsLease()
+}
+
+// Write stores items, and deletes the keys of those with Deleted. If it returns nil, every in-sync
+// replica has them. Concurrent writes to a partition share one call of Storage.Store on each replica.
+//
+// The primary assigns the versions, so Item.Version is ignored. The key and the value of an item may
+// have 32 MiB together. If a key occurs twice, the later item wins. Several items are no transaction:
+// a reader may see some before others, and after [ErrUnknown] only some may be written.
+func (db *DB) Write(ctx context.Context, items ...Item) error {
+	converted := make([]appdata.Item, len(items))
+	for i, item := range items {
+		converted[i] = item.toWrite()
+	}
+	return db.inner.Write(ctx, converted)
+}
+
+// Read returns the latest item of a key from its primary. found is false if the key was never
+// written or is deleted, and the item then has only its Key. The caller may change the value.
+func (db *DB) Read(ctx context.Context, key string) (item Item, found bool, err error) {
+	read, err := db.inner.Read(ctx, key)
+	if err != nil {
+		return Item{}, false, err
+	}
+	item, found = liveItem(read)
+	return item, found, nil
+}
+
+// Update is an atomic read-modify-write. It calls change with the result of [DB.Read], and writes
+// Value and Deleted of the returned item:
+//
+//	err := db.Update(ctx, "visits", func(item clusterkit.Item, found bool) (clusterkit.Item, error) {
+//		item.Value = append(item.Value, '|')
+//		return item, nil
+//	})
+//
+// change runs in the caller's goroutine, and other writes of the key wait for it for up to a second.
+// If the key changes all the same, change is called again, so it must have no side effects. If it
+// returns an error, Update writes nothing and returns that error.
+//
+// A retry after [ErrUnknown] may apply the change twice. If that matters, keep a request ID in the value.
+func (db *DB) Update(ctx context.Context, key string, change func(item Item, found bool) (Item, error)) error {
+	return db.inner.Update(ctx, key, func(read appdata.Item) (appdata.Item, error) {
+		changed, err := change(liveItem(read))
+		return changed.toWrite(), err
+	})
+}
+
+// toWrite leaves out the fields that a write ignores.
+func (i Item) toWrite() appdata.Item {
+	if i.Deleted {
+		return appdata.Item{Key: i.Key, Deleted: true}
+	}
+	return appdata.Item{Key: i.Key, Value: i.Value}
+}
+
+// liveItem hides the difference between a tombstone and a key that was never written.
+func liveItem(read appdata.Item) (item Item, found bool) {
+	if read.Deleted {
+		return Item{Key: read.Key}, false
+	}
+	return publicItem(read), true
+}

@@ -1,0 +1,207 @@
+// Package replica serves the replicas of an application's partitions to their primaries. Packages
+// replication and verify send the requests.
+//
+//   - host.go has the state of the replicas on a node.
+//   - request.go stores and reads single keys, in the order that the primary has chosen.
+//   - stall.go notices a storage that hangs.
+//   - compare.go finds the keys in which replicas differ, page by page.
+//   - sequencer.go assigns the versions on a primary.
+//   - encoding.go has the format of the messages.
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+)
+
+// Node is what a host needs from its node.
+type Node struct {
+	// ID and Store identify the replicas on this node.
+	ID, Store string
+	// Context ends when the node stops.
+	Context context.Context
+	// Map returns the newest map, or nil.
+	Map func() *topology.Map
+	// Joined reports whether the map shows an open session of this process.
+	Joined    func(*topology.Map) bool
+	IsPrimary func(*topology.Partition) bool
+	Sequencer *Sequencer
+	Peers     *peer.Client
+	// Handle adds a route that only other nodes may call.
+	Handle func(pattern string, handler http.Handler)
+	// Calls counts the goroutines that use the storage. A stopping node waits for them.
+	Calls *wait.Group
+	Log   *slog.Logger
+}
+
+// Host has the replicas of one node, and calls those of other nodes.
+type Host struct {
+	Node
+	Storage appdata.Storage
+
+	// replicates is set if the application writes through a DB.
+	replicates atomic.Bool
+	// readBack is set when the storage has returned a value that it had just stored.
+	readBack atomic.Bool
+	stalls   stallDetector
+
+	mu       sync.Mutex
+	replicas map[int]*replica
+}
+
+// replica is what a node remembers about one partition. Nothing of it is stored: a process that
+// restarts either catches up with the primary, or has the only in-sync replica.
+type replica struct {
+	// copying is held while the copier stores items.
+	copying *semaphore.Weighted
+
+	// busy is held during a request, and guards the fields below.
+	busy *semaphore.Weighted
+	// fence is the highest [Request.Sequence] so far.
+	fence appdata.Version
+	// pending has the keys whose last write may be missing on another replica.
+	pending map[string]bool
+	// began is the value of Partition.Began to which the items in the storage belong, or 0 if
+	// this process has stored none.
+	began uint64
+}
+
+// NewHost adds the routes of a host to a node that is not started yet.
+func NewHost(node Node, storage appdata.Storage) *Host {
+	h := &Host{Node: node, Storage: storage, replicas: map[int]*replica{}}
+	h.Handle(requestRoute.Pattern(), requestRoute.Serve(h.serve))
+	h.Handle(listRoute.Pattern(), listRoute.Serve(h.list))
+	return h
+}
+
+// AcceptWrites lets the replicas accept the requests of a DB, and not only those of a verification.
+func (h *Host) AcceptWrites() { h.replicates.Store(true) }
+
+// Partition returns a partition of the newest map. The node must have a map.
+func (h *Host) Partition(index int) *topology.Partition { return &h.Map().Partitions[index] }
+
+func (h *Host) replica(partition int) *replica {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.replicas[partition]
+	if r == nil {
+		r = &replica{copying: semaphore.NewWeighted(1), busy: semaphore.NewWeighted(1), pending: map[string]bool{}}
+		h.replicas[partition] = r
+	}
+	return r
+}
+
+// own returns the partition, if the member is its current replica on this node.
+func (h *Host) own(partition int, member topology.Member) (*topology.Partition, error) {
+	m := h.Map()
+	if m == nil || !h.Joined(m) {
+		return nil, errors.New("it has no session")
+	}
+	if partition < 0 || partition >= len(m.Partitions) {
+		return nil, fmt.Errorf("there is no partition %d", partition)
+	}
+	p := &m.Partitions[partition]
+	if current, _ := state.CopyOn(p, h.ID, h.Store); current != member || !p.IsMember(member) {
+		return nil, fmt.Errorf("its map does not show that replica of %s", p.ID)
+	}
+	return p, nil
+}
+
+// Copying calls a function that copies a partition to this node. It first waits for a request that
+// is still in the storage, so a replica with a hanging disk does not rejoin.
+func (h *Host) Copying(ctx context.Context, p *topology.Partition, copyItems func() error) error {
+	r := h.replica(p.Index)
+	if err := r.busy.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	r.began = p.Began
+	err := r.copying.Acquire(ctx, 1)
+	r.busy.Release(1)
+	if err != nil {
+		return err
+	}
+	defer r.copying.Release(1)
+	return copyItems()
+}
+
+// Release deletes a partition that has moved away. It waits for a request that is still in the
+// storage, which could otherwise leave items behind.
+func (h *Host) Release(ctx context.Context, partitionID string) error {
+	p, err := state.PartitionByID(h.Map(), partitionID)
+	if err != nil {
+		return err
+	}
+	r := h.replica(p.Index)
+	if err := r.busy.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer r.busy.Release(1)
+	clear(r.pending)
+	return h.Storage.Delete(ctx, partitionID)
+}
+
+// discardLeftovers empties a replica that was assigned when its partition lost all data. Such a
+// replica is in sync at once, but may still hold a part of an unfinished copy. r.busy is held.
+func (h *Host) discardLeftovers(ctx context.Context, r *replica, p *topology.Partition, member topology.Member) error {
+	hasLeftovers := r.began != 0 && r.began != p.Began
+	if hasLeftovers && member.Incarnation == p.Began {
+		if err := r.copying.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer r.copying.Release(1)
+		if err := h.Storage.Delete(ctx, p.ID); err != nil {
+			return err
+		}
+	}
+	r.began = p.Began
+	return nil
+}
+
+// ErrUnsupported is returned for a node whose program does not serve the request.
+var ErrUnsupported = errors.New("the nodes run different programs: upgrade clusterkit on all of them, and call NewDB on all or on none")
+
+// Address returns the HTTP address of a node that may have the routes of a host.
+func (h *Host) Address(nodeID string) (string, error) {
+	n := h.Map().Node(nodeID)
+	switch {
+	case n == nil || !n.Alive:
+		return "", peer.ErrDown
+	case n.Protocol < protocol.LibraryWrites:
+		return "", ErrUnsupported
+	default:
+		return n.IP, nil
+	}
+}
+
+// Detached calls a function that uses the storage, and returns when the context ends at the latest.
+// A call that hangs in the kernel ignores any context, so the function may then still be running.
+func Detached[T any](ctx context.Context, h *Host, call func() (T, error)) (T, error) {
+	var result T
+	done := make(chan error, 1)
+	h.Calls.Go(func() {
+		var err error
+		result, err = call()
+		done <- err
+	})
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		var none T
+		return none, fmt.Errorf("the storage has not responded: %w", context.Cause(ctx))
+	}
+}

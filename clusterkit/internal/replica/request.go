@@ -1,0 +1,194 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// Op is the operation of a [Request].
+type Op uint8
+
+const (
+	// OpStore stores Items, and adds their keys to the pending ones.
+	OpStore Op = iota + 1
+	// OpPending adds Keys to the pending keys, and returns all of them.
+	OpPending
+	// OpSummarize returns a summary for each of Keys.
+	OpSummarize
+	// OpFetch returns the items of Keys. It stops when they fill a batch.
+	OpFetch
+)
+
+// Request is a message from the primary of a partition to one of its replicas, which may be its own.
+type Request struct {
+	Op        Op
+	Partition int
+	Member    topology.Member
+	// Sequence orders the requests for a partition. A replica rejects a request that a later one
+	// has overtaken, so an old primary or a delayed message changes nothing.
+	Sequence appdata.Version
+	// Clean says that all replicas agree on the earlier writes, whose keys are thus no longer pending.
+	Clean bool
+	// Verification marks the requests of package verify, which need no DB on the replica.
+	Verification bool
+
+	Items []appdata.Item
+	Keys  []string
+}
+
+// Response has one field for each operation that returns something.
+type Response struct {
+	Pending   []string
+	Summaries []appdata.Summary
+	Items     []appdata.Item
+}
+
+// storageTimeout ends the context of the application's functions. The primary gives up much sooner,
+// but does not cancel them: a database might commit a cancelled write after the next request.
+const storageTimeout = time.Minute
+
+var requestRoute = newRoute[Request, Response]("/clusterkit/replica")
+
+// Call sends a request to its member, once. The error wraps an [appdata.Error] if the storage has failed.
+func (h *Host) Call(ctx context.Context, req Request) (Response, error) {
+	if req.Member.Node == h.ID {
+		return h.serve(ctx, req)
+	}
+	address, err := h.Address(req.Member.Node)
+	if err != nil {
+		return Response{}, err
+	}
+	return requestRoute.Call(ctx, h.Peers, address, req)
+}
+
+// serve executes a request on this node, after the previous one for the partition has left the storage.
+func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
+	if !req.Verification && !h.replicates.Load() {
+		return Response{}, ErrUnsupported
+	}
+	if _, err := h.own(req.Partition, req.Member); err != nil {
+		return Response{}, err
+	}
+	if h.stalls.stalled() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, stalledTimeout, ErrStalled)
+		defer cancel()
+	}
+	r := h.replica(req.Partition)
+	if r.busy.Acquire(ctx, 1) != nil {
+		return Response{}, context.Cause(ctx)
+	}
+	return Detached(ctx, h, func() (Response, error) {
+		defer r.busy.Release(1)
+		ctx, cancel := context.WithTimeout(h.Context, storageTimeout)
+		defer cancel()
+		p, err := h.admit(ctx, r, req)
+		if err != nil {
+			return Response{}, err
+		}
+		return h.execute(ctx, r, p.ID, req)
+	})
+}
+
+// admit rejects an outdated request. r.busy is held.
+func (h *Host) admit(ctx context.Context, r *replica, req Request) (*topology.Partition, error) {
+	p, err := h.own(req.Partition, req.Member)
+	if err != nil {
+		return nil, err
+	}
+	if r.fence.After(req.Sequence) || p.Epoch > req.Sequence.Epoch {
+		return nil, errors.New("a later request or a later primary has overtaken this request")
+	}
+	r.fence = req.Sequence
+	if req.Verification {
+		return p, nil
+	}
+	return p, h.discardLeftovers(ctx, r, p, req.Member)
+}
+
+func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req Request) (Response, error) {
+	switch req.Op {
+	case OpStore:
+		return Response{}, h.store(ctx, r, partitionID, req)
+	case OpPending:
+		for _, key := range req.Keys {
+			r.pending[key] = true
+		}
+		return Response{Pending: slices.Collect(maps.Keys(r.pending))}, nil
+	case OpSummarize:
+		return h.summarize(ctx, partitionID, req.Keys)
+	case OpFetch:
+		return h.fetch(ctx, partitionID, req.Keys)
+	default:
+		return Response{}, ErrUnsupported
+	}
+}
+
+func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Request) error {
+	if req.Clean || !h.replicates.Load() {
+		clear(r.pending)
+	}
+	// A Store that fails may have stored some of the items, so they are pending first.
+	for _, item := range req.Items {
+		r.pending[item.Key] = true
+	}
+	h.stalls.begin()
+	defer h.stalls.end()
+	if err := h.Storage.Store(ctx, partitionID, req.Items); err != nil {
+		return err
+	}
+	return h.checkStorage(ctx, partitionID, req.Items)
+}
+
+// checkStorage reads back the first value that this process stores. That finds a Store that forgets
+// to commit, and a Read that skips an item, before any write is acknowledged.
+func (h *Host) checkStorage(ctx context.Context, partitionID string, stored []appdata.Item) error {
+	first := slices.IndexFunc(stored, func(item appdata.Item) bool { return !item.Deleted })
+	if first < 0 || h.readBack.Load() {
+		return nil
+	}
+	held, err := h.Storage.Get(ctx, partitionID, stored[first].Key)
+	if err != nil {
+		return err
+	}
+	if err := appdata.CheckStored(stored[first], held); err != nil {
+		return err
+	}
+	h.readBack.Store(true)
+	return nil
+}
+
+func (h *Host) summarize(ctx context.Context, partitionID string, keys []string) (Response, error) {
+	var response Response
+	for _, key := range keys {
+		item, err := h.Storage.Get(ctx, partitionID, key)
+		if err != nil {
+			return Response{}, err
+		}
+		response.Summaries = append(response.Summaries, item.Summary())
+	}
+	return response, nil
+}
+
+func (h *Host) fetch(ctx context.Context, partitionID string, keys []string) (Response, error) {
+	var response Response
+	size := 0
+	for _, key := range keys {
+		item, err := h.Storage.Get(ctx, partitionID, key)
+		if err != nil {
+			return Response{}, err
+		}
+		response.Items = append(response.Items, item)
+		size += item.Size()
+		if size >= appdata.BatchBytes {
+			break
+		}
+	}
+	return response, nil
+}

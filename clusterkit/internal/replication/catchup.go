@@ -1,0 +1,150 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// CatchUp makes a learner on this node identical to the primary. copyItems is the copier. If
+// CatchUp returns nil, the learner may join the in-sync set.
+func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member, copyItems func() error) error {
+	l := learner{DB: db, partition: partition, member: member}
+	p := db.host.Partition(partition)
+	err := db.host.Copying(ctx, p, func() error {
+		if err := l.insist(ctx, l.subscribe); err != nil {
+			return err
+		}
+		if err := copyItems(); err != nil {
+			return err
+		}
+		return l.compare(ctx)
+	})
+	if appdata.IsError(err) && ctx.Err() == nil {
+		db.cluster.Failures.Record(p, member, err)
+	}
+	return err
+}
+
+// learner is one attempt of this node to catch up.
+type learner struct {
+	*DB
+	partition int
+	member    topology.Member
+
+	// compared is the last page that equals the primary's.
+	compared appdata.Extent
+	// skipsComparison is set during an upgrade: see [learner.insist].
+	skipsComparison bool
+}
+
+// insist retries a step while the primary changes, or lets this node wait after an eviction.
+//
+// While a node of the partition has no DB, no DB writes to it. The copy alone is then enough, and an
+// application can introduce its DB node by node.
+func (l *learner) insist(ctx context.Context, step func(context.Context, *topology.Partition) error) error {
+	deadline := time.Now().Add(maxBackoff + retryTime)
+	for {
+		err := step(ctx, l.host.Partition(l.partition))
+		if errors.Is(err, replica.ErrUnsupported) {
+			l.skipsComparison = true
+			return nil
+		}
+		if err == nil || appdata.IsError(err) || ctx.Err() != nil || time.Now().After(deadline) {
+			return err
+		}
+		wait.Sleep(ctx, wait.MaxRetry)
+	}
+}
+
+// subscribe returns when the primary has finished all writes that leave out this learner.
+func (l *learner) subscribe(ctx context.Context, p *topology.Partition) error {
+	_, err := l.sync(ctx, p, nil)
+	return err
+}
+
+// compare finds what the copier cannot fix, because it only adds items. This node may have a write
+// that never succeeded, or a value whose tombstone the others have dropped.
+func (l *learner) compare(ctx context.Context) error {
+	l.skipsComparison = false
+	for {
+		err := l.insist(ctx, l.compareNextPage)
+		if err != nil || l.skipsComparison || l.compared.Items == 0 {
+			return err
+		}
+	}
+}
+
+func (l *learner) compareNextPage(ctx context.Context, p *topology.Partition) error {
+	page := l.compared.Next(appdata.BatchBytes)
+	local, err := l.host.List(ctx, p.Index, l.member, page, replica.Listing{})
+	if err != nil {
+		return err
+	}
+	remote, err := l.listPrimary(ctx, p, page, local)
+	if err != nil {
+		return err
+	}
+	common := replica.Common(local, remote)
+	latest, err := l.sync(ctx, p, replica.Differing(local.Within(common), remote.Within(common)))
+	if err != nil {
+		return err
+	}
+	for _, item := range local.Summaries {
+		if err := checkVersion(item.Key, item.Version, latest); err != nil {
+			return &appdata.Error{Cause: err}
+		}
+	}
+	l.compared = common
+	return nil
+}
+
+func (l *learner) listPrimary(ctx context.Context, p *topology.Partition, page appdata.Page, local replica.Listing) (replica.Listing, error) {
+	listing, cancel := l.untilSilent(ctx, p.Primary, roundTimeout)
+	defer cancel()
+	primary, _ := p.MemberOf(p.Primary)
+	remote, err := l.host.List(listing, p.Index, primary, page, local)
+	if appdata.IsError(err) { // it is not the storage of this node
+		return remote, fmt.Errorf("compare with %s: %s", p.Primary, err.Error())
+	}
+	return remote, err
+}
+
+// sync calls [term.sync] on the primary of p's epoch.
+func (l *learner) sync(ctx context.Context, p *topology.Partition, differing []string) (latest appdata.Version, err error) {
+	req := request{Op: opSync, Partition: p.Index, Wait: retryTime, Learner: l.member, Epoch: p.Epoch, Keys: differing}
+	resp, err := l.sendOnce(ctx, req)
+	return resp.Latest, err
+}
+
+// sync is the primary's side. It runs between two batches, includes the learner in all later ones,
+// and repairs the keys that the learner has found. blocked is the error of the last repair, or nil.
+func (t *term) sync(req request, blocked error) error {
+	_, p := t.current()
+	if req.Epoch != t.partition.Epoch || !t.host.IsPrimary(t.partition) || !p.IsMember(req.Learner) {
+		return errors.New("the primary and the learner have different maps")
+	}
+	if err := t.resume(req.Learner); err != nil {
+		return err
+	}
+	if !t.opened {
+		return blocked
+	}
+	if err := t.repair(slices.DeleteFunc(req.Keys, t.dirty.has)); err != nil {
+		return err
+	}
+	if blocked == nil {
+		t.dirty.clear()
+		return nil
+	}
+	// The learner may have copied a dirty key, and may outlive all replicas that know it as pending.
+	_, err := t.call(req.Learner, replica.Request{Op: replica.OpPending, Keys: t.dirty.sorted()})
+	return err
+}

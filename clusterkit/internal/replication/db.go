@@ -1,0 +1,97 @@
+// Package replication is the implementation of clusterkit.DB. It keeps the replicas of an
+// application identical, without a log. clusterkit/DESIGN.md explains why that is safe.
+//
+// A write takes this path:
+//
+//   - client.go splits it by partition, and route.go takes each part to its primary.
+//   - term.go is the primary's loop for one partition. batch.go groups the waiting writes.
+//   - round.go sends the batch to all replicas, and evict.go removes those that fail.
+//
+// A key is dirty while the replicas may disagree on it (dirty.go). read.go waits for such a key,
+// and repair.go makes it clean after a failure. catchup.go brings a new or returning replica in
+// sync. reservation.go lets the updates of a hot key take turns.
+package replication
+
+import (
+	"context"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// Cluster is what a DB needs from its node, in addition to [replica.Node].
+type Cluster struct {
+	// Changed returns a channel that is closed when the map or the lease may have changed.
+	Changed func() <-chan struct{}
+	// CanRoute reports whether the map is recent enough to find a primary.
+	CanRoute func() bool
+	Propose  func(context.Context, state.Command) error
+	// GiveUp makes IsPrimary false for the rest of an epoch.
+	GiveUp   func(partition int, epoch uint64)
+	Failures *failures.Tracker
+}
+
+// DB has the three roles of a node: it is a client, the primary of some partitions, and a learner
+// of those that it copies.
+type DB struct {
+	host    *replica.Host
+	cluster Cluster
+
+	// outgoing limits the bytes of the writes that have begun on this node, and incoming those
+	// from other nodes. With a single limit, two full nodes would wait for each other.
+	outgoing, incoming *semaphore.Weighted
+	// storing has one slot: see [term.awaitStorage].
+	storing chan struct{}
+	// updates lets only one update of a key leave this node at a time.
+	updates reservations
+
+	mu sync.Mutex
+	// terms has the partitions that this node leads, by index.
+	terms map[int]*term
+}
+
+// queueBytes is the size of [DB.outgoing] and of [DB.incoming].
+const queueBytes = 64 << 20
+
+// NewDB adds a DB to a node that is not started yet. The node must call [DB.Lead] for each
+// partition that it leads, and [DB.CatchUp] for each one that it copies.
+func NewDB(host *replica.Host, cluster Cluster) *DB {
+	db := &DB{
+		host:     host,
+		cluster:  cluster,
+		outgoing: semaphore.NewWeighted(queueBytes),
+		incoming: semaphore.NewWeighted(queueBytes),
+		storing:  make(chan struct{}, 1),
+		terms:    map[int]*term{},
+	}
+	host.AcceptWrites()
+	host.Handle(primaryRoute.Pattern(), db.limitIncoming(primaryRoute.Serve(db.serve)))
+	return db
+}
+
+// Lead serves a partition as its primary. When the context ends, it completes the batch in flight
+// and returns. A handover waits for that, so it fails no write.
+func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
+	t := newTerm(ctx, db, p)
+	db.setTerm(p.Index, t)
+	defer db.setTerm(p.Index, nil)
+	t.run()
+}
+
+func (db *DB) setTerm(partition int, t *term) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	db.terms[partition] = t
+}
+
+// term returns nil unless this node leads the partition.
+func (db *DB) term(partition int) *term {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	return db.terms[partition]
+}

@@ -1,0 +1,98 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+)
+
+// slowRead is the time after which the primary checks whether the other replicas read faster.
+const slowRead = time.Second
+
+// read returns the item of a key from the storage of this node. It runs in the goroutine of the
+// caller, and sends no message.
+func (t *term) read(ctx context.Context, req request) (item appdata.Item, err error) {
+	ctx, cancel := context.WithTimeout(ctx, req.Wait)
+	defer cancel()
+	defer context.AfterFunc(t.ctx, cancel)()
+	if req.Owner != 0 {
+		if err := t.reservations.acquire(ctx, req.Key, req.Owner); err != nil {
+			return appdata.Item{}, err
+		}
+	}
+	item, err = t.readClean(ctx, req.Key)
+	if err != nil {
+		t.reservations.release(req.Key, req.Owner)
+		return appdata.Item{}, err
+	}
+	return item, nil
+}
+
+func (t *term) readClean(ctx context.Context, key string) (appdata.Item, error) {
+	if err := t.awaitReplicas(ctx, t.dirty.known); err != nil {
+		return appdata.Item{}, err
+	}
+	item, err := t.get(ctx, key)
+	if err != nil {
+		return item, err
+	}
+	// The lease is checked after the read, so no other primary can have written before it.
+	if !t.host.IsPrimary(t.partition) {
+		return item, errNotPrimary
+	}
+	// The value may be that of a write which only this node has. A failover would undo it.
+	if clean := t.dirty.whenClean(key); clean != nil {
+		return item, t.awaitReplicas(ctx, clean)
+	}
+	return item, nil
+}
+
+func (t *term) awaitReplicas(ctx context.Context, done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return t.dirty.explain(errors.New("the replicas have not confirmed the last write yet"))
+	}
+}
+
+// get reads a key from the storage of this node, and tells the term if that fails or hangs.
+func (t *term) get(ctx context.Context, key string) (appdata.Item, error) {
+	suspect := func() {
+		select {
+		case t.unreadable <- key:
+		default:
+		}
+	}
+	item, err := replica.Detached(ctx, t.host, func() (appdata.Item, error) {
+		defer time.AfterFunc(slowRead, suspect).Stop()
+		return t.host.Storage.Get(ctx, t.partition.ID, key)
+	})
+	if err != nil {
+		suspect()
+		return item, err
+	}
+	return item, checkVersion(key, item.Version, t.nextVersion())
+}
+
+// probe reads a key on all replicas. If only the others can, the round evicts the one on this node.
+func (t *term) probe(key string) {
+	if end, err := t.host.Sequencer.BeginWrite(t.ctx, t.partition.Index); err == nil {
+		defer end()
+		_, _ = t.compare([]string{key}) // the round reports its failures
+	}
+}
+
+// checkVersion returns an error for a version that this cluster cannot have assigned yet.
+// Storage.Store would silently ignore all writes to its key.
+func checkVersion(key string, version, latest appdata.Version) error {
+	if !version.After(latest) {
+		return nil
+	}
+	return fmt.Errorf("the key %.100q has the version %v, but its partition is only at %v, so the storage is from another cluster: "+
+		"empty the storage, or raise the epochs above those of that cluster with PUT /cluster/min-epoch", key, version, latest)
+}

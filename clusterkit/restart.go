@@ -1,0 +1,111 @@
+package clusterkit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+)
+
+// This file makes a rolling restart safe for data in memory. A node hands over its last replicas
+// before it stops, and is not ready after the start until it has its data back.
+
+const (
+	// evacuationPercent is the share of Shutdown's time for the handover, and evacuationTimeout
+	// applies if that time has no limit.
+	evacuationPercent = 70
+	evacuationTimeout = 30 * time.Second
+	// quorumPatience is how long a stopping node waits for a Raft leader. Without one, the other
+	// nodes are probably stopping too.
+	quorumPatience = 3 * time.Second
+	evacuationPoll = 20 * time.Millisecond
+)
+
+// hasVolatileData reports whether the application has data in memory, which its hooks copy.
+func (ck *ClusterKit) hasVolatileData() bool {
+	return ck.opts.VolatileStore && !ck.opts.ManagedReplication && ck.hooks.CopiesData()
+}
+
+// evacuate waits until other nodes have the partitions whose data would end with this process.
+func (ck *ClusterKit) evacuate(ctx context.Context) {
+	if m := ck.Map(); !ck.hasVolatileData() || ck.stopping.Load() || ck.Err() != nil || m == nil || !ck.joined(m) {
+		return
+	}
+	timeout := evacuationTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.Until(deadline) / 100 * evacuationPercent
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	ck.awaitEvacuation(ctx)
+	if last := ck.lastReplicas(ck.Map()); len(last) > 0 {
+		ck.log.Error("data loss: this node stops with the last replica of partitions, and no other node has taken them in time: "+
+			"unless the whole cluster stops, drain a node first, or give Shutdown more time", "partitions", hooks.ListSome(last))
+	}
+}
+
+func (ck *ClusterKit) awaitEvacuation(ctx context.Context) {
+	canTakeOver := func(n Node) bool { return n.ID != ck.opts.NodeID && n.Alive && !n.Stopping }
+	hadQuorum := time.Now()
+	for ctx.Err() == nil && ck.Err() == nil && time.Since(hadQuorum) < quorumPatience {
+		m := ck.Map()
+		self := m.Node(ck.opts.NodeID)
+		switch {
+		case self == nil || !slices.ContainsFunc(m.Nodes, canTakeOver):
+			return
+		case !self.Stopping:
+			// Raft orders the announcements, so of two nodes that stop together, one sees the other.
+			announcing, cancel := context.WithTimeout(ctx, time.Second)
+			_ = ck.PrepareStop(announcing) // the map shows the outcome
+			cancel()
+		case len(ck.lastReplicas(m)) == 0:
+			return
+		}
+		if ck.HoldsLease() {
+			hadQuorum = time.Now()
+		}
+		wait.Sleep(ctx, evacuationPoll)
+	}
+}
+
+// lastReplicas returns the partitions that are in sync here, and on no node that stays.
+func (ck *ClusterKit) lastReplicas(m *Map) (partitionIDs []string) {
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		if state.HasInSync(p, ck.opts.NodeID, ck.storeID) && (len(p.InSync) == 1 || state.Endangered(m, p)) {
+			partitionIDs = append(partitionIDs, p.ID)
+		}
+	}
+	return partitionIDs
+}
+
+// awaitsData reports whether the readiness of this node depends on its replicas.
+func (ck *ClusterKit) awaitsData() bool {
+	return ck.hasDB.Load() || ck.hasVolatileData()
+}
+
+func (ck *ClusterKit) checkData(m *Map) httpapi.Check {
+	missing := ck.missingReplicas(m)
+	return httpapi.Checked("data", missing == 0, fmt.Sprintf("this node has restarted, and still has to copy %d partitions: kvctl migration ls shows the progress", missing))
+}
+
+// missingReplicas counts the partitions that a restarted node still has to copy. It leaves out those
+// without a source, because an operator may start the next node only when this one is ready. Once
+// the node has caught up, later moves do not count.
+func (ck *ClusterKit) missingReplicas(m *Map) int {
+	if ck.caughtUp.Load() || m == nil || !ck.joined(m) {
+		return 0
+	}
+	copyable, blocked := state.MissingReplicas(m, ck.opts.NodeID, ck.storeID)
+	isNew := m.Node(ck.opts.NodeID).Incarnation == 1
+	if isNew || copyable+blocked == 0 {
+		ck.caughtUp.Store(true)
+		return 0
+	}
+	return copyable
+}
