@@ -136,6 +136,10 @@ const (
 // stopped.
 func (ck *ClusterKit) Start() error { return ck.ClusterKit.Start() }
 
+// Run starts a node, and stops it when the context ends or the node can no longer be part of the
+// cluster. It returns nil after a clean stop and after a decommission.
+func Run(ctx context.Context, ck *ClusterKit) error { return clusterkit.Run(ctx, ck.ClusterKit) }
+
 // Ready waits until this node is a working member of the cluster.
 func (ck *ClusterKit) Ready(ctx context.Context) error { return ck.ClusterKit.Ready(ctx) }
 

@@ -103,7 +103,7 @@ func main() {
 		public := &http.Server{Addr: addr, Handler: store.Routes(), ReadHeaderTimeout: 10 * time.Second}
 		go func() { log.Fatal(public.ListenAndServe()) }()
 	}
-	if err := store.Wait(interrupted); err != nil {
+	if err := store.Wait(interrupted); err != nil && !errors.Is(err, clusterkit.ErrLeft) {
 		log.Fatal(err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/gob"
+	"errors"
 	"io"
 	"log"
 	"net/http"
@@ -73,7 +74,7 @@ func main() {
 	}))
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := store.Run(interrupted); err != nil {
+	if err := store.Run(interrupted); err != nil && !errors.Is(err, clusterkit.ErrLeft) {
 		log.Fatal(err)
 	}
 }

@@ -70,7 +70,7 @@ func main() {
 	if err = store.Start(interrupted); err == nil {
 		err = store.Wait(interrupted)
 	}
-	if err != nil && !errors.Is(err, context.Canceled) {
+	if err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, clusterkit.ErrLeft) {
 		log.Fatal(err)
 	}
 }

@@ -1,6 +1,6 @@
 // Command hook copies partitions with the plain hook, OnPartitionChange. It keeps sets of words in
 // memory. A set only grows, so writes and copies may arrive in any order, and need no versions.
-// For real data, take CopyPartitions, as examples/kv does.
+// For real data, use NewDB, as examples/kv does.
 //
 //	go build ./examples/hook
 //	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 ./hook &
@@ -12,7 +12,7 @@ package main
 
 import (
 	"cmp"
-	"errors"
+	"context"
 	"log"
 	"os"
 	"os/signal"
@@ -36,16 +36,9 @@ func main() {
 		log.Fatal(err)
 	}
 	serveWords(ck)
-	interrupted := make(chan os.Signal, 1)
-	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
-	if err := ck.Start(); err != nil {
-		log.Fatal(err)
-	}
-	select {
-	case <-interrupted:
-	case <-ck.Done():
-	}
-	if err := errors.Join(ck.Err(), ck.Stop()); err != nil {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := clusterkit.Run(ctx, ck); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -1,5 +1,4 @@
-// Command kv is a key-value store in memory that does its own replication. It shows the
-// lookups, Replicate and CopyPartitions. Every node takes every request.
+// Command kv is a replicated key-value store in memory, built on NewDB. Every node takes every request.
 //
 //	go build ./examples/kv
 //	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 ./kv &
@@ -10,14 +9,13 @@
 //
 // On other addresses, set JOIN_ADDR to the HTTP addresses of all nodes, also on node-1.
 //
-// An acknowledged PUT or DELETE survives as long as one complete copy of its partition does. A write
-// that has failed may be on some copies only, so the client must repeat it. A node deletes
-// a partition that has moved away. GET /stored counts the items that a node has, by partition.
+// An acknowledged PUT or DELETE survives as long as one in-sync replica of its partition does. In a
+// rolling restart, wait for GET /readyz of each node. GET /stored counts a node's items by partition.
 package main
 
 import (
 	"cmp"
-	"errors"
+	"context"
 	"log"
 	"os"
 	"os/signal"
@@ -41,16 +39,9 @@ func main() {
 		log.Fatal(err)
 	}
 	serveStore(ck)
-	interrupted := make(chan os.Signal, 1)
-	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
-	if err := ck.Start(); err != nil {
-		log.Fatal(err)
-	}
-	select {
-	case <-interrupted:
-	case <-ck.Done():
-	}
-	if err := errors.Join(ck.Err(), ck.Stop()); err != nil {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := clusterkit.Run(ctx, ck); err != nil {
 		log.Fatal(err)
 	}
 }

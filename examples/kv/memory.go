@@ -3,62 +3,54 @@ package main
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit"
 )
 
 // memory holds the items of this node. Its methods read, store and drop are the three functions
-// with which the library moves partitions.
+// that the library needs.
 type memory struct {
 	mu sync.RWMutex
-	// partitions is by partition ID.
-	partitions map[string]sortedItems
+	// partitions has the items of each partition ID, sorted by key.
+	partitions map[string][]*clusterkit.Item
 }
 
-// sortedItems are the items of one partition.
-type sortedItems struct {
-	items map[string]clusterkit.Item
-	// keys are those of the items, sorted.
-	keys []string
-}
+func compareKey(item *clusterkit.Item, key string) int { return strings.Compare(item.Key, key) }
 
-// read yields the items whose keys follow after.
+// read yields the items whose keys are above after.
 func (m *memory) read(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	p := m.partitions[partitionID]
-	first, found := slices.BinarySearch(p.keys, after)
-	if found {
-		first++
-	}
-	for _, key := range p.keys[first:] {
-		if !yield(p.items[key]) {
+	held := m.partitions[partitionID]
+	first, _ := slices.BinarySearchFunc(held, after+"\x00", compareKey)
+	for _, item := range held[first:] {
+		if !yield(*item) {
 			break
 		}
 	}
 	return nil
 }
 
-// store keeps the higher version of each key, so writes and copies may arrive in any order.
+// store keeps the higher version of each key. A DB needs no tombstones, so it drops them at once.
 func (m *memory) store(_ context.Context, partitionID string, items []clusterkit.Item) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p := m.partitions[partitionID]
-	if p.items == nil {
-		p.items = map[string]clusterkit.Item{}
-	}
+	held := m.partitions[partitionID]
 	for _, item := range items {
-		held, found := p.items[item.Key]
-		if !found {
-			at, _ := slices.BinarySearch(p.keys, item.Key)
-			p.keys = slices.Insert(p.keys, at, item.Key)
-		}
-		if !held.Version.After(item.Version) {
-			p.items[item.Key] = item
+		i, found := slices.BinarySearchFunc(held, item.Key, compareKey)
+		switch {
+		case found && held[i].Version.After(item.Version): // a newer write has overtaken it
+		case found && item.Deleted:
+			held = slices.Delete(held, i, i+1)
+		case found:
+			held[i] = &item
+		case !item.Deleted:
+			held = slices.Insert(held, i, &item)
 		}
 	}
-	m.partitions[partitionID] = p
+	m.partitions[partitionID] = held
 	return nil
 }
 
@@ -69,19 +61,12 @@ func (m *memory) drop(_ context.Context, partitionID string) error {
 	return nil
 }
 
-func (m *memory) value(partitionID, key string) (value []byte, found bool) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	item, found := m.partitions[partitionID].items[key]
-	return item.Value, found && !item.Deleted
-}
-
 func (m *memory) counts() map[string]int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	counts := map[string]int{}
-	for partitionID, p := range m.partitions {
-		counts[partitionID] = len(p.keys)
+	for partitionID, held := range m.partitions {
+		counts[partitionID] = len(held)
 	}
 	return counts
 }

@@ -5,16 +5,11 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"time"
 
 	_ "github.com/lib/pq" // the driver
 )
 
-const (
-	maxConnections = 16
-	// maxOutage is how long a node runs without an answer from its database.
-	maxOutage = 5 * time.Second
-)
+const maxConnections = 16
 
 const schema = `
 CREATE TABLE IF NOT EXISTS owner (
@@ -77,33 +72,6 @@ func (db *database) checkOwner(ctx context.Context) error {
 		return errors.New("the database belongs to another data directory: give each node its own, and a new directory an empty one")
 	}
 	return nil
-}
-
-// watch returns an error when the database has not answered for maxOutage, and nil when the
-// context ends.
-func (db *database) watch(ctx context.Context) error {
-	silence := time.NewTimer(maxOutage)
-	defer silence.Stop()
-	// A driver may wait for a frozen server past any context, so the checks have a goroutine.
-	results := make(chan error, 1)
-	check := func() { results <- db.checkOwner(ctx) }
-	go check()
-	last := errors.New("it does not answer")
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-silence.C:
-			return fmt.Errorf("the node stops, because it has lost its database: %w", last)
-		case err := <-results:
-			if err == nil {
-				silence.Reset(maxOutage)
-			} else {
-				last = err
-			}
-			time.AfterFunc(time.Second, check)
-		}
-	}
 }
 
 func (db *database) close() {

@@ -13,7 +13,23 @@ const deleteAtOnce = 1000
 
 // read yields the entries that follow a key. The keys are of the type bytea, which sorts by bytes.
 func (db *database) read(ctx context.Context, partitionID, after string, limit int, yield func(clusterkit.Item) bool) error {
-	return db.query(ctx, yield, `WHERE partition_id = $1 AND key > $2 ORDER BY key LIMIT $3`, partitionID, []byte(after), limit)
+	rows, err := db.pool.QueryContext(ctx, `
+		SELECT key, value, deleted, epoch, counter FROM entries
+		WHERE partition_id = $1 AND key > $2 ORDER BY key LIMIT $3`, partitionID, []byte(after), limit)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }() // Err has the result
+	for rows.Next() {
+		var e clusterkit.Item
+		if err := rows.Scan(&e.Key, &e.Value, &e.Deleted, &e.Version.Epoch, &e.Version.Counter); err != nil {
+			return err
+		}
+		if !yield(e) {
+			break
+		}
+	}
+	return rows.Err()
 }
 
 // store keeps the higher version of each key, so writes and copies may arrive in any order.
@@ -23,7 +39,7 @@ func (db *database) store(ctx context.Context, partitionID string, entries []clu
 	var epochs, counters pq.Int64Array
 	for _, e := range entries {
 		keys = append(keys, []byte(e.Key))
-		values = append(values, append([]byte{}, e.Value...)) // nil would be NULL
+		values = append(values, e.Value)
 		deleted = append(deleted, e.Deleted)
 		epochs = append(epochs, int64(e.Version.Epoch))
 		counters = append(counters, int64(e.Version.Counter))
@@ -51,32 +67,4 @@ func (db *database) drop(ctx context.Context, partitionID string) error {
 			return err
 		}
 	}
-}
-
-// find returns the entry of a key.
-func (db *database) find(ctx context.Context, partitionID, key string) (entry clusterkit.Item, found bool, err error) {
-	keep := func(item clusterkit.Item) bool {
-		entry, found = item, true
-		return false
-	}
-	err = db.query(ctx, keep, `WHERE partition_id = $1 AND key = $2`, partitionID, []byte(key))
-	return entry, found, err
-}
-
-func (db *database) query(ctx context.Context, yield func(clusterkit.Item) bool, condition string, args ...any) error {
-	rows, err := db.pool.QueryContext(ctx, `SELECT key, value, deleted, epoch, counter FROM entries `+condition, args...)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = rows.Close() }() // Err has the result
-	for rows.Next() {
-		var e clusterkit.Item
-		if err := rows.Scan(&e.Key, &e.Value, &e.Deleted, &e.Version.Epoch, &e.Version.Counter); err != nil {
-			return err
-		}
-		if !yield(e) {
-			break
-		}
-	}
-	return rows.Err()
 }

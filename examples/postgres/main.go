@@ -1,6 +1,6 @@
 // Command postgres is a key-value store with one PostgreSQL database for each node. The library
-// moves its partitions, with the three functions in entries.go. It is a module of its own, so
-// importers of clusterkit do not download its driver.
+// replicates and moves the rows, with the three functions in entries.go. It is a module of its own,
+// so importers of clusterkit do not download its driver.
 //
 //	cd examples/postgres && go build
 //	export PGHOST=/var/run/postgresql PGSSLMODE=disable
@@ -14,9 +14,10 @@
 // On other addresses, set JOIN_ADDR to the HTTP addresses of all nodes, also on node-1. The
 // console is at /console/.
 //
-// A write that has failed may be on some copies only, so the client must repeat it. A deleted key
-// keeps a row, or a late copy would bring it back. A database and the node's directory belong
-// together. Never put an older backup in the place of either: empty both, and the node copies again.
+// If a database fails, the other nodes continue without it, and it catches up later. A deleted key
+// keeps a row, which "DELETE FROM entries WHERE deleted" may remove at any time. A database and the
+// node's directory belong together. Never put an older backup in the place of either: empty both, and
+// the node copies again.
 package main
 
 import (
@@ -61,19 +62,5 @@ func run(options clusterkit.Options, databaseURL string) error {
 	defer db.close()
 	serveStore(ck, db)
 	console.Register(ck, "/console/")
-	if err := ck.Start(); err != nil {
-		return err
-	}
-
-	// Each write needs all copies on running nodes. So a node without its database must stop.
-	lost := make(chan error, 1)
-	go func() { lost <- db.watch(ctx) }()
-	select {
-	case err = <-lost:
-	case <-ck.Done():
-		if !errors.Is(ck.Err(), clusterkit.ErrLeft) {
-			err = ck.Err()
-		}
-	}
-	return errors.Join(err, ck.Stop())
+	return clusterkit.Run(ctx, ck)
 }

@@ -230,10 +230,13 @@ func TestNoAcknowledgedWriteIsLost(t *testing.T) {
 	nodehttp.AwaitSettled(t, fourth.addr, 3)
 	c.awaitOnlyOwnRows(first, fourth)
 
-	// node-3 loses its database, so it must stop. Then it may not start on an empty one.
+	// node-3 loses its database, and the others continue without it. Then it may not start on an empty one.
 	server.DropDatabase(third.id)
-	c.awaitExit(third, 1)
+	await.True(t, "a warning that names node-3", func() bool {
+		return strings.Contains(nodehttp.Get(fourth.addr, "/health/detailed?survey"), "node-3 is failing")
+	})
 	awaitWrites("without node-3")
+	third.kill()
 	server.NewDatabase(third.id)
 	c.start(third)
 	c.awaitExit(third, 1)
@@ -284,8 +287,9 @@ func TestDatabase(t *testing.T) {
 	for _, item := range []clusterkit.Item{at("key", "old", 1, 8), at("key", "newest", 2, 2), at("key", "late", 2, 1), at("key", "late", 1, 9)} {
 		must(t, db.store(t.Context(), "partition-0", []clusterkit.Item{item}))
 	}
-	if entry, _, err := db.find(t.Context(), "partition-0", "key"); err != nil || string(entry.Value) != "newest" {
-		t.Errorf("the database has %v: %v", entry, err)
+	var value string
+	if err := db.pool.QueryRow(`SELECT value FROM entries`).Scan(&value); err != nil || value != "newest" {
+		t.Errorf("the database has %q: %v", value, err)
 	}
 
 	must(t, db.store(t.Context(), "partition-0", []clusterkit.Item{at("A", "", 1, 1), at("B", "", 1, 2), at("a", "", 1, 3), at("\xff", "", 1, 4)}))

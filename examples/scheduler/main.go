@@ -12,7 +12,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"log"
 	"net/http"
@@ -44,17 +43,9 @@ func main() {
 	}
 	s := &scheduler{ck: ck, every: *every, urls: flag.Args()}
 	ck.WhilePrimary(s.run)
-	if err := ck.Start(); err != nil {
-		log.Fatal(err)
-	}
-	interrupted, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer cancel()
-	select {
-	case <-interrupted.Done():
-	case <-ck.Done(): // this node can no longer be part of the cluster
-		err = ck.Err()
-	}
-	if err := errors.Join(err, ck.Stop()); err != nil {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := clusterkit.Run(ctx, ck); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -70,7 +70,7 @@ func CheckStored(stored, held Item) error {
 	}
 	fix := "check that Store commits, and that both keep Value, Version and Deleted"
 	if held.Version == stored.Version {
-		fix = "it has other contents with the same version: let Store replace an item with an equal version (>= and not >), and keep Value and Deleted"
+		fix = "it has other contents with the same version: let Store replace an item with an equal version (>= and not >), and check that both keep Value, Version and Deleted"
 	}
 	return &Error{Cause: fmt.Errorf("Storage.Store has succeeded for the key %.100q, but Storage.Read does not return that item: %s", stored.Key, fix)}
 }

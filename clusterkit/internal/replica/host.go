@@ -55,9 +55,9 @@ type Host struct {
 
 	// replicates is set if the application writes through a DB.
 	replicates atomic.Bool
-	// readBack is set when the storage has returned a value that it had just stored.
-	readBack atomic.Bool
-	stalls   stallDetector
+	// checkedValue and checkedTombstone are set when [Host.checkStorage] has read back such an item.
+	checkedValue, checkedTombstone atomic.Bool
+	stalls                         stallDetector
 
 	mu       sync.Mutex
 	replicas map[int]*replica

@@ -143,24 +143,33 @@ func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Re
 	if err := h.Storage.Store(ctx, partitionID, req.Items); err != nil {
 		return err
 	}
+	if req.Verification { // it reads back all its items
+		return nil
+	}
 	return h.checkStorage(ctx, partitionID, req.Items)
 }
 
-// checkStorage reads back the first value that this process stores. That finds a Store that forgets
-// to commit, and a Read that skips an item, before any write is acknowledged.
+// checkStorage reads back the first value and the first tombstone that this process stores. That finds
+// a Store that forgets to commit, and a Read that skips an item, before any write is acknowledged.
 func (h *Host) checkStorage(ctx context.Context, partitionID string, stored []appdata.Item) error {
-	first := slices.IndexFunc(stored, func(item appdata.Item) bool { return !item.Deleted })
-	if first < 0 || h.readBack.Load() {
-		return nil
+	for _, item := range stored {
+		checked := &h.checkedValue
+		if item.Deleted {
+			checked = &h.checkedTombstone
+		}
+		if checked.Load() {
+			continue
+		}
+		held, err := h.Storage.Get(ctx, partitionID, item.Key)
+		if err != nil {
+			return err
+		}
+		isDropped := item.Deleted && !held.Exists()
+		if err := appdata.CheckStored(item, held); err != nil && !isDropped {
+			return err
+		}
+		checked.Store(true)
 	}
-	held, err := h.Storage.Get(ctx, partitionID, stored[first].Key)
-	if err != nil {
-		return err
-	}
-	if err := appdata.CheckStored(stored[first], held); err != nil {
-		return err
-	}
-	h.readBack.Store(true)
 	return nil
 }
 

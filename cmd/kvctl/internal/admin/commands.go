@@ -8,11 +8,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 )
 
-// Why a command needs the store.
-const (
-	noVerify   = "The application keeps its data itself, so only it can compare the copies"
-	noRequests = "The application serves its requests itself, so only it can count them"
-)
+// noRequests says why a command needs the store.
+const noRequests = "The application serves its requests itself, so only it can count them"
 
 // kvctl is the session, with the commands of this package as its methods.
 type kvctl struct{ *session.Session }

@@ -24,7 +24,7 @@ func (k *kvctl) partitionCommand() *cobra.Command {
 		Run:   func(*cobra.Command, []string) {},
 	}
 	cmd.AddCommand(k.partitionListCommand(), k.partitionDescribeCommand(), k.partitionMoveCommand(), k.rebalanceCommand())
-	cmd.AddCommand(k.NeedStore(noVerify, k.partitionVerifyCommand())...)
+	cmd.AddCommand(k.partitionVerifyCommand())
 	return cmd
 }
 

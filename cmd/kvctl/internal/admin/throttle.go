@@ -92,7 +92,7 @@ func (k *kvctl) throttleLibrary(ctx context.Context, a *admin, change api.Thrott
 	switch {
 	case current == nil:
 		return errors.New("this cluster runs an application that imports clusterkit alone, and makes its copies itself. " +
-			"Let it call CopyPartitions, or limit the rate in its hook. kvctl migration pause holds moves back")
+			"Let it call NewDB or CopyPartitions, or limit the rate in its hook. kvctl migration pause holds moves back")
 	case reset:
 		_, err := a.Call(ctx, http.MethodDelete, entry, nil, nil)
 		return err

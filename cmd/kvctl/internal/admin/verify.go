@@ -39,7 +39,10 @@ differs, move the primary to a correct copy (kvctl partition move) and verify
 again.
 
 The primary also reads each hash, list, set, sorted set and stream, and names
-those that lack pages.`,
+those that lack pages.
+
+In an application on the library, it compares the items of Storage.Read, and
+repairs each differing key with its highest version. Verify again to confirm.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if all == (len(args) == 1) || len(args) > 1 || slices.Contains(args, "") {
 				return errors.New("use one partition, like partition-5, or --all")
@@ -68,7 +71,12 @@ those that lack pages.`,
 					args = append(args, p.ID)
 				}
 			}
-			v := verifier{k: k, client: c, down: map[string]bool{}, outages: map[string]error{}}
+			v := verifier{k: k, client: c, once: c.Verify, down: map[string]bool{}, outages: map[string]error{}}
+			if k.LacksStore(cmd.Context()) {
+				if v.once, err = k.libraryVerifier(cmd.Context(), c, each); err != nil {
+					return err
+				}
+			}
 			return v.verifyAll(cmd.Context(), k.Stdout, args)
 		},
 	}
@@ -88,6 +96,7 @@ var errNodeDown = errors.New("a node went down")
 type verifier struct {
 	k      *kvctl
 	client *client.Client
+	once   verifyFunc
 	// down has the IDs of the nodes that were seen down.
 	down map[string]bool
 	// outages has the errors of the partitions that were still unavailable after a wait.
@@ -119,7 +128,7 @@ func (v *verifier) verify(ctx context.Context, id string) (api.Verification, err
 			v.k.Notices.Printf("waiting for the nodes to read their copies of %s", id)
 		}
 	})
-	result, err := v.client.Verify(attempt, id)
+	result, err := v.once(attempt, id)
 	stop()
 	switch cause := context.Cause(attempt); {
 	case err == nil:
@@ -175,7 +184,7 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 			row(id, "-", "-", "not verified", "-", "-", err)
 		}
 		for _, copied := range result.Copies {
-			row(id, result.Position, copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
+			row(id, orDash(result.Position), copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
 		}
 		if result.OK && !result.CollectionsChecked {
 			warnOfUnchecked()

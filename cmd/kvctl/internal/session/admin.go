@@ -137,6 +137,17 @@ func (a *Admin) Call(ctx context.Context, method, path string, body, to any) (st
 	return status, err
 }
 
+// CallSlow is like [Admin.Call] without a body, for a request that only the context limits.
+func (a *Admin) CallSlow(ctx context.Context, method, path string, to any) error {
+	return a.retry(ctx, func(addr string) error {
+		if err := a.probe(ctx, addr); err != nil {
+			return err
+		}
+		_, err := a.Ask(ctx, addr, method, path, nil, to)
+		return err
+	})
+}
+
 // retry calls try with one endpoint after the other, while it returns [errAskAgain].
 func (a *Admin) retry(ctx context.Context, try func(addr string) error) error {
 	failed := stall.Begin[*api.Error]()

@@ -1,0 +1,184 @@
+//go:build unix
+
+package libraries_test
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+)
+
+var asWriteNode = flag.String("write-node", "", "run as a node with this writeSpec in JSON")
+
+// writeSpec describes a process of the write benchmark.
+type writeSpec struct {
+	ID, HTTPAddr, RaftAddr, JoinAddr, DataDir string
+	Kind, Place                               string
+	Partitions                                int
+	UseDB                                     bool
+}
+
+// TestWriteFigures compares DB.Write with Replicate and an endpoint, in alternating runs. Each run has
+// three new processes. HTTP clients write random keys through all of them.
+func TestWriteFigures(t *testing.T) {
+	if !*figures {
+		t.Skip("it needs -figures")
+	}
+	const runs = 5
+	for _, load := range []struct {
+		kind                string
+		partitions, writers int
+	}{{"bbolt", 16, 64}, {"bbolt", 16, 1}, {"bbolt", 4, 64}, {"bbolt", 64, 64}, {"bbolt", 16, 640}, {"PostgreSQL", 16, 64}} {
+		t.Run(fmt.Sprintf("%s,%d partitions,%d writers", load.kind, load.partitions, load.writers), func(t *testing.T) {
+			newPlace := placesFor(t, load.kind)
+			rates := map[bool][]float64{}
+			for run := range 2 * runs {
+				spec := writeSpec{Kind: load.kind, Partitions: load.partitions, UseDB: run%2 == 1}
+				t.Run("run", func(t *testing.T) {
+					rates[spec.UseDB] = append(rates[spec.UseDB], writeRate(t, startWriteNodes(t, spec, newPlace), load.writers))
+				})
+			}
+			slices.Sort(rates[false])
+			slices.Sort(rates[true])
+			t.Logf("writes per second: Replicate %.0f, DB %.0f, ratio of the medians %.2f", rates[false], rates[true], rates[true][runs/2]/rates[false][runs/2])
+		})
+	}
+}
+
+func startWriteNodes(t *testing.T, spec writeSpec, newPlace func() string) (addrs []string) {
+	addrs = []string{freeport.Addr(t), freeport.Addr(t), freeport.Addr(t)}
+	for i, addr := range addrs {
+		spec.ID, spec.HTTPAddr, spec.RaftAddr = fmt.Sprint("node-", i+1), addr, freeport.Addr(t)
+		spec.JoinAddr, spec.DataDir, spec.Place = strings.Join(addrs, ","), t.TempDir(), newPlace()
+		encoded, err := json.Marshal(spec)
+		must(t, err)
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestWriteNode$", "-write-node", string(encoded))
+		must(t, cmd.Start())
+		t.Cleanup(func() { _ = cmd.Wait() })
+	}
+	nodehttp.AwaitSettled(t, addrs[0], len(addrs))
+	return addrs
+}
+
+// writeRate returns the acknowledged writes per second, after a warm-up.
+func writeRate(t *testing.T, addrs []string, writers int) float64 {
+	const warmUp, duration, keys = time.Second, 4 * time.Second, 100_000
+	value := strings.Repeat("x", 256)
+	var acknowledged, failed atomic.Int64
+	var clients errgroup.Group
+	began := time.Now()
+	for range writers {
+		clients.Go(func() error {
+			// Plain connections leave more processor time to the nodes than an http.Client.
+			conn, err := net.Dial("tcp", addrs[rand.IntN(len(addrs))])
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			responses := bufio.NewReader(conn)
+			for time.Since(began) < warmUp+duration {
+				fmt.Fprintf(conn, "PUT /kv/key-%d HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", rand.IntN(keys), len(value), value)
+				resp, err := http.ReadResponse(responses, nil)
+				if err != nil {
+					return err
+				}
+				resp.Body.Close()
+				if at := time.Since(began); resp.StatusCode != http.StatusOK {
+					failed.Add(1)
+				} else if at > warmUp && at < warmUp+duration {
+					acknowledged.Add(1)
+				}
+			}
+			return nil
+		})
+	}
+	must(t, clients.Wait())
+	if failed.Load() > 0 {
+		t.Log(failed.Load(), "writes have failed")
+	}
+	return float64(acknowledged.Load()) / duration.Seconds()
+}
+
+// TestWriteNode is the main function of a process.
+func TestWriteNode(t *testing.T) {
+	if *asWriteNode == "" {
+		t.Skip("it needs -write-node")
+	}
+	var spec writeSpec
+	must(t, json.Unmarshal([]byte(*asWriteNode), &spec))
+	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
+		NodeID: spec.ID, HTTPAddr: spec.HTTPAddr, RaftAddr: spec.RaftAddr, JoinAddr: spec.JoinAddr, DataDir: spec.DataDir,
+		Bootstrap: spec.ID == "node-1", Config: &clusterkit.Config{PartitionCount: spec.Partitions},
+	})
+	must(t, err)
+	storage, err := storages[spec.Kind](spec.Place)
+	must(t, err)
+	newPut := putWithReplicate
+	if spec.UseDB {
+		newPut = putWithDB
+	}
+	put := newPut(ck, storage)
+	ck.HandleFunc("PUT /kv/{key}", func(w http.ResponseWriter, r *http.Request) {
+		value, err := io.ReadAll(r.Body)
+		if err == nil {
+			err = put(w, r, clusterkit.Item{Key: r.PathValue("key"), Value: value})
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	must(t, clusterkit.Run(t.Context(), ck))
+}
+
+type putFunc func(http.ResponseWriter, *http.Request, clusterkit.Item) error
+
+func putWithDB(ck *clusterkit.ClusterKit, storage clusterkit.Storage) putFunc {
+	db := clusterkit.NewDB(ck, storage)
+	return func(_ http.ResponseWriter, r *http.Request, item clusterkit.Item) error {
+		return db.Write(r.Context(), item)
+	}
+}
+
+func putWithReplicate(ck *clusterkit.ClusterKit, storage clusterkit.Storage) putFunc {
+	type write struct {
+		PartitionID string
+		Item        clusterkit.Item
+	}
+	ck.CopyPartitions(storage)
+	endpoint := clusterkit.NewEndpoint(ck, "write", func(ctx context.Context, w write) (struct{}, error) {
+		return struct{}{}, storage.Store(ctx, w.PartitionID, []clusterkit.Item{w.Item})
+	})
+	return func(w http.ResponseWriter, r *http.Request, item clusterkit.Item) error {
+		p, err := ck.GetPartition(item.Key)
+		if err != nil {
+			return err
+		}
+		if !ck.IsPrimary(p) {
+			ck.Forward(w, r, p)
+			return nil
+		}
+		return ck.Replicate(r.Context(), p, func(ctx context.Context, node *clusterkit.Node, version clusterkit.Version) error {
+			_, err := endpoint.Call(ctx, node, write{p.ID, clusterkit.Item{Key: item.Key, Value: item.Value, Version: version}})
+			return err
+		})
+	}
+}
