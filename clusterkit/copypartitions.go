@@ -92,7 +92,8 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 	}, data)
 	host := replica.NewHost(replica.Node{
 		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
-		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, Calls: &ck.storageCalls, Log: ck.log,
+		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
+		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Log: ck.log,
 	}, data)
 	ck.hooks.AddRelease(host.Release)
 	ck.handleForNodes(copier.Pattern(), c)
@@ -116,11 +117,15 @@ func (s Storage) read(ctx context.Context, partitionID, after string, limit int,
 }
 
 func (s Storage) store(ctx context.Context, partitionID string, received []appdata.Item) error {
+	return s.Store(ctx, partitionID, publicItems(received))
+}
+
+func publicItems(received []appdata.Item) []Item {
 	items := make([]Item, len(received))
 	for i, item := range received {
 		items[i] = publicItem(item)
 	}
-	return s.Store(ctx, partitionID, items)
+	return items
 }
 
 func (i Item) internal() appdata.Item {

@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
@@ -22,7 +23,11 @@ import (
 //     the same outcome.
 //
 // When the context ends, the call returns. A write that has begun continues without it.
-type DB struct{ inner *replication.DB }
+type DB struct {
+	ck    *ClusterKit
+	host  *replica.Host
+	inner *replication.DB
+}
 
 // NewDB lets the library write, read and move the data of the application. It includes
 // [ClusterKit.CopyPartitions], and panics for the same reasons. Call it once, on every node, before
@@ -50,7 +55,26 @@ func NewDB(ck *ClusterKit, storage Storage) *DB {
 	})
 	ck.WhilePrimary(db.Lead)
 	ck.hasDB.Store(true)
-	return &DB{inner: db}
+	return &DB{ck: ck, host: host, inner: db}
+}
+
+// GroupCommit lets the writes of all partitions share a transaction, and thus an fsync. It is optional,
+// and speeds up a database with a single writer, such as bbolt or SQLite.
+//
+// storeAll does what Storage.Store does, for the items of each partition ID. A call has up to about
+// 4 MiB, plus one larger item. Calls do not overlap with each other, but they do with Storage.Store,
+// which still stores the copies. GroupCommit panics after [ClusterKit.Start], and if storeAll is nil.
+func (db *DB) GroupCommit(storeAll func(ctx context.Context, byPartition map[string][]Item) error) {
+	if storeAll == nil || db.ck.started.Load() {
+		panic("clusterkit: GroupCommit: call it with a function, before Start")
+	}
+	db.host.GroupCommit = appdata.NewGroupCommit(func(ctx context.Context, received map[string][]appdata.Item) error {
+		byPartition := make(map[string][]Item, len(received))
+		for partitionID, items := range received {
+			byPartition[partitionID] = publicItems(items)
+		}
+		return storeAll(ctx, byPartition)
+	})
 }
 
 // canRoute reports whether this node can find the primary of a key. A node that is stopping or has

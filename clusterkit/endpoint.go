@@ -54,13 +54,18 @@ func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler fun
 
 // handleForNodes adds a route that only the nodes of this cluster may use.
 func (ck *ClusterKit) handleForNodes(pattern string, handler http.Handler) {
-	serve := peer.SameCluster(ck.clusterUUID, handler)
+	ck.handleForAnyNode(pattern, peer.SameCluster(ck.clusterUUID, handler))
+}
+
+// handleForAnyNode is for a request that does not name its cluster, such as the upgrade of a
+// connection. Its sender has checked the cluster when it connected.
+func (ck *ClusterKit) handleForAnyNode(pattern string, handler http.Handler) {
 	ck.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if !ck.FromNode(r) {
 			http.Error(w, "this route is for the nodes of the cluster", http.StatusForbidden)
 			return
 		}
-		serve.ServeHTTP(w, r)
+		handler.ServeHTTP(w, r)
 	})
 }
 

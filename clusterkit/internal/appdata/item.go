@@ -37,6 +37,14 @@ func (i Item) Exists() bool { return i.Version != Version{} }
 // Size returns the bytes of the key and the value.
 func (i Item) Size() int { return len(i.Key) + len(i.Value) }
 
+// SizeOf returns the bytes of all keys and values.
+func SizeOf(items []Item) (size int) {
+	for _, item := range items {
+		size += item.Size()
+	}
+	return size
+}
+
 // Summary describes an item without its value. Equal items have equal summaries.
 type Summary struct {
 	Key     string

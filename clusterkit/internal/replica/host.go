@@ -6,7 +6,7 @@
 //   - stall.go notices a storage that hangs.
 //   - compare.go finds the keys in which replicas differ, page by page.
 //   - sequencer.go assigns the versions on a primary.
-//   - encoding.go has the format of the messages.
+//   - encoding.go has the format of the messages, and shared.go chooses their connection.
 package replica
 
 import (
@@ -41,8 +41,10 @@ type Node struct {
 	IsPrimary func(*topology.Partition) bool
 	Sequencer *Sequencer
 	Peers     *peer.Client
-	// Handle adds a route that only other nodes may call.
-	Handle func(pattern string, handler http.Handler)
+	// ExternalHTTP is the option of that name. Such a server may be unable to upgrade a connection.
+	ExternalHTTP bool
+	// Handle adds a route that only other nodes may call, and HandleUpgrade one for a handshake.
+	Handle, HandleUpgrade func(pattern string, handler http.Handler)
 	// Calls counts the goroutines that use the storage. A stopping node waits for them.
 	Calls *wait.Group
 	Log   *slog.Logger
@@ -52,6 +54,8 @@ type Node struct {
 type Host struct {
 	Node
 	Storage appdata.Storage
+	// GroupCommit, if set before the start, stores the items of requests in place of Storage.
+	GroupCommit *appdata.GroupCommit
 
 	// replicates is set if the application writes through a DB.
 	replicates atomic.Bool
@@ -87,9 +91,6 @@ func NewHost(node Node, storage appdata.Storage) *Host {
 	h.Handle(listRoute.Pattern(), listRoute.Serve(h.list))
 	return h
 }
-
-// AcceptWrites lets the replicas accept the requests of a DB, and not only those of a verification.
-func (h *Host) AcceptWrites() { h.replicates.Store(true) }
 
 // Partition returns a partition of the newest map. The node must have a map.
 func (h *Host) Partition(index int) *topology.Partition { return &h.Map().Partitions[index] }

@@ -64,7 +64,9 @@ func (h *Host) Call(ctx context.Context, req Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
-	return requestRoute.Call(ctx, h.Peers, address, req)
+	route := requestRoute
+	route.Lane = h.LaneFor(req.Items, route.Lane)
+	return route.Call(ctx, h.Peers, address, req)
 }
 
 // serve executes a request on this node, after the previous one for the partition has left the storage.
@@ -140,7 +142,11 @@ func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Re
 	}
 	h.stalls.begin()
 	defer h.stalls.end()
-	if err := h.Storage.Store(ctx, partitionID, req.Items); err != nil {
+	store := h.Storage.Store
+	if h.GroupCommit != nil {
+		store = h.GroupCommit.Store
+	}
+	if err := store(ctx, partitionID, req.Items); err != nil {
 		return err
 	}
 	if req.Verification { // it reads back all its items

@@ -3,17 +3,12 @@ package replication
 import (
 	"context"
 	"errors"
-	"sync"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
-
-// maxLinger limits the wait of [term.awaitStorage].
-const maxLinger = 25 * time.Millisecond
 
 // write runs in the goroutine of the caller, and returns when the batch of the request is done.
 func (t *term) write(ctx context.Context, req request) error {
@@ -38,38 +33,26 @@ func (t *term) writeBatch(first *job) (overflow *job) {
 		return nil
 	}
 	defer end()
-	storageIsFree := t.awaitStorage()
-	defer storageIsFree()
+	slot := t.awaitStorage()
+	defer slot.release()
 
 	batch, overflow := t.collect(first)
 	batch = t.accept(batch)
-	if len(batch) > 0 && t.replicate(batch, storageIsFree) {
+	if len(batch) > 0 && t.replicate(batch, slot.storedLocally) {
 		t.dirty.clear()
 	}
 	return overflow
 }
 
-// awaitStorage waits until the storage of this node has committed the batch of another partition.
-// This is group commit: in a database with one writer, the batch would wait there anyway, but
-// could no longer grow. The caller must call release, and may do so more than once.
-func (t *term) awaitStorage() (release func()) {
-	select {
-	case t.storing <- struct{}{}:
-		return sync.OnceFunc(func() { <-t.storing })
-	case <-time.After(maxLinger):
-		return func() {}
-	}
-}
-
 // collect takes the waiting writes that fit into one call of Storage.Store.
 func (t *term) collect(first *job) (batch []*job, overflow *job) {
 	batch = []*job{first}
-	count, size := len(first.Items), sizeOf(first.Items)
+	count, size := len(first.Items), appdata.SizeOf(first.Items)
 	for {
 		select {
 		case j := <-t.writes:
 			count += len(j.Items)
-			size += sizeOf(j.Items)
+			size += appdata.SizeOf(j.Items)
 			if count > appdata.MaxItems || size > appdata.BatchBytes {
 				return batch, j
 			}
@@ -163,11 +146,4 @@ func fitInBatch(items []appdata.Item) int {
 		}
 	}
 	return len(items)
-}
-
-func sizeOf(items []appdata.Item) (size int) {
-	for _, item := range items {
-		size += item.Size()
-	}
-	return size
 }

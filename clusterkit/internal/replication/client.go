@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -42,19 +40,32 @@ func (db *DB) Write(ctx context.Context, items []appdata.Item) error {
 	}
 
 	var result outcome
-	var writers errgroup.Group
-	writers.SetLimit(maxParallel)
-	for partition, rest := range byPartition {
-		writers.Go(func() error {
-			for len(rest) > 0 && result.err() == nil {
-				count := fitInBatch(rest)
-				result.add(db.sendWrite(ctx, request{Op: opWrite, Partition: partition, Items: rest[:count]}))
-				rest = rest[count:]
-			}
-			return nil
-		})
+	var writers sync.WaitGroup
+	partitions := make(chan int, len(byPartition))
+	for partition := range byPartition {
+		partitions <- partition
 	}
-	return cmp.Or(writers.Wait(), result.err())
+	close(partitions)
+	work := func() {
+		for partition := range partitions {
+			db.writePartition(ctx, partition, byPartition[partition], &result)
+		}
+	}
+	for range min(len(byPartition), maxParallel) - 1 {
+		writers.Go(work)
+	}
+	work()
+	writers.Wait()
+	return result.err()
+}
+
+// writePartition writes items in their order, one batch at a time, until any part of the write fails.
+func (db *DB) writePartition(ctx context.Context, partition int, items []appdata.Item, result *outcome) {
+	for len(items) > 0 && result.err() == nil {
+		count := fitInBatch(items)
+		result.add(db.sendWrite(ctx, request{Op: opWrite, Partition: partition, Items: items[:count]}))
+		items = items[count:]
+	}
 }
 
 // outcome combines the results of the parts of a write.
@@ -86,7 +97,7 @@ func (o *outcome) err() error {
 // sendWrite sends a request with items. It copies their values, because the caller may reuse them
 // after a cancellation, and the storage may keep them.
 func (db *DB) sendWrite(ctx context.Context, req request) error {
-	cost := int64(sizeOf(req.Items) + itemOverhead*len(req.Items))
+	cost := int64(appdata.SizeOf(req.Items) + itemOverhead*len(req.Items))
 	waiting, cancel := context.WithTimeout(ctx, retryTime)
 	defer cancel()
 	if err := db.outgoing.Acquire(waiting, cost); err != nil {

@@ -4,7 +4,8 @@
 // A write takes this path:
 //
 //   - client.go splits it by partition, and route.go takes each part to its primary.
-//   - term.go is the primary's loop for one partition. batch.go groups the waiting writes.
+//   - term.go is the primary's loop for one partition. batch.go groups the waiting writes, and
+//     linger.go lets more of them arrive.
 //   - round.go sends the batch to all replicas, and evict.go removes those that fail.
 //
 // A key is dirty while the replicas may disagree on it (dirty.go). read.go waits for such a key,
@@ -45,7 +46,7 @@ type DB struct {
 	// outgoing limits the bytes of the writes that have begun on this node, and incoming those
 	// from other nodes. With a single limit, two full nodes would wait for each other.
 	outgoing, incoming *semaphore.Weighted
-	// storing has one slot: see [term.awaitStorage].
+	// storing has one slot: see [DB.awaitStorage].
 	storing chan struct{}
 	// updates lets only one update of a key leave this node at a time.
 	updates reservations
@@ -69,7 +70,8 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 		storing:  make(chan struct{}, 1),
 		terms:    map[int]*term{},
 	}
-	host.AcceptWrites()
+	shared := host.AcceptWrites()
+	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(db.serve))
 	host.Handle(primaryRoute.Pattern(), db.limitIncoming(primaryRoute.Serve(db.serve)))
 	return db
 }

@@ -105,7 +105,7 @@ func (r *round) patience(member topology.Member) time.Duration {
 	if err := r.errs[member]; appdata.IsError(err) || errors.Is(err, replica.ErrStalled) {
 		return errorGrace
 	}
-	return replica.StallTime + timePerBatch*time.Duration(sizeOf(r.req.Items)/appdata.BatchBytes)
+	return replica.StallTime + timePerBatch*time.Duration(appdata.SizeOf(r.req.Items)/appdata.BatchBytes)
 }
 
 // evict proposes an eviction once, and waits until the map of this node shows it.

@@ -85,7 +85,9 @@ func (db *DB) forward(ctx context.Context, p *topology.Partition, req request) (
 	}
 	ctx, cancel := db.untilSilent(ctx, p.Primary, req.Wait+roundTimeout)
 	defer cancel()
-	resp, err := primaryRoute.Call(ctx, db.host.Peers, address, req)
+	route := primaryRoute
+	route.Lane = db.host.LaneFor(req.Items, route.Lane)
+	resp, err := route.Call(ctx, db.host.Peers, address, req)
 	if err == nil {
 		return resp, nil
 	}
@@ -137,7 +139,8 @@ func (db *DB) awaitSilence(ctx context.Context, nodeID string) {
 	}
 }
 
-// limitIncoming makes requests wait for memory before their bodies are read.
+// limitIncoming makes requests wait for memory before their bodies are read. Those on the shared
+// connection are small, and their senders limit them.
 func (db *DB) limitIncoming(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		cost := r.ContentLength + itemOverhead

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -137,6 +138,7 @@ func (l *link) write(isDone func() bool) {
 		case <-l.closed:
 			return
 		case <-l.flushes:
+			runtime.Gosched() // goroutines that were woken together then share one write
 		case <-heartbeat.C:
 			heartbeat.Reset(untilHeartbeat())
 			l.queue(frame{kind: kindHeartbeat})

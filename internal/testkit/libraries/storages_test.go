@@ -21,7 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 )
 
-// This file has the three functions of CopyPartitions for four kinds of storage.
+// This file has the three functions of a Storage for four kinds of storage.
 
 // storages open a storage at a place: a directory, or the address of a server.
 var storages = map[string]func(place string) (clusterkit.Storage, error){
@@ -50,6 +50,30 @@ func replaces(record, held []byte) bool {
 
 func openBolt(dir string) (clusterkit.Storage, error) {
 	db, err := bbolt.Open(filepath.Join(dir, "items.db"), 0o600, nil)
+	return boltDB{db}.storage(), err
+}
+
+type boltDB struct{ *bbolt.DB }
+
+// storeAll also suits DB.GroupCommit.
+func (db boltDB) storeAll(_ context.Context, byPartition map[string][]clusterkit.Item) error {
+	return db.Update(func(tx *bbolt.Tx) error {
+		for partitionID, items := range byPartition {
+			bucket, err := tx.CreateBucketIfNotExists([]byte(partitionID))
+			for _, item := range items {
+				if record := recordOf(item); err == nil && replaces(record, bucket.Get([]byte(item.Key))) {
+					err = bucket.Put([]byte(item.Key), record)
+				}
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (db boltDB) storage() clusterkit.Storage {
 	return clusterkit.Storage{
 		Read: func(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
 			return db.View(func(tx *bbolt.Tx) error {
@@ -65,16 +89,8 @@ func openBolt(dir string) (clusterkit.Storage, error) {
 				return nil
 			})
 		},
-		Store: func(_ context.Context, partitionID string, items []clusterkit.Item) error {
-			return db.Update(func(tx *bbolt.Tx) error {
-				bucket, err := tx.CreateBucketIfNotExists([]byte(partitionID))
-				for _, item := range items {
-					if record := recordOf(item); err == nil && replaces(record, bucket.Get([]byte(item.Key))) {
-						err = bucket.Put([]byte(item.Key), record)
-					}
-				}
-				return err
-			})
+		Store: func(ctx context.Context, partitionID string, items []clusterkit.Item) error {
+			return db.storeAll(ctx, map[string][]clusterkit.Item{partitionID: items})
 		},
 		Delete: func(_ context.Context, partitionID string) error {
 			return db.Update(func(tx *bbolt.Tx) error {
@@ -84,7 +100,7 @@ func openBolt(dir string) (clusterkit.Storage, error) {
 				return tx.DeleteBucket([]byte(partitionID))
 			})
 		},
-	}, err
+	}
 }
 
 // openFiles has a directory for each partition. The key of an item is the name of its file.
@@ -193,6 +209,8 @@ func openPostgres(address string) (clusterkit.Storage, error) {
 	if err == nil {
 		_, err = db.Exec(`CREATE TABLE IF NOT EXISTS items (partition_id text, key text COLLATE "C", record bytea, PRIMARY KEY (partition_id, key))`)
 	}
+	db.SetMaxOpenConns(16)
+	db.SetMaxIdleConns(16)
 	return clusterkit.Storage{
 		Read: func(ctx context.Context, partitionID, after string, limit int, yield func(clusterkit.Item) bool) error {
 			rows, err := db.QueryContext(ctx, `SELECT key, record FROM items WHERE partition_id = $1 AND key > $2 ORDER BY key LIMIT $3`, partitionID, after, limit)

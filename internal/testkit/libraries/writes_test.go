@@ -14,12 +14,14 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit"
@@ -34,7 +36,8 @@ type writeSpec struct {
 	ID, HTTPAddr, RaftAddr, JoinAddr, DataDir string
 	Kind, Place                               string
 	Partitions                                int
-	UseDB                                     bool
+	// Mode is "Replicate", "DB" or "GroupCommit".
+	Mode string
 }
 
 // TestWriteFigures compares DB.Write with Replicate and an endpoint, in alternating runs. Each run has
@@ -47,19 +50,24 @@ func TestWriteFigures(t *testing.T) {
 	for _, load := range []struct {
 		kind                string
 		partitions, writers int
-	}{{"bbolt", 16, 64}, {"bbolt", 16, 1}, {"bbolt", 4, 64}, {"bbolt", 64, 64}, {"bbolt", 16, 640}, {"PostgreSQL", 16, 64}} {
+	}{{"bbolt", 16, 64}, {"bbolt", 16, 1}, {"bbolt", 64, 64}, {"bbolt", 16, 640}, {"PostgreSQL", 16, 64}} {
 		t.Run(fmt.Sprintf("%s,%d partitions,%d writers", load.kind, load.partitions, load.writers), func(t *testing.T) {
 			newPlace := placesFor(t, load.kind)
-			rates := map[bool][]float64{}
-			for run := range 2 * runs {
-				spec := writeSpec{Kind: load.kind, Partitions: load.partitions, UseDB: run%2 == 1}
-				t.Run("run", func(t *testing.T) {
-					rates[spec.UseDB] = append(rates[spec.UseDB], writeRate(t, startWriteNodes(t, spec, newPlace), load.writers))
+			modes := []string{"Replicate", "DB"}
+			if load.kind == "bbolt" {
+				modes = append(modes, "GroupCommit")
+			}
+			rates := map[string][]float64{}
+			for _, mode := range slices.Repeat(modes, runs) {
+				t.Run(mode, func(t *testing.T) {
+					spec := writeSpec{Kind: load.kind, Partitions: load.partitions, Mode: mode}
+					rates[mode] = append(rates[mode], writeRate(t, startWriteNodes(t, spec, newPlace), load.writers))
 				})
 			}
-			slices.Sort(rates[false])
-			slices.Sort(rates[true])
-			t.Logf("writes per second: Replicate %.0f, DB %.0f, ratio of the medians %.2f", rates[false], rates[true], rates[true][runs/2]/rates[false][runs/2])
+			for _, mode := range modes {
+				slices.Sort(rates[mode])
+				t.Logf("%s: %.0f writes per second, ratio of the medians %.2f", mode, rates[mode], rates[mode][runs/2]/rates["Replicate"][runs/2])
+			}
 		})
 	}
 }
@@ -130,13 +138,7 @@ func TestWriteNode(t *testing.T) {
 		Bootstrap: spec.ID == "node-1", Config: &clusterkit.Config{PartitionCount: spec.Partitions},
 	})
 	must(t, err)
-	storage, err := storages[spec.Kind](spec.Place)
-	must(t, err)
-	newPut := putWithReplicate
-	if spec.UseDB {
-		newPut = putWithDB
-	}
-	put := newPut(ck, storage)
+	put := newPut(t, ck, spec)
 	ck.HandleFunc("PUT /kv/{key}", func(w http.ResponseWriter, r *http.Request) {
 		value, err := io.ReadAll(r.Body)
 		if err == nil {
@@ -151,8 +153,23 @@ func TestWriteNode(t *testing.T) {
 
 type putFunc func(http.ResponseWriter, *http.Request, clusterkit.Item) error
 
-func putWithDB(ck *clusterkit.ClusterKit, storage clusterkit.Storage) putFunc {
-	db := clusterkit.NewDB(ck, storage)
+func newPut(t *testing.T, ck *clusterkit.ClusterKit, spec writeSpec) putFunc {
+	if spec.Mode == "GroupCommit" {
+		file, err := bbolt.Open(filepath.Join(spec.Place, "items.db"), 0o600, nil)
+		must(t, err)
+		db := clusterkit.NewDB(ck, boltDB{file}.storage())
+		db.GroupCommit(boltDB{file}.storeAll)
+		return putWithDB(db)
+	}
+	storage, err := storages[spec.Kind](spec.Place)
+	must(t, err)
+	if spec.Mode == "DB" {
+		return putWithDB(clusterkit.NewDB(ck, storage))
+	}
+	return putWithReplicate(ck, storage)
+}
+
+func putWithDB(db *clusterkit.DB) putFunc {
 	return func(_ http.ResponseWriter, r *http.Request, item clusterkit.Item) error {
 		return db.Write(r.Context(), item)
 	}
