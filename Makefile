@@ -115,7 +115,7 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 
 # Longer searches for faults.
 
-.PHONY: backlogs sim campaigns copier-campaigns combinations documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
+.PHONY: backlogs sim campaigns copier-campaigns db-campaigns combinations documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
 SEEDS ?= 100000
 sim: ## run many random schedules of the control plane, replication and transactions (SEEDS=100000 SEED=1)
 	$(SUITE) sim $(MEASURE) -seeds $(SEEDS) -seed $(SEED)
@@ -127,6 +127,10 @@ campaigns: ## run seeded campaigns of faults on virtual time (about a second eac
 COPIER_CAMPAIGNS ?= 500
 copier-campaigns: ## run seeded campaigns of an application on CopyPartitions (half a second each, COPIER_CAMPAIGNS=500 SEED=1)
 	$(SUITE) copier-campaigns -timeout 0 -seeds $(COPIER_CAMPAIGNS) -seed $(SEED)
+
+DB_CAMPAIGNS ?= 500
+db-campaigns: ## run seeded campaigns of an application on NewDB, and check their histories (DB_CAMPAIGNS=500 SEED=1)
+	$(SUITE) db-campaigns -timeout 0 -seeds $(DB_CAMPAIGNS) -seed $(SEED)
 
 PROGRAMS ?= 100000
 combinations: ## compare random programs with Redis 7.0, and restore their backups (PROGRAMS=100000 SEED=1; needs redis-server)
@@ -140,8 +144,9 @@ SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
 	$(SUITE) documented $(MEASURE) -race -count $(SETS)
 
-planted: ## break one rule at a time, and record which check finds it and how soon (about ten minutes)
+planted: ## break one rule at a time, and record which check finds it and how soon (about 15 minutes)
 	$(SUITE) planted ./clusterkit/internal/sim
+	$(SUITE) planted ./clusterkit/internal/replication -v -timeout 30m
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
 convict: ## test stores that are known to be wrong, and record which check finds it (ten minutes)
@@ -181,7 +186,7 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 
 # Measurements.
 
-.PHONY: bench compare failover-bench migration-bench copier-bench network-bench objects-bench watch-bench large-bench
+.PHONY: bench compare failover-bench migration-bench copier-bench db-bench network-bench objects-bench watch-bench large-bench
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -197,7 +202,10 @@ migration-bench: ## measure hand-overs, the latency during copies, and the speed
 	for round in 1 2 3; do $(SUITE) copy-bench $(MEASURE) -benchtime 5x || exit 1; done
 
 copier-bench: ## measure the library's copies on four kinds of storage, and what a plain hook costs (five minutes; needs Redis and PostgreSQL)
-	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures | grep -v ' UTC \['
+	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures -skip TestWriteFigures | grep -v ' UTC \['
+
+db-bench: ## compare the write throughput of NewDB and of Replicate (twelve minutes; needs PostgreSQL)
+	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures -run TestWriteFigures | grep -v ' UTC \['
 
 network-bench: ## measure what bad links do to clusters in network namespaces (eight minutes; needs root)
 	$(SUITE) network-bench $(MEASURE) -parallel 1 -figures

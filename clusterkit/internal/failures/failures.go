@@ -40,9 +40,10 @@ type replicaID struct {
 }
 
 type failure struct {
-	member  topology.Member
-	message string
-	at      time.Time
+	member    topology.Member
+	wasInSync bool
+	message   string
+	at        time.Time
 }
 
 // NewTracker returns a tracker without failures.
@@ -57,7 +58,7 @@ func (t *Tracker) Record(p *topology.Partition, member topology.Member, err erro
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.last[replicaID{member.Node, p.Index}] = failure{member: member, message: message, at: time.Now()}
+	t.last[replicaID{member.Node, p.Index}] = failure{member: member, wasInSync: p.IsInSync(member), message: message, at: time.Now()}
 	if time.Since(t.logged[member.Node]) >= logInterval {
 		t.logged[member.Node] = time.Now()
 		t.log.Error("a replica is failing", "replica", member.Node, "partition", p.ID, "error", err)
@@ -115,7 +116,8 @@ func (f failure) isOver(m *topology.Map, p *topology.Partition) bool {
 	if !isMember || !m.Present(current) {
 		return true
 	}
-	return p.IsInSync(current) && (current != f.member || time.Since(f.at) > retention)
+	hasCaughtUp := current != f.member || !f.wasInSync
+	return p.IsInSync(current) && (hasCaughtUp || time.Since(f.at) > retention)
 }
 
 // Warnings returns one line for each node with failing replicas. The map may be nil.

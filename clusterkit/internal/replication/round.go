@@ -201,7 +201,7 @@ func (r *round) allStoragesFailed(p *topology.Partition) bool {
 func (r *round) report(failed ...topology.Member) (err error) {
 	for _, member := range failed {
 		cause := cmp.Or(r.errs[member], errors.New("it does not respond in time"))
-		r.cluster.Failures.Record(r.partition, member, cause)
+		r.cluster.Failures.Record(r.before, member, cause)
 		err = fmt.Errorf("%s: %w", member.Node, cause)
 	}
 	return err

@@ -24,7 +24,7 @@ func TestRulesFit(t *testing.T) {
 	short.Heavy(t)
 	check := typeChecker(t)
 	names := map[string]bool{}
-	for _, r := range slices.Concat(Rules, OrdinaryEvents) {
+	for _, r := range slices.Concat(Rules, OrdinaryEvents, LibraryRules) {
 		if names[r.Name] {
 			t.Errorf("two rules are called %s", r.Name)
 		}
@@ -49,7 +49,7 @@ func typeChecker(t *testing.T) func(edited map[string]string) error {
 	t.Helper()
 	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}")
 	list.Dir = "../../.."
-	for _, r := range slices.Concat(Rules, OrdinaryEvents) {
+	for _, r := range slices.Concat(Rules, OrdinaryEvents, LibraryRules) {
 		for _, e := range r.Edits {
 			list.Args = append(list.Args, "./"+filepath.Dir(e.File))
 		}

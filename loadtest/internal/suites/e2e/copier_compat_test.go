@@ -5,6 +5,8 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,12 +66,25 @@ func awaitKV(n *cacheNode, method, key, body string, status int) {
 	})
 }
 
-// TestCompatCopyPartitions upgrades examples/kv node by node. It keeps its data in memory, so each
-// restarted node copies all partitions: new nodes from old ones, and old nodes from new ones.
+// rebuild builds the unchanged source of a release's program with the packages of this tree.
+func rebuild(t *testing.T, r release.Release, dir string) string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(release.Source(t, r.Commit), dir, "*.go"))
+	must(t, "list the source", err)
+	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+	binary := filepath.Join(t.TempDir(), filepath.Base(dir))
+	if output, err := gobuild.Command(t.Context(), binary, files...).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	return binary
+}
+
+// TestCompatCopyPartitions upgrades the library in a release's examples/kv, node by node. Its data
+// are in memory, so each restarted node copies all partitions: new nodes from old ones, and old nodes from new ones.
 func TestCompatCopyPartitions(t *testing.T) {
 	eachRelease(t, copierSince, func(t *testing.T, r release.Release) {
 		old := release.Build(t, r.Commit, "examples/kv")
-		today := gobuild.Program(t, "examples/kv")
+		today := rebuild(t, r, "examples/kv")
 		nodes, _ := startCaches(t, old)
 		contents := kvContents{}
 		contents.grow(nodes[0])

@@ -1,0 +1,150 @@
+package replication_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+)
+
+var errFull = errors.New("no space left on device")
+
+// diskFault is what is wrong with a disk. The zero value is a disk that works.
+type diskFault struct {
+	// full fails each Store, and torn does so after half of the items, rounded up.
+	full, torn bool
+	// hangs blocks each Store until the fault ends.
+	hangs      bool
+	unreadable bool
+	// delay passes before a Store takes effect, and lag afterwards.
+	delay, lag time.Duration
+}
+
+// disk has the items of one store. It outlasts the processes of its node.
+type disk struct {
+	dropsTombstones bool
+
+	mu         sync.Mutex
+	fault      diskFault
+	partitions map[string][]clusterkit.Item
+	commits    int
+}
+
+func (d *disk) set(fault diskFault) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.fault = fault
+}
+
+func (d *disk) state() (fault diskFault, commits int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.fault, d.commits
+}
+
+func byKey(item clusterkit.Item, key string) int { return strings.Compare(item.Key, key) }
+
+func (d *disk) storage() clusterkit.Storage {
+	store := func(ctx context.Context, partitionID string, items []clusterkit.Item) error {
+		return d.storeAll(ctx, map[string][]clusterkit.Item{partitionID: items})
+	}
+	return clusterkit.Storage{Read: d.read, Store: store, Delete: d.drop}
+}
+
+// poison begins the keys that the disk can neither store nor read.
+const poison = "\x00poison"
+
+func (d *disk) read(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.fault.unreadable || strings.HasPrefix(after, poison) {
+		return errors.New("input/output error")
+	}
+	held := d.partitions[partitionID]
+	first, _ := slices.BinarySearchFunc(held, after+"\x00", byKey)
+	for _, item := range held[first:] {
+		if !yield(item) {
+			break
+		}
+	}
+	return nil
+}
+
+func (d *disk) storeAll(ctx context.Context, byPartition map[string][]clusterkit.Item) error {
+	fault, _ := d.state()
+	for fault.hangs && ctx.Err() == nil {
+		wait.Sleep(ctx, 100*time.Millisecond)
+		fault, _ = d.state()
+	}
+	wait.Sleep(ctx, fault.delay)
+	if fault.full || ctx.Err() != nil {
+		return cmp.Or(ctx.Err(), errFull)
+	}
+	for partitionID, items := range byPartition {
+		if err := checkBatch(items); err != nil {
+			return err
+		}
+		if fault.torn {
+			d.put(partitionID, items[:(len(items)+1)/2]...)
+			return errFull
+		}
+		d.put(partitionID, items...)
+	}
+	wait.Sleep(ctx, fault.lag)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.commits++
+	return nil
+}
+
+// checkBatch holds the library to the documentation of Storage.Store.
+func checkBatch(items []clusterkit.Item) error {
+	for i, item := range items {
+		switch {
+		case strings.HasPrefix(item.Key, poison):
+			return errors.New("invalid byte in key")
+		case i >= 1000, item.Value == nil, i > 0 && items[i-1].Key >= item.Key:
+			return fmt.Errorf("item %d of a batch breaks the contract: %q", i, item.Key)
+		}
+	}
+	return nil
+}
+
+func (d *disk) put(partitionID string, items ...clusterkit.Item) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	held := d.partitions[partitionID]
+	for _, item := range items {
+		i, found := slices.BinarySearchFunc(held, item.Key, byKey)
+		if found && held[i].Version.After(item.Version) {
+			continue
+		}
+		if found {
+			held = slices.Delete(held, i, i+1)
+		}
+		if !item.Deleted || !d.dropsTombstones {
+			held = slices.Insert(held, i, item)
+		}
+	}
+	d.partitions[partitionID] = held
+}
+
+func (d *disk) drop(_ context.Context, partitionID string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.partitions, partitionID)
+	return nil
+}
+
+func (d *disk) items(partitionID string) []clusterkit.Item {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.partitions[partitionID])
+}

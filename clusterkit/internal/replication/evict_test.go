@@ -1,0 +1,138 @@
+package replication_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+)
+
+func TestAFailingNodeLeavesFailsNoWriteAndReturns(t *testing.T) {
+	for text, fault := range map[string]diskFault{"no space left": {full: true}, "does not": {hangs: true}} {
+		t.Run(text, func(t *testing.T) {
+			inWorld(t, setup{partitions: 6}, func(w *world) {
+				w.disk("node-2").set(fault)
+				stop := w.keepWriting("node-1")
+				<-time.After(10 * time.Second)
+				if count := w.inSyncOn("node-2"); count > 0 {
+					w.t.Errorf("it is still in sync for %d partitions", count)
+				}
+				w.expectReported("node-2", text)
+				w.setDisks(diskFault{})
+				w.WaitHealthy()
+				stop()
+				w.settle()
+				if health := w.fromAll("/health/detailed"); strings.Contains(health, "is failing") {
+					w.t.Errorf("the warning has stayed: %s", health)
+				}
+			})
+		})
+	}
+}
+
+func TestAnEvictedReplicaCostsLaterWritesNothing(t *testing.T) {
+	inWorld(t, setup{}, func(w *world) {
+		primary, second, _ := w.roles()
+		w.disk(second).set(diskFault{full: true})
+		w.must(w.put(primary, "key", "first"))
+		began := time.Now()
+		w.must(w.put(primary, "key", "second"))
+		if took := time.Since(began); took > 10*time.Millisecond {
+			w.t.Errorf("the next write took %s", took)
+		}
+	})
+}
+
+func TestAPrimaryThatCannotReadStepsDown(t *testing.T) {
+	inWorld(t, setup{}, func(w *world) {
+		primary, second, _ := w.roles()
+		w.fill(1)
+		w.disk(primary).set(diskFault{unreadable: true})
+		w.must(w.db(second).Update(w.t.Context(), keyOf(0), appendMark))
+		w.expect(primary, keyOf(0), keyOf(0)+"|")
+		w.expectReported(primary, "input/output error")
+	})
+}
+
+func TestAJoiningNodeWithABrokenStorageFailsNoWrite(t *testing.T) {
+	prepare := func(w *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool {
+		w.diskOf(ck.StoreID()).set(diskFault{full: ck.GetMyNodeID() == "node-4"})
+		return true
+	}
+	inWorld(t, setup{partitions: 4, minInSync: 3, prepare: prepare}, func(w *world) {
+		stop := w.keepWriting("node-1")
+		w.Add("node-4")
+		<-time.After(6 * time.Second)
+		w.expectReported("node-4", "no space left")
+		w.setDisks(diskFault{})
+		w.WaitHealthy()
+		stop()
+		w.settle()
+	})
+}
+
+func TestNoWriteIsAcknowledgedBelowMinInSync(t *testing.T) {
+	inWorld(t, setup{minInSync: 3}, func(w *world) {
+		primary, second, third := w.roles()
+		w.fill(1)
+		w.disk(third).set(diskFault{full: true})
+		w.fails(w.put(second, "key", "first"), clusterkit.ErrUnknown, "no space left")
+		w.fails(w.put(second, "key", "second"), clusterkit.ErrUnavailable, "no space left")
+		w.expectFilled(1)
+		w.must(w.CheckHealthy())
+		w.setDisks(diskFault{})
+		w.expect(second, "key", "first")
+		w.settle()
+
+		w.disk(third).set(diskFault{hangs: true})
+		write := background(func() error { return w.put(primary, "key", "third") })
+		<-time.After(10 * time.Millisecond)
+		w.Stop(third)
+		w.fails(write(), clusterkit.ErrUnknown, "MinInSync is 3")
+		w.fails(w.put(second, "key", "fourth"), clusterkit.ErrUnavailable, "needs 3 in-sync replicas, and has 2")
+		w.expect(second, "key", "third")
+	})
+}
+
+func TestAReturningNodeRelievesAFailingOne(t *testing.T) {
+	inWorld(t, setup{minInSync: 2}, func(w *world) {
+		primary, second, third := w.roles()
+		w.Stop(third)
+		w.disk(second).set(diskFault{full: true})
+		w.fails(w.put(primary, "key", "first"), clusterkit.ErrUnknown, "no space left")
+		w.Restart(third)
+		w.must(w.put(primary, "key", "second"))
+		w.expectEqual(allKeys)
+	})
+}
+
+func TestAPartlyWrittenCallHasAnUnknownOutcome(t *testing.T) {
+	inWorld(t, setup{partitions: 3, replicas: 1}, func(w *world) {
+		w.Stop("node-3")
+		var items []clusterkit.Item
+		for i := range 30 {
+			items = append(items, clusterkit.Item{Key: keyOf(i)})
+		}
+		w.fails(w.db("node-1").Write(w.t.Context(), items...), clusterkit.ErrUnknown, "only some")
+	})
+}
+
+func TestReplicateOutlastsItsCallerReportsFailuresAndHonoursMinInSync(t *testing.T) {
+	inWorld(t, setup{minInSync: 3, prepare: withoutDB}, func(w *world) {
+		_, _, third := w.roles()
+		w.disk(third).set(diskFault{delay: 250 * time.Millisecond})
+		ctx, cancel := context.WithTimeout(w.t.Context(), 100*time.Millisecond)
+		defer cancel()
+		w.must(w.replicate(ctx, "key", "first"))
+		w.expectEqual(allKeys)
+
+		w.disk(third).set(diskFault{full: true})
+		w.fails(w.replicate(w.t.Context(), "key", "second"), clusterkit.ErrUnknown, "no space left")
+		w.expectReported(third, "no space left")
+
+		w.Stop(third)
+		w.fails(w.replicate(w.t.Context(), "key", "third"), clusterkit.ErrUnavailable, "needs 3 in-sync replicas")
+	})
+}

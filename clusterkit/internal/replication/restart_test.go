@@ -1,0 +1,112 @@
+package replication_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+)
+
+func TestARestartedNodeIsReadyOnlyWithItsData(t *testing.T) {
+	for _, s := range []setup{{}, {prepare: withoutDB}} {
+		s.volatile, s.partitions = true, 12
+		inWorld(t, s, func(w *world) {
+			w.Kill("node-2")
+			w.Restart("node-2")
+			if s.prepare == nil {
+				w.must(w.Node("node-2").Ready(w.t.Context()))
+			} else {
+				w.awaitReadyz("node-2")
+			}
+			if count := w.inSyncOn("node-2"); count != 12 {
+				w.t.Errorf("it is ready with %d partitions", count)
+			}
+		})
+	}
+}
+
+// stopInTime stops a node with the ten seconds of Stop.
+func (w *world) stopInTime(ids ...string) {
+	var stops errgroup.Group
+	for _, id := range ids {
+		stops.Go(w.Node(id).Stop)
+	}
+	w.must(stops.Wait())
+	for _, id := range ids {
+		w.Stop(id)
+	}
+}
+
+func TestAHastyRollingRestartLosesNothingInMemory(t *testing.T) {
+	for _, replicas := range []int{1, 3} {
+		inWorld(t, setup{volatile: true, partitions: 6, replicas: replicas}, func(w *world) {
+			w.fill(40)
+			w.must(w.Node("node-1").PauseMoves(w.t.Context()))
+			for _, id := range w.IDs() {
+				w.stopInTime(id)
+				w.Eventually("the lease", w.Restart(id).HoldsLease)
+			}
+			w.awaitReadyz("node-3")
+			w.must(w.Node("node-1").ResumeMoves(w.t.Context()))
+			w.settle()
+			w.expectFilled(40)
+			if strings.Contains(w.log.String(), "data loss") {
+				w.t.Error("a loss was reported")
+			}
+		})
+	}
+}
+
+func TestAllReplicasOfAPartitionStopTogether(t *testing.T) {
+	inWorld(t, setup{volatile: true, nodes: 5, replicas: 2}, func(w *world) {
+		w.fill(10)
+		w.stopInTime(w.Map().Partitions[0].Desired...)
+		w.expectFilled(10)
+	})
+}
+
+func TestAWholeClusterRestartsAndReportsItsLoss(t *testing.T) {
+	inWorld(t, setup{volatile: true, partitions: 3}, func(w *world) {
+		for _, stops := range [][][]string{{{"node-1"}, {"node-2"}, {"node-3"}}, {w.IDs()}} {
+			w.fill(10)
+			for _, together := range stops {
+				w.stopInTime(together...)
+			}
+			w.Restart("node-1") // it has no quorum yet
+			for _, id := range []string{"node-2", "node-3"} {
+				w.Restart(id)
+				w.awaitReadyz(id)
+			}
+			w.settle()
+			w.expect("node-1", keyOf(0), "")
+			const warning = "data loss: partition-0, partition-1, partition-2 restarted empty"
+			if !strings.Contains(w.fromAll("/health/detailed"), warning) || !strings.Contains(w.log.String(), warning) ||
+				!strings.Contains(w.fromAll("/metrics"), "clusterkit_lost_partitions_total 3") {
+				w.t.Errorf("the loss is not reported: %s", w.fromAll("/health/detailed"))
+			}
+		}
+	})
+}
+
+func TestAPartitionThatRestartsEmptyKeepsNoHalfCopy(t *testing.T) {
+	inWorld(t, setup{volatile: true}, func(w *world) {
+		primary, second, third := w.roles()
+		w.must(w.put(primary, "early", "value"))
+		w.disk(second).set(diskFault{torn: true})
+		w.disk(third).set(diskFault{full: true})
+		w.fill(200)
+		w.stopInTime(primary)
+		if !strings.Contains(w.log.String(), "stops with the last replica") {
+			w.t.Error("the stop has not reported its loss")
+		}
+		w.setDisks(diskFault{})
+		w.Restart(primary)
+		w.settle()
+		if held := w.disk(second).items(only); slices.ContainsFunc(held, func(i clusterkit.Item) bool { return !i.Deleted }) {
+			w.t.Errorf("%d items are left", len(held))
+		}
+	})
+}

@@ -1,0 +1,143 @@
+package mutation
+
+const (
+	replicationDir = "clusterkit/internal/replication/"
+	replicaDir     = "clusterkit/internal/replica/"
+)
+
+// LibraryRules are the rules by which the library replicates the data of an application. The tests
+// of clusterkit/internal/replication must notice when one is broken.
+var LibraryRules = []Rule{
+	{
+		Name: "db-early-ack", Broken: "a write is acknowledged without the other in-sync replicas",
+		Edits: []Edit{{replicationDir + "round.go", "if required && !r.succeeded(member) {", "if required && !r.succeeded(member) && (member.Node == r.host.ID || !p.IsInSync(member)) {"}},
+	},
+	{
+		Name: "db-skip-learners", Broken: "a learner gets no writes",
+		Edits: []Edit{{replicationDir + "round.go", "m.Present(member) && !t.isSuspended(member)", "m.Present(member) && false"}},
+	},
+	{
+		Name: "db-never-resume", Broken: "an evicted replica catches up without getting new writes",
+		Edits: []Edit{{replicationDir + "evict.go", "\te.suspended = false\n", ""}},
+	},
+	{
+		Name: "db-never-suspend", Broken: "each write waits for an evicted replica",
+		Edits: []Edit{{replicationDir + "evict.go", "\t\tr.suspend(member)\n", ""}},
+	},
+	{
+		Name: "db-never-evict", Broken: "a failing replica stays in sync",
+		Edits: []Edit{{replicationDir + "round.go", "r.waited += resendInterval", "r.waited += 0"}},
+	},
+	{
+		Name: "db-evict-below-min", Broken: "an eviction ignores MinInSync",
+		Edits: []Edit{{replicationDir + "evict.go", "<= max(1, m.Config.MinInSync)", "<= 1"}},
+	},
+	{
+		Name: "db-ack-below-min", Broken: "a write succeeds although a needed replica has stopped during it",
+		Edits: []Edit{{replicationDir + "round.go", "if stored < m.Config.MinInSync {", "if stored < 0 {"}},
+	},
+	{
+		Name: "db-no-stall-detector", Broken: "each partition waits for a hanging disk",
+		Edits: []Edit{{replicaDir + "request.go", "if h.stalls.stalled() {", "if false {"}},
+	},
+	{
+		Name: "db-forget-pending", Broken: "a new primary ignores its predecessor's last batch",
+		Edits: []Edit{{replicationDir + "repair.go", "\t\t\tt.dirty.add(key)\n", "\t\t\t_ = key\n"}},
+	},
+	{
+		Name: "db-no-repair", Broken: "the keys of a failed batch count as clean",
+		Edits: []Edit{{replicationDir + "batch.go", "\treturn err == nil\n", "\treturn true\n"}},
+	},
+	{
+		Name: "db-repair-old-version", Broken: "a repair keeps the version of the primary",
+		Edits: []Edit{{replicationDir + "repair.go", "own.Items[i].Version = t.nextVersion()", "own.Items[i].Version.Counter |= 1"}},
+	},
+	{
+		Name: "db-dirty-read", Broken: "a read returns a write in flight",
+		Edits: []Edit{{replicationDir + "read.go", "clean != nil {", "false {"}},
+	},
+	{
+		Name: "db-read-before-open", Broken: "a new primary reads before it knows the pending keys",
+		Edits: []Edit{{replicationDir + "read.go", "err := t.awaitReplicas(ctx, t.dirty.known);", "err := ctx.Err();"}},
+	},
+	{
+		Name: "db-read-without-lease", Broken: "a read does not check the lease",
+		Edits: []Edit{{replicationDir + "read.go", "if !t.host.IsPrimary(t.partition) {", "if false {"}},
+	},
+	{
+		Name: "db-no-fence", Broken: "a replica executes a delayed request",
+		Edits: []Edit{{replicaDir + "request.go", "r.fence.After(req.Sequence) || ", ""}},
+	},
+	{
+		Name: "db-no-comparison", Broken: "a learner keeps the items that the primary lacks",
+		Edits: []Edit{{replicationDir + "catchup.go", "return l.compare(ctx)", "return nil"}},
+	},
+	{
+		Name: "db-blind-update", Broken: "an update ignores a write since its read",
+		Edits: []Edit{{replicationDir + "batch.go", " || held.Version != req.Expected", " || held.Key == \"\""}},
+	},
+	{
+		Name: "db-update-in-batch", Broken: "an update ignores a write in its own batch",
+		Edits: []Edit{{replicationDir + "batch.go", "written[req.Key] || ", ""}},
+	},
+	{
+		Name: "db-retry-unknown", Broken: "a forwarded write without a response is retried",
+		Edits: []Edit{{replicationDir + "route.go", "if req.Op.writes() && !errors.As", "if false && !errors.As"}},
+	},
+	{
+		Name: "db-cancel-not-executed", Broken: "a cancelled write in flight counts as not executed",
+		Edits: []Edit{{replicationDir + "term.go", "return fault.UnknownWrite{Cause: ctx.Err()}", "return fault.ErrNotReady"}},
+	},
+	{
+		Name: "db-partial-not-executed", Broken: "a partly written call counts as not executed",
+		Edits: []Edit{{replicationDir + "client.go", "ok && o.mayBeWritten", "ok && false"}},
+	},
+	{
+		Name: "db-no-bisection", Broken: "one bad key fails its whole batch",
+		Edits: []Edit{{replicationDir + "batch.go", "&& len(batch) > 1 {", "&& false {"}},
+	},
+	{
+		Name: "db-unbounded-queue", Broken: "queued writes have no memory limit",
+		Edits: []Edit{{replicationDir + "db.go", "outgoing: semaphore.NewWeighted(queueBytes)", "outgoing: semaphore.NewWeighted(1 << 50)"}},
+	},
+	{
+		Name: "db-handover-in-flight", Broken: "a handover does not wait for the batch in flight",
+		Edits: []Edit{{"clusterkit/node.go", "\t\t\tck.tasks.end(ctx, req.Partition)\n", ""}},
+	},
+	{
+		Name: "db-keep-leftovers", Broken: "a partition that restarts empty keeps a part of its items",
+		Edits: []Edit{{replicaDir + "host.go", "if hasLeftovers && ", "if false && hasLeftovers && "}},
+	},
+	{
+		Name: "repair-during-write", Broken: "a repair does not wait for the writes in flight",
+		Edits: []Edit{{replicaDir + "sequencer.go", "s.acquire(ctx, partition, exclusive)", "s.acquire(ctx, partition, 1)"}},
+	},
+	{
+		Name: "replicate-below-min", Broken: "Replicate ignores MinInSync",
+		Edits: []Edit{{"clusterkit/replicate.go", "\t\treturn rejectedWrite{err}\n", ""}},
+	},
+	{
+		Name: "replicate-cancelled", Broken: "a cancelled caller aborts Replicate",
+		Edits: []Edit{{"clusterkit/replicate.go", "\tctx = context.WithoutCancel(ctx)\n", ""}},
+	},
+	{
+		Name: "ready-without-data", Broken: "a restarted node is ready at once",
+		Edits: []Edit{{"clusterkit/restart.go", "\treturn copyable\n", "\treturn 0\n"}},
+	},
+	{
+		Name: "ready-needs-source", Broken: "a node is not ready while a partition has no source",
+		Edits: []Edit{{"clusterkit/restart.go", "\treturn copyable\n", "\treturn copyable + blocked\n"}},
+	},
+	{
+		Name: "stop-with-last-replica", Broken: "Stop does not hand over a last replica",
+		Edits: []Edit{{"clusterkit/restart.go", "\tck.awaitEvacuation(ctx)\n", "\t_ = ctx\n"}},
+	},
+	{
+		Name: "release-evacuated", Broken: "the replica that takes over from a stopping node is released",
+		Edits: []Edit{{"clusterkit/internal/state/decide.go", "&& endangered(m, withoutMember(p.InSync, next.Release))", "&& false"}},
+	},
+	{
+		Name: "silent-loss", Broken: "a partition restarts empty without a report",
+		Edits: []Edit{{"clusterkit/node.go", "\t\tck.losses.Observe(prev, next)\n", ""}},
+	},
+}
