@@ -1,7 +1,7 @@
 // Package clusterkit coordinates the nodes of a cluster. It tells the application which
 // node owns a key, which node is the primary, and when data has to be copied or may be
-// deleted. The application stores the data itself. [ClusterKit.Replicate] brings a write to
-// all copies, and [ClusterKit.CopyPartitions] moves partitions between the nodes.
+// deleted. The application stores the data itself. Given three functions of that storage, [NewDB]
+// replicates its writes, and moves partitions between the nodes.
 //
 // A cluster has a fixed number of partitions, and a hash function maps each key to one
 // of them. Each partition has a primary, replicas and an in-sync set. The in-sync set

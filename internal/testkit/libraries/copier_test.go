@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/postgres"
 )
 
@@ -121,6 +122,44 @@ func TestAPartitionMovesBetweenRealStorages(t *testing.T) {
 				t.Errorf("the second node has %s, want %s", got, want)
 			}
 		})
+	}
+}
+
+// Each node has another kind of storage, and becomes the primary in turn.
+func TestADBWorksOnRealStorages(t *testing.T) {
+	var nodes []*clusterkit.ClusterKit
+	var opened []clusterkit.Storage
+	var db *clusterkit.DB
+	first := freeport.Addr(t)
+	options := clusterkit.Options{HTTPAddr: first, Bootstrap: true, Config: &clusterkit.Config{PartitionCount: 1, ReplicationFactor: len(storages)}}
+	for kind, open := range storages {
+		storage, err := open(placesFor(t, kind)())
+		must(t, err)
+		opened = append(opened, storage)
+		options.NodeID = kind
+		nodes = append(nodes, start(t, options, func(ck *clusterkit.ClusterKit) { db = clusterkit.NewDB(ck, storage) }))
+		options = clusterkit.Options{HTTPAddr: freeport.Addr(t), JoinAddr: first}
+	}
+	nodehttp.AwaitSettled(t, first, len(nodes))
+
+	for round, ck := range nodes {
+		await.True(t, "the handover", func() bool {
+			_, err := ck.Relocate(t.Context(), 0, clusterkit.Relocation{Primary: ck.GetMyNodeID()})
+			return err == nil && ck.Map().Partitions[0].Primary == ck.GetMyNodeID()
+		})
+		for _, key := range []string{"a", "az", "b", "größe", "À"} {
+			await.NoError(t, "the update", func() error {
+				return db.Update(t.Context(), key, func(item clusterkit.Item, _ bool) (clusterkit.Item, error) {
+					if len(item.Value) < round {
+						t.Errorf("%s has %q for %q in round %d", ck.GetMyNodeID(), item.Value, key, round)
+					}
+					return clusterkit.Item{Value: make([]byte, round+1)}, nil
+				})
+			})
+		}
+	}
+	for _, storage := range opened[1:] {
+		await.True(t, "equal replicas", func() bool { return contentOf(t, storage, 0) == contentOf(t, opened[0], 0) })
 	}
 }
 
