@@ -32,7 +32,7 @@ func (v Version) After(other Version) bool {
 //
 // If Replicate returns nil, the write may be acknowledged: every present and future copy has it.
 // The error matches [ErrNotPrimary] if nothing was written. It also matches [ErrUnavailable] if the
-// partition has fewer in-sync replicas than Config.MinInSync.
+// partition has fewer in-sync replicas than Config.MinInSync, or a verification holds writes back.
 //
 // Any other error matches [ErrUnknown]. The write may then be on some copies, and can appear or
 // disappear with a failover, so the client must retry it. The log, the metrics and
@@ -45,25 +45,19 @@ func (ck *ClusterKit) Replicate(ctx context.Context, partition *Partition, write
 	if !ck.IsPrimary(partition) {
 		return ErrNotPrimary
 	}
-	if err := ctx.Err(); err != nil {
-		return fault.UnknownWrite{Cause: err} // callers forward a request after ErrNotPrimary
-	}
 	ctx = context.WithoutCancel(ctx)
-	end, err := ck.sequencer.BeginWrite(ck.ctx, partition.Index)
-	if err != nil {
-		return ErrNotPrimary
-	}
-	defer end()
 	deadline := time.Now().Add(hooks.RequestTime)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	end, err := ck.sequencer.BeginWrite(ctx, partition.Index)
+	if err != nil {
+		return rejectedWrite{err}
+	}
+	defer end()
 
 	// The argument may be older than the deadline allows, and lack a new replica.
 	m := ck.Map()
 	current := &m.Partitions[partition.Index]
-	if !ck.IsPrimary(partition) {
-		return ErrNotPrimary
-	}
 	if err := state.CheckMinInSync(m, current); err != nil {
 		return rejectedWrite{err}
 	}

@@ -51,6 +51,8 @@ func (ck *ClusterKit) evacuate(ctx context.Context) {
 
 func (ck *ClusterKit) awaitEvacuation(ctx context.Context) {
 	canTakeOver := func(n Node) bool { return n.ID != ck.opts.NodeID && n.Alive && !n.Stopping }
+	// The map shows a crash only after a lease, and the replicas of such a node are already lost.
+	isSilent := func(n Node) bool { return canTakeOver(n) && !ck.stillRunning(ctx, &n) }
 	hadQuorum := time.Now()
 	for ctx.Err() == nil && ck.Err() == nil && time.Since(hadQuorum) < quorumPatience {
 		m := ck.Map()
@@ -63,7 +65,7 @@ func (ck *ClusterKit) awaitEvacuation(ctx context.Context) {
 			announcing, cancel := context.WithTimeout(ctx, time.Second)
 			_ = ck.PrepareStop(announcing) // the map shows the outcome
 			cancel()
-		case len(ck.lastReplicas(m)) == 0:
+		case len(ck.lastReplicas(m)) == 0 && countConcurrently(m.Nodes, isSilent) == 0:
 			return
 		}
 		if ck.HoldsLease() {

@@ -133,12 +133,15 @@ func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req 
 }
 
 func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Request) error {
-	if req.Clean || !h.replicates.Load() {
+	if req.Clean {
 		clear(r.pending)
 	}
 	// A Store that fails may have stored some of the items, so they are pending first.
-	for _, item := range req.Items {
-		r.pending[item.Key] = true
+	// A verification may repair millions, which would hold up the next primary.
+	if !req.Verification || len(r.pending) < 2*appdata.MaxItems {
+		for _, item := range req.Items {
+			r.pending[item.Key] = true
+		}
 	}
 	h.stalls.begin()
 	defer h.stalls.end()

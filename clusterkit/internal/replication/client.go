@@ -136,12 +136,15 @@ func (db *DB) Update(ctx context.Context, key string, change func(appdata.Item) 
 	}
 	defer db.updates.release(key, owner)
 
-	for {
-		err := db.tryUpdate(ctx, request{Partition: partition, Key: key, Owner: owner}, change)
-		if !errors.Is(err, errConflict) || retrying.Err() != nil {
-			return err
-		}
+	req := request{Partition: partition, Key: key, Owner: owner}
+	err = db.tryUpdate(ctx, req, change)
+	for errors.Is(err, errConflict) && retrying.Err() == nil {
+		err = db.tryUpdate(ctx, req, change)
 	}
+	if err != nil {
+		db.host.Calls.Go(func() { db.abandon(req) })
+	}
+	return err
 }
 
 func (db *DB) tryUpdate(ctx context.Context, req request, change func(appdata.Item) (appdata.Item, error)) error {
@@ -153,7 +156,6 @@ func (db *DB) tryUpdate(ctx context.Context, req request, change func(appdata.It
 	item, err := change(read.Item)
 	item.Key = req.Key
 	if err := cmp.Or(err, checkItem(item)); err != nil {
-		db.abandon(req)
 		return err
 	}
 	req.Op = opCompareAndSet
@@ -162,7 +164,7 @@ func (db *DB) tryUpdate(ctx context.Context, req request, change func(appdata.It
 	return db.sendWrite(ctx, req)
 }
 
-// abandon ends the reservation of an update that writes nothing.
+// abandon ends the reservation of an update that has failed.
 func (db *DB) abandon(req request) {
 	ctx, cancel := context.WithTimeout(db.host.Context, reservationTime)
 	defer cancel()

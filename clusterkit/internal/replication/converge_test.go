@@ -228,3 +228,15 @@ func TestVerifyRepairsAnyReplica(t *testing.T) {
 		})
 	}
 }
+
+func TestACatchUpDoesNotSpreadTheCorruptionOfAPrimary(t *testing.T) {
+	inWorld(t, setup{}, func(w *world) {
+		primary, second, _ := w.roles()
+		w.fill(20)
+		w.Stop(second)
+		w.must(w.disk(primary).drop(w.t.Context(), only))
+		w.Restart(second)
+		w.settle()
+		w.expectFilled(20)
+	})
+}

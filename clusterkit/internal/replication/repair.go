@@ -72,8 +72,7 @@ func (t *term) firstItems() ([]appdata.Summary, error) {
 	return listing.Summaries, err
 }
 
-// repair compares keys on all replicas. Where they differ, the primary wins. It has every
-// acknowledged write, and no read has returned a write that it lacks.
+// repair compares keys on all replicas. Where they differ, it writes the right item again.
 func (t *term) repair(keys []string) error {
 	for chunk := range slices.Chunk(keys, repairKeys) {
 		if err := t.repairChunk(chunk); err != nil {
@@ -96,27 +95,68 @@ func (t *term) repairChunk(keys []string) error {
 	if err != nil {
 		return err
 	}
-	return t.rewrite(differing)
+	for source, keys := range differing {
+		if err := t.rewrite(source, keys); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// compare returns the keys in which the replicas differ.
-func (t *term) compare(keys []string) ([]string, error) {
+// differences has the keys in which replicas differ, by the replica that has the right item.
+type differences map[topology.Member][]string
+
+func (t *term) compare(keys []string) (differences, error) {
 	responses, err := t.broadcast(replica.Request{Op: replica.OpSummarize, Keys: keys})
-	var lists [][]appdata.Summary
-	for _, response := range responses {
-		lists = append(lists, response.Summaries)
+	if err != nil {
+		return nil, err
 	}
-	return replica.Differing(lists...), err
+	differing := differences{}
+	for i, key := range keys {
+		held := map[topology.Member]appdata.Summary{}
+		variants := map[appdata.Summary]bool{}
+		for member, response := range responses {
+			held[member] = response.Summaries[i]
+			variants[response.Summaries[i]] = true
+		}
+		if len(variants) > 1 {
+			source := t.sourceOf(key, held)
+			differing[source] = append(differing[source], key)
+		}
+	}
+	return differing, nil
+}
+
+// sourceOf returns the replica with the right item. For a dirty key, that is the primary: it has every
+// acknowledged write, and reads may be waiting to return its value.
+//
+// In a clean key, only a learner should differ. If an in-sync replica has a later item, the storage
+// of the primary has lost it, and a repair must not spread that loss.
+func (t *term) sourceOf(key string, held map[topology.Member]appdata.Summary) topology.Member {
+	source := t.self()
+	if t.dirty.has(key) {
+		return source
+	}
+	_, p := t.current()
+	for _, member := range p.InSync {
+		if held[member].Version.After(held[source].Version) {
+			source = member
+		}
+	}
+	return source
 }
 
 // compareEach is like compare, but skips a key that no replica can read although the storage works.
 // For example, a text column rejects a key with a zero byte. Such a key must not block the partition.
-func (t *term) compareEach(keys []string) (differing []string, err error) {
+func (t *term) compareEach(keys []string) (differences, error) {
+	differing := differences{}
 	for _, key := range keys {
 		for range readAttempts {
 			found, err := t.compare([]string{key})
 			if err == nil {
-				differing = append(differing, found...)
+				for source := range found {
+					differing[source] = append(differing[source], key)
+				}
 				break
 			}
 			if !errors.Is(err, errRejected) {
@@ -130,19 +170,19 @@ func (t *term) compareEach(keys []string) (differing []string, err error) {
 	return differing, nil
 }
 
-// rewrite writes the primary's items again. Their new versions replace whatever a replica has. A
-// key that the primary lacks gets a tombstone.
-func (t *term) rewrite(keys []string) error {
+// rewrite writes the items of one replica again. Their new versions replace whatever the others
+// have. A key that the source lacks gets a tombstone.
+func (t *term) rewrite(source topology.Member, keys []string) error {
 	for len(keys) > 0 {
-		own, err := t.call(t.self(), replica.Request{Op: replica.OpFetch, Keys: keys})
+		fetched, err := t.call(source, replica.Request{Op: replica.OpFetch, Keys: keys})
 		if err != nil {
 			return err
 		}
-		keys = keys[len(own.Items):]
-		for i := range own.Items {
-			own.Items[i].Version = t.nextVersion()
+		keys = keys[len(fetched.Items):]
+		for i := range fetched.Items {
+			fetched.Items[i].Version = t.nextVersion()
 		}
-		if _, err := t.broadcast(t.beginStore(own.Items)); err != nil {
+		if _, err := t.broadcast(t.beginStore(fetched.Items)); err != nil {
 			return err
 		}
 	}

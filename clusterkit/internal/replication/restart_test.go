@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 func TestARestartedNodeIsReadyOnlyWithItsData(t *testing.T) {
@@ -108,5 +109,33 @@ func TestAPartitionThatRestartsEmptyKeepsNoHalfCopy(t *testing.T) {
 		if held := w.disk(second).items(only); slices.ContainsFunc(held, func(i clusterkit.Item) bool { return !i.Deleted }) {
 			w.t.Errorf("%d items are left", len(held))
 		}
+	})
+}
+
+func TestAStoppingNodeDoesNotRelyOnOneThatHasJustCrashed(t *testing.T) {
+	inWorld(t, setup{volatile: true, nodes: 5, replicas: 2}, func(w *world) {
+		w.fill(10)
+		planned := w.Map().Partitions[0].Desired
+		w.Kill(planned[1])
+		w.stopInTime(planned[0])
+		w.expectFilled(10)
+	})
+}
+
+// Partitions without a source take all copy slots of a node, so it cannot copy the others either.
+func TestALargerClusterStartsNodeByNode(t *testing.T) {
+	short.Heavy(t)
+	inWorld(t, setup{volatile: true, nodes: 5, partitions: 96}, func(w *world) {
+		for _, id := range slices.Backward(w.IDs()[1:4]) {
+			w.stopInTime(id)
+		}
+		w.stopInTime("node-1", "node-5")
+		for i, id := range w.IDs() {
+			w.Restart(id)
+			if i >= 2 {
+				w.awaitReadyz(id)
+			}
+		}
+		w.settle()
 	})
 }

@@ -52,21 +52,3 @@ func evacuationHost(hosts *hosts, running []*topology.Node) *topology.Node {
 	}
 	return hosts.assign(running)
 }
-
-// MissingReplicas counts the partitions that are planned on a node, and whose data it does not have
-// yet. blocked are those that it cannot copy now: no in-sync replica is up, or a pause holds them back.
-func MissingReplicas(m *topology.Map, nodeID, store string) (copyable, blocked int) {
-	for i := range m.Partitions {
-		p := &m.Partitions[i]
-		if !slices.Contains(p.Desired, nodeID) || HasInSync(p, nodeID, store) {
-			continue
-		}
-		inSync := topology.LiveInSync(m, p)
-		if inSync == 0 || m.Paused && inSync >= len(p.Desired) {
-			blocked++
-		} else {
-			copyable++
-		}
-	}
-	return copyable, blocked
-}

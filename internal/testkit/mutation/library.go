@@ -50,7 +50,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-repair-old-version", Broken: "a repair keeps the version of the primary",
-		Edits: []Edit{{replicationDir + "repair.go", "own.Items[i].Version = t.nextVersion()", "own.Items[i].Version.Counter |= 1"}},
+		Edits: []Edit{{replicationDir + "repair.go", "fetched.Items[i].Version = t.nextVersion()", "fetched.Items[i].Version.Counter |= 1"}},
 	},
 	{
 		Name: "db-dirty-read", Broken: "a read returns a write in flight",
@@ -114,7 +114,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "replicate-below-min", Broken: "Replicate ignores MinInSync",
-		Edits: []Edit{{"clusterkit/replicate.go", "\t\treturn rejectedWrite{err}\n", ""}},
+		Edits: []Edit{{"clusterkit/replicate.go", "CheckMinInSync(m, current); err != nil", "CheckMinInSync(m, current); false"}},
 	},
 	{
 		Name: "replicate-cancelled", Broken: "a cancelled caller aborts Replicate",
@@ -135,6 +135,18 @@ var LibraryRules = []Rule{
 	{
 		Name: "release-evacuated", Broken: "the replica that takes over from a stopping node is released",
 		Edits: []Edit{{"clusterkit/internal/state/decide.go", "&& endangered(m, withoutMember(p.InSync, next.Release))", "&& false"}},
+	},
+	{
+		Name: "stop-trusts-map", Broken: "Stop relies on the replica of a node that has just crashed",
+		Edits: []Edit{{"clusterkit/restart.go", "isSilent) == 0:", "isSilent) >= 0:"}},
+	},
+	{
+		Name: "ready-needs-slot", Broken: "a node is not ready while partitions without a source have all its copy slots",
+		Edits: []Edit{{"clusterkit/internal/state/missing.go", "if blockedLearners > 0 &&", "if false &&"}},
+	},
+	{
+		Name: "db-spread-corruption", Broken: "a catch-up deletes the items that the primary has lost",
+		Edits: []Edit{{replicationDir + "repair.go", "if t.dirty.has(key) {", "if true {"}},
 	},
 	{
 		Name: "silent-loss", Broken: "a partition restarts empty without a report",

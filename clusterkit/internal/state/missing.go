@@ -1,0 +1,54 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// MissingReplicas counts the partitions that are planned on a node, and whose data it does not have
+// yet. blocked are those that it cannot copy until another node starts, or moves are resumed.
+func MissingReplicas(m *topology.Map, nodeID, store string) (copyable, blocked int) {
+	// A node has a limited number of learners, and the other partitions queue behind them.
+	var queued, blockedLearners int
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		if HasInSync(p, nodeID, store) {
+			continue
+		}
+		_, isLearner := CopyOn(p, nodeID, store)
+		isBlocked := !canCopy(m, p, isLearner)
+		if isLearner && isBlocked {
+			blockedLearners++
+		}
+		switch {
+		case !slices.Contains(p.Desired, nodeID):
+		case isBlocked:
+			blocked++
+		case isLearner:
+			copyable++
+		default:
+			queued++
+		}
+	}
+	if blockedLearners > 0 && blockedLearners >= topology.Situation(m).CopiesPerNode {
+		return copyable, blocked + queued
+	}
+	return copyable + queued, blocked
+}
+
+// canCopy reports whether a partition has a source, and no pause holds a node's copy back.
+func canCopy(m *topology.Map, p *topology.Partition, isLearner bool) bool {
+	inSync := topology.LiveInSync(m, p)
+	switch {
+	case inSync == 0:
+		return false
+	case !m.Paused:
+		return true
+	case isLearner:
+		return inSync < len(p.Desired)
+	default:
+		running := len(ReplicasOf(m, p)) + 1 // with the primary
+		return running < len(p.Desired)
+	}
+}
