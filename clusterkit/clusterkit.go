@@ -26,6 +26,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -92,10 +93,12 @@ type ClusterKit struct {
 	failures  *failures.Tracker
 	// storageCalls counts the goroutines that use the application's Storage outside of hooks.
 	storageCalls wait.Group
-	// hasDB is set by NewDB, and caughtUp once the node has had its data back after a restart.
-	hasDB, caughtUp atomic.Bool
-	losses          *failures.Losses
-	metrics         *metrics.Metrics
+	// db is nil unless the application has called NewDB.
+	db atomic.Pointer[replication.DB]
+	// caughtUp is set once the node has had its data back after a restart.
+	caughtUp atomic.Bool
+	losses   *failures.Losses
+	metrics  *metrics.Metrics
 	// ready is notified whenever HoldsLease may have changed.
 	ready *wait.Broadcast
 	// self describes this node as configured, without its session.

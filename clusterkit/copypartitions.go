@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/verify"
 )
 
@@ -70,8 +71,10 @@ type Storage struct {
 // [ClusterKit.HandlePartitionChange] does, and routes below /clusterkit/. It panics if a
 // function is nil, and with [Options.ManagedReplication] or [Options.ExplicitAcknowledge].
 func (ck *ClusterKit) CopyPartitions(storage Storage) {
-	c, _ := ck.useStorage(storage, copier.KeepsTombstones)
-	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error { return c.Copy(ctx, change.Index, change.Member) })
+	c, host := ck.useStorage(storage, copier.KeepsTombstones)
+	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
+		return host.Copying(ctx, host.Partition(change.Index), func() error { return c.Copy(ctx, change.Index, change.Member) })
+	})
 }
 
 // useStorage adds what CopyPartitions and NewDB have in common: the source's side of a copy, the
@@ -94,6 +97,14 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
 		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
 		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Log: ck.log,
+		Propose: func(ctx context.Context, command state.Command) error {
+			_, err := ck.proposer.propose(ctx, command)
+			return err
+		},
+		GiveUp: func(partition int, epoch uint64) {
+			ck.handover.GiveUp(partition, epoch)
+			ck.ready.Notify()
+		},
 	}, data)
 	ck.hooks.AddRelease(host.Release)
 	ck.handleForNodes(copier.Pattern(), c)

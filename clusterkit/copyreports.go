@@ -49,6 +49,9 @@ func (ck *ClusterKit) ownCopy(p *Partition) (status.CopyStats, bool) {
 		report.Source = progress.Source
 		report.Seconds = time.Since(progress.Since).Seconds()
 	}
+	if db := ck.db.Load(); db != nil {
+		report.Waiting = cmp.Or(db.Waiting(p.Index), report.Waiting)
+	}
 	report.Reason = progress.Reason
 	report.Waiting = cmp.Or(progress.Waiting, report.Waiting)
 

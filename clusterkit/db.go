@@ -8,7 +8,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
 
 // DB turns the local databases of all nodes into one sharded, replicated store. Its operations work
@@ -41,20 +40,12 @@ func NewDB(ck *ClusterKit, storage Storage) *DB {
 		Changed:  ck.ready.Wait,
 		CanRoute: ck.canRoute,
 		Failures: ck.failures,
-		Propose: func(ctx context.Context, command state.Command) error {
-			_, err := ck.proposer.propose(ctx, command)
-			return err
-		},
-		GiveUp: func(partition int, epoch uint64) {
-			ck.handover.GiveUp(partition, epoch)
-			ck.ready.Notify()
-		},
 	})
 	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
 		return db.CatchUp(ctx, change.Index, change.Member, func() error { return c.Copy(ctx, change.Index, change.Member) })
 	})
 	ck.WhilePrimary(db.Lead)
-	ck.hasDB.Store(true)
+	ck.db.Store(db)
 	return &DB{ck: ck, host: host, inner: db}
 }
 

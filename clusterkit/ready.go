@@ -32,7 +32,7 @@ const (
 // With a [DB], a node that has restarted also waits until its replicas have caught up, as GET /readyz
 // does. That needs the HTTP port, so it does not apply with [Options.ExternalHTTP].
 func (ck *ClusterKit) Ready(ctx context.Context) error {
-	if ck.hasDB.Load() && !ck.opts.ExternalHTTP {
+	if ck.db.Load() != nil && !ck.opts.ExternalHTTP {
 		return ck.await(ctx, func() bool { return ck.HoldsLease() && ck.missingReplicas(ck.Map()) == 0 })
 	}
 	return ck.await(ctx, ck.HoldsLease)

@@ -88,7 +88,7 @@ func (ck *ClusterKit) lastReplicas(m *Map) (partitionIDs []string) {
 
 // awaitsData reports whether the readiness of this node depends on its replicas.
 func (ck *ClusterKit) awaitsData() bool {
-	return ck.hasDB.Load() || ck.hasVolatileData()
+	return ck.db.Load() != nil || ck.hasVolatileData()
 }
 
 func (ck *ClusterKit) checkData(m *Map) httpapi.Check {

@@ -32,6 +32,8 @@ type Tracker struct {
 	last map[replicaID]failure
 	// logged is when the last line about each node was written.
 	logged map[string]time.Time
+	// successes counts the writes that each node has stored.
+	successes map[string]uint64
 }
 
 type replicaID struct {
@@ -44,25 +46,47 @@ type failure struct {
 	wasInSync bool
 	message   string
 	at        time.Time
+	// rejection is set by [Tracker.RecordRejection]. successes is the count of its node at that time.
+	rejection bool
+	successes uint64
 }
 
 // NewTracker returns a tracker without failures.
 func NewTracker(log *slog.Logger) *Tracker {
-	return &Tracker{log: log, last: map[replicaID]failure{}, logged: map[string]time.Time{}}
+	return &Tracker{log: log, last: map[replicaID]failure{}, logged: map[string]time.Time{}, successes: map[string]uint64{}}
 }
 
 // Record notes that a replica has failed.
 func (t *Tracker) Record(p *topology.Partition, member topology.Member, err error) {
-	line, _, _ := strings.Cut(err.Error(), "\n") // without the stack of a panic
-	message := fmt.Sprintf("%.*s", maxMessage, strings.Map(printable, line))
+	t.record(p, failure{member: member}, err)
+}
+
+// RecordRejection notes that a replica has failed a request, as all others have. The request may be at
+// fault, so the report ends when the node stores a write of any partition.
+func (t *Tracker) RecordRejection(p *topology.Partition, member topology.Member, err error) {
+	t.record(p, failure{member: member, rejection: true}, fmt.Errorf("%w (all replicas fail, so the cause may be one item)", err))
+}
+
+func (t *Tracker) record(p *topology.Partition, f failure, err error) {
+	f.wasInSync = p.IsInSync(f.member)
+	f.message = Describe(err)
+	f.at = time.Now()
+	node := f.member.Node
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.last[replicaID{member.Node, p.Index}] = failure{member: member, wasInSync: p.IsInSync(member), message: message, at: time.Now()}
-	if time.Since(t.logged[member.Node]) >= logInterval {
-		t.logged[member.Node] = time.Now()
-		t.log.Error("a replica is failing", "replica", member.Node, "partition", p.ID, "error", err)
+	f.successes = t.successes[node]
+	t.last[replicaID{node, p.Index}] = f
+	if time.Since(t.logged[node]) >= logInterval {
+		t.logged[node] = f.at
+		t.log.Error("a replica is failing", "replica", node, "partition", p.ID, "error", err)
 	}
+}
+
+// Describe returns the error of an application as one short line, without the stack of a panic.
+func Describe(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return fmt.Sprintf("%.*s", maxMessage, strings.Map(printable, line))
 }
 
 // printable replaces control characters, because an error may quote the key of a user.
@@ -78,6 +102,7 @@ func (t *Tracker) Clear(partition int, node string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.last, replicaID{node, partition})
+	t.successes[node]++
 }
 
 // Report describes the failing replicas of one node.
@@ -95,7 +120,8 @@ func (t *Tracker) Reports(m *topology.Map) []Report {
 	defer t.mu.Unlock()
 	byNode := map[string]Report{}
 	for id, f := range t.last {
-		if f.isOver(m, &m.Partitions[id.partition]) {
+		isRefuted := f.rejection && t.successes[id.node] > f.successes
+		if isRefuted || f.isOver(m, &m.Partitions[id.partition]) {
 			delete(t.last, id)
 			continue
 		}

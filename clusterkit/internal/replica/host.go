@@ -3,7 +3,7 @@
 //
 //   - host.go has the state of the replicas on a node.
 //   - request.go stores and reads single keys, in the order that the primary has chosen.
-//   - stall.go notices a storage that hangs.
+//   - stall.go notices a storage that hangs, and evict.go takes a replica out of the in-sync set.
 //   - compare.go finds the keys in which replicas differ, page by page.
 //   - sequencer.go assigns the versions on a primary.
 //   - encoding.go has the format of the messages, and shared.go chooses their connection.
@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -39,6 +40,9 @@ type Node struct {
 	// Joined reports whether the map shows an open session of this process.
 	Joined    func(*topology.Map) bool
 	IsPrimary func(*topology.Partition) bool
+	Propose   func(context.Context, state.Command) error
+	// GiveUp makes IsPrimary false for the rest of an epoch.
+	GiveUp    func(partition int, epoch uint64)
 	Sequencer *Sequencer
 	Peers     *peer.Client
 	// ExternalHTTP is the option of that name. Such a server may be unable to upgrade a connection.
@@ -61,7 +65,7 @@ type Host struct {
 	replicates atomic.Bool
 	// checkedValue and checkedTombstone are set when [Host.checkStorage] has read back such an item.
 	checkedValue, checkedTombstone atomic.Bool
-	stalls                         stallDetector
+	stores, reads                  stallDetector
 
 	mu       sync.Mutex
 	replicas map[int]*replica
@@ -82,6 +86,8 @@ type replica struct {
 	// began is the value of Partition.Began to which the items in the storage belong, or 0 if
 	// this process has stored none.
 	began uint64
+	// condemned is set if the next copy must begin with an empty partition.
+	condemned bool
 }
 
 // NewHost adds the routes of a host to a node that is not started yet.
@@ -130,13 +136,30 @@ func (h *Host) Copying(ctx context.Context, p *topology.Partition, copyItems fun
 		return err
 	}
 	r.began = p.Began
-	err := r.copying.Acquire(ctx, 1)
+	err := h.deleteCondemned(ctx, r, p.ID)
+	if err == nil {
+		err = r.copying.Acquire(ctx, 1)
+	}
 	r.busy.Release(1)
 	if err != nil {
 		return err
 	}
 	defer r.copying.Release(1)
 	return copyItems()
+}
+
+// deleteCondemned empties a learner that a verification has found corrupt. r.busy is held.
+func (h *Host) deleteCondemned(ctx context.Context, r *replica, partitionID string) error {
+	if !r.condemned {
+		return nil
+	}
+	if err := h.Storage.Delete(ctx, partitionID); err != nil {
+		return err
+	}
+	r.condemned = false
+	// A write of Replicate that was just deleted here may not have reached the source yet.
+	wait.Sleep(ctx, hooks.RequestTime)
+	return nil
 }
 
 // Release deletes a partition that has moved away. It waits for a request that is still in the
@@ -152,6 +175,7 @@ func (h *Host) Release(ctx context.Context, partitionID string) error {
 	}
 	defer r.busy.Release(1)
 	clear(r.pending)
+	r.condemned = false
 	return h.Storage.Delete(ctx, partitionID)
 }
 

@@ -23,6 +23,8 @@ const (
 	OpSummarize
 	// OpFetch returns the items of Keys. It stops when they fill a batch.
 	OpFetch
+	// OpCondemn makes the replica delete the partition before it next copies it.
+	OpCondemn
 )
 
 // Request is a message from the primary of a partition to one of its replicas, which may be its own.
@@ -77,7 +79,7 @@ func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
 	if _, err := h.own(req.Partition, req.Member); err != nil {
 		return Response{}, err
 	}
-	if h.stalls.stalled() {
+	if h.stores.stalled() || h.reads.stalled() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, stalledTimeout, ErrStalled)
 		defer cancel()
@@ -127,6 +129,9 @@ func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req 
 		return h.summarize(ctx, partitionID, req.Keys)
 	case OpFetch:
 		return h.fetch(ctx, partitionID, req.Keys)
+	case OpCondemn:
+		r.condemned = true
+		return Response{}, nil
 	default:
 		return Response{}, ErrUnsupported
 	}
@@ -143,8 +148,8 @@ func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Re
 			r.pending[item.Key] = true
 		}
 	}
-	h.stalls.begin()
-	defer h.stalls.end()
+	h.stores.begin()
+	defer h.stores.end()
 	store := h.Storage.Store
 	if h.GroupCommit != nil {
 		store = h.GroupCommit.Store
@@ -182,10 +187,16 @@ func (h *Host) checkStorage(ctx context.Context, partitionID string, stored []ap
 	return nil
 }
 
+func (h *Host) get(ctx context.Context, partitionID, key string) (appdata.Item, error) {
+	h.reads.begin()
+	defer h.reads.end()
+	return h.Storage.Get(ctx, partitionID, key)
+}
+
 func (h *Host) summarize(ctx context.Context, partitionID string, keys []string) (Response, error) {
 	var response Response
 	for _, key := range keys {
-		item, err := h.Storage.Get(ctx, partitionID, key)
+		item, err := h.get(ctx, partitionID, key)
 		if err != nil {
 			return Response{}, err
 		}
@@ -198,7 +209,7 @@ func (h *Host) fetch(ctx context.Context, partitionID string, keys []string) (Re
 	var response Response
 	size := 0
 	for _, key := range keys {
-		item, err := h.Storage.Get(ctx, partitionID, key)
+		item, err := h.get(ctx, partitionID, key)
 		if err != nil {
 			return Response{}, err
 		}

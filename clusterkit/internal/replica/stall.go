@@ -12,8 +12,8 @@ const StallTime = 3 * time.Second
 // stalledTimeout is how long a request waits for a storage that has stalled.
 const stalledTimeout = 100 * time.Millisecond
 
-// ErrStalled is returned by a node on which no call of Storage.Store has returned for [StallTime].
-var ErrStalled = errors.New("Storage.Store does not return")
+// ErrStalled is returned by a node whose stores, or whose reads, have made no progress for [StallTime].
+var ErrStalled = errors.New("Storage.Store or Storage.Read does not return")
 
 // stallDetector notices a storage that hangs. The node then fails requests quickly. Otherwise the
 // primary of each partition would have to wait for its own timeout.

@@ -190,7 +190,7 @@ func (c *campaign) strike() {
 }
 
 func (c *campaign) breakDisk(nodeID string) {
-	fault := []diskFault{{full: true}, {torn: true}, {hangs: true}, {unreadable: true}, {delay: 2 * time.Second}}[c.random.IntN(5)]
+	fault := []diskFault{{full: true}, {torn: true}, {hangs: true}, {readHangs: true}, {unreadable: true}, {delay: 2 * time.Second}}[c.random.IntN(6)]
 	c.t.Logf("the disk of %s: %+v", nodeID, fault)
 	c.disk(nodeID).set(fault)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -51,6 +52,7 @@ type learner struct {
 // application can introduce its DB node by node.
 func (l *learner) insist(ctx context.Context, step func(context.Context, *topology.Partition) error) error {
 	deadline := time.Now().Add(maxBackoff + retryTime)
+	defer l.setWaiting(nil)
 	for {
 		err := step(ctx, l.host.Partition(l.partition))
 		if errors.Is(err, replica.ErrUnsupported) {
@@ -60,8 +62,25 @@ func (l *learner) insist(ctx context.Context, step func(context.Context, *topolo
 		if err == nil || appdata.IsError(err) || ctx.Err() != nil || time.Now().After(deadline) {
 			return err
 		}
+		l.setWaiting(err)
 		wait.Sleep(ctx, wait.MaxRetry)
 	}
+}
+
+func (l *learner) setWaiting(reason error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.waiting[l.partition] = reason
+}
+
+// Waiting says why the learner of a partition waits for its primary, or returns "".
+func (db *DB) Waiting(partition int) string {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if reason := db.waiting[partition]; reason != nil {
+		return failures.Describe(reason)
+	}
+	return ""
 }
 
 // subscribe returns when the primary has finished all writes that leave out this learner.

@@ -224,7 +224,7 @@ func TestVerifyRepairsAnyReplica(t *testing.T) {
 			corrupt(third)
 			expect(third, "none has a majority")
 			w.disk(second).set(diskFault{unreadable: true})
-			expect(second, `damaged: "Storage.Read: input/output error`)
+			expect(second, "damaged: Storage.Read: input/output error")
 		})
 	}
 }
@@ -239,4 +239,23 @@ func TestACatchUpDoesNotSpreadTheCorruptionOfAPrimary(t *testing.T) {
 		w.settle()
 		w.expectFilled(20)
 	})
+}
+
+func TestVerifyReplacesAReplicaWithACorruptVersion(t *testing.T) {
+	for _, s := range []setup{{}, {prepare: withoutDB}} {
+		inWorld(t, s, func(w *world) {
+			primary, second, third := w.roles()
+			for _, corrupt := range []string{second, primary} {
+				w.must(w.replicate(w.t.Context(), "key", corrupt))
+				w.disk(corrupt).put(only, clusterkit.Item{Key: "key", Version: clusterkit.Version{Epoch: 1 << 40}})
+				if got, _ := w.verify(third); !strings.Contains(got[corrupt], "impossible version") {
+					w.t.Fatal(got)
+				}
+				w.settle()
+				if held := w.disk(corrupt).items(only); string(held[0].Value) != corrupt {
+					w.t.Errorf("the replica has %v", held)
+				}
+			}
+		})
+	}
 }

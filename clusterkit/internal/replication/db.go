@@ -21,7 +21,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -31,9 +30,6 @@ type Cluster struct {
 	Changed func() <-chan struct{}
 	// CanRoute reports whether the map is recent enough to find a primary.
 	CanRoute func() bool
-	Propose  func(context.Context, state.Command) error
-	// GiveUp makes IsPrimary false for the rest of an epoch.
-	GiveUp   func(partition int, epoch uint64)
 	Failures *failures.Tracker
 }
 
@@ -54,6 +50,8 @@ type DB struct {
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.
 	terms map[int]*term
+	// waiting has the reason for which each learner on this node retries a step, by partition index.
+	waiting map[int]error
 }
 
 // queueBytes is the size of [DB.outgoing] and of [DB.incoming].
@@ -69,6 +67,7 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 		incoming: semaphore.NewWeighted(queueBytes),
 		storing:  make(chan struct{}, 1),
 		terms:    map[int]*term{},
+		waiting:  map[int]error{},
 	}
 	shared := host.AcceptWrites()
 	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(db.serve))

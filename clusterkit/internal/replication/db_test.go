@@ -69,6 +69,9 @@ func TestConcurrentWritesShareCommitsAndABadKeyFailsAlone(t *testing.T) {
 			w.must(others())
 			w.fill(200)
 			w.must(w.CheckHealthy())
+			if health := w.fromAll("/health/detailed"); strings.Contains(health, "is failing") {
+				w.t.Errorf("a healthy node is reported: %s", health)
+			}
 			w.settle()
 		})
 	}

@@ -20,9 +20,9 @@ var errFull = errors.New("no space left on device")
 type diskFault struct {
 	// full fails each Store, and torn does so after half of the items, rounded up.
 	full, torn bool
-	// hangs blocks each Store until the fault ends.
-	hangs      bool
-	unreadable bool
+	// hangs blocks each Store until the fault ends, and readHangs each Read.
+	hangs, readHangs bool
+	unreadable       bool
 	// delay passes before a Store takes effect, and lag afterwards.
 	delay, lag time.Duration
 }
@@ -61,7 +61,10 @@ func (d *disk) storage() clusterkit.Storage {
 // poison begins the keys that the disk can neither store nor read.
 const poison = "\x00poison"
 
-func (d *disk) read(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
+func (d *disk) read(ctx context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
+	for fault, _ := d.state(); fault.readHangs && ctx.Err() == nil; fault, _ = d.state() {
+		wait.Sleep(ctx, 100*time.Millisecond)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.fault.unreadable || strings.HasPrefix(after, poison) {

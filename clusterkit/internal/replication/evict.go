@@ -9,8 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -22,8 +20,6 @@ const (
 	errorGrace = 200 * time.Millisecond
 	// timePerBatch extends [replica.StallTime] for each further [appdata.BatchBytes] of a large item.
 	timePerBatch = 500 * time.Millisecond
-	// proposeTimeout limits one proposal, so that the round notices a late response.
-	proposeTimeout = time.Second
 
 	// An evicted node waits before it catches up. The wait doubles with each eviction, and starts
 	// from the minimum again after backoffReset without one.
@@ -40,6 +36,7 @@ type eviction struct {
 	suspended bool
 	at        time.Time
 	backoff   time.Duration
+	cause     error
 }
 
 // isSuspended reports whether a learner has replaced an evicted member, and has not begun to copy.
@@ -48,7 +45,7 @@ func (t *term) isSuspended(learner topology.Member) bool {
 	return e.suspended && learner.Incarnation > e.incarnation
 }
 
-func (t *term) suspend(member topology.Member) {
+func (t *term) suspend(member topology.Member, cause error) {
 	last := t.evictions[member.Node]
 	backoff := minBackoff
 	switch {
@@ -57,7 +54,7 @@ func (t *term) suspend(member topology.Member) {
 	case time.Since(last.at) < backoffReset:
 		backoff = min(2*last.backoff, maxBackoff)
 	}
-	t.evictions[member.Node] = eviction{incarnation: member.Incarnation, suspended: true, at: time.Now(), backoff: backoff}
+	t.evictions[member.Node] = eviction{incarnation: member.Incarnation, suspended: true, at: time.Now(), backoff: backoff, cause: cause}
 }
 
 // resume lets a learner receive writes again, unless it still has to wait.
@@ -67,7 +64,7 @@ func (t *term) resume(learner topology.Member) error {
 	}
 	e := t.evictions[learner.Node]
 	if time.Since(e.at) < e.backoff {
-		return fmt.Errorf("%s has failed, and waits %s before it catches up", learner.Node, e.backoff)
+		return fmt.Errorf("the next attempt begins %s after this failure: %s", e.backoff, e.cause.Error())
 	}
 	e.suspended = false
 	t.evictions[learner.Node] = e
@@ -84,15 +81,15 @@ func (r *round) evictOverdue(ctx context.Context, m *topology.Map, p *topology.P
 			continue
 		}
 		failure := r.report(member)
-		if p.IsInSync(member) && topology.LiveInSync(m, p) <= max(1, m.Config.MinInSync) {
+		if p.IsInSync(member) && !replica.CanSpareOne(m, p) {
 			return fmt.Errorf("%w (MinInSync is %d, so %s needs that replica)", failure, m.Config.MinInSync, p.ID)
 		}
 		if isSelf {
-			r.stepDown()
+			r.host.StepDown(r.partition)
 			return nil
 		}
-		r.suspend(member)
-		if err := r.evict(ctx, member); err != nil && r.ctx.Err() != nil && !errors.Is(err, fault.ErrStale) {
+		r.suspend(member, failure)
+		if err := r.host.Evict(ctx, r.partition, member); err != nil && r.ctx.Err() != nil && !errors.Is(err, fault.ErrStale) {
 			return failure // this node is probably the one that is cut off
 		}
 		return nil
@@ -106,36 +103,4 @@ func (r *round) patience(member topology.Member) time.Duration {
 		return errorGrace
 	}
 	return replica.StallTime + timePerBatch*time.Duration(appdata.SizeOf(r.req.Items)/appdata.BatchBytes)
-}
-
-// evict proposes an eviction once, and waits until the map of this node shows it.
-func (t *term) evict(ctx context.Context, member topology.Member) error {
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
-	defer cancel()
-	req := state.RebuildReplicaRequest{Partition: t.partition.Index, Epoch: t.partition.Epoch, Member: member}
-	if err := t.cluster.Propose(ctx, state.RebuildReplica{RebuildReplicaRequest: req}); err != nil {
-		return err
-	}
-	for t.host.Partition(t.partition.Index).IsMember(member) && ctx.Err() == nil {
-		wait.Sleep(ctx, time.Millisecond)
-	}
-	return nil
-}
-
-// stepDown evicts the replica on this node, which makes another one the primary. It insists on a
-// new epoch, because this node never serves the old one again.
-func (t *term) stepDown() {
-	ctx := t.host.Context
-	index, epoch := t.partition.Index, t.partition.Epoch
-	t.cluster.GiveUp(index, epoch)
-	for ctx.Err() == nil && t.host.Partition(index).Epoch == epoch {
-		err := t.evict(ctx, t.self())
-		if errors.Is(err, fault.ErrStale) { // the other replicas have gone down meanwhile
-			req := state.TransferRequest{Partition: index, Epoch: epoch, From: t.host.ID, To: t.host.ID}
-			err = t.cluster.Propose(ctx, state.Transfer{TransferRequest: req})
-		}
-		if err != nil {
-			wait.Sleep(ctx, wait.MaxRetry)
-		}
-	}
 }

@@ -56,6 +56,19 @@ func TestAPrimaryThatCannotReadStepsDown(t *testing.T) {
 	})
 }
 
+func TestAHangingReadCostsOneTimeoutForAllPartitions(t *testing.T) {
+	inWorld(t, setup{partitions: 9}, func(w *world) {
+		w.fill(50)
+		w.disk("node-2").set(diskFault{readHangs: true})
+		began := time.Now()
+		w.expectFilled(50)
+		if took := time.Since(began); took > 10*time.Second {
+			w.t.Errorf("the reads took %s", took)
+		}
+		w.expectReported("node-2", "Storage.Read does not return")
+	})
+}
+
 func TestAJoiningNodeWithABrokenStorageFailsNoWrite(t *testing.T) {
 	prepare := func(w *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool {
 		w.diskOf(ck.StoreID()).set(diskFault{full: ck.GetMyNodeID() == "node-4"})
@@ -66,6 +79,9 @@ func TestAJoiningNodeWithABrokenStorageFailsNoWrite(t *testing.T) {
 		w.Add("node-4")
 		<-time.After(6 * time.Second)
 		w.expectReported("node-4", "no space left")
+		w.Eventually("the reason of the waiting copy", func() bool {
+			return strings.Contains(w.fromAll("/moves"), "after this failure: node-4: Storage.Store: no space left")
+		})
 		w.setDisks(diskFault{})
 		w.WaitHealthy()
 		stop()

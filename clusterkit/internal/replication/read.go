@@ -93,6 +93,6 @@ func checkVersion(key string, version, latest appdata.Version) error {
 	if !version.After(latest) {
 		return nil
 	}
-	return fmt.Errorf("the key %.100q has the version %v, but its partition is only at %v, so the storage is from another cluster: "+
-		"empty the storage, or raise the epochs above those of that cluster with PUT /cluster/min-epoch", key, version, latest)
+	return fmt.Errorf("the key %.100q has the version %v, but its partition is only at %v. If the storage is corrupt, run kvctl partition verify. "+
+		"If it is from another cluster, empty it, or raise the epochs with PUT /cluster/min-epoch", key, version, latest)
 }

@@ -138,8 +138,9 @@ func (t *term) sourceOf(key string, held map[topology.Member]appdata.Summary) to
 		return source
 	}
 	_, p := t.current()
+	latest := t.nextVersion() // a higher version is corrupt
 	for _, member := range p.InSync {
-		if held[member].Version.After(held[source].Version) {
+		if version := held[member].Version; version.After(held[source].Version) && latest.After(version) {
 			source = member
 		}
 	}

@@ -160,7 +160,10 @@ func (r *round) step(ctx context.Context) (done bool, err error) {
 		// An eviction would not help: that node would copy the partition without asking for the writes.
 		return true, fmt.Errorf("%s: %w", missing[unsupported].Node, replica.ErrUnsupported)
 	case r.allStoragesFailed(p):
-		return true, fmt.Errorf("%w: %w", errRejected, r.report(p.InSync...))
+		for _, member := range p.InSync {
+			r.cluster.Failures.RecordRejection(p, member, r.errs[member])
+		}
+		return true, fmt.Errorf("%w: %w", errRejected, r.errs[r.self()])
 	default:
 		err := r.evictOverdue(ctx, m, p, missing)
 		return err != nil, err

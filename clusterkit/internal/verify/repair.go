@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // repairKeys limits the keys of one repair, because writes wait for it.
@@ -40,7 +41,12 @@ type holding struct {
 func (v *verification) summarize(ctx context.Context, keys []string) [][]holding {
 	holdings := make([][]holding, len(keys))
 	for _, r := range v.working() {
-		for i, summary := range v.call(ctx, r, replica.Request{Op: replica.OpSummarize, Keys: keys}).Summaries {
+		summaries := v.call(ctx, r, replica.Request{Op: replica.OpSummarize, Keys: keys}).Summaries
+		if err := v.checkVersions(summaries); err != nil {
+			r.err = err
+			continue
+		}
+		for i, summary := range summaries {
 			holdings[i] = append(holdings[i], holding{r, summary})
 		}
 	}
@@ -113,15 +119,18 @@ func (v *verification) copyItems(ctx context.Context, t transfer, keys []string)
 
 // call sends a request to a replica. It records an error there, and then returns an empty response.
 func (v *verification) call(ctx context.Context, r *Replica, req replica.Request) (response replica.Response) {
-	if r.err != nil {
-		return response
+	if r.err == nil {
+		response, r.err = v.send(ctx, r.member, req)
 	}
+	return response
+}
+
+func (v *verification) send(ctx context.Context, member topology.Member, req replica.Request) (replica.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
 	defer cancel()
 	req.Partition = v.partition.Index
-	req.Member = r.member
+	req.Member = member
 	req.Sequence = v.host.Sequencer.Next(v.partition.Epoch)
 	req.Verification = true
-	response, r.err = v.host.Call(ctx, req)
-	return response
+	return v.host.Call(ctx, req)
 }

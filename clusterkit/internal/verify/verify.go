@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -41,6 +42,8 @@ type Replica struct {
 	Items  int    `json:"items"`
 	Digest string `json:"digest,omitempty"`
 	Detail string `json:"detail,omitempty"`
+	// Replaced is true if the node deletes the partition, and copies it again.
+	Replaced bool `json:"remade,omitempty"`
 
 	member   topology.Member
 	checksum uint64
@@ -126,6 +129,7 @@ func (v *Verifier) verifyHere(ctx context.Context, partition int) (Report, error
 	if err := run.compareAll(ctx); err != nil {
 		return Report{}, err
 	}
+	run.replaceDamaged(ctx)
 	return run.report(), nil
 }
 
@@ -201,9 +205,9 @@ func (v *verification) report() Report {
 func (r *Replica) verdict() (state State, detail string) {
 	switch {
 	case appdata.IsError(r.err):
-		return stateDamaged, fmt.Sprintf("%.300q", r.err)
+		return stateDamaged, failures.Describe(r.err)
 	case r.err != nil:
-		return stateUnreachable, fmt.Sprintf("%.300q", r.err)
+		return stateUnreachable, failures.Describe(r.err)
 	case r.differing == 0:
 		return stateOK, ""
 	}

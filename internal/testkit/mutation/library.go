@@ -22,7 +22,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-never-suspend", Broken: "each write waits for an evicted replica",
-		Edits: []Edit{{replicationDir + "evict.go", "\t\tr.suspend(member)\n", ""}},
+		Edits: []Edit{{replicationDir + "evict.go", "\t\tr.suspend(member, failure)\n", ""}},
 	},
 	{
 		Name: "db-never-evict", Broken: "a failing replica stays in sync",
@@ -30,7 +30,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-evict-below-min", Broken: "an eviction ignores MinInSync",
-		Edits: []Edit{{replicationDir + "evict.go", "<= max(1, m.Config.MinInSync)", "<= 1"}},
+		Edits: []Edit{{replicationDir + "evict.go", "!replica.CanSpareOne(m, p)", "false"}},
 	},
 	{
 		Name: "db-ack-below-min", Broken: "a write succeeds although a needed replica has stopped during it",
@@ -38,7 +38,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-no-stall-detector", Broken: "each partition waits for a hanging disk",
-		Edits: []Edit{{replicaDir + "request.go", "if h.stalls.stalled() {", "if false {"}},
+		Edits: []Edit{{replicaDir + "request.go", "if h.stores.stalled() || h.reads.stalled() {", "if false {"}},
 	},
 	{
 		Name: "db-forget-pending", Broken: "a new primary ignores its predecessor's last batch",
@@ -147,6 +147,10 @@ var LibraryRules = []Rule{
 	{
 		Name: "db-spread-corruption", Broken: "a catch-up deletes the items that the primary has lost",
 		Edits: []Edit{{replicationDir + "repair.go", "if t.dirty.has(key) {", "if true {"}},
+	},
+	{
+		Name: "verify-any-version", Broken: "a verification spreads a corrupt version",
+		Edits: []Edit{{"clusterkit/internal/verify/replace.go", "if s.Version.After(latest) {", "if s.Version.After(latest) && false {"}},
 	},
 	{
 		Name: "silent-loss", Broken: "a partition restarts empty without a report",
