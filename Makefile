@@ -204,7 +204,7 @@ migration-bench: ## measure hand-overs, the latency during copies, and the speed
 copier-bench: ## measure the library's copies on four kinds of storage, and what a plain hook costs (five minutes; needs Redis and PostgreSQL)
 	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures -skip TestWriteFigures | grep -v ' UTC \['
 
-db-bench: ## compare the write throughput of NewDB and of Replicate (twelve minutes; needs PostgreSQL)
+db-bench: ## compare the write throughput of NewDB and of Replicate (13 minutes; needs PostgreSQL)
 	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures -run TestWriteFigures | grep -v ' UTC \['
 
 network-bench: ## measure what bad links do to clusters in network namespaces (eight minutes; needs root)
