@@ -68,6 +68,9 @@ func (c *campaign) run(seed uint64) {
 	for range faults {
 		c.repairDisks()
 		c.pause(time.Second)
+		if c.volatile { // a node may leave a moment after its link has healed, and memory survives only one failure
+			c.WaitHealthy()
+		}
 		c.strike()
 		c.repairDisks()
 		c.WaitHealthy()

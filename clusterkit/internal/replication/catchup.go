@@ -83,7 +83,7 @@ func (db *DB) Waiting(partition int) string {
 	return ""
 }
 
-// subscribe returns when the primary has finished all writes that leave out this learner.
+// subscribe returns when the primary has finished its writes in flight. All later ones include this learner.
 func (l *learner) subscribe(ctx context.Context, p *topology.Partition) error {
 	_, err := l.sync(ctx, p, nil)
 	return err
@@ -92,6 +92,11 @@ func (l *learner) subscribe(ctx context.Context, p *topology.Partition) error {
 // compare finds what the copier cannot fix, because it only adds items. This node may have a write
 // that never succeeded, or a value whose tombstone the others have dropped.
 func (l *learner) compare(ctx context.Context) error {
+	// A deletion in flight may have reached this node before the copier brought the value back. Until
+	// the primary has executed it too, both would look equal.
+	if err := l.insist(ctx, l.subscribe); err != nil {
+		return fmt.Errorf("wait for the writes in flight: %w", err)
+	}
 	l.skipsComparison = false
 	for {
 		err := l.insist(ctx, l.compareNextPage)
@@ -156,14 +161,31 @@ func (t *term) sync(req request, blocked error) error {
 	if !t.opened {
 		return blocked
 	}
-	if err := t.repair(slices.DeleteFunc(req.Keys, t.dirty.has)); err != nil {
+	if err := t.repair(slices.DeleteFunc(slices.Clone(req.Keys), t.dirty.has)); err != nil {
 		return err
 	}
 	if blocked == nil {
 		t.dirty.clear()
 		return nil
 	}
-	// The learner may have copied a dirty key, and may outlive all replicas that know it as pending.
-	_, err := t.call(req.Learner, replica.Request{Op: replica.OpPending, Keys: t.dirty.sorted()})
-	return err
+	return t.syncDirty(req.Learner, req.Keys)
+}
+
+// syncDirty lets a learner catch up while another replica blocks the repair of the dirty keys.
+func (t *term) syncDirty(learner topology.Member, differing []string) error {
+	end, err := t.host.Sequencer.BeginRepair(t.ctx, t.partition.Index)
+	if err != nil {
+		return errNotPrimary
+	}
+	defer end()
+	toLearner := func(req replica.Request) error {
+		_, err := t.call(learner, req)
+		return err
+	}
+	// Its own item may be older than the last acknowledged write, and would win if it became the primary.
+	if err := t.rewrite(t.self(), differing, toLearner); err != nil {
+		return err
+	}
+	// It may have copied a dirty key, and may outlive all replicas that know it as pending.
+	return toLearner(replica.Request{Op: replica.OpPending, Keys: t.dirty.sorted()})
 }

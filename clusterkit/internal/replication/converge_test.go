@@ -72,9 +72,9 @@ func TestANewPrimaryServesNoReadBeforeItHasAskedItsReplicas(t *testing.T) {
 	})
 }
 
-func TestAPrimaryThatLosesItsLeaseDuringAReadDiscardsTheValue(t *testing.T) {
-	var onRead atomic.Pointer[func()]
-	prepare := func(_ *world, _ *clusterkit.ClusterKit, s *clusterkit.Storage) bool {
+// beforeNextRead lets the next Read on any node first call the function that onRead has then.
+func beforeNextRead(onRead *atomic.Pointer[func()]) func(*world, *clusterkit.ClusterKit, *clusterkit.Storage) bool {
+	return func(_ *world, _ *clusterkit.ClusterKit, s *clusterkit.Storage) bool {
 		read := s.Read
 		s.Read = func(ctx context.Context, id, after string, limit int, yield func(clusterkit.Item) bool) error {
 			if f := onRead.Swap(nil); f != nil {
@@ -84,7 +84,11 @@ func TestAPrimaryThatLosesItsLeaseDuringAReadDiscardsTheValue(t *testing.T) {
 		}
 		return true
 	}
-	inWorld(t, setup{prepare: prepare}, func(w *world) {
+}
+
+func TestAPrimaryThatLosesItsLeaseDuringAReadDiscardsTheValue(t *testing.T) {
+	var onRead atomic.Pointer[func()]
+	inWorld(t, setup{prepare: beforeNextRead(&onRead)}, func(w *world) {
 		primary, _, _ := w.roles()
 		w.must(w.put(primary, "key", "old"))
 		w.Isolate(primary)
@@ -258,4 +262,21 @@ func TestVerifyReplacesAReplicaWithACorruptVersion(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The learner drops the tombstone, and then copies the value that the primary has not deleted yet.
+func TestACopyDoesNotUndoADeletionInFlight(t *testing.T) {
+	var onRead atomic.Pointer[func()]
+	inWorld(t, setup{nodes: 1, dropsTombstones: true, prepare: beforeNextRead(&onRead)}, func(w *world) {
+		w.fill(1)
+		w.disk("node-1").set(diskFault{delay: time.Second})
+		deleted := make(chan error, 1)
+		onRead.Store(new(func() {
+			go func() { deleted <- w.db("node-1").Write(w.t.Context(), clusterkit.Item{Key: keyOf(0), Deleted: true}) }()
+			<-time.After(10 * time.Millisecond)
+		}))
+		w.Add("node-2")
+		w.must(<-deleted)
+		w.settle()
+	})
 }

@@ -172,6 +172,17 @@ func TestAnUpdateConflictsWithAWriteInItsOwnBatch(t *testing.T) {
 	})
 }
 
+func TestAHandoverWaitsForTheWriteInFlight(t *testing.T) {
+	inWorld(t, setup{}, func(w *world) {
+		primary, second, _ := w.roles()
+		w.setDisks(diskFault{delay: time.Second})
+		write := background(func() error { return w.put(primary, "key", "value") })
+		<-time.After(10 * time.Millisecond)
+		w.movePrimary(second)
+		w.must(write())
+	})
+}
+
 func TestPlannedChangesFailNoWrite(t *testing.T) {
 	inWorld(t, setup{partitions: 4}, func(w *world) {
 		w.setDisks(diskFault{delay: 40 * time.Millisecond})

@@ -152,3 +152,25 @@ func TestReplicateOutlastsItsCallerReportsFailuresAndHonoursMinInSync(t *testing
 		w.fails(w.replicate(w.t.Context(), "key", "third"), clusterkit.ErrUnavailable, "needs 3 in-sync replicas")
 	})
 }
+
+func TestALearnerThatLacksADeletionStaysOutWhileTheKeyIsDirty(t *testing.T) {
+	inWorld(t, setup{minInSync: 2, dropsTombstones: true}, func(w *world) {
+		primary, second, third := w.roles()
+		deletion := clusterkit.Item{Key: keyOf(0), Deleted: true}
+		w.fill(1)
+		w.disk(third).set(diskFault{full: true})
+		w.must(w.db(primary).Write(w.t.Context(), deletion))
+		w.disk(second).set(diskFault{full: true})
+		w.fails(w.db(primary).Write(w.t.Context(), deletion, clusterkit.Item{Key: "other"}), clusterkit.ErrUnknown, "no space left")
+		for range 200 {
+			// The copier has nothing to store, so only the comparison can stop this node.
+			w.disk(third).put(only, w.disk(primary).items(only)...)
+			<-time.After(20 * time.Millisecond)
+			if w.inSyncOn(third) > 0 {
+				w.t.Fatalf("it is in sync with %v", w.disk(third).items(only))
+			}
+		}
+		w.setDisks(diskFault{})
+		w.settle()
+	})
+}

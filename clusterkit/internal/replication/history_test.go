@@ -79,7 +79,10 @@ func (h *history) check(t *testing.T) {
 	}
 	for key, operations := range h.byKey {
 		if !porcupine.CheckOperations(register, operations) {
-			t.Errorf("the history of %s is not linearizable: %+v", key, operations)
+			t.Errorf("the history of %s is not linearizable", key)
+			for _, op := range operations {
+				t.Logf("%d to %d: %+v", op.Call, op.Return, op.Input)
+			}
 		}
 	}
 }

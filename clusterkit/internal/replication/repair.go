@@ -95,8 +95,12 @@ func (t *term) repairChunk(keys []string) error {
 	if err != nil {
 		return err
 	}
+	toAll := func(req replica.Request) error {
+		_, err := t.broadcast(req)
+		return err
+	}
 	for source, keys := range differing {
-		if err := t.rewrite(source, keys); err != nil {
+		if err := t.rewrite(source, keys, toAll); err != nil {
 			return err
 		}
 	}
@@ -173,7 +177,7 @@ func (t *term) compareEach(keys []string) (differences, error) {
 
 // rewrite writes the items of one replica again. Their new versions replace whatever the others
 // have. A key that the source lacks gets a tombstone.
-func (t *term) rewrite(source topology.Member, keys []string) error {
+func (t *term) rewrite(source topology.Member, keys []string, send func(replica.Request) error) error {
 	for len(keys) > 0 {
 		fetched, err := t.call(source, replica.Request{Op: replica.OpFetch, Keys: keys})
 		if err != nil {
@@ -183,7 +187,7 @@ func (t *term) rewrite(source topology.Member, keys []string) error {
 		for i := range fetched.Items {
 			fetched.Items[i].Version = t.nextVersion()
 		}
-		if _, err := t.broadcast(t.beginStore(fetched.Items)); err != nil {
+		if err := send(t.beginStore(fetched.Items)); err != nil {
 			return err
 		}
 	}

@@ -73,6 +73,14 @@ var LibraryRules = []Rule{
 		Edits: []Edit{{replicationDir + "catchup.go", "return l.compare(ctx)", "return nil"}},
 	},
 	{
+		Name: "db-compare-in-flight", Broken: "a learner compares while a deletion is in flight",
+		Edits: []Edit{{replicationDir + "catchup.go", "equal.\n\tif err := l.insist(ctx, l.subscribe);", "equal.\n\tif err := ctx.Err();"}},
+	},
+	{
+		Name: "db-learner-skips-dirty", Broken: "a learner keeps its old item for a dirty key",
+		Edits: []Edit{{replicationDir + "catchup.go", "t.self(), differing, toLearner", "t.self(), nil, toLearner"}},
+	},
+	{
 		Name: "db-blind-update", Broken: "an update ignores a write since its read",
 		Edits: []Edit{{replicationDir + "batch.go", " || held.Version != req.Expected", " || held.Key == \"\""}},
 	},
