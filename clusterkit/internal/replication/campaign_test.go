@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -68,8 +69,8 @@ func (c *campaign) run(seed uint64) {
 	for range faults {
 		c.repairDisks()
 		c.pause(time.Second)
-		if c.volatile { // a node may leave a moment after its link has healed, and memory survives only one failure
-			c.WaitHealthy()
+		if c.volatile {
+			c.awaitGoodLinks()
 		}
 		c.strike()
 		c.repairDisks()
@@ -87,6 +88,14 @@ func (c *campaign) run(seed uint64) {
 		})
 	}
 	c.history.check(c.t)
+}
+
+// awaitGoodLinks keeps two faults apart, because data in memory survive only one. A node that has
+// given up its session for a cut link looks healthy until its lease has expired.
+func (c *campaign) awaitGoodLinks() {
+	c.Eventually("good links", func() bool { return !strings.Contains(c.fromAll("/health/detailed"), "network is cut") })
+	<-time.After(2 * time.Second)
+	c.WaitHealthy()
 }
 
 // newestKey rises with the time, so that later writes do not hide a difference between the replicas.
