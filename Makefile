@@ -202,10 +202,10 @@ migration-bench: ## measure hand-overs, the latency during copies, and the speed
 	for round in 1 2 3; do $(SUITE) copy-bench $(MEASURE) -benchtime 5x || exit 1; done
 
 copier-bench: ## measure the library's copies on four kinds of storage, and what a plain hook costs (five minutes; needs Redis and PostgreSQL)
-	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures -skip TestWriteFigures | grep -v ' UTC \['
+	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures | grep -v ' UTC \['
 
-db-bench: ## compare the write throughput of NewDB and of Replicate (13 minutes; needs PostgreSQL)
-	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures -run TestWriteFigures | grep -v ' UTC \['
+db-bench: ## compare the write throughput of NewDB and of Replicate (14 minutes; needs Redis and PostgreSQL)
+	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -write-figures | grep -v ' UTC \['
 
 network-bench: ## measure what bad links do to clusters in network namespaces (eight minutes; needs root)
 	$(SUITE) network-bench $(MEASURE) -parallel 1 -figures

@@ -29,7 +29,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 )
 
-var asWriteNode = flag.String("write-node", "", "run as a node with this writeSpec in JSON")
+var (
+	writeFigures = flag.Bool("write-figures", false, "measure writes between processes")
+	asWriteNode  = flag.String("write-node", "", "run as a node with this writeSpec in JSON")
+)
 
 // writeSpec describes a process of the write benchmark.
 type writeSpec struct {
@@ -43,8 +46,8 @@ type writeSpec struct {
 // TestWriteFigures compares DB.Write with Replicate and an endpoint, in alternating runs. Each run has
 // three new processes. HTTP clients write random keys through all of them.
 func TestWriteFigures(t *testing.T) {
-	if !*figures {
-		t.Skip("it needs -figures")
+	if !*writeFigures {
+		t.Skip("it needs -write-figures")
 	}
 	const runs = 5
 	for _, load := range []struct {
