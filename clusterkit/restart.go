@@ -31,10 +31,12 @@ func (ck *ClusterKit) hasVolatileData() bool {
 	return ck.opts.VolatileStore && !ck.opts.ManagedReplication && ck.hooks.CopiesData()
 }
 
-// evacuate waits until other nodes have the partitions whose data would end with this process.
-func (ck *ClusterKit) evacuate(ctx context.Context) {
+// evacuate waits until other nodes have the partitions whose data would end with this process. With a DB,
+// it returns an error if the time runs out. Other programs only log that, because Stop has always
+// returned nil to them.
+func (ck *ClusterKit) evacuate(ctx context.Context) error {
 	if m := ck.Map(); !ck.hasVolatileData() || ck.stopping.Load() || ck.Err() != nil || m == nil || !ck.joined(m) {
-		return
+		return nil
 	}
 	timeout := evacuationTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -43,10 +45,17 @@ func (ck *ClusterKit) evacuate(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ck.awaitEvacuation(ctx)
-	if last := ck.lastReplicas(ck.Map()); len(last) > 0 {
-		ck.log.Error("data loss: this node stops with the last replica of partitions, and no other node has taken them in time: "+
-			"unless the whole cluster stops, drain a node first, or give Shutdown more time", "partitions", hooks.ListSome(last))
+	last := ck.lastReplicas(ck.Map())
+	if len(last) == 0 {
+		return nil
 	}
+	loss := fmt.Errorf("data loss: this node stops with the last replica of %s, which no other node has taken in time: "+
+		"unless the whole cluster stops, drain a node first, or give Shutdown more time", hooks.ListSome(last))
+	ck.log.Error(loss.Error())
+	if ctx.Err() != nil && ck.db.Load() != nil {
+		return loss
+	}
+	return nil
 }
 
 func (ck *ClusterKit) awaitEvacuation(ctx context.Context) {

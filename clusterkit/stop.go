@@ -47,14 +47,15 @@ func (ck *ClusterKit) Stop() error {
 //
 // With [Options.VolatileStore], a node that has the last in-sync replica of a partition first waits
 // until another node has copied it. That may take 70 % of the context's time, or 30 seconds if it has
-// no deadline. If no node can take the replica, Shutdown logs the loss and continues.
+// no deadline. If no node can take the replica, Shutdown logs the loss and continues. With a [DB],
+// it also returns an error if the time has run out.
 //
 // The context limits the wait for running hooks, event handlers, functions of
 // WhilePrimary and disk writes. An application with Options.ManagedReplication hands
 // its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 	ck.awaitLastReleases(ctx)
-	ck.evacuate(ctx)
+	loss := ck.evacuate(ctx)
 	err := ck.halt(ctx, func() error {
 		if ck.started.Load() && ck.ctx.Err() == nil {
 			ck.tasks.stop(ctx)
@@ -66,7 +67,7 @@ func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 		return ck.tearDown(ctx)
 	})
 	// A hook may itself be what called this, and another one too.
-	return errors.Join(err, ck.hooks.Wait(ctx), ck.events.wait(ctx), ck.tasks.wait(ctx), ck.awaitStorage(ctx))
+	return errors.Join(loss, err, ck.hooks.Wait(ctx), ck.events.wait(ctx), ck.tasks.wait(ctx), ck.awaitStorage(ctx))
 }
 
 // halt ends the node. It first aborts a start that is in progress.

@@ -15,10 +15,12 @@ package copier
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -91,7 +93,11 @@ func New(node Node, storage appdata.Storage) *Copier {
 // Run applies the limits and the pauses of each new map, until the context ends.
 func (c *Copier) Run(ctx context.Context) {
 	for m := range c.node.Watch(ctx) {
-		c.throttle.Apply(c.limits(m.Metadata))
+		limits := c.limits(m.Metadata)
+		if slices.ContainsFunc(m.Partitions, func(p topology.Partition) bool { return state.Endangered(m, &p) }) {
+			limits.BytesPerSecond = 0 // no limit, because a stopping node waits only for seconds
+		}
+		c.throttle.Apply(limits)
 		c.receiving.Grant()
 		c.sending.Grant()
 	}

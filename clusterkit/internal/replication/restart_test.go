@@ -1,13 +1,19 @@
 package replication_test
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -99,8 +105,9 @@ func TestAPartitionThatRestartsEmptyKeepsNoHalfCopy(t *testing.T) {
 		w.disk(second).set(diskFault{torn: true})
 		w.disk(third).set(diskFault{full: true})
 		w.fill(200)
-		w.stopInTime(primary)
-		if !strings.Contains(w.log.String(), "stops with the last replica") {
+		err := w.Node(primary).Stop()
+		w.Stop(primary)
+		if !strings.Contains(fmt.Sprint(err), "data loss") || !strings.Contains(w.log.String(), "stops with the last replica") {
 			w.t.Error("the stop has not reported its loss")
 		}
 		w.setDisks(diskFault{})
@@ -137,5 +144,66 @@ func TestALargerClusterStartsNodeByNode(t *testing.T) {
 			}
 		}
 		w.settle()
+	})
+}
+
+func TestTheHandoverOfALastReplicaIgnoresTheThrottle(t *testing.T) {
+	inWorld(t, setup{volatile: true, replicas: 1}, func(w *world) {
+		value := strings.Repeat("x", 1<<20)
+		w.must(w.put("node-1", "key", value))
+		w.slowCopies()
+		w.stopInTime(w.WaitPrimary("key"))
+		w.expect(w.Nodes()[0].GetMyNodeID(), "key", value)
+	})
+}
+
+func (w *world) slowCopies() {
+	w.must(w.Node("node-1").SetMetadata(w.t.Context(), migration.OverrideKey, `{"bytes_per_second":65536}`))
+}
+
+func TestAThousandClientsOutlastTheReplacementOfAllNodes(t *testing.T) {
+	short.Heavy(t)
+	inWorld(t, setup{partitions: 4, minInSync: 2, dropsTombstones: true}, func(w *world) {
+		w.fill(20_000)
+		w.slowCopies()
+		for _, id := range []string{"node-4", "node-5", "node-6"} {
+			w.Add(id)
+		}
+		w.WaitReady()
+		var acknowledged, unknown atomic.Int32
+		var clients sync.WaitGroup
+		for client := range 1000 {
+			clients.Go(func() {
+				for range 4 {
+					err := w.db("node-4").Update(w.t.Context(), fmt.Sprint("counter-", client%50), appendMark)
+					if err == nil {
+						acknowledged.Add(1)
+					} else if errors.Is(err, clusterkit.ErrUnknown) {
+						unknown.Add(1)
+					}
+					<-time.After(time.Duration(client) * 5 * time.Millisecond)
+				}
+			})
+		}
+		w.Isolate("node-2")
+		<-time.After(2 * time.Second)
+		w.Heal()
+		w.WaitReady()
+		for _, id := range []string{"node-1", "node-2", "node-3"} {
+			w.Eventually("the decommission", func() bool {
+				return w.Map().Node(id) == nil || w.Node("node-4").Decommission(w.t.Context(), id) == nil
+			})
+			w.Stop(id)
+		}
+		clients.Wait()
+		w.settle()
+		w.expectFilled(20_000)
+		var marks int32
+		for counter := range 50 {
+			marks += int32(len(w.get("node-5", fmt.Sprint("counter-", counter))))
+		}
+		if acknowledged.Load() < 3000 || marks < acknowledged.Load() || marks > acknowledged.Load()+unknown.Load() {
+			w.t.Errorf("%d marks after %d acknowledged and %d unknown updates", marks, acknowledged.Load(), unknown.Load())
+		}
 	})
 }
