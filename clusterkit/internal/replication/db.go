@@ -30,7 +30,9 @@ type Cluster struct {
 	Changed func() <-chan struct{}
 	// CanRoute reports whether the map is recent enough to find a primary.
 	CanRoute func() bool
-	Failures *failures.Tracker
+	// Returning is true if the data directory had a cluster before this start.
+	Returning bool
+	Failures  *failures.Tracker
 }
 
 // DB has the three roles of a node: it is a client, the primary of some partitions, and a learner
@@ -46,6 +48,8 @@ type DB struct {
 	storing chan struct{}
 	// updates lets only one update of a key leave this node at a time.
 	updates reservations
+	// checkedPartitions has the indexes for which [term.checkExistingItems] has read all items.
+	checkedPartitions sync.Map
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.

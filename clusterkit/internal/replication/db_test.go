@@ -3,6 +3,7 @@ package replication_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"runtime"
 	"strings"
@@ -213,6 +214,9 @@ func TestAStorageThatWouldLoseWritesAcknowledgesNone(t *testing.T) {
 	})
 
 	ofAnotherCluster := func(w *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool {
+		for i := range 100 {
+			w.diskOf(ck.StoreID()).put(only, clusterkit.Item{Key: fmt.Sprint(i), Version: clusterkit.Version{Counter: 1}})
+		}
 		w.diskOf(ck.StoreID()).put(only, clusterkit.Item{Key: "key", Version: clusterkit.Version{Epoch: 7}})
 		return true
 	}

@@ -45,6 +45,12 @@ func (t *term) isSuspended(learner topology.Member) bool {
 	return e.suspended && learner.Incarnation > e.incarnation
 }
 
+// leavesOut reports whether a round can skip a learner whose node is up. A program that calls
+// CopyPartitions in place of NewDB never subscribes, so it would join without the skipped writes.
+func (t *term) leavesOut(m *topology.Map, learner topology.Member) bool {
+	return t.isSuspended(learner) && t.withDB[learner.Node] == m.Node(learner.Node).Process
+}
+
 func (t *term) suspend(member topology.Member, cause error) {
 	last := t.evictions[member.Node]
 	backoff := minBackoff

@@ -174,3 +174,22 @@ func TestALearnerThatLacksADeletionStaysOutWhileTheKeyIsDirty(t *testing.T) {
 		w.settle()
 	})
 }
+
+// Such a node never subscribes, so a primary that left it out of writes would not notice its copy.
+func TestANodeWithoutADBNeverJoinsWithMissingWrites(t *testing.T) {
+	prepare := func(w *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool {
+		if ck.Returning() {
+			w.diskOf(ck.StoreID()).set(diskFault{lag: 2 * time.Second})
+		}
+		return !ck.Returning()
+	}
+	inWorld(t, setup{prepare: prepare}, func(w *world) {
+		primary, second, _ := w.roles()
+		w.disk(second).set(diskFault{full: true})
+		w.must(w.put(primary, "key", "old"))
+		w.Stop(second)
+		w.Restart(second)
+		w.Eventually("its copy", func() bool { return len(w.disk(second).items(only)) > 0 })
+		w.fails(w.put(primary, "key", "new"), clusterkit.ErrUnknown, "call NewDB on all")
+	})
+}

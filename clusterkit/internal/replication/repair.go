@@ -46,12 +46,9 @@ func (t *term) open() error {
 	if err != nil {
 		return err
 	}
-	sample, _ := t.firstItems() // a storage that cannot read fails the first request that needs it
-	for _, item := range sample {
-		if err := checkVersion(item.Key, item.Version, t.nextVersion()); err != nil {
-			t.cluster.Failures.Record(t.partition, t.self(), err)
-			return err
-		}
+	if err := t.checkExistingItems(); err != nil {
+		t.cluster.Failures.Record(t.partition, t.self(), err)
+		return err
 	}
 	for _, response := range responses {
 		for _, key := range response.Pending {
@@ -63,13 +60,36 @@ func (t *term) open() error {
 	return nil
 }
 
-// firstItems reads the beginning of the partition on this node.
-func (t *term) firstItems() ([]appdata.Summary, error) {
+// checkExistingItems returns an error if the storage is from another cluster, for example because only
+// DataDir was deleted. A learner checks all its items when it catches up. The first replica of a new
+// cluster never does, so it checks them here, once. Other terms check only the first page.
+func (t *term) checkExistingItems() error {
+	_, checked := t.checkedPartitions.Load(t.partition.Index)
+	checksAll := !checked && !t.cluster.Returning && t.self().Incarnation == 1
+	var last appdata.Extent
+	for {
+		// A storage that cannot read fails the first request that needs it, and is then evicted.
+		page, readErr := t.pageAfter(last)
+		for _, item := range page.Summaries {
+			if err := checkVersion(item.Key, item.Version, t.nextVersion()); err != nil {
+				return err
+			}
+		}
+		last = page.Extent
+		if last.Items == 0 && readErr == nil {
+			t.checkedPartitions.Store(t.partition.Index, true)
+		}
+		if last.Items == 0 || !checksAll {
+			return nil
+		}
+	}
+}
+
+// pageAfter reads a page of the partition on this node. The zero extent selects the first one.
+func (t *term) pageAfter(last appdata.Extent) (replica.Listing, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, replica.StallTime)
 	defer cancel()
-	page := appdata.Extent{}.Next(appdata.BatchBytes)
-	listing, err := t.host.List(ctx, t.partition.Index, t.self(), page, replica.Listing{})
-	return listing.Summaries, err
+	return t.host.List(ctx, t.partition.Index, t.self(), last.Next(appdata.BatchBytes), replica.Listing{})
 }
 
 // repair compares keys on all replicas. Where they differ, it writes the right item again.
@@ -167,7 +187,7 @@ func (t *term) compareEach(keys []string) (differences, error) {
 			if !errors.Is(err, errRejected) {
 				return nil, err
 			}
-			if _, err := t.firstItems(); err != nil {
+			if _, err := t.pageAfter(appdata.Extent{}); err != nil {
 				return nil, err
 			}
 		}

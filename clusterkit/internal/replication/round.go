@@ -37,6 +37,8 @@ type round struct {
 	// before is the partition at the beginning of the round.
 	before  *topology.Partition
 	targets []topology.Member
+	// processes has the process of each target's node at that time.
+	processes map[string]string
 	// responses has the replicas that have succeeded, and errs the last error of the others.
 	responses map[topology.Member]replica.Response
 	errs      map[topology.Member]error
@@ -71,13 +73,15 @@ func (t *term) newRound(req replica.Request) *round {
 		term:          t,
 		req:           req,
 		onLocalResult: func() {},
+		processes:     map[string]string{},
 		before:        p,
 		responses:     map[topology.Member]replica.Response{},
 		errs:          map[topology.Member]error{},
 	}
 	for _, member := range p.Members {
-		if p.IsInSync(member) || m.Present(member) && !t.isSuspended(member) {
+		if p.IsInSync(member) || m.Present(member) && !t.leavesOut(m, member) {
 			r.targets = append(r.targets, member)
+			r.processes[member.Node] = m.Node(member.Node).Process
 		}
 	}
 	return r
@@ -131,6 +135,9 @@ func (r *round) deliver(ctx context.Context, member topology.Member, results cha
 func (r *round) record(res result) {
 	if res.member.Node == r.host.ID {
 		r.onLocalResult()
+	}
+	if res.err == nil || appdata.IsError(res.err) || errors.Is(res.err, replica.ErrStalled) {
+		r.withDB[res.member.Node] = r.processes[res.member.Node]
 	}
 	r.errs[res.member] = res.err
 	if res.err != nil {

@@ -33,6 +33,8 @@ type term struct {
 	opened bool
 	// evictions has the last eviction of each node in this term.
 	evictions map[string]eviction
+	// withDB has the last process of each node whose response has shown that it has a DB.
+	withDB map[string]string
 }
 
 // job is a request that waits for the goroutine of the term.
@@ -54,6 +56,7 @@ func newTerm(ctx context.Context, db *DB, p *topology.Partition) *term {
 		unreadable: make(chan string, 1),
 		dirty:      newDirtyKeys(),
 		evictions:  map[string]eviction{},
+		withDB:     map[string]string{},
 	}
 }
 

@@ -14,7 +14,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-skip-learners", Broken: "a learner gets no writes",
-		Edits: []Edit{{replicationDir + "round.go", "m.Present(member) && !t.isSuspended(member)", "m.Present(member) && false"}},
+		Edits: []Edit{{replicationDir + "round.go", "m.Present(member) && !t.leavesOut(m, member)", "m.Present(member) && false"}},
 	},
 	{
 		Name: "db-never-resume", Broken: "an evicted replica catches up without getting new writes",
@@ -138,7 +138,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "stop-with-last-replica", Broken: "Stop does not hand over a last replica",
-		Edits: []Edit{{"clusterkit/restart.go", "\tck.awaitEvacuation(ctx)\n", "\t_ = ctx\n"}},
+		Edits: []Edit{{"clusterkit/restart.go", "\tck.awaitEvacuation(ctx)\n", ""}},
 	},
 	{
 		Name: "release-evacuated", Broken: "the replica that takes over from a stopping node is released",
