@@ -144,7 +144,7 @@ SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
 	$(SUITE) documented $(MEASURE) -race -count $(SETS)
 
-planted: ## break one rule at a time, and record which check finds it and how soon (about 15 minutes)
+planted: ## break one rule at a time, and record which check finds it and how soon (about 20 minutes)
 	$(SUITE) planted ./clusterkit/internal/sim
 	$(SUITE) planted ./clusterkit/internal/replication -v -timeout 30m
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
