@@ -245,7 +245,7 @@ func (c *Cluster) Pause(i int) error {
 	if err := n.send(syscall.SIGSTOP); err != nil {
 		return err
 	}
-	awaitStop(n.PID())
+	AwaitStop(n.PID())
 	return nil
 }
 

@@ -10,9 +10,9 @@ import (
 // stopsWithin is how long a busy machine may take to deliver SIGSTOP.
 const stopsWithin = 5 * time.Second
 
-// awaitStop waits until SIGSTOP has taken effect. Until one thread has taken the signal, the
+// AwaitStop waits until SIGSTOP has taken effect. Until one thread has taken the signal, the
 // others go on. It returns at once on a system without /proc.
-func awaitStop(pid int) {
+func AwaitStop(pid int) {
 	deadline := time.Now().Add(stopsWithin)
 	for time.Now().Before(deadline) {
 		threads, err := procfs.AllThreads(pid)

@@ -182,6 +182,7 @@ func checkLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster) 
 		must(t, "start", suspended.Start())
 		q.awaitWaiters(1)
 		must(t, "suspend", suspended.Process.Signal(syscall.SIGSTOP))
+		localcluster.AwaitStop(suspended.Process.Pid) // otherwise it may still take the lock for an hour
 		must(t, "unlock", q.holder.Unlock(ctx))
 		next, err := harness.ClientOf(t, c, 1).Lock(ctx, q.name, time.Hour)
 		must(t, "lock", err)
