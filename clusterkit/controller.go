@@ -174,6 +174,7 @@ type planner struct {
 	sessionManager *lease.Manager
 	absences       state.Absences
 	shortages      state.Shortages
+	evacuations    state.Evacuations
 	servers        voters.Watch
 	// planned is the input of the last plan.
 	planned state.PlanBasis
@@ -231,7 +232,7 @@ func (p *planner) move(ctx context.Context, now time.Duration) error {
 	m := p.state.Map()
 	awaited := p.absences.Awaited(m, now, p.reReplicationDelay)
 	steps := p.shortages.Substitutes(m, now)
-	if evacuations := state.Evacuations(m); len(evacuations) > 0 && !p.managed {
+	if evacuations := p.evacuations.Steps(m, now); len(evacuations) > 0 && !p.managed {
 		p.log.Info("adding temporary replicas to partitions whose last replica is stopping", "partitions", len(evacuations))
 		steps = evacuations
 	} else if len(steps) > 0 {

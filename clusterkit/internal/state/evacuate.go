@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
@@ -23,30 +24,79 @@ func anyStays(m *topology.Map, members []topology.Member) bool {
 	})
 }
 
-// Evacuations returns the steps that give each endangered partition a learner on a node that stays.
-// That is a planned node if possible. Otherwise the plan does not change, so the partition moves
-// back after the restart.
-func Evacuations(m *topology.Map) (steps []Step) {
+// evacuationPatience is how long an endangered partition relies on nodes that complete no copy.
+const evacuationPatience = 2 * time.Second
+
+// Evacuations gives each endangered partition a learner on a node that stays. That is a planned node
+// if possible. Otherwise the plan does not change, so the partition moves back after the restart.
+//
+// The map does not show that the storage of a learner is broken. So if the nodes of its learners
+// complete no copy for a while, a partition gets one more. The wait then doubles, because the
+// partition may just be large. The zero value is ready for use.
+type Evacuations struct {
+	// attempts has the endangered partitions, by index.
+	attempts map[int]evacuationAttempt
+}
+
+// evacuationAttempt is the wait of one partition for its learners.
+type evacuationAttempt struct {
+	since, patience time.Duration
+	// completed counts the in-sync replicas on the nodes of the learners, at the time since.
+	completed int
+}
+
+// Steps records the progress in the map, and returns the steps that add learners now.
+func (e *Evacuations) Steps(m *topology.Map, now time.Duration) (steps []Step) {
+	previous := e.attempts
+	e.attempts = nil
 	if !slices.ContainsFunc(m.Nodes, func(n topology.Node) bool { return n.Stopping }) {
 		return nil
 	}
+	e.attempts = make(map[int]evacuationAttempt)
 	hosts := newHosts(m)
 	hosts.maxLearners = math.MaxInt // the stopping node waits only for seconds
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
-		if !Endangered(m, p) || anyStays(m, p.Members) {
+		if !Endangered(m, p) {
 			continue
 		}
-		if host := evacuationHost(hosts, runningNodes(m, p)); host != nil {
+		attempt, overdue := previous[i].next(completedCopies(hosts, p), now)
+		e.attempts[i] = attempt
+		if anyStays(m, p.Members) && !overdue {
+			continue
+		}
+		if host := evacuationHost(hosts, p, runningNodes(m, p)); host != nil {
 			steps = append(steps, Step{Partition: p.Index, Epoch: p.Epoch, Version: p.Version, Learner: host.ID})
 		}
 	}
 	return steps
 }
 
-func evacuationHost(hosts *hosts, running []*topology.Node) *topology.Node {
+// next returns the attempt after another look at the map. The zero attempt has not begun.
+func (a evacuationAttempt) next(completed int, now time.Duration) (next evacuationAttempt, overdue bool) {
+	switch {
+	case a.patience == 0 || completed > a.completed:
+		return evacuationAttempt{since: now, patience: max(a.patience, evacuationPatience), completed: completed}, false
+	case now-a.since >= a.patience:
+		return evacuationAttempt{since: now, patience: 2 * a.patience, completed: completed}, true
+	default:
+		return a, false
+	}
+}
+
+// completedCopies counts the in-sync replicas on the nodes that have a learner of the partition.
+func completedCopies(hosts *hosts, p *topology.Partition) (count int) {
+	for _, member := range p.Members {
+		if !p.IsInSync(member) {
+			count += hosts.replicas[member.Node] - hosts.learners[member.Node]
+		}
+	}
+	return count
+}
+
+func evacuationHost(hosts *hosts, p *topology.Partition, running []*topology.Node) *topology.Node {
 	for _, n := range running {
-		if !n.Stopping {
+		if _, isMember := CopyOn(p, n.ID, n.Store); !isMember && !n.Stopping {
 			return n
 		}
 	}
