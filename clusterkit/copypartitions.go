@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/verify"
 )
@@ -73,6 +74,10 @@ type Storage struct {
 func (ck *ClusterKit) CopyPartitions(storage Storage) {
 	c, host := ck.useStorage(storage, copier.KeepsTombstones)
 	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
+		report := func(err error) { ck.failures.Record(host.Partition(change.Index), change.Member, err) }
+		if err := replication.AwaitCopyWithoutDB(ctx, host, change.Index, report); err != nil {
+			return err
+		}
 		return host.Copying(ctx, host.Partition(change.Index), func() error { return c.Copy(ctx, change.Index, change.Member) })
 	})
 }

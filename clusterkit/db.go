@@ -37,10 +37,9 @@ type DB struct {
 func NewDB(ck *ClusterKit, storage Storage) *DB {
 	c, host := ck.useStorage(storage, copier.DropsTombstones)
 	db := replication.NewDB(host, replication.Cluster{
-		Changed:   ck.ready.Wait,
-		CanRoute:  ck.canRoute,
-		Returning: ck.returning,
-		Failures:  ck.failures,
+		Changed:  ck.ready.Wait,
+		CanRoute: ck.canRoute,
+		Failures: ck.failures,
 	})
 	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
 		return db.CatchUp(ctx, change.Index, change.Member, func() error { return c.Copy(ctx, change.Index, change.Member) })

@@ -71,6 +71,13 @@ func (h *Host) Call(ctx context.Context, req Request) (Response, error) {
 	return route.Call(ctx, h.Peers, address, req)
 }
 
+// LacksDB reports whether a node responds that it has no DB. The request names no replica, so a node
+// with a DB rejects it for that reason instead.
+func (h *Host) LacksDB(ctx context.Context, nodeID string) bool {
+	_, err := h.Call(ctx, Request{Op: OpPending, Member: topology.Member{Node: nodeID}})
+	return errors.Is(err, ErrUnsupported)
+}
+
 // serve executes a request on this node, after the previous one for the partition has left the storage.
 func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
 	if !req.Verification && !h.replicates.Load() {

@@ -12,7 +12,13 @@ import (
 
 // write runs in the goroutine of the caller, and returns when the batch of the request is done.
 func (t *term) write(ctx context.Context, req request) error {
+	if err := t.recordDeletions(ctx, req); err != nil {
+		return err
+	}
 	if req.Op == opWrite {
+		if err := t.checkOverwritten(ctx, req); err != nil {
+			return err
+		}
 		if err := t.reservations.awaitOwners(ctx, req.Items); err != nil {
 			return err
 		}

@@ -48,14 +48,14 @@ type learner struct {
 
 // insist retries a step while the primary changes, or lets this node wait after an eviction.
 //
-// While a node of the partition has no DB, no DB writes to it. The copy alone is then enough, and an
-// application can introduce its DB node by node.
+// While a node of the partition has no DB, no DB writes to it. Before the first deletion, the copy
+// alone is then enough, so an application can introduce its DB node by node.
 func (l *learner) insist(ctx context.Context, step func(context.Context, *topology.Partition) error) error {
 	deadline := time.Now().Add(maxBackoff + retryTime)
 	defer l.setWaiting(nil)
 	for {
 		err := step(ctx, l.host.Partition(l.partition))
-		if errors.Is(err, replica.ErrUnsupported) {
+		if errors.Is(err, replica.ErrUnsupported) && !needsComparison(l.host.Map(), l.partition) {
 			l.skipsComparison = true
 			return nil
 		}
@@ -121,10 +121,11 @@ func (l *learner) compareNextPage(ctx context.Context, p *topology.Partition) er
 	if err != nil {
 		return err
 	}
-	for _, item := range local.Summaries {
-		if err := checkVersion(item.Key, item.Version, latest); err != nil {
-			return &appdata.Error{Cause: err}
-		}
+	if err := checkVersions(local, latest); err != nil {
+		return &appdata.Error{Cause: err}
+	}
+	if common.Items == 0 {
+		l.markChecked(p.Index)
 	}
 	l.compared = common
 	return nil

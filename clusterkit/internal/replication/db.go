@@ -11,6 +11,9 @@
 // A key is dirty while the replicas may disagree on it (dirty.go). read.go waits for such a key,
 // and repair.go makes it clean after a failure. catchup.go brings a new or returning replica in
 // sync. reservation.go lets the updates of a hot key take turns.
+//
+// Two checks guard against a wrong deployment: versions.go finds a storage from another cluster, and
+// deletions.go keeps a node without a DB from bringing deleted keys back.
 package replication
 
 import (
@@ -30,9 +33,7 @@ type Cluster struct {
 	Changed func() <-chan struct{}
 	// CanRoute reports whether the map is recent enough to find a primary.
 	CanRoute func() bool
-	// Returning is true if the data directory had a cluster before this start.
-	Returning bool
-	Failures  *failures.Tracker
+	Failures *failures.Tracker
 }
 
 // DB has the three roles of a node: it is a client, the primary of some partitions, and a learner
@@ -48,8 +49,10 @@ type DB struct {
 	storing chan struct{}
 	// updates lets only one update of a key leave this node at a time.
 	updates reservations
-	// checkedPartitions has the indexes for which [term.checkExistingItems] has read all items.
+	// checkedPartitions has the indexes of the replicas whose versions this process has checked.
 	checkedPartitions sync.Map
+	// scanning is the lock of [term.scanPage], and recording that of [DB.recordDeletions].
+	scanning, recording *semaphore.Weighted
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.
@@ -65,13 +68,15 @@ const queueBytes = 64 << 20
 // partition that it leads, and [DB.CatchUp] for each one that it copies.
 func NewDB(host *replica.Host, cluster Cluster) *DB {
 	db := &DB{
-		host:     host,
-		cluster:  cluster,
-		outgoing: semaphore.NewWeighted(queueBytes),
-		incoming: semaphore.NewWeighted(queueBytes),
-		storing:  make(chan struct{}, 1),
-		terms:    map[int]*term{},
-		waiting:  map[int]error{},
+		host:      host,
+		cluster:   cluster,
+		outgoing:  semaphore.NewWeighted(queueBytes),
+		incoming:  semaphore.NewWeighted(queueBytes),
+		storing:   make(chan struct{}, 1),
+		scanning:  semaphore.NewWeighted(1),
+		recording: semaphore.NewWeighted(1),
+		terms:     map[int]*term{},
+		waiting:   map[int]error{},
 	}
 	shared := host.AcceptWrites()
 	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(db.serve))
@@ -85,6 +90,7 @@ func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
 	t := newTerm(ctx, db, p)
 	db.setTerm(p.Index, t)
 	defer db.setTerm(p.Index, nil)
+	db.host.Calls.Go(t.scanVersions)
 	t.run()
 }
 

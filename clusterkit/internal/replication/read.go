@@ -3,7 +3,6 @@ package replication
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
@@ -85,14 +84,4 @@ func (t *term) probe(key string) {
 		defer end()
 		_, _ = t.compare([]string{key}) // the round reports its failures
 	}
-}
-
-// checkVersion returns an error for a version that this cluster cannot have assigned yet.
-// Storage.Store would silently ignore all writes to its key.
-func checkVersion(key string, version, latest appdata.Version) error {
-	if !version.After(latest) {
-		return nil
-	}
-	return fmt.Errorf("the key %.100q has the version %v, but its partition is only at %v. If the storage is corrupt, run kvctl partition verify. "+
-		"If it is from another cluster, empty it, or raise the epochs with PUT /cluster/min-epoch", key, version, latest)
 }

@@ -46,10 +46,6 @@ func (t *term) open() error {
 	if err != nil {
 		return err
 	}
-	if err := t.checkExistingItems(); err != nil {
-		t.cluster.Failures.Record(t.partition, t.self(), err)
-		return err
-	}
 	for _, response := range responses {
 		for _, key := range response.Pending {
 			t.dirty.add(key)
@@ -58,31 +54,6 @@ func (t *term) open() error {
 	t.opened = true
 	close(t.dirty.known)
 	return nil
-}
-
-// checkExistingItems returns an error if the storage is from another cluster, for example because only
-// DataDir was deleted. A learner checks all its items when it catches up. The first replica of a new
-// cluster never does, so it checks them here, once. Other terms check only the first page.
-func (t *term) checkExistingItems() error {
-	_, checked := t.checkedPartitions.Load(t.partition.Index)
-	checksAll := !checked && !t.cluster.Returning && t.self().Incarnation == 1
-	var last appdata.Extent
-	for {
-		// A storage that cannot read fails the first request that needs it, and is then evicted.
-		page, readErr := t.pageAfter(last)
-		for _, item := range page.Summaries {
-			if err := checkVersion(item.Key, item.Version, t.nextVersion()); err != nil {
-				return err
-			}
-		}
-		last = page.Extent
-		if last.Items == 0 && readErr == nil {
-			t.checkedPartitions.Store(t.partition.Index, true)
-		}
-		if last.Items == 0 || !checksAll {
-			return nil
-		}
-	}
 }
 
 // pageAfter reads a page of the partition on this node. The zero extent selects the first one.

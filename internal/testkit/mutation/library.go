@@ -161,6 +161,38 @@ var LibraryRules = []Rule{
 		Edits: []Edit{{"clusterkit/internal/verify/replace.go", "if s.Version.After(latest) {", "if s.Version.After(latest) && false {"}},
 	},
 	{
+		Name: "db-skip-comparison", Broken: "a learner joins without its comparison after a deletion",
+		Edits: []Edit{{replicationDir + "catchup.go", " && !needsComparison(l.host.Map(), l.partition)", ""}},
+	},
+	{
+		Name: "copy-after-deletion", Broken: "a node without a DB joins after a deletion",
+		Edits: []Edit{{replicationDir + "deletions.go", "&& needsComparison(host.Map(), partition)", "&& false"}},
+	},
+	{
+		Name: "db-early-deletion", Broken: "a deletion is recorded in the middle of an upgrade",
+		Edits: []Edit{{replicationDir + "deletions.go", "if db.host.LacksDB(ctx, node.ID) {", "if false {"}},
+	},
+	{
+		Name: "refuse-last-replica", Broken: "a node without a DB does not take a last replica",
+		Edits: []Edit{{replicationDir + "deletions.go", " && !state.Endangered(m, &m.Partitions[partition])", ""}},
+	},
+	{
+		Name: "db-skip-without-db", Broken: "a node without a DB joins without the writes since its eviction",
+		Edits: []Edit{{replicationDir + "evict.go", " && t.withDB[learner.Node] == m.Node(learner.Node).Process", ""}},
+	},
+	{
+		Name: "db-foreign-version", Broken: "a write is acknowledged although a version from another cluster hides it",
+		Edits: []Edit{{replicationDir + "versions.go", "if t.isChecked(t.partition.Index) {", "if true {"}},
+	},
+	{
+		Name: "evacuate-once", Broken: "a last replica waits for a node with broken storage",
+		Edits: []Edit{{"clusterkit/internal/state/evacuate.go", "&& !overdue {", "&& (!overdue || true) {"}},
+	},
+	{
+		Name: "evacuate-throttled", Broken: "the handover of a last replica has the rate limit",
+		Edits: []Edit{{"clusterkit/internal/copier/copier.go", "limits.BytesPerSecond = 0", "limits.BytesPerSecond += 0"}},
+	},
+	{
 		Name: "silent-loss", Broken: "a partition restarts empty without a report",
 		Edits: []Edit{{"clusterkit/node.go", "\t\tck.losses.Observe(prev, next)\n", ""}},
 	},

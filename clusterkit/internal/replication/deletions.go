@@ -1,0 +1,90 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// A storage may drop the tombstones of a DB, and a copy then does not tell a learner which keys were
+// deleted. Only the comparison does, which needs a DB on all nodes of the partition. So the cluster
+// records its first deletion, and from then on no learner joins without that comparison.
+
+// deletionsKey is the metadata entry for that record.
+const deletionsKey = "clusterkit/db-deletions"
+
+// probeTimeout limits the wait for a node that is asked whether it has a DB.
+const probeTimeout = time.Second
+
+var errNeedsDB = errors.New("a DB has deleted keys in this cluster, and CopyPartitions could bring them back: " +
+	"call NewDB on this node, or follow the upgrade guide to return to Replicate")
+
+func hasDeletions(m *topology.Map) bool { return m.Metadata[deletionsKey] != "" }
+
+// needsComparison reports whether a copy alone could bring a deleted key back. That risk is accepted
+// if the whole partition would otherwise be lost.
+func needsComparison(m *topology.Map, partition int) bool {
+	return hasDeletions(m) && !state.Endangered(m, &m.Partitions[partition])
+}
+
+// AwaitCopyWithoutDB blocks the learner of a node without a DB while it needs a comparison.
+// Meanwhile, it calls report with the reason.
+func AwaitCopyWithoutDB(ctx context.Context, host *replica.Host, partition int, report func(error)) error {
+	for ctx.Err() == nil && needsComparison(host.Map(), partition) {
+		report(errNeedsDB)
+		wait.Sleep(ctx, wait.MaxRetry)
+	}
+	return ctx.Err()
+}
+
+// recordDeletions sets the metadata entry, if the items include the first deletion of the cluster.
+func (db *DB) recordDeletions(ctx context.Context, req request) error {
+	isDeletion := func(item appdata.Item) bool { return item.Deleted }
+	if !slices.ContainsFunc(req.Items, isDeletion) || hasDeletions(db.host.Map()) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, req.Wait)
+	defer cancel()
+	if err := db.recording.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer db.recording.Release(1)
+	if hasDeletions(db.host.Map()) {
+		return nil
+	}
+	// In the middle of an upgrade, the entry would keep the remaining nodes from catching up.
+	if err := db.checkAllHaveDB(ctx); err != nil {
+		return err
+	}
+	if err := db.host.Propose(ctx, state.SetMetadata{Key: deletionsKey, Value: "true"}); err != nil {
+		// The error is not wrapped, because an unknown outcome of the proposal is not one of the write.
+		return fmt.Errorf("record the first deletion in the metadata: %s", err.Error())
+	}
+	return nil
+}
+
+// checkAllHaveDB returns an error if a running node responds that it has no DB.
+func (db *DB) checkAllHaveDB(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var probes errgroup.Group
+	for _, node := range db.host.Map().Nodes {
+		probes.Go(func() error {
+			if db.host.LacksDB(ctx, node.ID) {
+				return fmt.Errorf("%s: %w", node.ID, replica.ErrUnsupported)
+			}
+			return nil
+		})
+	}
+	return probes.Wait()
+}
