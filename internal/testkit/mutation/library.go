@@ -106,7 +106,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-unbounded-queue", Broken: "queued writes have no memory limit",
-		Edits: []Edit{{replicationDir + "db.go", "outgoing: semaphore.NewWeighted(queueBytes)", "outgoing: semaphore.NewWeighted(1 << 50)"}},
+		Edits: []Edit{{replicationDir + "db.go", "outgoing:  semaphore.NewWeighted(queueBytes)", "outgoing:  semaphore.NewWeighted(1 << 50)"}},
 	},
 	{
 		Name: "db-handover-in-flight", Broken: "a handover does not wait for the batch in flight",
