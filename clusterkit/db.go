@@ -33,7 +33,8 @@ type DB struct {
 // [ClusterKit.Start].
 //
 // From then on, write items only through the DB or [ClusterKit.Replicate]. A replica that catches up
-// loses the items that its primary does not have.
+// loses the items that its primary does not have. So a new node whose storage has items fails to join,
+// with [ErrDataDir].
 func NewDB(ck *ClusterKit, storage Storage) *DB {
 	c, host := ck.useStorage(storage, copier.DropsTombstones)
 	db := replication.NewDB(host, replication.Cluster{

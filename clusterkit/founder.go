@@ -136,6 +136,10 @@ func (ck *ClusterKit) enter(ctx context.Context) (bootstrapped bool, err error) 
 	}
 	if err == nil {
 		ck.founder.yield("accepted by a cluster")
+		// A node with Bootstrap knows only now that it does not create the cluster.
+		if err := ck.refuseLeftovers(); err != nil {
+			return false, err
+		}
 		return false, ck.adopt(resp)
 	}
 	attempt, ok := errors.AsType[joinError](err)
@@ -157,7 +161,7 @@ func (ck *ClusterKit) bootstrapOrJoin() (bootstrapped bool, err error) {
 		err = ck.bootstrap()
 		return err == nil, err
 	case !ck.opts.Bootstrap || id.ClusterUUID != "":
-		return false, nil
+		return false, ck.refuseLeftovers()
 	}
 	bootstrapped, err = ck.enter(ck.starting)
 	if _, undecided := errors.AsType[joinError](err); undecided || errors.Is(err, fault.ErrNodeIDInUse) {

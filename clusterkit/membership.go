@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
 
@@ -176,5 +177,8 @@ func (ck *ClusterKit) SwapMetadata(ctx context.Context, key, before, value strin
 
 // DeleteMetadata deletes an entry. It succeeds if the entry does not exist.
 func (ck *ClusterKit) DeleteMetadata(ctx context.Context, key string) error {
+	if err := replication.CheckDeleteMetadata(ck.Map(), key); err != nil {
+		return fmt.Errorf("delete metadata: %w", err)
+	}
 	return ck.change(ctx, "delete metadata", state.SetMetadata{Key: key, Delete: true})
 }

@@ -123,8 +123,8 @@ type RebuildReplicaRequest struct {
 
 // RebuildReplica replaces a copy whose data are damaged. The copy leaves the in-sync
 // set. Its node sees this in the map, deletes the data and copies them from another
-// node. The call fails with [ErrStale] if no other in-sync copy is up. It may be
-// repeated. The errors are those of [ClusterKit.ProposeInSync].
+// node. The call fails with [ErrStale] if no other in-sync copy is up, or all are in the
+// memory of stopping nodes. It may be repeated. The errors are those of [ClusterKit.ProposeInSync].
 func (ck *ClusterKit) RebuildReplica(ctx context.Context, req RebuildReplicaRequest) error {
 	return ck.propose(ctx, state.RebuildReplica{RebuildReplicaRequest: state.RebuildReplicaRequest(req)})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
@@ -44,6 +45,9 @@ func (ck *ClusterKit) evacuate(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if db := ck.db.Load(); db != nil {
+		db.ProbeReplicas(ctx)
+	}
 	ck.awaitEvacuation(ctx)
 	last := ck.lastReplicas(ck.Map())
 	if len(last) == 0 {
@@ -97,7 +101,9 @@ func (ck *ClusterKit) lastReplicas(m *Map) (partitionIDs []string) {
 
 // awaitsData reports whether the readiness of this node depends on its replicas.
 func (ck *ClusterKit) awaitsData() bool {
-	return ck.db.Load() != nil || ck.hasVolatileData()
+	m := ck.Map()
+	isRolledBack := ck.copier.Load() != nil && m != nil && replication.HasDeletions(m)
+	return ck.db.Load() != nil || ck.hasVolatileData() || isRolledBack
 }
 
 func (ck *ClusterKit) checkData(m *Map) httpapi.Check {

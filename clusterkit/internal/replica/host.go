@@ -3,6 +3,7 @@
 //
 //   - host.go has the state of the replicas on a node.
 //   - request.go stores and reads single keys, in the order that the primary has chosen.
+//   - pending.go has that order, and the keys of the last write.
 //   - stall.go notices a storage that hangs, and evict.go takes a replica out of the in-sync set.
 //   - compare.go finds the keys in which replicas differ, page by page.
 //   - sequencer.go assigns the versions on a primary.
@@ -77,12 +78,12 @@ type replica struct {
 	// copying is held while the copier stores items.
 	copying *semaphore.Weighted
 
+	sequence sequenceState
+	// storing is set while a request is in Storage.Store. Its keys are pending.
+	storing atomic.Bool
+
 	// busy is held during a request, and guards the fields below.
 	busy *semaphore.Weighted
-	// fence is the highest [Request.Sequence] so far.
-	fence appdata.Version
-	// pending has the keys whose last write may be missing on another replica.
-	pending map[string]bool
 	// began is the value of Partition.Began to which the items in the storage belong, or 0 if
 	// this process has stored none.
 	began uint64
@@ -106,7 +107,7 @@ func (h *Host) replica(partition int) *replica {
 	defer h.mu.Unlock()
 	r := h.replicas[partition]
 	if r == nil {
-		r = &replica{copying: semaphore.NewWeighted(1), busy: semaphore.NewWeighted(1), pending: map[string]bool{}}
+		r = &replica{copying: semaphore.NewWeighted(1), busy: semaphore.NewWeighted(1)}
 		h.replicas[partition] = r
 	}
 	return r
@@ -174,7 +175,7 @@ func (h *Host) Release(ctx context.Context, partitionID string) error {
 		return err
 	}
 	defer r.busy.Release(1)
-	clear(r.pending)
+	r.sequence.clearPending()
 	r.condemned = false
 	return h.Storage.Delete(ctx, partitionID)
 }

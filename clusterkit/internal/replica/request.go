@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
@@ -83,15 +81,22 @@ func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
 	if !req.Verification && !h.replicates.Load() {
 		return Response{}, ErrUnsupported
 	}
-	if _, err := h.own(req.Partition, req.Member); err != nil {
+	p, err := h.own(req.Partition, req.Member)
+	if err != nil {
 		return Response{}, err
+	}
+	r := h.replica(req.Partition)
+	if h.bypassesStore(r, p, req) {
+		if err := r.sequence.admit(p, req); err != nil {
+			return Response{}, err
+		}
+		return Detached(ctx, h, func() (Response, error) { return h.execute(ctx, r, p.ID, req) })
 	}
 	if h.stores.stalled() || h.reads.stalled() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, stalledTimeout, ErrStalled)
 		defer cancel()
 	}
-	r := h.replica(req.Partition)
 	if r.busy.Acquire(ctx, 1) != nil {
 		return Response{}, context.Cause(ctx)
 	}
@@ -107,16 +112,22 @@ func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
 	})
 }
 
+// bypassesStore reports whether a request runs beside a Store that hangs. These are the requests with
+// which a primary lets a learner catch up. The keys of that Store stay dirty, because their repair waits for it.
+func (h *Host) bypassesStore(r *replica, p *topology.Partition, req Request) bool {
+	isForLearner := !req.Verification && (req.Op == OpPending || req.Op == OpFetch)
+	return isForLearner && p.Primary == h.ID && r.storing.Load() && h.StoreHangs() && !h.reads.stalled()
+}
+
 // admit rejects an outdated request. r.busy is held.
 func (h *Host) admit(ctx context.Context, r *replica, req Request) (*topology.Partition, error) {
 	p, err := h.own(req.Partition, req.Member)
 	if err != nil {
 		return nil, err
 	}
-	if r.fence.After(req.Sequence) || p.Epoch > req.Sequence.Epoch {
-		return nil, errors.New("a later request or a later primary has overtaken this request")
+	if err := r.sequence.admit(p, req); err != nil {
+		return nil, err
 	}
-	r.fence = req.Sequence
 	if req.Verification {
 		return p, nil
 	}
@@ -128,10 +139,7 @@ func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req 
 	case OpStore:
 		return Response{}, h.store(ctx, r, partitionID, req)
 	case OpPending:
-		for _, key := range req.Keys {
-			r.pending[key] = true
-		}
-		return Response{Pending: slices.Collect(maps.Keys(r.pending))}, nil
+		return Response{Pending: r.sequence.pendingKeys()}, nil
 	case OpSummarize:
 		return h.summarize(ctx, partitionID, req.Keys)
 	case OpFetch:
@@ -145,16 +153,8 @@ func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req 
 }
 
 func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Request) error {
-	if req.Clean {
-		clear(r.pending)
-	}
-	// A Store that fails may have stored some of the items, so they are pending first.
-	// A verification may repair millions, which would hold up the next primary.
-	if !req.Verification || len(r.pending) < 2*appdata.MaxItems {
-		for _, item := range req.Items {
-			r.pending[item.Key] = true
-		}
-	}
+	r.storing.Store(true)
+	defer r.storing.Store(false)
 	h.stores.begin()
 	defer h.stores.end()
 	store := h.Storage.Store

@@ -15,6 +15,9 @@ const stalledTimeout = 100 * time.Millisecond
 // ErrStalled is returned by a node whose stores, or whose reads, have made no progress for [StallTime].
 var ErrStalled = errors.New("Storage.Store or Storage.Read does not return")
 
+// StoreHangs reports whether the calls of Storage.Store have made no progress for [StallTime].
+func (h *Host) StoreHangs() bool { return h.stores.stalled() }
+
 // stallDetector notices a storage that hangs. The node then fails requests quickly. Otherwise the
 // primary of each partition would have to wait for its own timeout.
 type stallDetector struct {

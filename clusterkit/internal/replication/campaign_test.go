@@ -155,10 +155,10 @@ func (c *campaign) strike() {
 	ids := c.IDs()
 	c.random.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	victim, other := ids[0], ids[1]
-	fault := []string{"kill", "kill", "kill two", "pause", "isolate", "cut", "rolling restart", "move", "disks"}[c.random.IntN(9)]
+	fault := []string{"kill", "kill", "kill two", "pause", "isolate", "cut", "rolling restart", "move", "disks", "stop"}[c.random.IntN(10)]
 	c.t.Log(time.Now().Format(time.TimeOnly), fault, victim, other)
 
-	// Data in memory survive only one failure at a time.
+	// Data in memory survive only one failure at a time, but a planned stop is none.
 	if !c.volatile && fault != "rolling restart" && c.random.IntN(2) == 0 {
 		c.breakDisk(ids[c.random.IntN(len(ids))])
 		c.pause(400 * time.Millisecond)
@@ -171,6 +171,11 @@ func (c *campaign) strike() {
 			c.PowerOff(other)
 			c.Restart(other)
 		}
+		c.Restart(victim)
+	case "stop":
+		c.disk(ids[c.random.IntN(2)]).set([]diskFault{{full: true}, {torn: true}, {hangs: true}}[c.random.IntN(3)])
+		c.pause(4 * time.Second)
+		c.Stop(victim)
 		c.Restart(victim)
 	case "pause":
 		c.Pause(victim)

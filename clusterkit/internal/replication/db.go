@@ -10,7 +10,8 @@
 //
 // A key is dirty while the replicas may disagree on it (dirty.go). read.go waits for such a key,
 // and repair.go makes it clean after a failure. catchup.go brings a new or returning replica in
-// sync. reservation.go lets the updates of a hot key take turns.
+// sync. reservation.go lets the updates of a hot key take turns. probe.go finds a storage that
+// cannot read.
 //
 // Two checks guard against a wrong deployment: versions.go finds a storage from another cluster, and
 // deletions.go keeps a node without a DB from bringing deleted keys back.

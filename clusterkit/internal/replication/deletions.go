@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -23,18 +23,15 @@ import (
 // deletionsKey is the metadata entry for that record.
 const deletionsKey = "clusterkit/db-deletions"
 
-// probeTimeout limits the wait for a node that is asked whether it has a DB.
-const probeTimeout = time.Second
+var errNeedsDB = errors.New("a DB has deleted keys in this cluster, and CopyPartitions could bring them back: call NewDB on this node")
 
-var errNeedsDB = errors.New("a DB has deleted keys in this cluster, and CopyPartitions could bring them back: " +
-	"call NewDB on this node, or follow the upgrade guide to return to Replicate")
-
-func hasDeletions(m *topology.Map) bool { return m.Metadata[deletionsKey] != "" }
+// HasDeletions reports whether a DB has deleted a key in this cluster.
+func HasDeletions(m *topology.Map) bool { return m.Metadata[deletionsKey] != "" }
 
 // needsComparison reports whether a copy alone could bring a deleted key back. That risk is accepted
 // if the whole partition would otherwise be lost.
 func needsComparison(m *topology.Map, partition int) bool {
-	return hasDeletions(m) && !state.Endangered(m, &m.Partitions[partition])
+	return HasDeletions(m) && !state.Endangered(m, &m.Partitions[partition])
 }
 
 // AwaitCopyWithoutDB blocks the learner of a node without a DB while it needs a comparison.
@@ -50,7 +47,7 @@ func AwaitCopyWithoutDB(ctx context.Context, host *replica.Host, partition int, 
 // recordDeletions sets the metadata entry, if the items include the first deletion of the cluster.
 func (db *DB) recordDeletions(ctx context.Context, req request) error {
 	isDeletion := func(item appdata.Item) bool { return item.Deleted }
-	if !slices.ContainsFunc(req.Items, isDeletion) || hasDeletions(db.host.Map()) {
+	if !slices.ContainsFunc(req.Items, isDeletion) || HasDeletions(db.host.Map()) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, req.Wait)
@@ -59,7 +56,7 @@ func (db *DB) recordDeletions(ctx context.Context, req request) error {
 		return err
 	}
 	defer db.recording.Release(1)
-	if hasDeletions(db.host.Map()) {
+	if HasDeletions(db.host.Map()) {
 		return nil
 	}
 	// In the middle of an upgrade, the entry would keep the remaining nodes from catching up.
@@ -87,4 +84,18 @@ func (db *DB) checkAllHaveDB(ctx context.Context) error {
 		})
 	}
 	return probes.Wait()
+}
+
+// CheckDeleteMetadata refuses to delete the record while a node may still have deleted keys. m may be nil.
+func CheckDeleteMetadata(m *topology.Map, key string) error {
+	if key != deletionsKey || m == nil || !HasDeletions(m) {
+		return nil
+	}
+	for _, node := range m.Nodes {
+		copyable, blocked := state.MissingReplicas(m, node.ID, node.Store)
+		if !node.Alive || copyable+blocked > 0 {
+			return fmt.Errorf("%w: %s may have missed deletions: run all nodes with NewDB until all partitions are healthy", fault.ErrRefused, node.ID)
+		}
+	}
+	return nil
 }

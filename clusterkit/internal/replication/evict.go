@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -89,6 +90,9 @@ func (r *round) evictOverdue(ctx context.Context, m *topology.Map, p *topology.P
 		failure := r.report(member)
 		if p.IsInSync(member) && !replica.CanSpareOne(m, p) {
 			return fmt.Errorf("%w (MinInSync is %d, so %s needs that replica)", failure, m.Config.MinInSync, p.ID)
+		}
+		if state.IsLastToStay(m, p, member) {
+			return fmt.Errorf("%w (the other replicas of %s are stopping)", failure, p.ID)
 		}
 		if isSelf {
 			r.host.StepDown(r.partition)

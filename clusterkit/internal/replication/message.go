@@ -25,6 +25,8 @@ const (
 	opAbandon
 	// opSync repairs Keys for Learner, if the primary has Epoch. See [term.sync].
 	opSync
+	// opProbe evicts the replicas that cannot read. See [DB.ProbeReplicas].
+	opProbe
 )
 
 func (o op) writes() bool { return o == opWrite || o == opCompareAndSet }

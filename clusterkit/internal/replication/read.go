@@ -77,11 +77,3 @@ func (t *term) get(ctx context.Context, key string) (appdata.Item, error) {
 	}
 	return item, checkVersion(key, item.Version, t.nextVersion())
 }
-
-// probe reads a key on all replicas. If only the others can, the round evicts the one on this node.
-func (t *term) probe(key string) {
-	if end, err := t.host.Sequencer.BeginWrite(t.ctx, t.partition.Index); err == nil {
-		defer end()
-		_, _ = t.compare([]string{key}) // the round reports its failures
-	}
-}

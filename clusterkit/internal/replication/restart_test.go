@@ -207,22 +207,3 @@ func TestAThousandClientsOutlastTheReplacementOfAllNodes(t *testing.T) {
 		}
 	})
 }
-
-func TestALastReplicaMovesPastANodeWithBrokenStorage(t *testing.T) {
-	for name, fault := range map[string]diskFault{"full": {full: true}, "hangs": {hangs: true}} {
-		for _, replicas := range []int{1, 2} {
-			t.Run(fmt.Sprint(name, replicas), func(t *testing.T) {
-				inWorld(t, setup{volatile: true, partitions: 12, replicas: replicas}, func(w *world) {
-					w.fill(60)
-					w.disk("node-2").set(fault)
-					if replicas > 1 {
-						w.fill(60) // evicts node-2
-					}
-					w.stopInTime("node-1")
-					w.setDisks(diskFault{})
-					w.expectFilled(60)
-				})
-			})
-		}
-	}
-}

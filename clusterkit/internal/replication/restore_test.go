@@ -2,6 +2,8 @@ package replication_test
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,5 +90,26 @@ func TestNoWriteToAnItemOfAnotherClusterIsAcknowledged(t *testing.T) {
 		w.must(w.Node("node-1").RaiseEpochs(w.t.Context(), 71))
 		w.must(w.put("node-1", "last", "value"))
 		w.expect("node-1", "last", "value")
+	})
+}
+
+// The new cluster would delete the items, because its primaries do not have them.
+func TestANodeDoesNotJoinWithTheItemsOfADeletedDataDir(t *testing.T) {
+	keepsDatabase := func(w *world, ck *clusterkit.ClusterKit, s *clusterkit.Storage) bool {
+		*s = w.diskOf(ck.GetMyNodeID()).storage()
+		return true
+	}
+	inWorld(t, setup{prepare: keepsDatabase}, func(w *world) {
+		w.fill(10)
+		w.Stop("node-2")
+		w.Wipe("node-2")
+		for range 2 {
+			if err := w.TryRestart("node-2"); !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), "empty the storage") {
+				w.t.Fatal(err)
+			}
+		}
+		w.must(w.diskOf("node-2").drop(w.t.Context(), only))
+		w.Restart("node-2")
+		w.WaitHealthy()
 	})
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 )
 
+const entry = "clusterkit/db-deletions"
+
 // withoutDBOn makes the nodes in the set start with CopyPartitions.
 func withoutDBOn(nodes map[string]bool) func(*world, *clusterkit.ClusterKit, *clusterkit.Storage) bool {
 	return func(_ *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool { return !nodes[ck.GetMyNodeID()] }
@@ -30,6 +32,10 @@ func TestANodeWithoutADBLetsNoDeletedKeyReturn(t *testing.T) {
 				<-time.After(5 * time.Second)
 				w.expectEqual(allKeys)
 				w.expectReported(rolledBack, "call NewDB")
+				if status, _ := w.request(http.MethodGet, rolledBack, "/readyz"); status == http.StatusOK {
+					w.t.Error("a rolling restart would continue")
+				}
+				w.fails(w.Node("node-1").DeleteMetadata(w.t.Context(), entry), clusterkit.ErrRefused, "NewDB")
 
 				clear(old)
 				w.Stop(rolledBack)
@@ -45,7 +51,6 @@ func TestANodeWithoutADBLetsNoDeletedKeyReturn(t *testing.T) {
 func TestAnApplicationReturnsFromADBToReplicate(t *testing.T) {
 	old := map[string]bool{}
 	inWorld(t, setup{prepare: withoutDBOn(old)}, func(w *world) {
-		const entry = "clusterkit/db-deletions"
 		w.must(w.db("node-1").Update(w.t.Context(), "key", func(clusterkit.Item, bool) (clusterkit.Item, error) {
 			return clusterkit.Item{Deleted: true}, nil
 		}))

@@ -36,6 +36,7 @@ type round struct {
 
 	// before is the partition at the beginning of the round.
 	before  *topology.Partition
+	began   time.Time
 	targets []topology.Member
 	// processes has the process of each target's node at that time.
 	processes map[string]string
@@ -75,6 +76,7 @@ func (t *term) newRound(req replica.Request) *round {
 		onLocalResult: func() {},
 		processes:     map[string]string{},
 		before:        p,
+		began:         time.Now(),
 		responses:     map[topology.Member]replica.Response{},
 		errs:          map[topology.Member]error{},
 	}
@@ -166,6 +168,8 @@ func (r *round) step(ctx context.Context) (done bool, err error) {
 	case unsupported >= 0:
 		// An eviction would not help: that node would copy the partition without asking for the writes.
 		return true, fmt.Errorf("%s: %w", missing[unsupported].Node, replica.ErrUnsupported)
+	case r.blocksSuccessor(m, p):
+		return true, r.report(r.self())
 	case r.allStoragesFailed(p):
 		for _, member := range p.InSync {
 			r.cluster.Failures.RecordRejection(p, member, r.errs[member])
@@ -205,6 +209,16 @@ func (r *round) allStoragesFailed(p *topology.Partition) bool {
 		}
 	}
 	return true
+}
+
+// blocksSuccessor reports whether the only in-sync replica hangs, while a learner could replace it.
+// A learner can catch up only between two rounds.
+func (r *round) blocksSuccessor(m *topology.Map, p *topology.Partition) bool {
+	if topology.LiveInSync(m, p) > 1 || r.succeeded(r.self()) || time.Since(r.began) < errorGrace {
+		return false
+	}
+	isLearner := func(member topology.Member) bool { return m.Present(member) && !p.IsInSync(member) }
+	return r.host.StoreHangs() && slices.ContainsFunc(p.Members, isLearner)
 }
 
 // report records the failures of replicas for operators, and returns one of them.

@@ -175,6 +175,8 @@ func (db *DB) serve(ctx context.Context, req request) (response, error) {
 	case opAbandon:
 		t.reservations.release(req.Key, req.Owner)
 		return response{}, nil
+	case opProbe:
+		return response{}, t.submit(ctx, t.probes, req)
 	case opSync:
 		err := t.submit(ctx, t.syncs, req)
 		return response{Latest: t.nextVersion()}, err

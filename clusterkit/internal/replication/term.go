@@ -20,8 +20,8 @@ type term struct {
 	// partition is as it was at the beginning. [term.current] has its present members.
 	partition *topology.Partition
 
-	// writes and syncs have no buffer, so a caller that gives up in the queue has done nothing.
-	writes, syncs chan *job
+	// The queues have no buffer, so a caller that gives up in the queue has done nothing.
+	writes, syncs, probes chan *job
 	// unreadable takes a key for which the storage of this node has failed.
 	unreadable   chan string
 	dirty        *dirtyKeys
@@ -53,6 +53,7 @@ func newTerm(ctx context.Context, db *DB, p *topology.Partition) *term {
 		partition:  p,
 		writes:     make(chan *job),
 		syncs:      make(chan *job),
+		probes:     make(chan *job),
 		unreadable: make(chan string, 1),
 		dirty:      newDirtyKeys(),
 		evictions:  map[string]eviction{},
@@ -91,6 +92,9 @@ func (t *term) nextWrite(overflow *job) *job {
 		return j
 	case j := <-t.syncs:
 		j.done <- t.sync(j.request, nil)
+	case j := <-t.probes:
+		t.probe(probeKey)
+		j.done <- nil
 	case key := <-t.unreadable:
 		t.probe(key)
 	case <-t.ctx.Done():

@@ -19,8 +19,8 @@ func checkVersion(key string, version, latest appdata.Version) error {
 	if !version.After(latest) {
 		return nil
 	}
-	return fmt.Errorf("the key %.100q has the version %v, but its partition is only at %v. If the storage is corrupt, run kvctl partition verify. "+
-		"If it is from another cluster, empty it, or raise the epochs with PUT /cluster/min-epoch", key, version, latest)
+	return fmt.Errorf("the key %.100q has the version %v, but its partition is only at %v. If one replica is corrupt, run kvctl partition verify. "+
+		"If the storage is from another cluster, empty it, or raise the epochs with PUT /cluster/min-epoch", key, version, latest)
 }
 
 func checkVersions(page replica.Listing, latest appdata.Version) error {
@@ -55,6 +55,7 @@ func (t *term) scanVersions() {
 		last = page.Extent
 		if last.Items == 0 {
 			t.markChecked(t.partition.Index)
+			t.cluster.Failures.Clear(t.partition.Index, t.host.ID) // raised epochs end an earlier report
 		}
 	}
 }

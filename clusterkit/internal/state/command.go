@@ -307,6 +307,9 @@ func (c RebuildReplica) apply(m *topology.Map, _ uint64) (*topology.Map, Result)
 	if !slices.ContainsFunc(withoutMember(p.InSync, c.Member), m.Present) {
 		return m, refuse(fault.CodeStale, "no other node with a complete copy of %s is up", p.ID)
 	}
+	if IsLastToStay(m, p, c.Member) {
+		return m, refuse(fault.CodeStale, "the other in-sync replicas of %s are in the memory of stopping nodes", p.ID)
+	}
 	reason := "the copy on " + c.Member.Node + " is damaged"
 	e := newEdit(m)
 	e.rebuildReplica(c.Partition, c.Member, reason)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // Endangered reports whether all in-sync replicas of a partition are in the memory of stopping nodes.
@@ -14,6 +15,12 @@ func Endangered(m *topology.Map, p *topology.Partition) bool { return endangered
 
 func endangered(m *topology.Map, inSync []topology.Member) bool {
 	return slices.ContainsFunc(inSync, m.Present) && !anyStays(m, inSync)
+}
+
+// IsLastToStay reports whether a member alone keeps its partition from being endangered. It must remain
+// in sync even if it fails, because the stopping nodes may already have decided to rely on it.
+func IsLastToStay(m *topology.Map, p *topology.Partition, member topology.Member) bool {
+	return m.Protocol >= protocol.Evacuations && !Endangered(m, p) && endangered(m, withoutMember(p.InSync, member))
 }
 
 // anyStays reports whether one of the members is up, and is not about to lose its data.
@@ -43,6 +50,8 @@ type evacuationAttempt struct {
 	since, patience time.Duration
 	// completed counts the in-sync replicas on the nodes of the learners, at the time since.
 	completed int
+	// members counts the replicas of the partition at that time.
+	members int
 }
 
 // Steps records the progress in the map, and returns the steps that add learners now.
@@ -60,9 +69,9 @@ func (e *Evacuations) Steps(m *topology.Map, now time.Duration) (steps []Step) {
 		if !Endangered(m, p) {
 			continue
 		}
-		attempt, overdue := previous[i].next(completedCopies(hosts, p), now)
+		attempt := previous[i].next(len(p.Members), completedCopies(hosts, p), now)
 		e.attempts[i] = attempt
-		if anyStays(m, p.Members) && !overdue {
+		if anyStays(m, p.Members) && !attempt.isOverdue(now) {
 			continue
 		}
 		if host := evacuationHost(hosts, p, runningNodes(m, p)); host != nil {
@@ -72,16 +81,21 @@ func (e *Evacuations) Steps(m *topology.Map, now time.Duration) (steps []Step) {
 	return steps
 }
 
-// next returns the attempt after another look at the map. The zero attempt has not begun.
-func (a evacuationAttempt) next(completed int, now time.Duration) (next evacuationAttempt, overdue bool) {
+func (a evacuationAttempt) isOverdue(now time.Duration) bool { return now-a.since >= a.patience }
+
+// next returns the attempt after another look at the map. The zero attempt has not begun. An attempt
+// stays overdue until the map shows another learner, because Raft ignores a step that is stale.
+func (a evacuationAttempt) next(members, completed int, now time.Duration) evacuationAttempt {
+	patience := a.patience
 	switch {
-	case a.patience == 0 || completed > a.completed:
-		return evacuationAttempt{since: now, patience: max(a.patience, evacuationPatience), completed: completed}, false
-	case now-a.since >= a.patience:
-		return evacuationAttempt{since: now, patience: 2 * a.patience, completed: completed}, true
-	default:
-		return a, false
+	case patience == 0:
+		patience = evacuationPatience
+	case members > a.members && a.isOverdue(now):
+		patience *= 2
+	case members == a.members && completed <= a.completed:
+		return a
 	}
+	return evacuationAttempt{since: now, patience: patience, completed: completed, members: members}
 }
 
 // completedCopies counts the in-sync replicas on the nodes that have a learner of the partition.

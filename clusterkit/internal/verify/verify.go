@@ -97,6 +97,9 @@ func (v *Verifier) Verify(ctx context.Context, p *topology.Partition) (Report, e
 	if p.Primary == v.host.ID {
 		return v.verifyHere(ctx, p.Index)
 	}
+	if p.Primary == "" {
+		return Report{}, fmt.Errorf("%s has no primary: %w", p.ID, peer.ErrDown)
+	}
 	address, err := v.host.Address(p.Primary)
 	if err != nil {
 		return Report{}, fmt.Errorf("the primary %q: %w", p.Primary, err)

@@ -83,6 +83,10 @@ const LockBids = 3
 // Like [BinaryConns], it depends only on the program of the other node.
 const LibraryWrites = 5
 
+// Evacuations is the first version that refuses to rebuild a replica while all other in-sync replicas are
+// in the memory of stopping nodes.
+const Evacuations = 5
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

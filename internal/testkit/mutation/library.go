@@ -66,7 +66,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-no-fence", Broken: "a replica executes a delayed request",
-		Edits: []Edit{{replicaDir + "request.go", "r.fence.After(req.Sequence) || ", ""}},
+		Edits: []Edit{{replicaDir + "pending.go", "s.fence.After(req.Sequence) || ", ""}},
 	},
 	{
 		Name: "db-no-comparison", Broken: "a learner keeps the items that the primary lacks",
@@ -186,11 +186,35 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "evacuate-once", Broken: "a last replica waits for a node with broken storage",
-		Edits: []Edit{{"clusterkit/internal/state/evacuate.go", "&& !overdue {", "&& (!overdue || true) {"}},
+		Edits: []Edit{{"clusterkit/internal/state/evacuate.go", " && !attempt.isOverdue(now) {", " {"}},
 	},
 	{
 		Name: "evacuate-throttled", Broken: "the handover of a last replica has the rate limit",
 		Edits: []Edit{{"clusterkit/internal/copier/copier.go", "limits.BytesPerSecond = 0", "limits.BytesPerSecond += 0"}},
+	},
+	{
+		Name: "evict-during-stop", Broken: "the replica on which a stopping node relies is evicted",
+		Edits: []Edit{{"clusterkit/internal/state/evacuate.go", "m.Protocol >= protocol.Evacuations", "m.Protocol < protocol.Evacuations"}},
+	},
+	{
+		Name: "stop-without-probe", Broken: "Stop relies on a replica that cannot read",
+		Edits: []Edit{{"clusterkit/restart.go", "db.ProbeReplicas(ctx)", ""}},
+	},
+	{
+		Name: "db-hang-blocks-learner", Broken: "no learner can replace a last replica whose Store hangs",
+		Edits: []Edit{{replicationDir + "round.go", "case r.blocksSuccessor(m, p):", "case false:"}},
+	},
+	{
+		Name: "db-hang-blocks-term", Broken: "a term cannot begin while a Store hangs",
+		Edits: []Edit{{replicaDir + "request.go", "if h.bypassesStore(r, p, req) {", "if false {"}},
+	},
+	{
+		Name: "db-join-with-items", Broken: "a new node joins although the cluster would delete its items",
+		Edits: []Edit{{"clusterkit/leftovers.go", "if found {", "if found && false {"}},
+	},
+	{
+		Name: "db-forget-deletions", Broken: "the record of deletions is deleted while a node is behind",
+		Edits: []Edit{{replicationDir + "deletions.go", "if key != deletionsKey ||", "if true ||"}},
 	},
 	{
 		Name: "silent-loss", Broken: "a partition restarts empty without a report",
