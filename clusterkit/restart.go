@@ -21,6 +21,8 @@ const (
 	// applies if that time has no limit.
 	evacuationPercent = 70
 	evacuationTimeout = 30 * time.Second
+	// probePercent limits the share of that time for finding replicas that cannot read.
+	probePercent = 60
 	// quorumPatience is how long a stopping node waits for a Raft leader. Without one, the other
 	// nodes are probably stopping too.
 	quorumPatience = 3 * time.Second
@@ -46,7 +48,9 @@ func (ck *ClusterKit) evacuate(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if db := ck.db.Load(); db != nil {
-		db.ProbeReplicas(ctx)
+		probing, cancel := context.WithTimeout(ctx, timeout/100*probePercent)
+		db.ProbeReplicas(probing)
+		cancel()
 	}
 	ck.awaitEvacuation(ctx)
 	last := ck.lastReplicas(ck.Map())

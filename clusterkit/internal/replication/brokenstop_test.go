@@ -52,14 +52,18 @@ func TestAStopDuringAWriteToBrokenStorageLosesNothing(t *testing.T) {
 }
 
 func TestAStoppingNodeDoesNotRelyOnUnreadableStorage(t *testing.T) {
-	inWorld(t, setup{volatile: true, partitions: 6, replicas: 2}, func(w *world) {
-		w.fill(40)
-		w.disk("node-2").set(diskFault{unreadable: true})
-		w.stopInTime("node-1")
-		w.Restart("node-1")
-		w.Kill("node-2")
-		w.expectFilled(40)
-	})
+	for name, fault := range map[string]diskFault{"fails": {unreadable: true}, "hangs": {readHangs: true, hangs: true}} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, setup{volatile: true, partitions: 6, replicas: 2}, func(w *world) {
+				w.fill(40)
+				w.disk("node-2").set(fault)
+				w.stopInTime("node-1")
+				w.Restart("node-1")
+				w.Kill("node-2")
+				w.expectFilled(40)
+			})
+		})
+	}
 }
 
 func TestANodeThatCannotStoreHandsItsLastReplicasOver(t *testing.T) {

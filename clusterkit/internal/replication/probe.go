@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -9,34 +10,53 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 const (
 	// probeTimeout limits the wait for other nodes that are asked about their state.
-	probeTimeout = time.Second
+	probeTimeout = 500 * time.Millisecond
 	// probeKey is the key that [DB.ProbeReplicas] reads. It need not exist.
 	probeKey = "probe"
 	// concurrentProbes limits the partitions that are probed at a time.
-	concurrentProbes = 64
+	concurrentProbes = 256
 )
 
-// ProbeReplicas has each primary evict the replicas that cannot read, in the partitions that this node
-// holds. In an idle partition nothing else would notice them, so a stopping node would rely on them.
-// It returns after [probeTimeout] at the latest.
+// firstItem selects the smallest page of a partition.
+var firstItem = appdata.Page{MaxItems: 1, MaxBytes: appdata.BatchBytes}
+
+// ProbeReplicas finds the partitions that only this node can read, and has their primaries evict the
+// other replicas. In an idle partition nothing else would notice them, so a stopping node would rely on them.
 func (db *DB) ProbeReplicas(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, replica.StallTime+2*probeTimeout)
 	defer cancel()
 	var probes errgroup.Group
 	probes.SetLimit(concurrentProbes)
 	for _, p := range db.host.Map().Partitions {
 		if len(p.InSync) > 1 && state.HasInSync(&p, db.host.ID, db.host.Store) {
-			probes.Go(func() error {
-				_, err := db.sendOnce(ctx, request{Op: opProbe, Partition: p.Index, Wait: probeTimeout})
-				return err
-			})
+			probes.Go(func() error { return db.probePartition(ctx, &p) })
 		}
 	}
 	_ = probes.Wait() // the map shows the outcome
+}
+
+func (db *DB) probePartition(ctx context.Context, p *topology.Partition) error {
+	isReliable := func(member topology.Member) bool {
+		return member.Node != db.host.ID && !db.isUnreadable(ctx, p.Index, member)
+	}
+	if slices.ContainsFunc(p.InSync, isReliable) {
+		return nil
+	}
+	_, err := db.sendOnce(ctx, request{Op: opProbe, Partition: p.Index, Wait: retryTime})
+	return err
+}
+
+// isUnreadable reports whether a read of a replica fails in its storage, or hangs.
+func (db *DB) isUnreadable(ctx context.Context, partition int, member topology.Member) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	_, err := db.host.List(ctx, partition, member, firstItem, replica.Listing{})
+	return appdata.IsError(err) || ctx.Err() != nil
 }
 
 // probe reads a key on all replicas. If only the others can, the round evicts the one on this node.
@@ -51,9 +71,8 @@ func (t *term) probe(key string) {
 func (db *DB) HasItems(ctx context.Context, partitionID string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
 	defer cancel()
-	first := appdata.Page{MaxItems: 1, MaxBytes: appdata.BatchBytes}
 	return replica.Detached(ctx, db.host, func() (bool, error) {
-		extent, err := db.host.Storage.Read(ctx, partitionID, first, func(appdata.Item) {})
+		extent, err := db.host.Storage.Read(ctx, partitionID, firstItem, func(appdata.Item) {})
 		return extent.Items > 0, err
 	})
 }

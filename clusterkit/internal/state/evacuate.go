@@ -37,9 +37,11 @@ const evacuationPatience = 2 * time.Second
 // Evacuations gives each endangered partition a learner on a node that stays. That is a planned node
 // if possible. Otherwise the plan does not change, so the partition moves back after the restart.
 //
-// The map does not show that the storage of a learner is broken. So if the nodes of its learners
-// complete no copy for a while, a partition gets one more. The wait then doubles, because the
-// partition may just be large. The zero value is ready for use.
+// The map does not show that the storage of a learner is broken. So a partition does not rely on the
+// learners that it had before, which may have been evicted. And if the nodes of its learners complete
+// no copy for a while, it gets one more. The wait then doubles, because the partition may just be large.
+//
+// The zero value is ready for use.
 type Evacuations struct {
 	// attempts has the endangered partitions, by index.
 	attempts map[int]evacuationAttempt
@@ -83,15 +85,14 @@ func (e *Evacuations) Steps(m *topology.Map, now time.Duration) (steps []Step) {
 
 func (a evacuationAttempt) isOverdue(now time.Duration) bool { return now-a.since >= a.patience }
 
-// next returns the attempt after another look at the map. The zero attempt has not begun. An attempt
+// next returns the attempt after another look at the map. The first one is overdue at once. An attempt
 // stays overdue until the map shows another learner, because Raft ignores a step that is stale.
 func (a evacuationAttempt) next(members, completed int, now time.Duration) evacuationAttempt {
 	patience := a.patience
 	switch {
-	case patience == 0:
-		patience = evacuationPatience
+	case a.members == 0: // the partition has just become endangered
 	case members > a.members && a.isOverdue(now):
-		patience *= 2
+		patience = max(2*patience, evacuationPatience)
 	case members == a.members && completed <= a.completed:
 		return a
 	}

@@ -198,7 +198,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "stop-without-probe", Broken: "Stop relies on a replica that cannot read",
-		Edits: []Edit{{"clusterkit/restart.go", "db.ProbeReplicas(ctx)", ""}},
+		Edits: []Edit{{"clusterkit/restart.go", "db.ProbeReplicas(probing)", "_ = probing"}},
 	},
 	{
 		Name: "db-hang-blocks-learner", Broken: "no learner can replace a last replica whose Store hangs",
