@@ -39,7 +39,11 @@ func TestAStopDuringAWriteToBrokenStorageLosesNothing(t *testing.T) {
 					<-time.After(100 * time.Millisecond)
 					w.stopInTime(healthy)
 					w.Restart(healthy)
+					restarted := time.Now()
 					w.awaitReadyz(healthy)
+					if took := time.Since(restarted); took > 10*time.Second {
+						w.t.Errorf("the copy has waited %s for the broken Store", took)
+					}
 					w.stopInTime(broken)
 					w.expectFilled(10)
 					if write() == nil {

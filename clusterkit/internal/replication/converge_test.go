@@ -269,13 +269,15 @@ func TestACopyDoesNotUndoADeletionInFlight(t *testing.T) {
 	var onRead atomic.Pointer[func()]
 	inWorld(t, setup{nodes: 1, dropsTombstones: true, prepare: beforeNextRead(&onRead)}, func(w *world) {
 		w.fill(1)
+		// The first deletion of a cluster waits for Raft, and would come too late.
+		w.must(w.db("node-1").Write(w.t.Context(), clusterkit.Item{Key: "first", Deleted: true}))
 		w.disk("node-1").set(diskFault{delay: time.Second})
+		w.Add("node-2") // it reads its storage once before it joins, and next for the copy
 		deleted := make(chan error, 1)
 		onRead.Store(new(func() {
 			go func() { deleted <- w.db("node-1").Write(w.t.Context(), clusterkit.Item{Key: keyOf(0), Deleted: true}) }()
 			<-time.After(10 * time.Millisecond)
 		}))
-		w.Add("node-2")
 		w.must(<-deleted)
 		w.settle()
 	})
