@@ -272,7 +272,7 @@ func TestACopyDoesNotUndoADeletionInFlight(t *testing.T) {
 		// The first deletion of a cluster waits for Raft, and would come too late.
 		w.must(w.db("node-1").Write(w.t.Context(), clusterkit.Item{Key: "first", Deleted: true}))
 		w.disk("node-1").set(diskFault{delay: time.Second})
-		w.Add("node-2") // it reads its storage once before it joins, and next for the copy
+		w.Eventually("the lease", w.Add("node-2").HoldsLease) // a node also reads its storage before it joins
 		deleted := make(chan error, 1)
 		onRead.Store(new(func() {
 			go func() { deleted <- w.db("node-1").Write(w.t.Context(), clusterkit.Item{Key: keyOf(0), Deleted: true}) }()
