@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/portclaim"
 )
@@ -35,11 +36,26 @@ func Addr(tb testing.TB) string {
 		if !portclaim.Take(int(port)) {
 			continue
 		}
-		if l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port)))); err == nil {
-			defer l.Close()
-			return l.Addr().String()
+		if addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))); isFree(addr) {
+			return addr
 		}
 	}
 	tb.Fatalf("no port from %d on is free", lowest)
 	return ""
+}
+
+// isFree reports whether a server can listen on the address now.
+func isFree(addr string) bool {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return false
+	}
+	_ = listener.Close()
+	// A process that another test has just forked keeps the listener open until its exec.
+	conn, err := net.DialTimeout("tcp", addr, 100*time.Millisecond)
+	if err != nil {
+		return true
+	}
+	_ = conn.Close()
+	return false
 }
