@@ -9,7 +9,25 @@ import (
 // Received reports whether the entry at lsn, which this primary has appended in an epoch, survives a
 // crash of this node. That is so long before its commit, when the other in-sync replicas have it in
 // memory. If not, the caller calls [Node.SendEntries], and asks again after notify was called.
+//
+// An entry behind a fence also needs the entry that the fence waits for. Otherwise a client could see
+// the second write of another client's pipeline here, and then miss the first one on a follower.
 func (r *Replica) Received(epoch, lsn uint64, notify func()) bool {
+	if !r.receivedInPartition(epoch, lsn, notify) {
+		return false
+	}
+	for f := r.fenceBefore(epoch, lsn); f != nil; f = r.fenceBefore(epoch, lsn) {
+		if !f.awaited.Replica.Received(f.awaited.Epoch, f.awaited.LSN, notify) {
+			return false
+		}
+		r.mu.Lock()
+		f.forget()
+		r.mu.Unlock()
+	}
+	return true
+}
+
+func (r *Replica) receivedInPartition(epoch, lsn uint64, notify func()) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, _, err := r.Last(epoch); err != nil {

@@ -18,7 +18,7 @@ type fence struct {
 	in         *Replica
 	epoch, lsn uint64
 	// awaited is the entry in the other partition.
-	awaited partition.Position
+	awaited Appended
 	// next links the fences of an [Outbox].
 	next *fence
 }
@@ -37,11 +37,12 @@ func (r *Replica) CommitAfter(epoch uint64, earlier Appended) {
 		r.mu.Unlock()
 		return
 	}
-	f := &fence{in: r, epoch: epoch, lsn: r.sm.Fence(), awaited: earlier.Position}
+	f := &fence{in: r, epoch: epoch, lsn: r.sm.Fence(), awaited: earlier}
+	r.unreceivedFences = append(r.unreceivedFences, f)
 	r.mu.Unlock()
 
 	other.mu.Lock()
-	waits := !other.hasDecided(f.awaited)
+	waits := !other.hasDecided(earlier.Position)
 	if waits {
 		other.fences = append(other.fences, f)
 	}
@@ -66,7 +67,7 @@ func (r *Replica) releaseFences(o *Outbox) {
 	stuck := r.sm.Stuck()
 	r.fences = slices.DeleteFunc(r.fences, func(f *fence) bool {
 		switch {
-		case r.hasDecided(f.awaited):
+		case r.hasDecided(f.awaited.Position):
 		case stuck:
 			r.answerWrites(f.awaited.LSN, ErrOutcomeUnknown)
 		default:
@@ -79,7 +80,31 @@ func (r *Replica) releaseFences(o *Outbox) {
 
 // remove lets the partition with the fence commit again. The caller holds no lock of a replica.
 func (f *fence) remove(o *Outbox) {
-	f.in.during(o, func(sm *partition.Replica) { sm.Unfence(f.epoch, f.lsn) })
+	f.in.during(o, func(sm *partition.Replica) {
+		sm.Unfence(f.epoch, f.lsn)
+		f.forget()
+	})
+}
+
+// forget stops [Replica.Received] from waiting for the fence. The caller holds the lock of f.in.
+func (f *fence) forget() {
+	if i := slices.Index(f.in.unreceivedFences, f); i >= 0 {
+		f.in.unreceivedFences = slices.Delete(f.in.unreceivedFences, i, i+1)
+	}
+}
+
+// IsFenced reports whether the entry follows one of another partition, which a follower may still lack.
+func (a Appended) IsFenced() bool { return a.Replica.fenceBefore(a.Epoch, a.LSN) != nil }
+
+// fenceBefore returns the oldest of the unreceived fences before an entry, or nil.
+func (r *Replica) fenceBefore(epoch, lsn uint64) *fence {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := slices.IndexFunc(r.unreceivedFences, func(f *fence) bool { return f.epoch == epoch })
+	if i < 0 || r.unreceivedFences[i].lsn > lsn {
+		return nil
+	}
+	return r.unreceivedFences[i]
 }
 
 func (o *Outbox) release(f *fence) {

@@ -65,6 +65,8 @@ type Replica struct {
 	reads    map[uint64]chan bool
 	// fences are those that other partitions keep until an entry of this one is committed.
 	fences []*fence
+	// unreceivedFences are the fences in this log whose awaited entries a follower may lack, oldest first.
+	unreceivedFences []*fence
 	// earlyAcks wait for [Replica.Received].
 	earlyAcks []writeWaiter
 	// logDeferred is set on a follower whose last message asked for an early acknowledgement. The entries of that

@@ -21,7 +21,7 @@ func (c *call) noteLocalWrite() {
 		return
 	}
 	caller := c.caller
-	c.hasReaders = c.lastWrite() != nil || c.router.engine.HasReaders(c.route.Partition)
+	c.hasReaders = c.lastWrite() != nil || c.router.engine.HasReaders(c.route.Partition) || c.local.Entry().IsFenced()
 	isRead := c.local.Result().IsRead()
 	if isRead && (!c.hasReaders || slices.ContainsFunc(caller.localWrites, c.waitsFor)) {
 		return
