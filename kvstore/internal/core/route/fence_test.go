@@ -29,6 +29,7 @@ func TestAPipelineDoesNotOvertakeTheFenceOfAnother(t *testing.T) {
 						}
 					})
 					nodes := storetest.Start(t, c, "a", "b", "c")
+					nodes["c"].Cluster.ReadsLeased.Store(true)
 					var keys [3]string
 					for i := range 20 {
 						key := fmt.Sprint("key", i)
