@@ -1,6 +1,7 @@
 package clusterkit
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -15,13 +16,12 @@ func (ck *ClusterKit) refuseLeftovers() error {
 		return nil
 	}
 	// The node has no map yet, so only its options can tell the number of partitions.
-	partitions := max(ck.opts.wanted.PartitionCount, ck.opts.BootstrapPartitionCount, DefaultPartitionCount)
+	partitions := cmp.Or(ck.opts.wanted.PartitionCount, ck.opts.BootstrapPartitionCount, DefaultPartitionCount)
 	for i := range partitions {
 		partitionID := fmt.Sprintf("partition-%d", i)
 		found, err := db.HasItems(ck.ctx, partitionID)
 		if err != nil {
-			ck.log.Warn("cannot check that the storage of this new node is empty", "error", err)
-			return nil
+			return fault.DataDir("%q is new, and the storage must be readable before this node can join: %w", ck.opts.DataDir, err)
 		}
 		if found {
 			return fault.DataDir("%q is new, but the storage has items of %s, which the cluster would delete: "+

@@ -108,6 +108,11 @@ func TestANodeDoesNotJoinWithTheItemsOfADeletedDataDir(t *testing.T) {
 				w.t.Fatal(err)
 			}
 		}
+		w.diskOf("node-2").set(diskFault{unreadable: true})
+		if err := w.TryRestart("node-2"); !errors.Is(err, clusterkit.ErrDataDir) {
+			w.t.Fatalf("with unreadable storage: %v", err)
+		}
+		w.setDisks(diskFault{})
 		w.must(w.diskOf("node-2").drop(w.t.Context(), only))
 		w.Restart("node-2")
 		w.WaitHealthy()
