@@ -20,6 +20,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -243,6 +244,9 @@ func (o Options) checkMemoryBudget() error {
 	return nil
 }
 
+// descriptorsPerValueFile leaves the value log an eighth of the file descriptors. Each of its files takes two.
+const descriptorsPerValueFile = 16
+
 // openCore claims the directory of the store, converts data of release 0.0.1, and recovers the data.
 func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.Core, error) {
 	dir, err := claimDir(o.DataDir, ck.Returning())
@@ -271,6 +275,8 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 			ScrubBytesPerSecond: o.ScrubBytesPerSecond,
 			CollectPerSecond:    o.CleanupKeysPerSecond,
 			RecentBytes:         budget.WriteCache(),
+			ReadAheadBytes:      budget.ReadAhead(),
+			MaxValueFiles:       int(min(connlimit.Descriptors()/descriptorsPerValueFile, math.MaxInt32)),
 			PageCacheBytes:      (limits.Usable - int64(budget.Caches())) / 2,
 		},
 		CacheBytes:   budget.ReadCache(),

@@ -77,7 +77,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", kvstore.DefaultMigration().BytesPerSecond, "maximum rate at which this node receives partition copies, and the same for sending; 0: unlimited. kvctl migration throttle changes it for all nodes")
 	f.IntVar(&c.store.Migration.Copies, "migration-copies", kvstore.DefaultMigration().Copies, "maximum number of partition copies this node receives at the same time, and the same for sending")
 	f.Float64("migration-p99-multiple", 0, "deprecated: it has no effect")
-	f.IntVar(&c.store.CleanupKeysPerSecond, "cleanup-keys-per-second", 20_000, "rate at which this node deletes partition copies that it no longer needs")
+	f.IntVar(&c.store.CleanupKeysPerSecond, "cleanup-keys-per-second", 200_000, "maximum rate at which this node deletes partition copies that it no longer needs")
 	f.Int64Var(&c.store.LogRetainBytes, "log-retain-bytes", 256<<20, "how much of the log to keep for replicas that return; a replica that needs older entries copies a snapshot instead")
 	f.StringVar(&c.control.AdvertiseAddr, "advertise-addr", "", "host that other nodes use to reach this node (default: the hosts of the listen addresses)")
 	f.StringVar(&c.store.HostNames, "host-names", "", "more names by which clients reach this node, for its certificate and the header Host: comma-separated host names, IP addresses and wildcards like *.example.com")

@@ -69,6 +69,9 @@ type Disk struct {
 	// The node warns if less than LowBytes are free, and refuses new data below ReserveBytes.
 	LowBytes     int64 `json:"low_bytes"`
 	ReserveBytes int64 `json:"reserve_bytes"`
+	// ReclaimableBytes estimates the part of UsedBytes that former replicas take, and that the node is
+	// going to free.
+	ReclaimableBytes int64 `json:"reclaimable_bytes,omitempty"`
 }
 
 // Low reports whether so little space is free that an operator should act.

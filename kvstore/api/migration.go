@@ -109,4 +109,6 @@ type Garbage struct {
 	// the start of the node.
 	DeletedKeys uint64 `json:"deleted_keys"`
 	Reclaims    uint64 `json:"reclaims"`
+	// Bytes is [Disk.ReclaimableBytes].
+	Bytes int64 `json:"bytes"`
 }

@@ -32,6 +32,9 @@ const (
 	// quotaPart is the part of the budget for the [Quota]. It is small because a response takes several times
 	// its size while it is encoded.
 	quotaPart = 16
+	// readAheadPart is the part of the budget for one reader of a whole partition, up to maxReadAhead.
+	readAheadPart = 32
+	maxReadAhead  = 64 << 20
 	// sharedPart is the part of the memory that a node takes if other programs may need the rest.
 	sharedPart = 4
 )
@@ -60,6 +63,9 @@ func (b Budget) WriteCache() int { return b.Caches() / 3 }
 // Overlay returns the size of the committed writes that wait in Go's heap to be stored. Twice as much
 // piles up while the storage is behind, which a small node could not afford with maxOverlay.
 func (b Budget) Overlay() int64 { return min(int64(b)/overlayPart, maxOverlay) }
+
+// ReadAhead returns the memory in which a copy, a backup or a verification gathers scattered values.
+func (b Budget) ReadAhead() int { return int(min(max(b, MinBudget)/readAheadPart, maxReadAhead)) }
 
 // Quota returns the size of the node's [Quota] for the reads of small requests.
 func (b Budget) Quota() int { return int(min(max(b, MinBudget)/quotaPart, maxCaches)) }

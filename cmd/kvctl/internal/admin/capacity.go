@@ -92,3 +92,17 @@ func dataNote(partitions []client.Partition) string {
 func holds(u api.Usage) string {
 	return fmt.Sprintf("%s%d %s, %s", mark(u.Behind, "about ", ""), u.Keys, mark(u.Keys == 1, "key", "keys"), size(float64(u.Bytes)))
 }
+
+// reclaimNote says how much disk space the nodes are still going to free, or is "".
+func reclaimNote(nodes []client.Node) string {
+	var amounts []string
+	for _, n := range nodes {
+		if r := n.Resources; r != nil && r.Disk != nil && r.Disk.ReclaimableBytes > 0 {
+			amounts = append(amounts, size(float64(r.Disk.ReclaimableBytes))+" on "+n.ID)
+		}
+	}
+	if len(amounts) == 0 {
+		return ""
+	}
+	return "Disk space still to be reclaimed from former replicas: " + strings.Join(amounts, ", ") + "."
+}

@@ -93,6 +93,9 @@ func printTable(w io.Writer, s *client.Status) error {
 	if !s.LibraryOnly {
 		fmt.Fprintf(w, "\n%s\n", dataNote(s.Partitions))
 	}
+	if note := reclaimNote(nodes); note != "" {
+		printNote(w, note)
+	}
 	if note := answersNote(nodes); note != "" {
 		printNote(w, note)
 	}

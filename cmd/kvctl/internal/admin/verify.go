@@ -21,7 +21,7 @@ import (
 
 // verifyTimeout limits the verification of one partition, unless --timeout is
 // set. It is long because every copy is read at a limited rate.
-const verifyTimeout = time.Hour
+const verifyTimeout = 24 * time.Hour
 
 func (k *kvctl) partitionVerifyCommand() *cobra.Command {
 	var all bool
@@ -30,7 +30,8 @@ func (k *kvctl) partitionVerifyCommand() *cobra.Command {
 		Short: "Compare the in-sync copies of partitions with each other and check the data on their disks",
 		Long: `Compare the in-sync copies of partitions with each other and check the data on
 their disks. The partitions stay available. One partition can take as long as
-reading its largest copy at 32 MiB/s; --timeout limits the time for each.
+reading its largest copy at the rate limit of migrations, which kvctl migration
+throttle sets. --timeout limits the time for each.
 Without --timeout, the command waits 10 seconds for a node or partition that is down.
 
 A damaged copy is replaced from the others. A copy that differs from the primary

@@ -10,8 +10,9 @@ let drawnRows
 export function figures({ zone, resources }) {
   const disk = resources?.disk
   const limit = resources?.memory_limit_bytes ? ` of ${size(resources.memory_limit_bytes)}` : ''
+  const reclaimable = disk?.reclaimable_bytes ? `, ${size(disk.reclaimable_bytes)} to reclaim` : ''
   const rows = libraryOnly ? { Zone: [zone || 'none'] } : {
-    Data: [disk ? size(disk.used_bytes) : unknown],
+    Data: [disk ? size(disk.used_bytes) + reclaimable : unknown],
     Disk: disk ? diskFigures(disk) : [unknown],
     Memory: [resources ? size(resources.memory_bytes) + limit : unknown],
     Zone: [zone || 'none'],

@@ -135,6 +135,9 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, maxValue int)
 	}
 }
 
+// ReadAhead announces that the caller will read to the end: see [storage.ReadSnapshot.ReadAhead].
+func (s *Snapshot) ReadAhead() { s.stored.ReadAhead() }
+
 // CheckKeys lets a reader of the whole partition, such as a backup, notice that the storage has
 // lost keys. The reader calls it as it advances. Each call counts the stored keys from where the
 // last one ended up to the key below. The last call passes nil, and counts the rest. It returns an

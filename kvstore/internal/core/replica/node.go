@@ -28,7 +28,8 @@ type Options struct {
 	// Engine configures the log and the replication. Its Dir, Cluster, Dial, Logger and Registerer
 	// are required. [Open] sets Storage, Clock and FollowersRead.
 	Engine engine.Options
-	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, Logger, CountBelow and OwnerOf.
+	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, WriteReserveBytes, Logger,
+	// CountBelow and OwnerOf.
 	Storage storage.Options
 	// CacheBytes limits the cache of stored values. Default 32 MiB.
 	CacheBytes int
@@ -147,6 +148,7 @@ func openStorage(opts Options) (*storage.Store, error) {
 	o.StoreID = opts.Engine.Cluster.Self().Store
 	o.ValueFS = opts.Engine.Machine.Disk()
 	o.Free = o.ValueFS.Free
+	o.WriteReserveBytes = engine.WriteReserve
 	o.Logger = opts.Engine.Logger
 	o.CountBelow = []byte{command.SpacesEnd}
 	o.OwnerOf = pagekey.HeadOfPage

@@ -60,7 +60,7 @@ func (s engineStorage) Checkpoint(partition uint32) (engine.Checkpoint, bool) {
 func (s engineStorage) Damaged(partition uint32) error { return forEngine(s.Store.Damaged(partition)) }
 
 func (s engineStorage) Verify(ctx context.Context, partition uint32) (uint64, error) {
-	n, err := s.Store.Verify(ctx, partition)
+	n, err := s.Store.Verify(ctx, partition, func() int64 { return s.node.engine.CopyLimits().BytesPerSecond })
 	return n, forEngine(err)
 }
 

@@ -87,7 +87,7 @@ func TestCompactionThatCannotCreateTablesLosesNothing(t *testing.T) {
 		}
 		return s.db.Levels()[6].NumTables > 0
 	})
-	_, err := s.Verify(t.Context(), 1)
+	_, err := s.Verify(t.Context(), 1, unlimited)
 	done.Store(true)
 	reader.Wait()
 	check(t, err)

@@ -112,6 +112,9 @@ type packer struct {
 	// that it no longer uses.
 	added, replaced []valuelog.Location
 	hasher          layout.Hasher
+	// writer takes the values of the current run. writers are those of all runs.
+	writer  *valuelog.Writer
+	writers []*valuelog.Writer
 	// peeked is the buffer for the key in peek.
 	peeked []byte
 }
@@ -209,6 +212,12 @@ func (p *packer) addBatch(b *Batch) (added bool, err error) {
 	p.bytes, p.count = p.bytes+bytes, p.count+count
 	c := p.checkpoint(b.Partition)
 	g := layout.Generation{Partition: b.Partition, Number: c.Generation}
+	if runBytes := p.store.loggedBytes(b.Writes); runBytes > 0 {
+		p.store.newRuns.Add(1)
+		if err := p.beginRun(g, runBytes); err != nil {
+			return false, err
+		}
+	}
 	for i := range b.Writes {
 		if err := p.write(g, &c.Sum, &b.Writes[i]); err != nil {
 			return false, err
@@ -220,6 +229,16 @@ func (p *packer) addBatch(b *Batch) (added bool, err error) {
 		*b.Then = c
 	}
 	return true, nil
+}
+
+// loggedBytes returns how much these writes add to the value log.
+func (s *Store) loggedBytes(writes []Write) (bytes int64) {
+	for i := range writes {
+		if e := &writes[i].Effect; s.opts.LargeValue.Large(len(e.Value)) {
+			bytes += int64(len(e.Key) + len(e.Value))
+		}
+	}
+	return bytes
 }
 
 // checkpoint returns the partition's checkpoint as the transaction sees it.
@@ -255,7 +274,7 @@ func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
 	var left current
 	switch w.Effect.Kind {
 	case effect.Set:
-		b, err := p.encode(g, w.Effect.Key, Value{Data: w.Effect.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Effect.Expires, Type: w.Effect.Type})
+		b, err := p.encode(g, key, Value{Data: w.Effect.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Effect.Expires, Type: w.Effect.Type})
 		if err != nil {
 			return err
 		}
@@ -288,10 +307,11 @@ func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
 }
 
 // encode returns the stored form of v. It adds a large value to the value log.
-func (p *packer) encode(g layout.Generation, key []byte, v Value) (layout.Stored, error) {
+func (p *packer) encode(g layout.Generation, badgerKey []byte, v Value) (layout.Stored, error) {
 	threshold := p.store.opts.LargeValue
 	memory := make([]byte, 0, threshold.StoredSize(len(v.Data)))
-	b, err := threshold.AppendValue(memory, p.store.writer, g, key, v, layout.ValueCRC(g.Partition, key, v))
+	crc := layout.ValueCRC(g.Partition, badgerKey[layout.ItemPrefix:], v)
+	b, err := threshold.AppendValue(memory, p.writer, badgerKey, v, crc)
 	if err != nil {
 		return nil, p.store.valueError(err)
 	}
@@ -363,8 +383,8 @@ func (p *packer) commit() error {
 			return p.store.fail("write a checkpoint", err)
 		}
 	}
-	if err := p.store.writer.Flush(); err != nil {
-		return p.store.valueError(err)
+	if err := p.syncValues(); err != nil {
+		return err
 	}
 	if err := p.store.guard.Write(p.txn.Commit); err != nil {
 		p.added = nil // they may be in use

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -213,9 +214,10 @@ func checkValuesHaveKeys(dir string) error {
 }
 
 // guardCompactions lets Badger compact, with the checks of the guard.
-func (s *Store) guardCompactions() {
+func (s *Store) guardCompactions(ctx context.Context) {
 	s.guard.Resume(&guard.Owner{
 		DB:   s.db,
+		Pace: s.compactionPacer(ctx),
 		Fail: func(err error) error { return s.fail("restore the keys of a compaction", err) },
 		Borrow: func() (*badger.Txn, func()) {
 			v := s.acquire()
@@ -232,5 +234,5 @@ func (s *Store) closeFiles() error {
 	s.guard.Pause()
 	s.guard.Resume(nil)
 	s.recent.Close()
-	return errors.Join(s.db.Close(), s.writer.Close(), s.values.Close())
+	return errors.Join(s.db.Close(), s.writers.close(), s.values.Close())
 }

@@ -124,13 +124,10 @@ func (s *Store) startCensus(ctx context.Context) {
 	})
 }
 
-// writtenSums returns all generations of the store, with the sums that their items should have. A
+// writtenSums returns all generations except garbage, with the sums that their items should have. A
 // sum is nil if it is unknown.
 func (s *Store) writtenSums() map[layout.Generation]*Sum {
 	written := map[layout.Generation]*Sum{}
-	for _, g := range s.garbage {
-		written[g] = nil
-	}
 	for partition := range s.damaged {
 		for _, g := range s.held(partition) {
 			written[g] = nil

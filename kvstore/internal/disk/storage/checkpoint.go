@@ -140,7 +140,7 @@ func (s *Store) survey() (err error) {
 			g, _ := layout.ParseGeneration(it.Item().Key()[len(prefix):])
 			known[g] = true
 			if l := s.loads[g.Partition]; l == nil || l.generation != g.Number {
-				s.garbage = append(s.garbage, g)
+				s.cleanup.toRelease = append(s.cleanup.toRelease, garbageGeneration{Generation: g})
 			}
 		}
 		for it.Rewind(); it.Valid(); it.Seek(after(it.Item().Key())) {
@@ -151,7 +151,7 @@ func (s *Store) survey() (err error) {
 			switch {
 			case known[g]:
 			case g.Number < s.checkpoints[g.Partition].Generation:
-				s.garbage = append(s.garbage, g)
+				s.cleanup.toRelease = append(s.cleanup.toRelease, garbageGeneration{Generation: g})
 			default:
 				s.lose(g.Partition, fmt.Errorf("%w: there are items of partition %d without its checkpoint", ErrCorrupt, g.Partition), g.Number)
 			}

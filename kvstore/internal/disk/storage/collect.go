@@ -2,15 +2,15 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
-	"time"
+	"slices"
 
 	"github.com/dgraph-io/badger/v4"
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/shrink"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -29,110 +29,105 @@ type Garbage struct {
 	// Deleted is the number of deleted keys since the store was opened. Reclaims is
 	// how often their space was returned to the file system.
 	Deleted, Reclaims uint64
+	// Bytes estimates the disk space that is still to be reclaimed.
+	Bytes int64
 }
 
 // Garbage returns the progress of the collector.
 func (s *Store) Garbage() Garbage {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	g := Garbage{Generations: len(s.garbage), Deleted: s.deleted.Load(), Reclaims: s.reclaims.Load()}
-	if s.collecting {
-		g.Generations++
+	q := s.cleanupState()
+	bytes := totalBytes(q.toRelease) + totalBytes(q.toDelete) + s.values.ReclaimableBytes()
+	if len(q.toDelete) > 0 || s.worthReclaiming() {
+		bytes += totalBytes(q.toCompact)
 	}
-	return g
+	return Garbage{
+		Generations: len(q.toRelease) + len(q.toDelete),
+		Deleted:     s.deleted.Load(),
+		Reclaims:    s.reclaims.Load(),
+		Bytes:       bytes,
+	}
 }
 
 // SetCollectRate changes [Options.CollectPerSecond].
 func (s *Store) SetCollectRate(keysPerSecond int) {
 	s.collectLimit.SetLimit(rate.Limit(keysPerSecond))
-	s.collectLimit.SetBurst(max(keysPerSecond, collectBatch))
 }
 
-// discard tells the collector to delete g, which no checkpoint refers to any more.
-func (s *Store) discard(g layout.Generation) {
-	s.mu.Lock()
-	s.garbage = append(s.garbage, g)
-	s.mu.Unlock()
-	signal(s.collect)
-}
-
-// collectGarbage is the collector goroutine. It deletes the keys of each garbage
-// generation at a limited rate, and then the mark of that generation. The next Open
-// continues with the generations that are still marked.
-func (s *Store) collectGarbage(ctx context.Context) {
-	var reclaim <-chan time.Time // fires when it is time to reclaim space
-	fruitless := 0               // unsuccessful attempts in a row
-	var rewrites shrink.Schedule
-	for {
-		if g, ok := s.nextGarbage(); ok {
-			if err := s.deleteGeneration(ctx, g); err != nil {
-				return
-			}
-			reclaim, fruitless = time.After(s.reclaimDelay(0)), 0
-			continue
+// releaseValues tells the value log that the values of g are dropped, and measures the keys of g.
+// g is the first of toRelease, and becomes the last of toDelete.
+func (s *Store) releaseValues(ctx context.Context, g garbageGeneration) error {
+	pace := newPacer(cleanupRest)
+	prefix := g.AppendPrefix(nil)
+	g.bytes = 0
+	for from := prefix; ; {
+		keys, large, size, err := s.keysFrom(prefix, from, true)
+		if err := cmp.Or(err, pace.yield(ctx)); err != nil {
+			return err
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.collect:
-		case now := <-time.After(shrink.Interval):
-			if reclaim != nil {
-				continue // that rewrites the tables, too
-			}
-			if before := s.tableSpace(); rewrites.Due(s.shrinkState(now, before)) {
-				if s.shrinkTables(ctx) != nil {
-					return
-				}
-				after := s.tableSpace()
-				rewrites.Tried(time.Now(), before, after)
-				s.opts.Logger.Info("rewrote the tables without deleted and replaced keys", "before", before.Size(), "after", after.Size())
-			}
-		case <-reclaim:
-			reclaim = nil
-			switch {
-			case !s.worthReclaiming():
-			case s.shown():
-				reclaim = time.After(s.reclaimDelay(fruitless))
-			default:
-				again, err := s.reclaim(ctx)
-				if err != nil {
-					return
-				}
-				if again {
-					fruitless++
-					reclaim = time.After(s.reclaimDelay(fruitless))
-				}
-			}
+		if len(keys) == 0 {
+			break
 		}
+		if g.counted {
+			s.values.Drop(large)
+		} else {
+			s.values.DropUncounted(large)
+		}
+		g.bytes += size
+		from = append(keys[len(keys)-1], 0)
 	}
-}
-
-func (s *Store) nextGarbage() (g layout.Generation, ok bool) {
+	signal(s.unused)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.collecting = len(s.garbage) > 0
-	if !s.collecting {
-		return layout.Generation{}, false
-	}
-	g, s.garbage = s.garbage[0], s.garbage[1:]
-	return g, true
+	s.cleanup.toRelease = s.cleanup.toRelease[1:]
+	s.cleanup.toDelete = append(s.cleanup.toDelete, g)
+	return nil
 }
 
-// deleteGeneration deletes all items of g, and then its mark.
-func (s *Store) deleteGeneration(ctx context.Context, g layout.Generation) error {
-	deleted, size, err := s.deleteKeys(ctx, g, false)
+// deleteGeneration deletes all items of g, which is the first of toDelete and becomes the last of
+// toCompact.
+func (s *Store) deleteGeneration(ctx context.Context, g garbageGeneration) error {
+	deleted, _, err := s.deleteKeys(ctx, g.Generation, false)
 	if err != nil {
 		return err
 	}
 	s.deleted.Add(uint64(deleted))
-	s.unreclaimed = append(s.unreclaimed, g)
-	s.deletedBytes += size
-	if err := s.update(func(txn *badger.Txn) error { return txn.Delete(g.Mark()) }); err != nil {
-		return s.fail("delete garbage", err)
-	}
 	s.gone()
 	if deleted > 0 {
 		s.opts.Logger.Info("garbage deleted", "partition", g.Partition, "generation", g.Number, "keys", deleted)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cleanup.toDelete = s.cleanup.toDelete[1:]
+	s.cleanup.toCompact = append(s.cleanup.toCompact, g)
+	return nil
+}
+
+// unmark deletes the marks of generations that have no keys any more.
+func (s *Store) unmark(deleted []garbageGeneration) error {
+	for some := range slices.Chunk(deleted, collectBatch) {
+		var marks [][]byte
+		for _, g := range some {
+			marks = append(marks, g.Mark())
+		}
+		if err := s.deleteAll(marks); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteAll deletes keys of Badger in one transaction.
+func (s *Store) deleteAll(keys [][]byte) error {
+	err := s.update(func(txn *badger.Txn) error {
+		for _, key := range keys {
+			if err := txn.Delete(key); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return s.fail("delete garbage", err)
 	}
 	return nil
 }
@@ -142,26 +137,22 @@ func (s *Store) deleteGeneration(ctx context.Context, g layout.Generation) error
 // and the approximate size of the keys and values.
 func (s *Store) deleteKeys(ctx context.Context, g layout.Generation, again bool) (deleted int, size int64, err error) {
 	prefix := g.AppendPrefix(nil)
+	pace := newPacer(cleanupRest)
 	for from := prefix; ; {
-		keys, large, takes, err := s.keysFrom(prefix, from, again)
+		keys, _, takes, err := s.keysFrom(prefix, from, again)
 		if len(keys) == 0 {
 			return deleted, size, err
 		}
 		if err := s.collectLimit.WaitN(ctx, len(keys)); err != nil {
 			return deleted, size, err
 		}
-		err = s.update(func(txn *badger.Txn) error {
-			for _, key := range keys {
-				if err := txn.Delete(key); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return deleted, size, s.fail("delete garbage", err)
+		pace.restart()
+		if err := s.deleteAll(keys); err != nil {
+			return deleted, size, err
 		}
-		s.unuse(large)
+		if err := pace.yield(ctx); err != nil {
+			return deleted, size, err
+		}
 		deleted, size = deleted+len(keys), size+takes
 		from = append(keys[len(keys)-1], 0)
 	}
@@ -169,7 +160,7 @@ func (s *Store) deleteKeys(ctx context.Context, g layout.Generation, again bool)
 
 // keysFrom returns keys with the prefix for one transaction, starting at from, their
 // large values, and the approximate size of the keys and values in Badger. With all
-// set, it includes deleted keys that still take space, and returns no large values.
+// set, it includes deleted keys that still take space.
 func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []valuelog.Location, size int64, err error) {
 	txn, it, err := s.iterate(badger.IteratorOptions{Prefix: prefix, AllVersions: all})
 	if err != nil {
@@ -189,11 +180,12 @@ func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []
 			continue // a damaged table has it out of order, and the caller would ask for it again
 		}
 		size += it.Item().EstimatedSize()
-		if n := len(keys); n == 0 || !bytes.Equal(keys[n-1], it.Item().Key()) {
-			keys = append(keys, it.Item().KeyCopy(nil))
-			total += len(keys[n])
+		if n := len(keys); n > 0 && bytes.Equal(keys[n-1], it.Item().Key()) {
+			continue // an older version
 		}
-		if all {
+		keys = append(keys, it.Item().KeyCopy(nil))
+		total += len(it.Item().Key())
+		if it.Item().IsDeletedOrExpired() {
 			continue
 		}
 		_ = it.Item().Value(func(b []byte) error { // an unreadable value is counted at the next start

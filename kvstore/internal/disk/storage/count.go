@@ -45,6 +45,14 @@ func (us Usages) add(space int, times int64, v Usage) Usages {
 	return us
 }
 
+// bytes returns the size of the keys and values in all spaces.
+func (us Usages) bytes() (bytes int64) {
+	for _, u := range us {
+		bytes += u.Bytes
+	}
+	return bytes
+}
+
 // plus returns the sum in new memory.
 func (us Usages) plus(vs Usages) Usages {
 	us = slices.Clone(us)

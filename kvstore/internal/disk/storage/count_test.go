@@ -79,7 +79,7 @@ func TestCount(t *testing.T) {
 		}
 		wantUsage(t, "after writes", s, model.usage())
 	}
-	if _, err := s.Verify(t.Context(), 0); err != nil {
+	if _, err := s.Verify(t.Context(), 0, unlimited); err != nil {
 		t.Fatalf("the lookups have spoiled the digest: %v", err)
 	}
 

@@ -86,7 +86,7 @@ func TestValueUnderAnotherKeyIsDetected(t *testing.T) {
 
 // small returns the stored form of a small value in partition 1.
 func small(t testing.TB, key string, v Value) []byte {
-	b, err := layout.Threshold(layout.LargeValue).AppendValue(nil, nil, layout.Generation{Partition: 1}, []byte(key), v, layout.ValueCRC(1, []byte(key), v))
+	b, err := layout.Threshold(layout.LargeValue).AppendValue(nil, nil, nil, v, layout.ValueCRC(1, []byte(key), v))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,7 @@ func TestLargestEntryIsStoredWithTheSmallestMemtable(t *testing.T) {
 	mustClose(t, s)
 
 	s = mustOpen(t, opts)
-	if _, err := s.Verify(t.Context(), 1); err != nil {
+	if _, err := s.Verify(t.Context(), 1, unlimited); err != nil {
 		t.Error(err)
 	}
 	items := dump(t, s, 1)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/dgraph-io/badger/v4"
@@ -56,6 +57,13 @@ type Loader struct {
 // commitsInflight is the maximum number of transactions of a load that are being
 // committed while the next one is filled.
 const commitsInflight = 2
+
+// A transaction of a load ends at loadCount items, or at loadBytes of keys and values. Its fsync is
+// then short, and so is the wait of other writes. Even the smallest memtable has room for it.
+const (
+	loadCount = 2048
+	loadBytes = 768 << 10
+)
 
 // Load starts a new copy of the partition's data. It discards an unfinished load of
 // the partition; to continue that, use [Store.Resume]. The new data are marked as
@@ -174,7 +182,8 @@ func (l *Loader) add(item *Item, crc uint32) error {
 		return fmt.Errorf("%w: key %q with %d bytes, the limit is %d: raise Options.MemTableBytes",
 			ErrTooLarge, item.Key, cost, limit)
 	}
-	if l.count > 0 && (l.size+cost+loadRecordCost >= s.db.MaxBatchSize()*9/10 || l.count+2 >= s.db.MaxBatchCount()*9/10) {
+	size := cost + int64(len(item.Data))
+	if l.count > 0 && (l.size+size > loadBytes || l.count == loadCount) {
 		if err := l.commit(); err != nil {
 			return err
 		}
@@ -182,7 +191,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 	if err := l.set(item, crc); err != nil {
 		return fmt.Errorf("storage: load key %q: %w", item.Key, err)
 	}
-	l.size, l.count = l.size+cost, l.count+1
+	l.size, l.count = l.size+size, l.count+1
 	l.usage = s.counting(l.usage, 1, Shape{Key: item.Key, ValueBytes: len(item.Data), Exists: true, Expires: item.Expires != 0})
 	l.loaded.Bytes += uint64(len(item.Key) + len(item.Data))
 	l.loaded.Last = append(l.loaded.Last[:0], item.Key...)
@@ -217,21 +226,23 @@ func (l *Loader) set(item *Item, crc uint32) error {
 		select {
 		case l.memory = <-l.free:
 		default:
-			l.memory = make([]byte, 0, l.store.db.MaxBatchSize())
+			l.memory = make([]byte, 0, loadBytes/4)
 		}
 	}
 	start := len(l.memory)
-	memory, err := l.store.opts.LargeValue.AppendValue(l.memory, l.writer, l.generation, item.Key, item.Value, crc)
+	l.memory = append(l.generation.AppendPrefix(l.memory), item.Key...)
+	key := slices.Clip(l.memory[start:])
+	memory, err := l.store.opts.LargeValue.AppendValue(l.memory, l.writer, key, item.Value, crc)
 	if err != nil {
 		return l.lose(err)
 	}
-	value := layout.Stored(memory[start:len(memory):len(memory)])
+	value := layout.Stored(slices.Clip(memory[len(l.memory):]))
 	if at := value.Location(); at.Length > 0 {
 		l.added = append(l.added, at)
 	}
-	l.memory = append(l.generation.AppendPrefix(memory), item.Key...)
+	l.memory = memory
 	l.loaded.Sum.add(l.hasher.Hash(value, item.Key))
-	return l.txn.Set(l.memory[len(memory):len(l.memory):len(l.memory)], value)
+	return l.txn.Set(key, value)
 }
 
 // commit starts to commit the transaction, together with the record of the

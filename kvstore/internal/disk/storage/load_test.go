@@ -121,9 +121,11 @@ func TestAbortedAndForgottenLoadsAreCollected(t *testing.T) {
 	await.True(t, "the aborted load is deleted", func() bool { return rawKeys(s, 1) == 1 })
 
 	l := transfer(t, source, s, 1)
+	must(t, l.Flush())
 	crashed := Options{Dir: copyDir(t, opts.Dir)}
 	l.Abort()
 	s = mustOpen(t, crashed)
+	must(t, s.DiscardLoad(1))
 	await.True(t, "the load that a crash cut off is deleted", func() bool { return rawKeys(s, 1) == 1 })
 	wantValue(t, s, 1, "a", "kept")
 }

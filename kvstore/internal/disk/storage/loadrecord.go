@@ -189,6 +189,6 @@ func (s *Store) forgetLoad(partition uint32, l *load) error {
 		delete(s.loads, partition)
 	}
 	s.mu.Unlock()
-	s.discard(layout.Generation{Partition: partition, Number: l.generation})
+	s.discard(layout.Generation{Partition: partition, Number: l.generation}, int64(l.loaded.Bytes))
 	return nil
 }

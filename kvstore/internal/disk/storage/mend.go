@@ -87,8 +87,12 @@ func (s *Store) mendTables(ctx context.Context) error {
 
 // damagedBlocks returns the blocks that need mending in the tables that Badger uses.
 func (s *Store) damagedBlocks(ctx context.Context) (all []mend.Block) {
+	pace := newPacer(noRest)
+	if !s.hadDamage.Load() && s.passes.Load() > 0 { // the daily check, which is not urgent
+		pace = newPacer(routineRest)
+	}
 	for _, name := range tableFiles(s.opts.Dir) {
-		if ctx.Err() != nil {
+		if pace.yield(ctx) != nil {
 			return nil
 		}
 		blocks, _ := mend.Find(name) // a compaction may be writing or deleting it

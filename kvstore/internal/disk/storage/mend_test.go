@@ -95,7 +95,7 @@ func TestDamageThatAReadFindsMendsTheTables(t *testing.T) {
 	s := mustOpen(t, opts)
 	<-s.counted
 	spoilSector(t, opts.Dir, 1)
-	if _, err := s.Verify(t.Context(), 1); !errors.Is(err, ErrCorrupt) {
+	if _, err := s.Verify(t.Context(), 1, unlimited); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("Verify = %v", err)
 	}
 	awaitMending(t, s)

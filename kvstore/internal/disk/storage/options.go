@@ -35,6 +35,12 @@ type Options struct {
 	// the process. Choose less than the free space at which the node refuses
 	// writes. Negative means no reserve. Default 128 MiB.
 	ReserveBytes int64
+	// WriteReserveBytes is the free space below which the node rejects the writes of clients.
+	// Rewrites of the value log do not push the disk below it. Default none.
+	WriteReserveBytes int64
+	// ReadAheadBytes limits the memory of one reader of a whole partition. With more, it needs fewer
+	// reads. All such readers together take up to three times as much. Default 16 MiB.
+	ReadAheadBytes int
 	// RecentBytes limits the cache that tells a write which item it replaces. A key takes 40 to
 	// 100 bytes. Default 10 MiB.
 	RecentBytes int
@@ -46,17 +52,20 @@ type Options struct {
 	LargeValue layout.Threshold
 	// ValueFileBytes is the maximum size of the files of the value log. Default 128 MiB.
 	ValueFileBytes int64
+	// MaxValueFiles is the number of these files from which all partitions share the new ones.
+	// Default 4096.
+	MaxValueFiles int
 	// ValueFS is the file system of these files. Default [durable.OS].
 	ValueFS durable.FS
 	// Free returns the free space of the file system that contains a directory, in
 	// bytes. Default: ask the operating system.
 	Free func(dir string) (uint64, error)
 	// CollectPerSecond is the maximum number of garbage keys to delete per second.
-	// Default 20000.
+	// Default 200000.
 	CollectPerSecond int
 	// ReclaimDelay is the minimum time between the last deletion of garbage and the
 	// attempt to reclaim its disk space, which rewrites all tables. Up to twice as
-	// much is added at random. Default 20 seconds.
+	// much is added at random. Default 5 seconds.
 	ReclaimDelay time.Duration
 	// ScrubBytesPerSecond is the rate at which all data are verified in the
 	// background. Negative disables that, and only [Store.Scrub] verifies data.
@@ -93,6 +102,7 @@ func (o Options) withDefaults() (Options, error) {
 		return o, fmt.Errorf("storage: Options.MemTableBytes is %d: choose 8 MiB to 1 GiB", o.MemTableBytes)
 	}
 	o.RecentBytes = cmp.Or(o.RecentBytes, defaultRecentBytes)
+	o.ReadAheadBytes = cmp.Or(o.ReadAheadBytes, defaultReadAheadBytes)
 	o.LargeValue = cmp.Or(o.LargeValue, layout.LargeValue)
 	if o.LargeValue < valuelog.MinValue || o.LargeValue > maxLargeValue {
 		return o, fmt.Errorf("storage: Options.LargeValue is %d: choose %d to %d", o.LargeValue, valuelog.MinValue, maxLargeValue)

@@ -2,12 +2,14 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -23,11 +25,21 @@ type ReadSnapshot struct {
 	view       *view
 	generation layout.Generation
 	empty      bool
+	// bulk is set by ReadAhead.
+	bulk bool
+	// paused is where the last call of Items has stopped, or nil. A call takes it out while it runs.
+	paused atomic.Pointer[pausedRead]
 
 	// mu guards the progress of CheckKeys: found is the sum of the items below checked.
 	mu      sync.Mutex
 	found   Sum
 	checked []byte
+}
+
+// pausedRead keeps a window of the keys with a prefix between two pages of a scan.
+type pausedRead struct {
+	prefix string
+	window *window
 }
 
 // ReadSnapshot returns a view of the partition after the last applied transaction. It
@@ -43,6 +55,10 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 	r.generation, r.empty = layout.Generation{Partition: partition, Number: number}, !ok
 	return r, nil
 }
+
+// ReadAhead announces that the caller will read its keys to the end, as a backup does. Items then
+// spends memory to save reads. The call must precede all others.
+func (r *ReadSnapshot) ReadAhead() { r.bulk = true }
 
 // Get is [Store.Get] for the snapshot. It does not notice that the partition lacks keys.
 func (r *ReadSnapshot) Get(key []byte) (Value, error) {
@@ -87,36 +103,66 @@ func (r *ReadSnapshot) Items(prefix, from []byte, maxValue int, f func(Item) boo
 		from = prefix
 	}
 	defer func() { err = r.store.notice(r.generation, err) }()
+	w, first, err := r.windowAt(prefix, from)
+	for err == nil {
+		for i := first; i < w.len(); i++ {
+			item, err := w.item(i, maxValue)
+			if err != nil {
+				w.close()
+				return &ItemError{Key: item.Key, Err: err}
+			}
+			if !f(item) {
+				r.pause(&pausedRead{prefix: string(prefix), window: w})
+				return nil
+			}
+		}
+		if w.next == nil {
+			err = cmp.Or(w.err, r.store.incomplete(r.generation.Partition))
+			break
+		}
+		first = 0
+		err = r.advance(w, prefix, w.next)
+	}
+	w.close()
+	return err
+}
+
+// windowAt returns a window with the first key that is not below from, and the index of that key. The
+// caller must close or pause the window, also after an error.
+func (r *ReadSnapshot) windowAt(prefix, from []byte) (w *window, index int, err error) {
+	if paused := r.paused.Swap(nil); paused != nil {
+		index, found := paused.window.find(from)
+		if paused.prefix == string(prefix) && (found || index > 0 && index < paused.window.len()) {
+			return paused.window, index, r.store.checkView(r.view)
+		}
+		paused.window.close()
+	}
+	w = r.store.newWindow(r.generation, r.bulk)
+	return w, 0, r.advance(w, prefix, from)
+}
+
+// advance fills a window with the keys that have the prefix and are not below from.
+func (r *ReadSnapshot) advance(w *window, prefix, from []byte) (err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	it, err := r.iterator(prefix)
 	if err != nil {
 		return err
 	}
 	defer it.Close()
-	for it.Seek(r.generation.Key(from)); it.Valid(); it.Next() {
-		key := bytes.Clone(it.Item().Key()[layout.ItemPrefix:])
-		v, unread, err := r.readUpTo(it.Item(), maxValue)
-		if errors.Is(err, ErrCorrupt) {
-			return &ItemError{Key: key, Err: err}
-		}
-		if err != nil {
-			return err
-		}
-		if !f(Item{Key: key, Value: v, Unread: unread}) {
-			return nil
-		}
+	it.Seek(r.generation.Key(from))
+	w.advance(it)
+	// A corrupt table can have keys out of order, and the reader would never end.
+	if w.next != nil && bytes.Compare(w.next, from) <= 0 {
+		return fmt.Errorf("%w: the keys of partition %d are out of order", ErrCorrupt, r.generation.Partition)
 	}
-	return r.store.incomplete(r.generation.Partition)
+	return nil
 }
 
-// readUpTo returns a value for [ReadSnapshot.Items], and its [Item.Unread].
-func (r *ReadSnapshot) readUpTo(item *badger.Item, maxValue int) (v Value, unread int, err error) {
-	if maxValue == KeysOnly {
-		v, err = readHeader(item, r.generation)
-		return v, 0, err
+// pause replaces the paused read.
+func (r *ReadSnapshot) pause(read *pausedRead) {
+	if old := r.paused.Swap(read); old != nil {
+		old.window.close()
 	}
-	v, size, err := r.store.readItemUpTo(item, r.generation, maxValue)
-	return v, size - len(v.Data), err
 }
 
 // Incomplete reports whether [ReadSnapshot.Items] has returned all items, but the partition lacks some.
@@ -135,7 +181,11 @@ func (r *ReadSnapshot) iterator(prefix []byte) (*badger.Iterator, error) {
 // CheckKeys counts the keys below the given one, from where the last call ended. With nil,
 // it counts the remaining keys, and returns [ErrCorrupt] unless the count and the digest
 // are those of the checkpoint. It reads no large values.
-func (r *ReadSnapshot) CheckKeys(ctx context.Context, below []byte) (err error) {
+func (r *ReadSnapshot) CheckKeys(ctx context.Context, below []byte) error {
+	return r.checkKeys(ctx, below, newPacer(noRest))
+}
+
+func (r *ReadSnapshot) checkKeys(ctx context.Context, below []byte, pace *pacer) (err error) {
 	if r.empty {
 		return nil
 	}
@@ -155,6 +205,7 @@ func (r *ReadSnapshot) CheckKeys(ctx context.Context, below []byte) (err error) 
 		return unreadable
 	}
 	err = headers(ctx, r.generation, it, r.checked, below, func(key []byte, item current) {
+		pace.step(ctx)
 		r.found.add(item.hash)
 		r.checked = append(append(r.checked[:0], key...), 0)
 	})
@@ -164,20 +215,9 @@ func (r *ReadSnapshot) CheckKeys(ctx context.Context, below []byte) (err error) 
 	return r.store.compare(r.generation, r.found, c.Sum)
 }
 
-// readHeader returns the value of an item without its data, and does not verify it.
-func readHeader(item *badger.Item, g layout.Generation) (v Value, err error) {
-	err = item.Value(func(b []byte) error {
-		if err := layout.Stored(b).Check(); err != nil {
-			return fmt.Errorf("key %q of partition %d: %w", item.Key()[layout.ItemPrefix:], g.Partition, err)
-		}
-		v = layout.Stored(b).WithoutData()
-		return nil
-	})
-	return v, err
-}
-
 // Close releases the snapshot. It must be called exactly once.
 func (r *ReadSnapshot) Close() {
+	r.pause(nil)
 	r.view.release()
 	r.store.hasClosed(r)
 	r.store.users.Done()

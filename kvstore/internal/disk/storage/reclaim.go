@@ -19,8 +19,8 @@ import (
 const (
 	// paddingBytesPerSecond is the rate at which writeOut fills memtables.
 	paddingBytesPerSecond = 8 << 20
-	// maxDoublings limits the delay between attempts to reclaim space, to somewhat
-	// more than an hour by default.
+	// maxDoublings limits the delay between attempts to reclaim space, to about
+	// ten minutes by default.
 	maxDoublings = 6
 	// tableDelay is how long to wait until Badger has written a memtable to a
 	// table.
@@ -30,13 +30,17 @@ const (
 // worthReclaiming reports whether enough data were deleted to rewrite all tables.
 // Badger only marks keys as deleted. Their space becomes free when a compaction
 // processes the mark together with the data, and Badger compacts a level only when
-// it has grown. Only the collector calls it.
+// it has grown.
 func (s *Store) worthReclaiming() bool {
+	deleted := totalBytes(s.cleanupState().toCompact)
+	if deleted == 0 {
+		return false
+	}
 	var tables int64
 	for _, level := range s.db.Levels() {
 		tables += level.Size
 	}
-	return shrink.WorthReclaiming(s.deletedBytes, tables)
+	return shrink.WorthReclaiming(deleted, tables)
 }
 
 // reclaimDelay returns how long to wait after the last deletion before reclaiming
@@ -103,8 +107,9 @@ func (s *Store) reclaim(ctx context.Context) (again bool, err error) {
 		return false, err
 	}
 	left := int64(0)
-	for _, g := range s.unreclaimed {
-		_, size, err := s.deleteKeys(ctx, g, true)
+	deleted := s.cleanupState().toCompact
+	for _, g := range deleted {
+		_, size, err := s.deleteKeys(ctx, g.Generation, true)
 		if err != nil {
 			return false, err
 		}
@@ -112,11 +117,15 @@ func (s *Store) reclaim(ctx context.Context) (again bool, err error) {
 	}
 	if left > 0 {
 		s.gone()
-		s.deletedBytes = max(s.deletedBytes, left)
 		s.opts.Logger.Info("reclaimed a part of the space of deleted data; continuing later", "left", left)
 		return true, nil
 	}
-	s.unreclaimed, s.deletedBytes = nil, 0
+	if err := s.unmark(deleted); err != nil {
+		return false, err
+	}
+	s.mu.Lock()
+	s.cleanup.toCompact = nil
+	s.mu.Unlock()
 	s.reclaims.Add(1)
 	s.opts.Logger.Info("reclaimed the space of deleted data")
 	return false, nil

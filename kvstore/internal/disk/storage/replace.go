@@ -29,7 +29,8 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 	defer func() { <-s.writeLock }()
 	s.mu.Lock()
 	garbage := s.held(partition)
-	_, had := s.checkpoints[partition]
+	old, had := s.checkpoints[partition]
+	bytes := s.tallies[layout.Generation{Partition: partition, Number: old.Generation}].bytes()
 	_, damaged := s.damaged[partition]
 	s.mu.Unlock()
 	if !had && !damaged && c == nil {
@@ -75,8 +76,9 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 	}
 	s.mu.Unlock()
 	s.publish(true)
+	_ = s.writers.endPartition(partition) // its values are garbage
 	for _, g := range garbage {
-		s.discard(g)
+		s.discard(g, bytes/int64(len(garbage)))
 	}
 	return nil
 }

@@ -9,13 +9,16 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
 const (
 	// scrubStep is how much is verified between two waits for the rate limit.
 	scrubStep = 64 << 10
-	// verifyBytesPerSecond limits the verification that [Store.Verify] does.
-	verifyBytesPerSecond = 32 << 20
+	// verifyBurst lets [Store.Verify] keep its rate although timers fire late.
+	verifyBurst = 8 * scrubStep
 )
 
 // scrubAgain is the goroutine that regularly verifies all data. The first pass
@@ -72,7 +75,7 @@ func (s *Store) Scrub(ctx context.Context) error {
 }
 
 func (s *Store) scrubPartition(ctx context.Context, partition uint32) error {
-	_, err := s.verify(ctx, partition, s.scrubLimit)
+	_, err := s.verify(ctx, partition, func() *rate.Limiter { return s.scrubLimit })
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt) {
 		return nil // dropped meanwhile, or already reported
 	}
@@ -80,58 +83,99 @@ func (s *Store) scrubPartition(ctx context.Context, partition uint32) error {
 }
 
 // Verify verifies the data of one partition, as Scrub does, and returns the number
-// of bytes read. All concurrent calls together read at most 32 MiB per second.
+// of bytes read. All concurrent calls together keep to the current result of
+// bytesPerSecond, where 0 means no limit.
 // Verify returns [ErrCorrupt] if the data are damaged, and [ErrNotFound] if there
 // are none.
-func (s *Store) Verify(ctx context.Context, partition uint32) (bytes uint64, err error) {
-	return s.verify(ctx, partition, s.verifyLimit)
+func (s *Store) Verify(ctx context.Context, partition uint32, bytesPerSecond func() int64) (bytes uint64, err error) {
+	return s.verify(ctx, partition, func() *rate.Limiter {
+		s.verifyLimit.SetLimit(cmp.Or(rate.Limit(bytesPerSecond()), rate.Inf))
+		return s.verifyLimit
+	})
 }
 
 // VerifyKeys is like [Store.Verify], and reads no values. It also returns damage that was found earlier.
 func (s *Store) VerifyKeys(ctx context.Context, partition uint32) error {
-	err := s.withSnapshot(partition, func(r *ReadSnapshot) error { return r.CheckKeys(ctx, nil) })
+	return s.verifyKeys(ctx, partition, noRest)
+}
+
+func (s *Store) verifyKeys(ctx context.Context, partition uint32, rest restFactor) error {
+	err := s.withSnapshot(partition, func(r *ReadSnapshot) error { return r.checkKeys(ctx, nil, newPacer(rest)) })
 	return cmp.Or(s.Damaged(partition), err)
 }
 
-// verify checks the keys of a partition in one snapshot, and then the values in steps. It
-// holds no snapshot while it waits for the limit, because that would keep overwritten data.
-func (s *Store) verify(ctx context.Context, partition uint32, limit *rate.Limiter) (bytes uint64, err error) {
-	err = s.VerifyKeys(ctx, partition)
-	for from := []byte{}; from != nil && err == nil; {
-		n := 0
-		err = s.withSnapshot(partition, func(r *ReadSnapshot) error {
-			var next []byte
-			err := r.Items(nil, from, AllValues, func(i Item) bool {
-				if n += s.readCost(i); n >= scrubStep {
-					next = append(i.Key, 0)
-				}
-				return next == nil
-			})
-			if err == nil {
-				from = next
-			}
-			return err
-		})
-		bytes += uint64(n)
-		s.scrubbed.Add(uint64(n))
-		for ; n > 0 && err == nil && from != nil; n -= scrubStep {
-			err = limit.WaitN(ctx, min(n, scrubStep))
-		}
-	}
-	return bytes, err
+// verification reads all values of a partition at a limited rate.
+type verification struct {
+	store *Store
+	// limit returns the limiter, with the rate that applies now.
+	limit  func() *rate.Limiter
+	window *window
+	// bytes have been read. The limiter has not been charged for the last unpaid of them.
+	bytes  uint64
+	unpaid int
 }
 
-// leastRead is what a value in the value log at least counts in verify, because it needs
-// a read of its own.
+// verify checks the keys of a partition in one snapshot, and then the values in windows. It
+// holds no snapshot while it waits for the limit, because that would keep overwritten data.
+func (s *Store) verify(ctx context.Context, partition uint32, limit func() *rate.Limiter) (bytes uint64, err error) {
+	rest := routineRest
+	if limit().Limit() == rate.Inf {
+		rest = noRest
+	}
+	err = s.verifyKeys(ctx, partition, rest)
+
+	w := s.newWindow(layout.Generation{}, true)
+	defer w.close()
+	v := verification{store: s, limit: limit, window: w}
+	for from := []byte{}; from != nil && err == nil; from = w.next {
+		err = s.withSnapshot(partition, func(r *ReadSnapshot) error {
+			w.generation = r.generation
+			return s.notice(r.generation, r.advance(w, nil, from))
+		})
+		if err == nil {
+			err = v.checkWindow(ctx)
+		}
+	}
+	if err == nil {
+		err = limit().WaitN(ctx, v.unpaid)
+	}
+	return v.bytes, err
+}
+
+func (v *verification) checkWindow(ctx context.Context) error {
+	w := v.window
+	for i := range w.len() {
+		if err := v.checkItem(i); err != nil {
+			return err
+		}
+		for ; v.unpaid >= scrubStep; v.unpaid -= scrubStep {
+			if err := v.limit().WaitN(ctx, scrubStep); err != nil {
+				return err
+			}
+		}
+	}
+	return v.store.notice(w.generation, w.err)
+}
+
+// leastRead is what a read of the value log at least counts for the limit.
 const leastRead = 1 << 10
 
-// readCost returns about how many bytes were read for an item.
-func (s *Store) readCost(i Item) int {
-	n := len(i.Key) + s.opts.LargeValue.StoredSize(len(i.Data))
-	if s.opts.LargeValue.Large(len(i.Data)) {
-		n += max(len(i.Key)+len(i.Data), leastRead)
+func (v *verification) checkItem(i int) error {
+	w := v.window
+	readsBefore := w.values.Reads()
+	value, err := w.value(i)
+	if errors.Is(err, valuelog.ErrRemoved) {
+		// No snapshot has kept the file. Get shows whether the value has moved or is lost.
+		value, err = v.store.Get(w.generation.Partition, w.key(i))
 	}
-	return n
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return v.store.notice(w.generation, err)
+	}
+	size := len(w.key(i)) + layout.ValueHeader + len(value.Data)
+	v.bytes += uint64(size)
+	v.store.scrubbed.Add(uint64(size))
+	v.unpaid += max(size, leastRead*(w.values.Reads()-readsBefore))
+	return nil
 }
 
 // withSnapshot calls f with a new snapshot, and again if that becomes outdated. It returns

@@ -194,3 +194,6 @@ func TestScrubKeepsToItsRate(t *testing.T) {
 		t.Errorf("Scrub = %v after the context has ended", err)
 	}
 }
+
+// unlimited is the rate for Store.Verify.
+func unlimited() int64 { return 0 }

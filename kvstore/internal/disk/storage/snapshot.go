@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"runtime/debug"
 
@@ -33,6 +32,9 @@ type Snapshot struct {
 	txn        *badger.Txn
 	it         *badger.Iterator
 	hasher     layout.Hasher
+	// window has the items before it, and index is the first one that no chunk has yet.
+	window *window
+	index  int
 	// progress is the position after the last chunk, and before the position ahead
 	// of that chunk.
 	progress
@@ -70,6 +72,7 @@ func (s *Store) Snapshot(partition uint32) (_ *Snapshot, err error) {
 		return nil, err
 	}
 	taken()
+	snap.window = s.newWindow(snap.generation, true)
 	snap.it.Rewind()
 	return snap, nil
 }
@@ -109,6 +112,8 @@ func (s *Snapshot) After(key []byte) {
 	}
 	s.err = nil
 	s.last = bytes.Clone(key)
+	s.window.clear()
+	s.index = 0
 	if len(key) == 0 {
 		s.it.Rewind()
 		return
@@ -135,19 +140,7 @@ func (s *Snapshot) Next(dst []byte, maxBytes int) (_ []byte, err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	s.before = progress{s.sum, bytes.Clone(s.last), s.partial}
 	w := chunk.Begin(dst)
-	err = s.each(func(key []byte, b layout.Stored) (bool, error) {
-		if w.Count() > 0 && w.Size()+len(key)+b.Size() > maxBytes {
-			return false, nil
-		}
-		v, err := s.store.read(s.generation, key, b)
-		if err != nil {
-			return false, err
-		}
-		w.Add(key, v)
-		s.last = append(s.last[:0], key...)
-		return true, nil
-	})
-	if err != nil {
+	if err := s.fillChunk(&w, maxBytes); err != nil {
 		return dst, err
 	}
 	if w.Count() == 0 {
@@ -156,26 +149,36 @@ func (s *Snapshot) Next(dst []byte, maxBytes int) (_ []byte, err error) {
 	return w.End(), nil
 }
 
-// each calls f for the next items, until f returns false or an error. It adds the
-// items before that to the sum.
-func (s *Snapshot) each(f func(key []byte, b layout.Stored) (bool, error)) error {
-	for more := true; s.it.Valid(); s.it.Next() {
-		item := s.it.Item()
-		key := item.Key()[layout.ItemPrefix:]
-		err := item.Value(func(b []byte) (err error) {
-			if err := layout.Stored(b).Check(); err != nil {
-				return fmt.Errorf("key %q of partition %d: %w", key, s.generation.Partition, err)
-			}
-			if more, err = f(key, b); more && err == nil {
-				s.sum.add(s.hasher.Hash(b, key))
-			}
-			return err
-		})
-		if err != nil || !more {
+// fillChunk adds the next items to a chunk and to the sum.
+func (s *Snapshot) fillChunk(c *chunk.Writer, maxBytes int) error {
+	w := s.window
+	for ; s.hasItem(); s.index++ {
+		key := w.key(s.index)
+		stored, err := w.stored(s.index)
+		if err != nil {
 			return err
 		}
+		if c.Count() > 0 && c.Size()+len(key)+stored.Size() > maxBytes {
+			return nil
+		}
+		value, err := w.value(s.index)
+		if err != nil {
+			return err
+		}
+		c.Add(key, value)
+		s.last = append(s.last[:0], key...)
+		s.sum.add(s.hasher.Hash(stored, key))
 	}
-	return nil
+	return w.err
+}
+
+// hasItem reports whether s.index is an item of the window. It advances the window if necessary.
+func (s *Snapshot) hasItem() bool {
+	if s.index == s.window.len() && s.window.err == nil && s.it.Valid() {
+		s.window.advance(s.it)
+		s.index = 0
+	}
+	return s.index < s.window.len()
 }
 
 // end returns io.EOF if the items read match the checkpoint.
@@ -194,6 +197,7 @@ func (s *Snapshot) Close() {
 	s.it.Close()
 	s.txn.Discard()
 	s.txn = nil
+	s.window.close()
 	s.err = ErrClosed
 	s.store.hasClosed(s)
 	s.store.users.Done()

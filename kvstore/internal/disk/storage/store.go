@@ -77,8 +77,9 @@ const (
 	minMemTableBytes        = 8 << 20
 	defaultRecentBytes      = 10 << 20
 	defaultReserveBytes     = 128 << 20
-	defaultCollectPerSecond = 20_000
-	defaultReclaimDelay     = 20 * time.Second
+	defaultCollectPerSecond = 200_000
+	defaultReclaimDelay     = 5 * time.Second
+	defaultReadAheadBytes   = 16 << 20
 
 	// maxLargeValue lets the size of a small value fit into 16 bits.
 	maxLargeValue = 32 << 10
@@ -112,7 +113,7 @@ type Store struct {
 	closing        bool
 	checkpoints    map[uint32]Checkpoint
 	nextGeneration uint64
-	garbage        []layout.Generation
+	cleanup        cleanupQueues
 	damaged        map[uint32]damage
 	// tallies have the usage of the generations that are current or being loaded.
 	tallies map[layout.Generation]tally
@@ -122,16 +123,21 @@ type Store struct {
 	// ever opened.
 	readers map[any]reader
 	opened  uint64
-	// deletedAt is the value of opened at the last deletion of garbage. collecting
-	// is true while garbage is being deleted.
-	deletedAt  uint64
-	collecting bool
+	// deletedAt is the value of opened at the last deletion of garbage.
+	deletedAt uint64
+	// unusedSince has the unused files of the value log, with the value of opened when each was found.
+	unusedSince map[uint32]uint64
 	// users counts the calls in progress, the open snapshots and the open loaders.
 	users sync.WaitGroup
 
-	// values are the large values. The holder of writeLock uses the writer.
-	values *valuelog.Log
-	writer *valuelog.Writer
+	// values are the large values. The holder of writeLock uses the writers.
+	values  *valuelog.Log
+	writers *valueWriters
+	// rewriteLock is held like writeLock, during a [rewrite].
+	rewriteLock chan struct{}
+	// newRuns counts the stored batches that the [defragmenter] has not accounted for.
+	newRuns   atomic.Int64
+	readAhead readAheadBudget
 
 	// The background goroutines, and the channels that wake them.
 	stop       context.CancelFunc
@@ -146,11 +152,7 @@ type Store struct {
 	collectLimit      *rate.Limiter
 	paddingLimit      *rate.Limiter
 	deleted, reclaims atomic.Uint64
-	// unreclaimed are the deleted generations that may still take space, and
-	// deletedBytes is about how much they take. Only the collector uses them.
-	unreclaimed  []layout.Generation
-	deletedBytes int64
-	flattening   sync.WaitGroup
+	flattening        sync.WaitGroup
 	// passed counts the deleted keys that iterators have returned since the tables were rewritten.
 	passed atomic.Uint64
 
@@ -200,6 +202,7 @@ func Open(opts Options) (_ *Store, err error) {
 		FS:         opts.ValueFS,
 		FileBytes:  opts.ValueFileBytes,
 		CacheBytes: opts.PageCacheBytes,
+		MaxFiles:   opts.MaxValueFiles,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
@@ -217,12 +220,15 @@ func Open(opts Options) (_ *Store, err error) {
 		db:        db,
 		guard:     compactions,
 		values:    values,
-		writer:    values.NewWriter(),
+		writers:   newValueWriters(values),
 		writeLock: make(chan struct{}, 1),
 		recent:    recentItems,
 		damaged:   make(map[uint32]damage),
 		loads:     make(map[uint32]*load),
 		tallies:   make(map[layout.Generation]tally),
+
+		rewriteLock: make(chan struct{}, 1),
+		readAhead:   readAheadBudget{free: readAheadWindows * opts.ReadAheadBytes},
 
 		readers: make(map[any]reader),
 		counted: make(chan struct{}),
@@ -233,15 +239,14 @@ func Open(opts Options) (_ *Store, err error) {
 		unused:  make(chan struct{}, 1),
 		closed:  make(chan struct{}),
 
-		collectLimit: rate.NewLimiter(0, collectBatch),
+		collectLimit: rate.NewLimiter(rate.Limit(opts.CollectPerSecond), collectBatch),
 		paddingLimit: rate.NewLimiter(paddingBytesPerSecond, inlineLimit),
 		scrubLimit:   rate.NewLimiter(rate.Inf, scrubStep),
-		verifyLimit:  rate.NewLimiter(verifyBytesPerSecond, scrubStep),
+		verifyLimit:  rate.NewLimiter(rate.Inf, verifyBurst),
 	}
 	for _, warning := range s.Warnings() {
 		opts.Logger.Error(warning)
 	}
-	s.SetCollectRate(opts.CollectPerSecond)
 	if opts.ScrubBytesPerSecond > 0 {
 		s.scrubLimit.SetLimit(rate.Limit(opts.ScrubBytesPerSecond))
 	}
@@ -260,8 +265,9 @@ func Open(opts Options) (_ *Store, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stop = cancel
 	s.takeCensus(ctx)
-	s.guardCompactions()
-	s.background.Go(func() { s.collectGarbage(ctx) })
+	s.guardCompactions(ctx)
+	s.background.Go(func() { s.cleanUp(ctx) })
+	s.background.Go(func() { s.defragment(ctx) })
 	s.background.Go(func() { s.scrubAgain(ctx) })
 	s.background.Go(func() { s.reportDamage(ctx) })
 	s.background.Go(func() { s.collectValues(ctx) })

@@ -100,7 +100,7 @@ func (ownLog) endPass() error               { return nil }
 
 func (o ownLog) settle() error {
 	for poll := time.Tick(10 * time.Millisecond); ; <-poll {
-		if _, sparse := o.store.values.Sparse(valuelog.Ample); !sparse && o.store.values.UnusedBytes() == 0 {
+		if _, sparse := o.store.values.Sparse(valuelog.Ample, 1<<30); !sparse && o.store.values.UnusedBytes() == 0 {
 			return nil
 		}
 	}
@@ -241,13 +241,6 @@ func (l workload) run(b *testing.B, c contender, dir string) {
 	b.ReportMetric(heap/mib, "peak-heap-MiB")
 	b.ReportMetric(mapped/mib, "peak-mapped-MiB")
 	b.ReportMetric(0, "ns/op")
-}
-
-func must(b *testing.B, err error) {
-	if err != nil {
-		b.Helper()
-		b.Fatal(err)
-	}
 }
 
 // every calls f regularly until stop is called.

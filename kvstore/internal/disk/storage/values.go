@@ -1,38 +1,29 @@
 package storage
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"runtime/debug"
+	"math"
 	"slices"
 	"syscall"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/shrink"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
-)
-
-// moveBytes and moveCount limit how many large values are moved at once, in one
-// transaction. Other writes wait meanwhile.
-const (
-	moveBytes = 512 << 10
-	moveCount = 1000
 )
 
 // moveRetry is the delay before a file is tried again, for example after the disk was
 // full.
 const moveRetry = 10 * time.Second
 
-// moveRest is how long the goroutine rests after it has moved some values, as a multiple
-// of the time that this took. So it takes little processor time from requests.
-const moveRest = 2
+// collectInterval is the least time between two searches for unused files, which look at all files.
+const collectInterval = 100 * time.Millisecond
+
+// rewriteMargin is the space that a rewrite leaves for the writes that arrive meanwhile.
+const rewriteMargin = 32 << 20
 
 // valueError returns the error to report if the value log could not be written.
 func (s *Store) valueError(err error) error {
@@ -61,158 +52,112 @@ func (s *Store) unuse(values []valuelog.Location) {
 // Which values are used is only known in memory, after the census.
 func (s *Store) collectValues(ctx context.Context) {
 	<-s.counted
-	since := map[uint32]uint64{} // the unused files, with the value of opened at that time
 	for {
-		pressure := s.pressure()
-		err := s.endWastefulFile(pressure)
-		if err == nil {
-			err = s.removeUnused(since)
-		}
-		if file, ok := s.values.Sparse(pressure); ok && err == nil && (pressure != valuelog.Tight || s.canAfford(file)) {
-			if err = s.moveValues(ctx, file); err == nil {
-				continue
-			}
-		}
-		switch {
-		case errors.Is(err, ErrFailed):
+		if !s.retryLater(ctx, "cannot free the space of large values", s.freeValueFiles(ctx)) {
 			return
-		case err != nil && ctx.Err() == nil:
-			s.opts.Logger.Warn("cannot free the space of large values; retrying later", "error", err)
-		}
-		unused, retry := s.unused, time.After(shrink.Interval)
-		if err != nil {
-			unused, retry = nil, time.After(moveRetry)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-unused:
-		case <-retry:
+		case <-s.unused:
+			_ = sleep.For(ctx, collectInterval) // the next round notices the end of the context
+		case <-time.After(shrink.Interval):
 		}
 	}
 }
 
-// canAfford reports whether a nearly full disk has room to move the values of a file. A move
-// frees nothing while a snapshot keeps the file, so it waits until earlier files are gone.
-func (s *Store) canAfford(file uint32) bool {
-	free, _ := s.Free()
-	return s.values.UnusedBytes() == 0 && int64(free)-s.values.UsedBytes(file) > s.opts.ReserveBytes
+// retryLater logs the error of background work, if there is one, and then waits for moveRetry. It
+// returns false if the work must end.
+func (s *Store) retryLater(ctx context.Context, problem string, err error) bool {
+	if ctx.Err() != nil || errors.Is(err, ErrFailed) || errors.Is(err, ErrClosed) {
+		return false
+	}
+	if err == nil {
+		return true
+	}
+	s.opts.Logger.Warn(problem+"; retrying later", "error", err)
+	return sleep.For(ctx, moveRetry) == nil
 }
 
-// endWastefulFile lets the next large value start a new file if that frees enough space.
-func (s *Store) endWastefulFile(pressure valuelog.Pressure) error {
-	if !s.values.Wasteful(pressure) {
-		return nil
+// freeValueFiles removes unused files and rewrites sparse ones, until there are none.
+func (s *Store) freeValueFiles(ctx context.Context) error {
+	for ctx.Err() == nil {
+		pressure := s.pressure()
+		for _, file := range s.values.Wasteful(pressure) {
+			if err := s.endFile(file); err != nil {
+				return err
+			}
+		}
+		if err := s.removeUnused(ctx); err != nil {
+			return err
+		}
+		file, ok := s.values.Sparse(pressure, s.roomForRewrite())
+		if !ok {
+			return nil
+		}
+		if err := s.rewriteFile(ctx, file, routineRest); err != nil {
+			return err
+		}
 	}
+	return ctx.Err()
+}
+
+// roomForRewrite returns how many bytes of values may be moved now. A rewrite needs space before it frees
+// any, and must not be the reason why the node rejects writes.
+func (s *Store) roomForRewrite() int64 {
+	// A rewrite frees nothing while a snapshot keeps the file, so it waits until earlier files are gone.
+	if s.pressure() == valuelog.Tight && s.values.UnusedBytes() > 0 {
+		return 0
+	}
+	unsigned, _ := s.Free() // after an error, there is no room
+	free := int64(min(unsigned, math.MaxInt64))
+	reserve := s.opts.WriteReserveBytes + rewriteMargin
+	if free <= reserve {
+		reserve = 0 // writes are about to be rejected anyway
+	}
+	return max(0, free-max(reserve, s.opts.ReserveBytes))
+}
+
+// endFile makes sure that no more values are added to a file of the value log.
+func (s *Store) endFile(file uint32) error {
 	s.writeLock <- struct{}{}
 	defer func() { <-s.writeLock }()
-	if err := s.writer.Close(); err != nil {
+	if err := s.writers.endFile(file); err != nil {
 		return s.valueError(err)
 	}
 	return nil
 }
 
 // removeUnused removes the files without used values that no open snapshot shows.
-func (s *Store) removeUnused(since map[uint32]uint64) error {
-	files := s.values.Unused()
-	s.mu.Lock()
-	readers, opened := slices.Collect(maps.Values(s.readers)), s.opened
-	s.mu.Unlock()
-	for _, file := range files {
-		if _, known := since[file]; !known {
-			since[file] = opened
-		}
-		if slices.ContainsFunc(readers, func(r reader) bool { return r.shows(file, since[file]) }) {
-			continue
-		}
+func (s *Store) removeUnused(ctx context.Context) error {
+	pace := newPacer(cleanupRest)
+	for _, file := range s.notShown(s.values.Unused()) {
 		if err := s.values.Remove(file); err != nil {
 			return err
 		}
-		delete(since, file)
+		if err := pace.yield(ctx); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// moveValues moves the used values of a file to another one. Values after a damaged
-// record stay.
-func (s *Store) moveValues(ctx context.Context, file uint32) error {
-	var records []valuelog.Record
-	size := 0
-	move := func() (took time.Duration, err error) {
-		took, err = s.move(records)
-		records, size = nil, 0
-		return took, err
-	}
-	err := s.values.Records(file, func(r valuelog.Record) error {
-		if records, size = append(records, r), size+int(r.At.Length); size < moveBytes && len(records) < moveCount {
-			return nil
+// notShown returns those of the unused files that no open snapshot shows.
+func (s *Store) notShown(unused []uint32) (files []uint32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	readers := slices.Collect(maps.Values(s.readers))
+	earlier := s.unusedSince
+	s.unusedSince = map[uint32]uint64{}
+	for _, file := range unused {
+		since, known := earlier[file]
+		if !known {
+			since = s.opened
 		}
-		took, err := move()
-		if err != nil {
-			return err
-		}
-		return sleep.For(ctx, moveRest*took)
-	})
-	if err == nil || errors.Is(err, valuelog.ErrCorrupt) {
-		if _, err := move(); err != nil {
-			return err
-		}
-		s.values.Kept(file)
-	}
-	return err
-}
-
-// move writes the records that are still used to another file. It returns how long that
-// took, without the time in which it waited for other writes.
-func (s *Store) move(records []valuelog.Record) (took time.Duration, err error) {
-	if err := s.checkSpace(); err != nil {
-		return 0, err
-	}
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
-	began := time.Now()
-	defer func() { took = time.Since(began) }()
-	defer recovered(&err, debug.SetPanicOnFault(true))
-	p := s.newPacker()
-	defer p.discard()
-	for i := range records {
-		if err := p.move(&records[i]); err != nil {
-			return 0, err
+		s.unusedSince[file] = since
+		if !slices.ContainsFunc(readers, func(r reader) bool { return r.shows(file, since) }) {
+			files = append(files, file)
 		}
 	}
-	if !p.uncommitted {
-		return 0, nil
-	}
-	return 0, p.commit()
-}
-
-func (p *packer) move(r *valuelog.Record) error {
-	// The collector may delete the items of other generations at any time.
-	g, _ := layout.ParseGeneration(r.Key)
-	if c, ok := p.store.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
-		return nil
-	}
-	item, err := p.txn.Get(r.Key)
-	if errors.Is(err, badger.ErrKeyNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	b, err := item.ValueCopy(nil)
-	if err != nil {
-		return err
-	}
-	if !layout.Stored(b).Intact() || layout.Stored(b).Location() != r.At {
-		return nil
-	}
-	p.uncommitted = true
-	at, err := p.store.writer.Add(r.Key, r.Value)
-	if err != nil {
-		return p.store.valueError(err)
-	}
-	p.added, p.replaced = append(p.added, at), append(p.replaced, r.At)
-	b = layout.AppendLocation(b[:layout.ValueHeader], at)
-	p.store.recent.Put(p.store.recent.Fingerprint(r.Key), describe(&p.hasher, b, r.Key[layout.ItemPrefix:]))
-	return p.txn.Set(bytes.Clone(r.Key), b)
+	return files
 }

@@ -174,10 +174,16 @@ func (s *Store) read(g layout.Generation, key []byte, b layout.Stored) (Value, e
 	if err := b.Check(); err != nil {
 		return Value{}, fmt.Errorf("key %q of partition %d: %w", key, g.Partition, err)
 	}
+	return verified(g, key, b, func() ([]byte, error) { return s.values.Read(g.Key(key), b.Location()) })
+}
+
+// verified returns the value whose intact stored form is b, if its checksum matches. readLarge reads
+// the data from the value log.
+func verified(g layout.Generation, key []byte, b layout.Stored, readLarge func() ([]byte, error)) (Value, error) {
 	v := b.WithoutData()
 	v.Data = b[layout.ValueHeader:len(b):len(b)]
 	if b.Format() == layout.FormatLarge {
-		data, err := s.values.Read(g.Key(key), b.Location())
+		data, err := readLarge()
 		if err != nil {
 			return Value{}, fmt.Errorf("%w: key %q of partition %d: %w", ErrCorrupt, key, g.Partition, err)
 		}

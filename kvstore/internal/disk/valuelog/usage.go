@@ -32,7 +32,7 @@ func (l *Log) change(at Location, use bool) (exists bool) {
 		f.used -= int64(at.Length)
 		*word ^= bit
 	}
-	return int64(at.Offset)+int64(at.Length) <= f.size
+	return at.end() <= f.size
 }
 
 // start returns the bit for the record at the location.
@@ -158,20 +158,20 @@ func (l *Log) used() (used int64) {
 }
 
 // Sparse returns a file whose remaining values should be moved to another one: the file
-// with the smallest share of values in use, if that is too small for the pressure. A file
-// below a quarter of the usual size counts as that large, so that small files are merged.
+// with the smallest share of values in use, if that is too small for the pressure. It
+// ignores files with more than maxUsed bytes in use.
 //
 // While space is ample, there is no such file before all files together take more than
 // twice the space of their values, and half a file more. So values that change often
 // become unused before they are moved.
-func (l *Log) Sparse(pressure Pressure) (number uint32, ok bool) {
+func (l *Log) Sparse(pressure Pressure, maxUsed int64) (number uint32, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.counting {
 		return 0, false
 	}
 	var size int64
-	usual := l.fileBytes()
+	small := l.smallFileBytes()
 	least := 0.5
 	if pressure == Tight {
 		least = 0.9
@@ -181,11 +181,10 @@ func (l *Log) Sparse(pressure Pressure) (number uint32, ok bool) {
 			size += f.size // it is removed when no snapshot shows its values
 			continue
 		}
-		nominal := max(f.size, usual/4)
+		nominal := max(f.size, small)
 		size += nominal
 		share := float64(f.used) / float64(nominal)
-		movable := f.written && (f.kept == 0 || f.used < f.kept/2)
-		if movable && share < least {
+		if f.written && f.movable() && f.used <= maxUsed && share < least {
 			number = n
 			least = share
 			ok = true
@@ -197,29 +196,45 @@ func (l *Log) Sparse(pressure Pressure) (number uint32, ok bool) {
 	return number, ok
 }
 
+// smallFileBytes returns the size that a smaller file counts as, so that such files are merged. The
+// caller holds l.mu.
+func (l *Log) smallFileBytes() int64 {
+	if len(l.files) >= l.opts.MaxFiles {
+		return l.fileBytes() / 4
+	}
+	return min(leastUnused, l.opts.FileBytes/4)
+}
+
+// HasTooManyFiles reports whether the caller should not use more Writers than it must.
+func (l *Log) HasTooManyFiles() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.files) >= l.opts.MaxFiles
+}
+
 // leastUnused is the size of a file without used values that is worth deleting.
 const leastUnused = 1 << 20
 
-// Wasteful reports whether a file that a Writer still adds to consists mostly of unused
-// values, or to a tenth if space is tight. Its space only comes back after [Writer.Close].
+// Wasteful returns the files that a Writer still adds to, and that consist mostly of unused
+// values, or to a tenth if space is tight. Their space only comes back after [Writer.Close].
 // Small files do not count, because each new one costs time.
-func (l *Log) Wasteful(pressure Pressure) bool {
+func (l *Log) Wasteful(pressure Pressure) (numbers []uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, f := range l.files {
-		if !f.written && l.wastes(f, pressure) {
-			return true
+	for number, f := range l.files {
+		if !f.written && f.wastes(pressure) {
+			numbers = append(numbers, number)
 		}
 	}
-	return false
+	return numbers
 }
 
-func (l *Log) wastes(f *file, pressure Pressure) bool {
+func (f *file) wastes(pressure Pressure) bool {
 	unused := f.size - f.used
 	switch {
-	case unused > max(f.used, l.opts.FileBytes/4):
+	case unused > max(f.used, f.limit/4):
 		return true
-	case unused < leastUnused:
+	case unused < min(leastUnused, f.limit/16):
 		return false
 	case f.used <= 0:
 		return true
@@ -227,6 +242,16 @@ func (l *Log) wastes(f *file, pressure Pressure) bool {
 		return pressure == Tight && unused > f.size/10
 	}
 }
+
+// Movable reports whether a file exists, and an attempt to move its values may succeed: see [Log.Kept].
+func (l *Log) Movable(number uint32) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f := l.files[number]
+	return f != nil && f.movable()
+}
+
+func (f *file) movable() bool { return f.kept == 0 || f.used < f.kept/2 }
 
 // Kept records that the remaining values of a file cannot be moved now. The file counts
 // as sparse again when less than half of them are in use.

@@ -33,6 +33,7 @@ const MinValue = 64
 
 const (
 	defaultFileBytes = 128 << 20
+	defaultMaxFiles  = 4096
 	// blockBytes is the unit in which a file grows. Writes that bypass the page cache
 	// take ten times as long if they extend a file in the middle of a block.
 	blockBytes = 4 << 10
@@ -48,6 +49,8 @@ type Location struct{ File, Offset, Length uint32 }
 // ValueBytes returns the size of the record's value, given the size of its key.
 func (at Location) ValueBytes(keyBytes int) int { return int(at.Length) - recordHeader - keyBytes }
 
+func (at Location) end() int64 { return int64(at.Offset) + int64(at.Length) }
+
 // Options configure a [Log].
 type Options struct {
 	// Dir contains the files, and must hold nothing else. It is created if absent.
@@ -59,11 +62,16 @@ type Options struct {
 	// CacheBytes is how much of the files the page cache can hold. While they are not larger,
 	// reads of short values also load their neighbors.
 	CacheBytes int64
+	// MaxFiles is the number of files from which small ones are avoided, because each is open.
+	// Default 4096.
+	MaxFiles int
 }
 
 // Log is a set of files with values. Its methods may be called concurrently.
 type Log struct {
 	opts Options
+	// lastAtOpen is the number of the newest file that Open has found.
+	lastAtOpen uint32
 
 	mu    sync.Mutex
 	files map[uint32]*file
@@ -87,6 +95,10 @@ type file struct {
 	written bool
 	// kept is the value of used after the last attempt to move all values.
 	kept int64
+	// dropped is the size of the records that [Log.Drop] has reported.
+	dropped int64
+	// limit is the size from which a Writer adds no more records.
+	limit int64
 	// short has a bit for each MinValue bytes of the file, which is set if a short record
 	// in use starts there. long is the same for long records, and each longRecord bytes.
 	// No two records have the same bit.
@@ -113,6 +125,9 @@ func Open(opts Options) (*Log, error) {
 	if opts.FileBytes == 0 {
 		opts.FileBytes = defaultFileBytes
 	}
+	if opts.MaxFiles == 0 {
+		opts.MaxFiles = defaultMaxFiles
+	}
 	if opts.FS == nil {
 		opts.FS = durable.OS
 	}
@@ -132,6 +147,8 @@ func Open(opts Options) (*Log, error) {
 		}
 		f, err := l.open(uint32(number), false)
 		if err == nil {
+			l.files[uint32(number)] = f
+			l.last = max(l.last, uint32(number))
 			var size int64
 			size, err = f.Size()
 			l.resize(f, size)
@@ -141,6 +158,7 @@ func Open(opts Options) (*Log, error) {
 			return nil, errors.Join(fmt.Errorf("valuelog: %w", err), l.Close())
 		}
 	}
+	l.lastAtOpen = l.last
 	return l, nil
 }
 
@@ -156,10 +174,7 @@ func (l *Log) open(number uint32, create bool) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &file{name: name, File: opened}
-	l.files[number] = f
-	l.last = max(l.last, number)
-	return f, nil
+	return &file{name: name, File: opened}, nil
 }
 
 // Close closes all files.
@@ -235,15 +250,14 @@ func parse(b []byte) (key, value []byte, ok bool) {
 	return b[recordHeader:keyEnd], b[keyEnd:len(b):len(b)], true
 }
 
-// Record is a value in a file, with its key.
-type Record struct {
-	Key, Value []byte
-	At         Location
-}
-
 // Records calls f for each record of a file that is in use, in order, until f returns an
-// error.
-func (l *Log) Records(number uint32, f func(Record) error) error {
+// error. f must not keep the key.
+func (l *Log) Records(number uint32, f func(key []byte, at Location) error) (err error) {
+	defer func() {
+		if err != nil && l.removed(number) {
+			err = fmt.Errorf("%w: file %d: %w", ErrRemoved, number, err)
+		}
+	}()
 	l.mu.Lock()
 	file := l.files[number]
 	l.mu.Unlock()
@@ -251,6 +265,7 @@ func (l *Log) Records(number uint32, f func(Record) error) error {
 		return fmt.Errorf("%w: file %d", ErrRemoved, number)
 	}
 	r := bufio.NewReaderSize(io.NewSectionReader(file, 0, file.size), writeBytes)
+	var record []byte
 	for offset := int64(0); offset < file.size; {
 		header, err := r.Peek(recordHeader)
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -278,15 +293,15 @@ func (l *Log) Records(number uint32, f func(Record) error) error {
 			}
 			continue
 		}
-		record := make([]byte, length)
+		record = resized(record, int(length))
 		if _, err := io.ReadFull(r, record); err != nil {
 			return fmt.Errorf("valuelog: read %s: %w", file.name, err)
 		}
-		key, value, ok := parse(record)
+		key, _, ok := parse(record)
 		if !ok {
 			return fmt.Errorf("%w: %s at offset %d", ErrCorrupt, file.name, at.Offset)
 		}
-		if err := f(Record{key, value, at}); err != nil {
+		if err := f(key, at); err != nil {
 			return err
 		}
 	}

@@ -25,6 +25,11 @@ func mustOpen(t testing.TB, opts Options) *Log {
 	return l
 }
 
+type Record struct {
+	Key, Value []byte
+	At         Location
+}
+
 // numbers returns the numbers of all files in order.
 func (l *Log) numbers() []uint32 {
 	var all []uint32
@@ -72,7 +77,11 @@ func TestRecordsOfAnySize(t *testing.T) {
 			}
 			var got []Record
 			for _, n := range l.numbers() {
-				if err := l.Records(n, func(r Record) error { got = append(got, r); return nil }); err != nil {
+				if err := l.Records(n, func(key []byte, at Location) error {
+					value, err := l.Read(key, at)
+					got = append(got, Record{bytes.Clone(key), value, at})
+					return err
+				}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -121,7 +130,7 @@ func TestUnusedRecordsAreSkipped(t *testing.T) {
 		}
 	}
 	var got []Location
-	if err := l.Records(1, func(r Record) error { got = append(got, r.At); return nil }); err != nil {
+	if err := l.Records(1, func(_ []byte, at Location) error { got = append(got, at); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if !slices.Equal(got, want) {
@@ -168,7 +177,7 @@ func TestDamagedRecords(t *testing.T) {
 	if _, err := l.Read([]byte("other"), at[0]); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Read with another key = %v, want ErrCorrupt", err)
 	}
-	if err := l.Records(1, func(Record) error { return nil }); !errors.Is(err, ErrCorrupt) {
+	if err := l.Records(1, func([]byte, Location) error { return nil }); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Records = %v, want ErrCorrupt", err)
 	}
 }
@@ -186,21 +195,21 @@ func TestUnusedAndSparseFiles(t *testing.T) {
 		all = append(all, at)
 	}
 	release := func(i int) { l.Unuse(all[i]) }
-	if _, ok := l.Sparse(Ample); ok || len(l.Unused()) > 0 {
+	if _, ok := l.Sparse(Ample, 1<<30); ok || len(l.Unused()) > 0 {
 		t.Error("a file counts as sparse or unused while all values are used")
 	}
 	release(0)
 	release(1)
-	if n, ok := l.Sparse(Ample); ok {
+	if n, ok := l.Sparse(Ample, 1<<30); ok {
 		t.Errorf("file %d is sparse, although most values are used", n)
 	}
-	if n, ok := l.Sparse(Scarce); !ok || n != 1 {
+	if n, ok := l.Sparse(Scarce, 1<<30); !ok || n != 1 {
 		t.Errorf("file %d, %t is sparse while space is scarce, want 1", n, ok)
 	}
 	for _, i := range []int{3, 4, 5, 6, 7, 8, 9, 10, 11} {
 		release(i)
 	}
-	if n, ok := l.Sparse(Ample); !ok || n != 1 {
+	if n, ok := l.Sparse(Ample, 1<<30); !ok || n != 1 {
 		t.Errorf("file %d, %t is sparse, want 1", n, ok)
 	}
 	got := l.Unused()
@@ -208,7 +217,7 @@ func TestUnusedAndSparseFiles(t *testing.T) {
 		t.Errorf("the files %v are unused, want 2 and 3", got)
 	}
 	l.Kept(1)
-	if n, ok := l.Sparse(Ample); ok {
+	if n, ok := l.Sparse(Ample, 1<<30); ok {
 		t.Errorf("file %d is sparse, although its values cannot be moved", n)
 	}
 	if err := l.Remove(2); err != nil {

@@ -1,7 +1,9 @@
 package valuelog
 
 import (
+	"cmp"
 	"fmt"
+	"sync"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
@@ -12,8 +14,10 @@ type Writer struct {
 	log    *Log
 	file   *file
 	number uint32
-	// limit is the size from which the file takes no more records.
-	limit int64
+	// fileBytes is the size of new files, or 0 if the log chooses it.
+	fileBytes int64
+	// header is the buffer for the header and the key of a record.
+	header []byte
 	// buf has the bytes of the file from offset on that are not written yet. Those
 	// before durable are on disk.
 	buf             []byte
@@ -25,11 +29,35 @@ type Writer struct {
 // NewWriter returns a Writer, which creates a file when the first value is added.
 func (l *Log) NewWriter() *Writer { return &Writer{log: l} }
 
+// SetFileBytes sets the size of the Writer's next files, up to [Options.FileBytes].
+func (w *Writer) SetFileBytes(size int64) { w.fileBytes = min(size, w.log.opts.FileBytes) }
+
+// AddsTo reports whether the Writer may still add values to a file.
+func (w *Writer) AddsTo(number uint32) bool { return w.file != nil && w.number == number }
+
+// writeBuffers has the buffers of Writers. There may be a Writer for each partition, so one holds a
+// buffer only while it has unwritten values.
+var writeBuffers = sync.Pool{New: func() any { return new(durable.Buffer(writeBytes)) }}
+
+func (w *Writer) acquireBuffer() {
+	if w.buf == nil {
+		buf, _ := writeBuffers.Get().(*[]byte)
+		w.buf = *buf
+	}
+}
+
+func (w *Writer) releaseBuffer() {
+	if w.buf != nil {
+		writeBuffers.Put(new(w.buf[:0]))
+		w.buf = nil
+	}
+}
+
 // Add adds a value of at least [MinValue] bytes, which counts as in use. It may be read
 // after Flush.
 func (w *Writer) Add(key, value []byte) (Location, error) {
 	length := recordHeader + int64(len(key)) + int64(len(value))
-	if w.file != nil && w.position()+length > w.limit {
+	if w.file != nil && w.position()+length > w.file.limit {
 		if err := w.Close(); err != nil {
 			return Location{}, err
 		}
@@ -39,6 +67,7 @@ func (w *Writer) Add(key, value []byte) (Location, error) {
 			return Location{}, err
 		}
 	}
+	w.acquireBuffer()
 	if rest := untilBlock(w.position()); rest < recordHeader {
 		if err := w.write(make([]byte, rest)); err != nil {
 			return Location{}, err
@@ -46,8 +75,8 @@ func (w *Writer) Add(key, value []byte) (Location, error) {
 	}
 	at := Location{w.number, uint32(w.position()), uint32(length)}
 	w.short = w.short || length < longRecord
-	header := appendHeader(make([]byte, 0, recordHeader+len(key)), key, len(value))
-	if err := w.write(header); err != nil {
+	w.header = appendHeader(w.header[:0], key, len(value))
+	if err := w.write(w.header); err != nil {
 		return Location{}, err
 	}
 	if err := w.write(value); err != nil {
@@ -59,27 +88,42 @@ func (w *Writer) Add(key, value []byte) (Location, error) {
 
 func (w *Writer) position() int64 { return w.offset + int64(len(w.buf)) }
 
+// create begins a new file. It does not hold the lock of the log while it waits for the disk, because
+// reads need that lock.
 func (w *Writer) create() error {
 	l := w.log
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.missing[l.last+1] {
-		l.last++
-	}
-	w.limit = l.fileBytes()
-	f, err := l.open(l.last+1, true)
-	if err == nil {
-		err = l.opts.FS.SyncDir(l.opts.Dir)
-		f.written = err != nil // so that it is removed
-	}
+	number := l.nextNumber()
+	f, err := l.open(number, true)
 	if err != nil {
 		return fmt.Errorf("valuelog: %w", err)
 	}
-	w.file, w.number, w.offset, w.durable = f, l.last, 0, 0
-	if w.buf == nil {
-		w.buf = durable.Buffer(writeBytes)
+	err = l.opts.FS.SyncDir(l.opts.Dir)
+
+	l.mu.Lock()
+	f.limit = cmp.Or(w.fileBytes, l.fileBytes())
+	taken := l.missing[number]
+	f.written = err != nil || taken // so that it is removed
+	l.files[number] = f
+	l.mu.Unlock()
+	if err != nil {
+		return fmt.Errorf("valuelog: %w", err)
 	}
+	if taken {
+		return w.create() // the count has meanwhile found keys that refer to a lost file with this number
+	}
+	w.file, w.number, w.offset, w.durable = f, number, 0, 0
 	return nil
+}
+
+// nextNumber returns the number for a new file.
+func (l *Log) nextNumber() uint32 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last++
+	for l.missing[l.last] {
+		l.last++
+	}
+	return l.last
 }
 
 // write appends b to the buffer, and writes the buffer to the file whenever it is
@@ -122,19 +166,26 @@ func (w *Writer) ended(err error) error {
 	return err
 }
 
+// WriteOut is the first half of Flush: it writes the added values, and does not wait for the disk.
+func (w *Writer) WriteOut() error {
+	defer w.releaseBuffer()
+	if len(w.buf) == 0 {
+		return nil
+	}
+	if rest := untilBlock(int64(len(w.buf))); rest < blockBytes {
+		w.buf = append(w.buf, make([]byte, rest)...)
+	}
+	return w.writeBuffer()
+}
+
 // Flush makes all added values durable. If Add or Flush fails, the values that were
 // added since the last successful Flush are lost. The Writer can still be used.
 func (w *Writer) Flush() error {
 	if w.file == nil || w.position() == w.durable {
 		return nil
 	}
-	if len(w.buf) > 0 {
-		if rest := untilBlock(int64(len(w.buf))); rest < blockBytes {
-			w.buf = append(w.buf, make([]byte, rest)...)
-		}
-		if err := w.writeBuffer(); err != nil {
-			return err
-		}
+	if err := w.WriteOut(); err != nil {
+		return err
 	}
 	if err := w.ended(w.file.Sync()); err != nil {
 		return err
@@ -163,5 +214,6 @@ func (w *Writer) end() {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
 	w.file.written = true
-	w.file, w.buf = nil, w.buf[:0]
+	w.file = nil
+	w.releaseBuffer()
 }

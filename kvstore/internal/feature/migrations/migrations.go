@@ -92,6 +92,7 @@ func (s *Service) Migrations() api.Migrations {
 			Copies:      garbage.Generations,
 			DeletedKeys: garbage.Deleted,
 			Reclaims:    garbage.Reclaims,
+			Bytes:       garbage.Bytes,
 		},
 		Throttle: api.ThrottleState{
 			BytesPerSecond: limits.BytesPerSecond,

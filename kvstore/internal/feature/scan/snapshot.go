@@ -53,6 +53,9 @@ func begin(ctx context.Context, r *replica.Replica, c cursor) (*scan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.pieces { // a backup or an export
+		snapshot.ReadAhead()
+	}
 	return &scan{
 		id:       1 + rand.Uint64N(1<<63),
 		view:     view,

@@ -12,7 +12,13 @@ import (
 )
 
 // Resources describes the process and the disk of this node.
-func (s *Service) Resources() api.Resources { return s.machine.Resources() }
+func (s *Service) Resources() api.Resources {
+	r := s.machine.Resources()
+	if r.Disk != nil {
+		r.Disk.ReclaimableBytes = s.core.Replicas.Storage().Garbage().Bytes
+	}
+	return r
+}
 
 // report returns the figures of this node, and the states of the partitions that it leads
 // according to the map, which may be nil.

@@ -53,6 +53,8 @@ type Owner struct {
 	// Borrow returns an open read transaction, or nil if the owner is closing. The guard
 	// cannot begin one: that waits for commits, which may wait for the compaction.
 	Borrow func() (txn *badger.Txn, release func())
+	// Pace, unless nil, is called before a compaction writes a table. It may wait, to slow that down.
+	Pace func(entries uint64)
 	// Fail is called if lost keys cannot be restored. It returns the error for readers.
 	Fail func(error) error
 }
@@ -167,6 +169,9 @@ func (g *Guard) building(compactor int, entries uint64) {
 		c.pin()
 	})
 	c.entries.Add(entries)
+	if c.owner != nil && c.owner.Pace != nil {
+		c.owner.Pace(entries)
+	}
 }
 
 // turn waits until the compactor is the only one that works, and returns its compaction.

@@ -82,8 +82,8 @@ func ValueCRC(partition uint32, key []byte, v Value) uint32 {
 }
 
 // AppendValue appends the stored form of v to dst. It adds the data of a large value
-// to w.
-func (t Threshold) AppendValue(dst []byte, w *valuelog.Writer, g Generation, key []byte, v Value, crc uint32) ([]byte, error) {
+// to w. badgerKey is the result of [Generation.Key].
+func (t Threshold) AppendValue(dst []byte, w *valuelog.Writer, badgerKey []byte, v Value, crc uint32) ([]byte, error) {
 	large := t.Large(len(v.Data))
 	format := byte(FormatSmall)
 	if large {
@@ -97,7 +97,7 @@ func (t Threshold) AppendValue(dst []byte, w *valuelog.Writer, g Generation, key
 	if !large {
 		return append(dst, v.Data...), nil
 	}
-	at, err := w.Add(g.Key(key), v.Data)
+	at, err := w.Add(badgerKey, v.Data)
 	if err != nil {
 		return nil, err
 	}

@@ -39,8 +39,8 @@ func TestWorthReclaiming(t *testing.T) {
 		want            bool
 	}{
 		{0, 0, false},
-		{31 * mib, 40 * mib, false},
-		{32 * mib, 40 * mib, true},
+		{7 * mib, 40 * mib, false},
+		{8 * mib, 40 * mib, true},
 		{40 * mib, 160 * mib, true}, // a node that gives away a quarter of its data
 		{40 * mib, 1024 * mib, false},
 		{65 * mib, 1024 * mib, true},

@@ -13,8 +13,10 @@ const (
 	// tables. For example, a node gives away a quarter of its data when a cluster
 	// grows from three nodes to four, and a sixteenth when it grows from fifteen to
 	// sixteen.
-	reclaimBytes = 32 << 20
+	reclaimBytes = 8 << 20
 	reclaimShare = 16
+	// tightReclaimBytes replaces reclaimBytes for the keys that clients delete, which may never stop.
+	tightReclaimBytes = 32 << 20
 
 	// A rewrite takes about as long as passing each entry of the tables passCost times, and
 	// leastEntries more for the memtable.
@@ -50,7 +52,7 @@ func (t Tables) fits(free uint64) bool {
 // mustShrink reports whether to rewrite all tables even while writes go on.
 func (t Tables) mustShrink(free uint64) bool {
 	if free < TightBytes {
-		return WorthReclaiming(t.Dead, t.Size())
+		return t.Dead >= tightReclaimBytes && WorthReclaiming(t.Dead, t.Size())
 	}
 	return t.Lasting() > t.Live+2*SlackBytes
 }

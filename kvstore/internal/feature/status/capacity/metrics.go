@@ -21,6 +21,7 @@ var (
 	memory         = prometheus.NewDesc("memory_bytes", "Memory of the process, without files that the kernel caches for it.", nil, nil)
 	memoryLimit    = prometheus.NewDesc("memory_limit_bytes", "Memory of the container, or else of the machine.", nil, nil)
 	diskUsed       = prometheus.NewDesc("disk_used_bytes", "Disk space that the log and the data of this node take.", nil, nil)
+	diskGarbage    = prometheus.NewDesc("disk_reclaimable_bytes", "Disk space of former replicas that this node is going to free.", nil, nil)
 	diskFree       = prometheus.NewDesc("disk_free_bytes", "Disk space that this node can still use.", nil, nil)
 	diskTotal      = prometheus.NewDesc("disk_total_bytes", "Size of the file system with the data.", nil, nil)
 	diskLow        = prometheus.NewDesc("disk_low_bytes", "Free disk space below which this node warns.", nil, nil)
@@ -36,7 +37,7 @@ type Collector func() Report
 func (Collector) Describe(to chan<- *prometheus.Desc) {
 	all := []*prometheus.Desc{
 		nodeInfo, uptime, memory, memoryLimit,
-		diskUsed, diskFree, diskTotal, diskLow, diskReserve,
+		diskUsed, diskGarbage, diskFree, diskTotal, diskLow, diskReserve,
 		partitionKeys, partitionBytes,
 	}
 	for _, d := range all {
@@ -61,6 +62,7 @@ func (c Collector) Collect(to chan<- prometheus.Metric) {
 	}
 	if d := r.Resources.Disk; d != nil {
 		gauge(diskUsed, d.UsedBytes)
+		gauge(diskGarbage, d.ReclaimableBytes)
 		gauge(diskFree, d.FreeBytes)
 		gauge(diskTotal, d.TotalBytes)
 		gauge(diskLow, d.LowBytes)

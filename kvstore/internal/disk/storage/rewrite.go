@@ -1,0 +1,226 @@
+package storage
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"runtime/debug"
+	"slices"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
+)
+
+const (
+	// One transaction moves up to moveBytes in up to moveCount values. Other writes to the storage
+	// wait meanwhile.
+	moveBytes = 512 << 10
+	moveCount = 1000
+	// recordOverhead is the memory of a [record].
+	recordOverhead = 20
+)
+
+// rewrite moves the values that are in use out of one file, in the order of their keys. That frees
+// the file, separates its partitions, and merges the runs of each partition into one.
+//
+// A value is durable in its new place before its key points there. So after a crash, the values that
+// are in use are in one file or the other, and the census finds them.
+type rewrite struct {
+	store *Store
+	pace  *pacer
+	// records are the next values to move, and keys has their Badger keys. Together they take up to
+	// [Options.ReadAheadBytes]. A file with more keys becomes several runs.
+	records []record
+	keys    []byte
+	values  *valuelog.Batch
+}
+
+// record is a value in the file. Its key is rewrite.keys[keyStart:keyEnd].
+type record struct {
+	at               valuelog.Location
+	keyStart, keyEnd uint32
+}
+
+// movedValue is a record with its Badger key and its data.
+type movedValue struct {
+	key, data []byte
+	from      valuelog.Location
+}
+
+// rewriteFile empties a file of the value log, and removes it unless a snapshot shows it. Values
+// after a corrupt record stay. It does nothing if the disk has no room for the values.
+func (s *Store) rewriteFile(ctx context.Context, file uint32, rest restFactor) error {
+	select {
+	case s.rewriteLock <- struct{}{}:
+		defer func() { <-s.rewriteLock }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if s.values.UsedBytes(file) > s.roomForRewrite() {
+		return nil
+	}
+	if err := s.endFile(file); err != nil {
+		return err
+	}
+	r := &rewrite{store: s, pace: newPacer(rest), values: s.values.NewBatch()}
+	err := r.run(ctx, file)
+	if errors.Is(err, valuelog.ErrRemoved) {
+		return nil // its last values were overwritten meanwhile
+	}
+	if err == nil || errors.Is(err, valuelog.ErrCorrupt) || errors.Is(err, ErrCorrupt) {
+		s.values.Kept(file)
+	}
+	return cmp.Or(err, s.removeUnused(ctx))
+}
+
+func (r *rewrite) run(ctx context.Context, file uint32) error {
+	err := r.store.values.Records(file, func(key []byte, at valuelog.Location) error {
+		start := len(r.keys)
+		r.keys = append(r.keys, key...)
+		r.records = append(r.records, record{at: at, keyStart: uint32(start), keyEnd: uint32(len(r.keys))})
+		if len(r.keys)+recordOverhead*len(r.records) >= r.store.opts.ReadAheadBytes {
+			return r.moveRecords(ctx)
+		}
+		return r.pace.yield(ctx)
+	})
+	if err != nil && !errors.Is(err, valuelog.ErrCorrupt) {
+		return err
+	}
+	return cmp.Or(r.moveRecords(ctx), err)
+}
+
+func (r *rewrite) key(of record) []byte { return r.keys[of.keyStart:of.keyEnd] }
+
+// moveRecords sorts the records, moves their values, and forgets them.
+func (r *rewrite) moveRecords(ctx context.Context) error {
+	defer func() {
+		r.records = r.records[:0]
+		r.keys = r.keys[:0]
+	}()
+	slices.SortFunc(r.records, func(a, b record) int {
+		r.pace.step(ctx)
+		return bytes.Compare(r.key(a), r.key(b))
+	})
+	for rest := r.records; len(rest) > 0; {
+		n := r.fillBatch(rest)
+		if err := r.moveBatch(ctx, rest[:n]); err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	return nil
+}
+
+// fillBatch puts the first n records into r.values, as many as the memory allows.
+func (r *rewrite) fillBatch(records []record) (n int) {
+	r.values.Reset()
+	limit := min(r.store.opts.ReadAheadBytes, defaultReadAheadBytes)
+	for size := 0; n < len(records) && size < limit; n++ {
+		r.values.Add(records[n].at)
+		size += int(records[n].at.Length) + itemOverhead
+	}
+	return n
+}
+
+// moveBatch moves the records that are in r.values. Each transaction has values of one generation.
+func (r *rewrite) moveBatch(ctx context.Context, records []record) error {
+	var run []movedValue
+	runBytes := 0
+	for i, current := range records {
+		key := r.key(current)
+		data, err := r.values.Value(i, key)
+		if err != nil {
+			return err
+		}
+		run = append(run, movedValue{key: key, data: data, from: current.at})
+		runBytes += int(current.at.Length)
+
+		hasRoom := runBytes < moveBytes && len(run) < moveCount
+		if hasRoom && i+1 < len(records) && generationOf(r.key(records[i+1])) == generationOf(key) {
+			continue
+		}
+		if err := r.commit(run); err != nil {
+			return err
+		}
+		if err := r.pace.yield(ctx); err != nil {
+			return err
+		}
+		run = nil
+		runBytes = 0
+	}
+	return nil
+}
+
+func generationOf(key []byte) layout.Generation {
+	g, _ := layout.ParseGeneration(key)
+	return g
+}
+
+// commit writes the values that are still current to another file, and points their keys there.
+func (r *rewrite) commit(run []movedValue) (err error) {
+	s := r.store
+	if err := s.checkSpace(); err != nil {
+		return err
+	}
+	s.writeLock <- struct{}{}
+	defer func() { <-s.writeLock }()
+	r.pace.restart()
+
+	// The lock protects only the keys of current generations.
+	g := generationOf(run[0].key)
+	if c, ok := s.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
+		return nil
+	}
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	p := s.newPacker()
+	defer p.discard()
+	// The transaction syncs one file in any case, so even a short run goes to the partition's own.
+	if err := p.beginRun(g, minOwnRunBytes); err != nil {
+		return err
+	}
+	for _, value := range run {
+		if err := p.move(value); err != nil {
+			return err
+		}
+	}
+	if !p.uncommitted {
+		return nil
+	}
+	return p.commit()
+}
+
+// move adds the move of a value to the transaction, unless its key has another value by now.
+func (p *packer) move(v movedValue) error {
+	item, err := p.txn.Get(v.key)
+	if errors.Is(err, badger.ErrKeyNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	b, err := item.ValueCopy(nil)
+	if err != nil {
+		return err
+	}
+	if !layout.Stored(b).Intact() || layout.Stored(b).Location() != v.from {
+		return nil
+	}
+	p.uncommitted = true
+	at, err := p.writer.Add(v.key, v.data)
+	if err != nil {
+		return p.store.valueError(err)
+	}
+	p.added = append(p.added, at)
+	p.replaced = append(p.replaced, v.from)
+	b = layout.AppendLocation(b[:layout.ValueHeader], at)
+
+	// A move must not displace the keys that clients write from the cache.
+	id := p.store.recent.Fingerprint(v.key)
+	if _, cached := p.store.recent.Get(id); cached {
+		p.store.recent.Put(id, describe(&p.hasher, b, v.key[layout.ItemPrefix:]))
+	}
+	return p.txn.Set(v.key, b)
+}
