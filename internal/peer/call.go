@@ -157,6 +157,9 @@ func (e *Endpoint[Q, A]) newRequest(ctx context.Context, addr, cluster string, q
 	if cluster != "" {
 		req.Header.Set(ClusterHeader, cluster)
 	}
+	if e.Accept != "" {
+		req.Header.Set("Accept", e.Accept)
+	}
 	if e.Header != nil {
 		e.Header(ctx, req.Header)
 	}

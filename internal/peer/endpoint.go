@@ -29,6 +29,8 @@ type Endpoint[Q, A any] struct {
 	ParseURL func(*http.Request) (Q, error)
 	// Header adds headers to a call. The context has the deadline of the call.
 	Header func(context.Context, http.Header)
+	// Accept, if set, is sent with a call as the header of that name.
+	Accept string
 	// ContentType is sent with an answer that succeeds.
 	ContentType string
 	// EmptyStatus is the status of a success if there is no Answer encoding. Default: 200.

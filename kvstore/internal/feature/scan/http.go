@@ -7,10 +7,12 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
 )
 
 // sortedStreamItems is the size of the pages of a sorted stream. Each page opens all partitions.
@@ -70,7 +72,24 @@ func (h scanHandler) scan(w http.ResponseWriter, r *http.Request) {
 	if err == nil && copiesPartition && knows == "" {
 		err = refuseCollections(answer)
 	}
-	rest.Respond(w, pageInVersionOf(r, answer), err)
+	if err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	writePage(w, r, answer)
+}
+
+// writePage responds with a page, in the encoding that the request accepts.
+func writePage(w http.ResponseWriter, r *http.Request, page api.ScanAnswer) {
+	w.Header().Add("Vary", "Accept")
+	if r.Header.Get("Accept") != scanpage.MediaType {
+		rest.WriteJSON(w, pageInVersionOf(r, page))
+		return
+	}
+	body := scanpage.Encode(page)
+	w.Header().Set("Content-Type", scanpage.MediaType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	_, _ = w.Write(body) // it fails only if the client has disconnected
 }
 
 // stream sends the items of all pages, one in each line. The limit is that of a page, but in a

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
 )
 
 // fakePages answers every scan with one item and err. It records the queries.
@@ -125,5 +126,19 @@ func TestScanStream(t *testing.T) {
 	line := `{"key_base64":"a2V5/w==","value":"value","version":"3.41"}` + "\n"
 	if got.Body.String() != line+line || got.Header().Get("Content-Type") != "application/x-ndjson" {
 		t.Errorf("%v: %s", got.Header(), got.Body)
+	}
+}
+
+func TestAPageIsBinaryOnlyOnRequest(t *testing.T) {
+	for accept, want := range map[string]string{"*/*": "application/json", scanpage.MediaType: scanpage.MediaType} {
+		request := httptest.NewRequest(http.MethodGet, api.PathScan, nil)
+		request.Header.Set("Accept", accept)
+		response := new(fakePages).serve(request)
+		page, err := scanpage.Decode(response.Body.Bytes())
+		if got := response.Header().Get("Content-Type"); got != want || err != nil || len(page.Items) != 1 {
+			t.Errorf("Accept %s: got %s with %+v, %v", accept, got, page, err)
+		}
+		failing := fakePages{err: api.ErrUnavailable}
+		wantError(t, failing.serve(request), http.StatusServiceUnavailable, api.CodeUnavailable)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
 )
 
 // After these timeouts the call is retried, perhaps with another primary.
@@ -41,7 +42,8 @@ var pageEndpoint = askingForClient(route.Forwarding(peer.Endpoint[Query, api.Sca
 	Method:         http.MethodGet,
 	Path:           api.PathScan,
 	URL:            pageURL,
-	Answer:         peer.Encoding[api.ScanAnswer]{Decode: decodePage},
+	Accept:         scanpage.MediaType,
+	Answer:         peer.Encoding[api.ScanAnswer]{Decode: scanpage.Decode},
 	MaxAnswerBytes: maxPageBytes,
 	Timeout:        forwardTimeout,
 	LongAnswer:     true,
@@ -95,12 +97,6 @@ func pageURL(query Query) string {
 		values.Set(api.QueryValues, "false")
 	}
 	return api.PathScan + "?" + values.Encode()
-}
-
-func decodePage(body []byte) (api.ScanAnswer, error) {
-	var answer api.ScanAnswer
-	err := answer.UnmarshalJSON(body) // json.Unmarshal would parse everything twice
-	return answer, err
 }
 
 // readRun reads a run on a primary, which may be this node.
