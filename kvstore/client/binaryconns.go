@@ -68,6 +68,25 @@ func (s *binaryConns) to(key string) (conn *binaryconn.Conn, partition int) {
 	return conn, partition
 }
 
+// primaryAddress returns the address at which the client has reached the primary of a partition, or "".
+func (s *binaryConns) primaryAddress(partition int) string {
+	if !s.offered.Load() {
+		return ""
+	}
+	routes := s.pool.Routes()
+	if routes == nil {
+		_, _ = s.pool.Get(s.view.Ring.Pick()) // this connection brings the routes for later calls
+		return ""
+	}
+	if partition < 0 || partition >= len(routes.Primaries) || routes.Primaries[partition] < 0 {
+		return ""
+	}
+	if conn := s.toNode(routes.Cluster, routes.Nodes[routes.Primaries[partition]]); conn != nil {
+		return conn.Addr
+	}
+	return ""
+}
+
 // forBatch returns the connection for a batch with a key, or nil.
 func (s *binaryConns) forBatch(op *operation, key string) (conn *binaryconn.Conn) {
 	if op.write || op.id != nil { // a read with an ID ends a reservation on the primary

@@ -45,6 +45,8 @@ type operation struct {
 	id *api.RequestID
 	// collections is the value of [api.HeaderCollections], if the request has one.
 	collections string
+	// accept is the value of the header Accept, if the request has one.
+	accept string
 	// wait is how long the node may keep the request waiting. It adds to the timeout.
 	wait time.Duration
 	// large is set once the request is known to be a large one, or to wait for one. Its attempts then
@@ -164,6 +166,9 @@ func (c *Client) attempts(
 	}
 	if op.collections != "" {
 		req.Header.Set(api.HeaderCollections, op.collections)
+	}
+	if op.accept != "" {
+		req.Header.Set("Accept", op.accept)
 	}
 	_, _ = r.Do(req) // the outcome is in op
 	return op.result(ctx)
@@ -336,7 +341,7 @@ func (op *operation) receive(resp *http.Response) (*answer, error) {
 	if resp.StatusCode != http.StatusOK {
 		limit = maxErrorBytes
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(limit)+1))
+	body, err := readBody(resp, limit+1)
 	if err != nil {
 		return nil, fmt.Errorf("read the answer: %w", err)
 	}
@@ -358,6 +363,16 @@ func (op *operation) receive(resp *http.Response) (*answer, error) {
 		}
 	}
 	return a, nil
+}
+
+// readBody reads up to limit bytes of a response. It allocates only once for a page of a known length.
+func readBody(resp *http.Response, limit int) ([]byte, error) {
+	if resp.ContentLength <= 0 || resp.ContentLength > int64(min(limit, 2*api.MaxScanBytes)) || resp.Body == http.NoBody {
+		return io.ReadAll(io.LimitReader(resp.Body, int64(limit)))
+	}
+	body := make([]byte, resp.ContentLength)
+	_, err := io.ReadFull(resp.Body, body)
+	return body, err
 }
 
 // decodeError returns the API error in a body, or nil if there is none.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
 )
 
 // ScanOptions are the options of [Client.Scan]. The zero value is valid.
@@ -45,7 +47,17 @@ type ScanOptions struct {
 	// come from one snapshot, in the order of the databases. The scan cannot be sorted.
 	AllDatabases bool
 	// Pieces also returns the stored pieces of collections, as a backup needs them: see [api.CollectionPieces].
+	// The items of a page then share their memory, so copy the data that you keep for long.
 	Pieces bool
+	// Pacer, if set, decides the time and the size of each request, in place of PageItems.
+	Pacer ScanPacer
+}
+
+// ScanPacer throttles a scan.
+type ScanPacer interface {
+	// NextPage blocks until the scan may request a page, and returns its size: 1 to [api.MaxScanItems] items.
+	// The goroutine that iterates calls it, after all items of the previous page. An error ends the scan.
+	NextPage(ctx context.Context) (items int, err error)
 }
 
 const defaultPageItems = 512
@@ -90,13 +102,15 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 			query.Set(api.QueryDatabase, api.QueryAllDatabases)
 		}
 		for left := cmp.Or(o.Limit, math.MaxInt); ; {
-			query.Set(api.QueryLimit, strconv.Itoa(min(left, cmp.Or(o.PageItems, defaultPageItems))))
-			page, err := from.scanPage(ctx, query, o.Pieces)
+			page, err := from.scanPage(ctx, query, o, left)
 			if err != nil {
 				yield(Item{}, fmt.Errorf("scan %s: %w", quote(prefix), err))
 				return
 			}
 			for _, i := range page.Items {
+				if !o.Pieces {
+					i.Value = bytes.Clone(i.Value) // a value that the caller keeps must not keep its whole page
+				}
 				v := Value{Data: i.Value, Version: i.Version, TTL: time.Duration(i.TTL) * time.Millisecond}
 				item := Item{Key: string(i.Key), Value: v, Database: i.Database, Type: i.Type, Piece: i.Piece}
 				if left--; !yield(item, nil) || left == 0 {
@@ -139,10 +153,18 @@ func (o ScanOptions) query(prefix string) (url.Values, error) {
 // page, and each item has some overhead.
 const maxPageBytes = 2*(api.MaxScanBytes+api.MaxLargeValueBytes+api.MaxKeyBytes) + api.MaxScanItems*256 + api.MaxCursorBytes
 
-func (c *Client) scanPage(ctx context.Context, query url.Values, pieces bool) (page api.ScanAnswer, err error) {
-	op := &operation{want: wantBody, maxAnswer: maxPageBytes, decode: func(body []byte) error {
-		page = api.ScanAnswer{}
-		if err := page.UnmarshalJSON(body); err != nil { // json.Unmarshal would parse everything twice
+// scanPage requests the next page, with at most maxItems items.
+func (c *Client) scanPage(ctx context.Context, query url.Values, o ScanOptions, maxItems int) (page api.ScanAnswer, err error) {
+	items := cmp.Or(o.PageItems, defaultPageItems)
+	if o.Pacer != nil {
+		if items, err = o.Pacer.NextPage(ctx); err != nil {
+			return page, err
+		}
+	}
+	query.Set(api.QueryLimit, strconv.Itoa(min(items, maxItems)))
+
+	op := &operation{want: wantBody, accept: scanpage.MediaType, maxAnswer: maxPageBytes, decode: func(body []byte) (err error) {
+		if page, err = scanpage.Decode(body); err != nil {
 			return err
 		}
 		if page.Cursor == query.Get(api.QueryCursor) && page.Cursor != "" {
@@ -151,8 +173,11 @@ func (c *Client) scanPage(ctx context.Context, query url.Values, pieces bool) (p
 		return nil
 	}}
 	op.collections = api.CollectionTypes
-	if pieces {
+	if o.Pieces {
 		op.collections = api.CollectionPieces
+	}
+	if o.Pieces && o.Partition != nil {
+		op.near = c.binary.primaryAddress(*o.Partition) // any other node would forward the whole partition
 	}
 	_, err = c.do(ctx, c.reads, http.MethodGet, api.PathScan+"?"+query.Encode(), nil, op)
 	if e, ok := errors.AsType[*api.Error](err); ok && strings.Contains(e.Message, "unknown parameter") {
