@@ -70,19 +70,28 @@ func (s Selection) Has(r Record) bool {
 
 // Snapshot returns the selected keys of a partition, as of one moment. The larger collections are
 // in pieces, for [Assemble]. It ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
-func (c *Cluster) Snapshot(ctx context.Context, partition int, keys Selection) Records {
+// The throttle may be nil.
+func (c *Cluster) Snapshot(ctx context.Context, partition int, keys Selection, throttle *Throttle) Records {
+	o := client.ScanOptions{Partition: &partition, Pieces: true, PageItems: api.MaxScanItems}
 	if keys.Database == api.AllDatabases {
-		return c.snapshot(ctx, 0, keys.Prefix, client.ScanOptions{Partition: &partition, AllDatabases: c.HasDatabases})
+		keys.Database = 0
+		o.AllDatabases = c.HasDatabases
 	}
-	return c.snapshot(ctx, keys.Database, keys.Prefix, client.ScanOptions{Partition: &partition})
+	return withSmallCollections(Prefetch(ctx, func(ctx context.Context) Records {
+		if throttle == nil {
+			return c.storedRecords(ctx, keys, o)
+		}
+		o.Pacer = throttle
+		return throttle.meter(ctx, c.storedRecords(ctx, keys, o))
+	}))
 }
 
-func (c *Cluster) snapshot(ctx context.Context, database int, prefix string, o client.ScanOptions) Records {
-	o.Pieces = true
-	return withSmallCollections(func(yield func(Record, error) bool) {
+// storedRecords returns the items of a scan as records, with all collections in pieces.
+func (c *Cluster) storedRecords(ctx context.Context, keys Selection, o client.ScanOptions) Records {
+	return func(yield func(Record, error) bool) {
 		var taken time.Time
 		hasLostKeys := false
-		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
+		for item, err := range c.client.Database(keys.Database).Scan(ctx, keys.Prefix, o) {
 			if taken.IsZero() {
 				taken = c.Now() // not before the request, which may have waited for a failover
 			}
@@ -100,7 +109,7 @@ func (c *Cluster) snapshot(ctx context.Context, database int, prefix string, o c
 				return
 			}
 		}
-	})
+	}
 }
 
 // expiry returns the end of a remaining time to live, or the zero time if ttl is 0.
@@ -119,10 +128,10 @@ const SnapshotAttempts = 5
 func (c *Cluster) Scan(ctx context.Context, database int, prefix string, use func(Record) error) error {
 	for partition := range c.Partitions {
 		// ScanOptions.Newer would hide the moment from which the times to live count.
-		o := client.ScanOptions{Partition: &partition}
+		snapshot := c.Snapshot(ctx, partition, Selection{Database: database, Prefix: prefix}, nil)
 		done := progress{waiting: map[string]bool{}}
 		attempt := func() error {
-			for r, err := range Assemble(done.remaining(c.snapshot(ctx, database, prefix, o))) {
+			for r, err := range Assemble(done.remaining(snapshot)) {
 				if err == nil {
 					err = use(r)
 				}

@@ -31,10 +31,6 @@ func (r Record) HasLargeValue() bool {
 	})
 }
 
-// HasLargeValue is [Record.HasLargeValue] for the result of [Record.JSON]. It is false for a line that was
-// read from a file.
-func (j JSON) HasLargeValue() bool { return j.hasLargeValue }
-
 // contentBytes returns the size of an element without its score or its ID, which its limit does not count.
 func contentBytes(kind valuetype.Type, e collection.Element) int {
 	switch kind {

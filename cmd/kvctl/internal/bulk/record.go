@@ -109,13 +109,11 @@ type JSON struct {
 
 	Expires  time.Time `json:"expires,omitzero"`
 	Database int       `json:"db,omitempty"`
-
-	hasLargeValue bool
 }
 
 // JSON returns the JSON form of a record that was read from a cluster.
 func (r Record) JSON() JSON {
-	j := JSON{Expires: r.Expires, Database: r.Database, Piece: r.Piece, hasLargeValue: r.HasLargeValue()}
+	j := JSON{Expires: r.Expires, Database: r.Database, Piece: r.Piece}
 	j.Key, j.KeyBase64 = api.Text([]byte(r.Key))
 	switch {
 	case r.Part != nil:

@@ -14,7 +14,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"runtime"
+	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
@@ -130,9 +134,9 @@ func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 		if f.Pieces {
 			return m, fmt.Errorf("%s in %s is damaged: it names %s, which belongs to an unfinished backup", manifestName, from, f.Name)
 		}
-		if err := readFile(ctx, from, f, func(bulk.Record) error { return nil }); err != nil {
-			return m, err
-		}
+	}
+	if err := verifyFiles(ctx, from, m.Files); err != nil {
+		return m, err
 	}
 	if withUsers && m.Users != nil {
 		if _, err := readUsers(ctx, from, *m.Users); err != nil {
@@ -140,6 +144,27 @@ func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 		}
 	}
 	return m, nil
+}
+
+// maxParallelFiles limits the files that are verified at a time.
+const maxParallelFiles = 4
+
+// verifyFiles decodes the files of partitions in parallel, and stops at the first error.
+func verifyFiles(ctx context.Context, from Place, files []File) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(min(runtime.GOMAXPROCS(0), maxParallelFiles))
+	if slices.ContainsFunc(files, func(f File) bool { return f.LargeValues }) {
+		group.SetLimit(1) // a reader needs several times the memory of its longest line
+	}
+	for _, f := range files {
+		group.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return readFile(ctx, from, f, func(bulk.Record) error { return ctx.Err() })
+		})
+	}
+	return group.Wait()
 }
 
 func readManifest(ctx context.Context, from Place) (m Manifest, err error) {

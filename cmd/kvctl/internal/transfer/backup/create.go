@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"net/http"
 	"slices"
 	"time"
-
-	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -31,20 +28,14 @@ type Options struct {
 	Warn func(message string)
 }
 
-const (
-	// minBurst is how many bytes pass at once at any rate: one page of a scan.
-	minBurst = api.MaxScanBytes
-	// maxRestSeconds is how long such a page takes at [MinRate].
-	maxRestSeconds = minBurst / MinRate
-)
-
 // run is one call of [Create] or [TakeCopy].
 type run struct {
 	Options
 	cluster Cluster
 	source  *bulk.Cluster
 	to      Place
-	limit   *rate.Limiter
+	// throttle is nil without a rate.
+	throttle *bulk.Throttle
 	// keys selects what the run copies, and advance is called for each of them.
 	keys    bulk.Selection
 	advance func()
@@ -103,12 +94,9 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 // newRun returns a run that has no files yet.
 func newRun(c Cluster, source *bulk.Cluster, to Place, o Options) *run {
 	r := &run{
-		Options: o, cluster: c, source: source, to: to, limit: rate.NewLimiter(rate.Inf, 0),
+		Options: o, cluster: c, source: source, to: to, throttle: bulk.NewThrottle(o.BytesPerSecond),
 		keys: bulk.Selection{Database: api.AllDatabases}, advance: func() {},
 		copying: -1, copies: make([]int, source.Partitions),
-	}
-	if o.BytesPerSecond > 0 {
-		r.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), int(max(o.BytesPerSecond, minBurst)))
 	}
 	r.reset()
 	return r
@@ -269,7 +257,7 @@ func (r *run) writeAndKeepUp(ctx context.Context, p int, tick <-chan time.Time) 
 func (r *run) writePartition(ctx context.Context, source *bulk.Cluster, partition int) (f File, err error) {
 	for range bulk.SnapshotAttempts {
 		err = r.cluster.OutlastLarge(ctx, func() error {
-			f, err = writeLines(ctx, r.to, partitionName(partition), source.Now(), r.snapshotLines(ctx, source, partition))
+			f, err = writeLines(ctx, r.to, partitionName(partition), source.Now(), recordLines, r.snapshot(ctx, source, partition))
 			return err
 		})
 		if !errors.Is(err, api.ErrSnapshotGone) {
@@ -279,41 +267,18 @@ func (r *run) writePartition(ctx context.Context, source *bulk.Cluster, partitio
 	return f, fmt.Errorf("partition %d was read %d times, and each time its snapshot ended too early: nodes restart, partitions move, or a disk is nearly full; repeat the command later, or allow a higher rate: %w", partition, bulk.SnapshotAttempts, err)
 }
 
-// snapshotLines returns the lines of a new snapshot of a partition, at the rate of the run.
-//
-// A node ends a snapshot that is not read for some time. So the run waits at most [maxRestSeconds] for one
-// large value, and for the rest of its bytes after the last line.
-func (r *run) snapshotLines(ctx context.Context, source *bulk.Cluster, partition int) iter.Seq2[bulk.JSON, error] {
-	return func(yield func(bulk.JSON, error) bool) {
-		var postponed int64
-		for record, err := range source.Snapshot(ctx, partition, r.keys) {
+// snapshot returns the records of a new snapshot of a partition, at the rate of the run.
+func (r *run) snapshot(ctx context.Context, source *bulk.Cluster, partition int) bulk.Records {
+	return func(yield func(bulk.Record, error) bool) {
+		for record, err := range source.Snapshot(ctx, partition, r.keys, r.throttle) {
 			if err == nil {
 				r.advance()
-				bytes := int64(record.Bytes())
-				if bytes/maxRestSeconds > r.BytesPerSecond {
-					postponed += bytes - maxRestSeconds*r.BytesPerSecond
-					bytes = maxRestSeconds * r.BytesPerSecond
-				}
-				err = r.throttle(ctx, bytes)
 			}
-			if !yield(record.JSON(), err) {
+			if !yield(record, err) {
 				return
 			}
 		}
-		if err := r.throttle(ctx, postponed); err != nil {
-			yield(bulk.JSON{}, err)
-		}
 	}
-}
-
-// throttle waits until the rate allows some more bytes, which may be several bursts.
-func (r *run) throttle(ctx context.Context, bytes int64) error {
-	for left := bytes; left > 0; left -= minBurst {
-		if err := r.limit.WaitN(ctx, int(min(left, minBurst))); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // reachCut takes a cut, and reads the changes up to it. It sets AtCut unless a log lacks some.

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
@@ -18,15 +17,15 @@ type Damage struct {
 	Count int      `json:"count"`
 }
 
-// withoutNotes returns the lines of some records. It warns of the notes among them, and adds these to
+// withoutNotes returns the records that have data. It warns of the notes, and adds these to
 // damage instead.
-func (r *run) withoutNotes(records bulk.Records, damage *Damage) iter.Seq2[bulk.JSON, error] {
+func (r *run) withoutNotes(records bulk.Records, damage *Damage) bulk.Records {
 	room := maxNotes - len(r.manifest.Damage().Notes)
-	return func(yield func(bulk.JSON, error) bool) {
+	return func(yield func(bulk.Record, error) bool) {
 		for record, err := range records {
 			note := record.Note()
 			if note == "" {
-				if !yield(record.JSON(), err) {
+				if !yield(record, err) {
 					return
 				}
 				continue

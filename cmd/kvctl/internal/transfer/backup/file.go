@@ -7,11 +7,11 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -39,24 +39,17 @@ type File struct {
 }
 
 // count adds a line to the description.
-func (f *File) count(line fileLine) {
-	r := line.Record()
+func (f *File) count(r bulk.Record) {
 	if r.BeginsKey() {
 		f.Keys++
 	}
 	f.Databases = f.Databases || r.Database != 0
 	f.Collections = f.Collections || r.Part != nil || r.Piece != nil
 	f.Pieces = f.Pieces || r.Piece != nil
-	f.LargeValues = f.LargeValues || line.HasLargeValue()
+	f.LargeValues = f.LargeValues || r.HasLargeValue()
 }
 
 func hasCollections(f File) bool { return f.Collections }
-
-// fileLine is a line of a file: a [bulk.JSON] or a [change].
-type fileLine interface {
-	Record() bulk.Record
-	HasLargeValue() bool
-}
 
 const fileEnding = ".ndjson.zst"
 
@@ -64,28 +57,42 @@ func partitionName(partition int) string { return fmt.Sprintf("partition-%d", pa
 
 func checksum(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
 
+// compressors has idle zstd encoders, whose buffers may be larger than a small partition.
+var compressors = sync.Pool{New: func() any {
+	z, _ := zstd.NewWriter(nil, // the options are valid
+		zstd.WithEncoderLevel(zstd.SpeedFastest),
+		zstd.WithAllLitEntropyCompression(true), // it saves a quarter of base64, even without repetitions
+		zstd.WithWindowSize(1<<20),
+		zstd.WithEncoderConcurrency(1),
+	)
+	return z
+}}
+
 // writeLines writes a new file whose name begins with stem.
-func writeLines[Line fileLine](ctx context.Context, to Place, stem string, now time.Time, all iter.Seq2[Line, error]) (File, error) {
+func writeLines[Line any](
+	ctx context.Context, to Place, stem string, now time.Time, format lineFormat[Line], all iter.Seq2[Line, error],
+) (File, error) {
 	// The random part keeps a file apart from the one that it replaces, and from those of
 	// another backup that runs to the same place.
 	f := File{Name: stem + now.Format("-20060102T150405-") + rand.Text()[:8] + fileEnding, Taken: now}
 	sum := sha256.New()
 	err := to.create(ctx, f.Name, func(w io.Writer) (err error) {
-		z, err := zstd.NewWriter(io.MultiWriter(w, sum))
-		if err != nil {
-			return err
-		}
+		z, _ := compressors.Get().(*zstd.Encoder)
+		defer compressors.Put(z)
+		z.Reset(io.MultiWriter(w, sum))
 		defer func() { err = cmp.Or(err, z.Close()) }()
-		encoder := json.NewEncoder(z)
-		encoder.SetEscapeHTML(false)
+		var text []byte
 		for line, err := range all {
 			if err := cmp.Or(err, ctx.Err()); err != nil {
 				return err
 			}
-			if err := encoder.Encode(line); err != nil {
+			if text, err = format.appendTo(line, text[:0]); err != nil {
 				return err
 			}
-			f.count(line)
+			if _, err := z.Write(text); err != nil {
+				return err
+			}
+			f.count(format.record(line))
 		}
 		return nil
 	})
@@ -95,25 +102,19 @@ func writeLines[Line fileLine](ctx context.Context, to Place, stem string, now t
 
 // readFile calls use for each record in the file of a partition.
 func readFile(ctx context.Context, from Place, f File, use func(bulk.Record) error) error {
-	return readLines(ctx, from, f, func(j bulk.JSON) error {
-		r, err := j.Decode()
-		if err != nil {
-			return err
-		}
-		return use(r)
-	})
+	return readLines(ctx, from, f, recordLines, use)
 }
 
 // readLines calls use for each line of a file, and then compares the file with the manifest.
-func readLines[Line fileLine](ctx context.Context, from Place, f File, use func(Line) error) error {
+func readLines[Line any](ctx context.Context, from Place, f File, format lineFormat[Line], use func(Line) error) error {
 	r, err := openFile(ctx, from, f.Name)
 	if err != nil {
 		return err
 	}
 	defer r.close()
 	sum := sha256.New()
-	file := bufio.NewReader(io.TeeReader(r, sum))
-	keys, err := decompress(file, use)
+	file := bufio.NewReaderSize(io.TeeReader(r, sum), readBufferBytes)
+	keys, err := decompress(file, format, use)
 	if err != nil {
 		return cmp.Or(r.failure, fmt.Errorf("%s in %s: %w", f.Name, from, err))
 	}
@@ -126,51 +127,43 @@ func readLines[Line fileLine](ctx context.Context, from Place, f File, use func(
 	return nil
 }
 
-// lines is [readLines] as a sequence that ends after its first error.
-func lines[Line fileLine](ctx context.Context, from Place, f File) iter.Seq2[Line, error] {
-	return func(yield func(Line, error) bool) {
-		stopped := errors.New("the caller wants no more lines")
-		err := readLines(ctx, from, f, func(line Line) error {
-			if !yield(line, nil) {
-				return stopped
+// readRecords is [readFile] as a sequence, for the files of some partitions.
+func readRecords(ctx context.Context, from Place, files ...File) bulk.Records {
+	return func(yield func(bulk.Record, error) bool) {
+		stopped := errors.New("the caller wants no more records")
+		for _, f := range files {
+			err := readFile(ctx, from, f, func(r bulk.Record) error {
+				if !yield(r, nil) {
+					return stopped
+				}
+				return nil
+			})
+			if err != nil {
+				if !errors.Is(err, stopped) {
+					yield(bulk.Record{}, err)
+				}
+				return
 			}
-			return nil
-		})
-		if err != nil && !errors.Is(err, stopped) {
-			var none Line
-			yield(none, err)
 		}
 	}
 }
 
-func decompress[Line fileLine](file io.Reader, use func(Line) error) (n int, err error) {
-	z, err := zstd.NewReader(file)
+func decompress[Line any](file io.Reader, format lineFormat[Line], use func(Line) error) (n int, err error) {
+	z, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false))
 	if err != nil {
 		return 0, err
 	}
 	defer z.Close()
-	for line, err := range decoded[Line](z) {
+	for line, err := range format.decode(z) {
 		if err != nil {
 			return n, fmt.Errorf("it is damaged after %d keys: %w", n, err)
 		}
 		if err := use(line); err != nil {
 			return n, err
 		}
-		if line.Record().BeginsKey() {
+		if format.record(line).BeginsKey() {
 			n++
 		}
 	}
 	return n, nil
-}
-
-// decoded returns the JSON values that a reader has, and ends after the first error.
-func decoded[Line any](r io.Reader) iter.Seq2[Line, error] {
-	return func(yield func(Line, error) bool) {
-		for decoder := json.NewDecoder(r); ; {
-			var line Line
-			if err := decoder.Decode(&line); errors.Is(err, io.EOF) || !yield(line, err) || err != nil {
-				return
-			}
-		}
-	}
 }

@@ -180,7 +180,7 @@ func sizeOf(r bulk.Record) int { return len(r.Key) + r.Bytes() + changeOverhead 
 // flush writes the pending changes to a file, and saves how far the logs were read.
 func (r *run) flush(ctx context.Context) error {
 	if r.size > 0 {
-		f, err := writeLines(ctx, r.to, "changes", r.source.Now(), func(yield func(change, error) bool) {
+		f, err := writeLines(ctx, r.to, "changes", r.source.Now(), changeLines, func(yield func(change, error) bool) {
 			for _, changes := range r.pending {
 				for _, c := range changes {
 					if !yield(c, nil) {

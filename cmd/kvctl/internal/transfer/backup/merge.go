@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"iter"
 	"slices"
@@ -31,7 +30,7 @@ func (r *run) mergeAll(ctx context.Context) error {
 		}
 		damage := old.Damage
 		all := r.withoutNotes(r.recordsAtCut(ctx, p, changes), &damage)
-		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), all)
+		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), recordLines, all)
 		if err != nil {
 			return err
 		}
@@ -51,14 +50,14 @@ func (r *run) mergeAll(ctx context.Context) error {
 // sortChanges adds each change that is not merged yet to the buffer of its partition.
 func (r *run) sortChanges(ctx context.Context, byPartition *buffers[int]) error {
 	for i, f := range r.unfinished.Changes {
-		err := readLines(ctx, r.to, f, func(c change) error {
+		err := readLines(ctx, r.to, f, changeLines, func(c change) error {
 			if c.Partition < 0 || c.Partition >= r.manifest.Partitions {
 				return fmt.Errorf("it is damaged: there is no partition %d", c.Partition)
 			}
 			if i < r.unfinished.Logs[c.Partition].First {
 				return nil
 			}
-			line, err := json.Marshal(c)
+			line, err := changeLines.appendTo(c, nil)
 			if err != nil {
 				return err
 			}
@@ -71,53 +70,40 @@ func (r *run) sortChanges(ctx context.Context, byPartition *buffers[int]) error 
 	return nil
 }
 
-// recordsAtCut is like [run.linesAtCut], with the elements of collections in place of their pieces.
+// recordsAtCut returns the file of a partition with its sorted changes applied, and with the elements of
+// collections in place of their pieces.
 func (r *run) recordsAtCut(ctx context.Context, p int, byPartition *buffers[int]) bulk.Records {
-	return bulk.Assemble(func(yield func(bulk.Record, error) bool) {
-		for line, err := range r.linesAtCut(ctx, p, byPartition) {
-			var record bulk.Record
-			if err == nil {
-				record, err = line.Decode()
-			}
-			if !yield(record, err) {
-				return
-			}
-		}
-	})
-}
-
-// linesAtCut returns the file of a partition with its sorted changes applied.
-func (r *run) linesAtCut(ctx context.Context, p int, byPartition *buffers[int]) iter.Seq2[bulk.JSON, error] {
-	records := lines[bulk.JSON](ctx, r.to, r.manifest.Files[p])
-	if len(byPartition.parts[p]) == 0 {
-		return records
+	file := r.manifest.Files[p]
+	records := bulk.Prefetch(ctx, func(ctx context.Context) bulk.Records { return readRecords(ctx, r.to, file) })
+	if len(byPartition.parts[p]) > 0 {
+		records = merged(records, func(yield func(change, error) bool) {
+			changeLines.decode(byPartition.reader(p))(yield)
+		})
 	}
-	return merged(records, func(yield func(change, error) bool) {
-		decoded[change](byPartition.reader(p))(yield)
-	})
+	return bulk.Assemble(records)
 }
 
 // merged returns the records without a change, and then the last value of each changed key.
 // It reads the changes twice, so that their values need not fit into memory.
-func merged(records iter.Seq2[bulk.JSON, error], changes iter.Seq2[change, error]) iter.Seq2[bulk.JSON, error] {
-	digest := func(j bulk.JSON) [sha256.Size]byte { return sha256.Sum256([]byte(identity(j.Record()))) } // keys may be long
-	return func(yield func(bulk.JSON, error) bool) {
+func merged(records bulk.Records, changes iter.Seq2[change, error]) bulk.Records {
+	digest := func(r bulk.Record) [sha256.Size]byte { return sha256.Sum256([]byte(identity(r))) } // keys may be long
+	return func(yield func(bulk.Record, error) bool) {
 		remaining := map[[sha256.Size]byte]int{}
 		for c, err := range changes {
 			if err != nil {
-				yield(bulk.JSON{}, err)
+				yield(bulk.Record{}, err)
 				return
 			}
-			remaining[digest(c.JSON)]++
+			remaining[digest(c.Record())]++
 		}
-		for j, err := range records {
-			if (err != nil || remaining[digest(j)] == 0) && !yield(j, err) {
+		for r, err := range records {
+			if (err != nil || remaining[digest(r)] == 0) && !yield(r, err) {
 				return
 			}
 		}
 		for c, err := range changes {
-			id := digest(c.JSON)
-			if remaining[id]--; (err != nil || remaining[id] == 0 && !c.Deleted) && !yield(c.JSON, err) {
+			id := digest(c.Record())
+			if remaining[id]--; (err != nil || remaining[id] == 0 && !c.Deleted) && !yield(c.Record(), err) {
 				return
 			}
 		}

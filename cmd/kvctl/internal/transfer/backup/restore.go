@@ -61,7 +61,7 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if err := continueTokens(ctx, c, m, o); err != nil {
 		return done, err
 	}
-	n, err := cluster.Write(ctx, records(ctx, from, m), bulk.WriteOptions{})
+	n, err := cluster.Write(ctx, readRecords(ctx, from, m.Files...), bulk.WriteOptions{})
 	done.Written, done.Kept, done.Expired = n[bulk.Created], n[bulk.Unchanged]+n[bulk.Kept]+n[bulk.Locked], n[bulk.Expired]
 	return done, err
 }
@@ -85,25 +85,4 @@ func checkTarget(ctx context.Context, cluster *bulk.Cluster, m Manifest, o Resto
 		return fmt.Errorf("the cluster has keys, such as %v: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist", keys[0])
 	}
 	return err
-}
-
-// records returns the keys of all files.
-func records(ctx context.Context, from Place, m Manifest) bulk.Records {
-	return func(yield func(bulk.Record, error) bool) {
-		stopped := errors.New("the caller wants no more records")
-		for _, f := range m.Files {
-			err := readFile(ctx, from, f, func(r bulk.Record) error {
-				if !yield(r, nil) {
-					return stopped
-				}
-				return nil
-			})
-			if err != nil {
-				if !errors.Is(err, stopped) {
-					yield(bulk.Record{}, err)
-				}
-				return
-			}
-		}
-	}
 }

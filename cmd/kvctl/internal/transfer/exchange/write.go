@@ -3,7 +3,6 @@ package exchange
 import (
 	"bytes"
 	"encoding/csv"
-	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
@@ -51,10 +50,12 @@ func Write(to io.Writer, f Format, columns Columns, scan func(use func(bulk.Reco
 	return err
 }
 
-func jsonEncoder(to io.Writer) func(bulk.Record) error {
-	lines := json.NewEncoder(to)
-	lines.SetEscapeHTML(false)
-	return func(r bulk.Record) error { return lines.Encode(r.JSON()) }
+func jsonEncoder(to *bytes.Buffer) func(bulk.Record) error {
+	return func(r bulk.Record) error {
+		line, err := r.AppendLine(to.AvailableBuffer())
+		to.Write(line)
+		return err
+	}
 }
 
 // csvEncoder writes the header. The column escaped is the last, so a row that is cut short lacks it.
