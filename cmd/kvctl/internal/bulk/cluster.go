@@ -224,3 +224,13 @@ func (c *Cluster) CheckRights(ctx context.Context, records Records) error {
 	}
 	return err
 }
+
+// CheckPrefix returns [api.ErrForbidden] if some of the selected keys of one database are outside the
+// prefixes or the databases of the user.
+func (c *Cluster) CheckPrefix(ctx context.Context, keys Selection) error {
+	_, err := c.client.Database(keys.Database).MGet(ctx, keys.Prefix)
+	if errors.Is(err, api.ErrForbidden) {
+		return err
+	}
+	return nil // other errors concern only the key that equals the prefix
+}

@@ -20,6 +20,19 @@ const pausedForWrite = "a restore or import is incomplete"
 // timer follows, which is unique. Its value is a sum over the keys of all their timers.
 const writtenPrefix = "object.imported/"
 
+// IsTimerState reports whether the record is a timer of an object, or a key that controls the delivery of timers.
+func (r Record) IsTimerState() bool {
+	if r.Database != 0 {
+		return false
+	}
+	for _, prefix := range []string{api.TimerPrefix, api.ReceiptPrefix, api.TimerNamePrefix, writtenPrefix} {
+		if strings.HasPrefix(r.Key, prefix) {
+			return true
+		}
+	}
+	return r.Key == api.TimersPausedKey
+}
+
 // timerGuard makes the timers of objects among some records take effect once. It pauses them until all
 // records are written, because a timer would create an object that is still missing. When the same
 // records are written again, it leaves the timers out, because they may have arrived since.

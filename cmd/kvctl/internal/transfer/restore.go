@@ -1,7 +1,9 @@
 package transfer
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,25 +15,40 @@ func (k *kvctl) restoreCommand() *cobra.Command {
 	o := backup.RestoreOptions{Warn: k.Environment().Warn}
 	cmd := &cobra.Command{
 		Use:   "restore DIRECTORY|s3://BUCKET/PREFIX",
-		Short: "Write the keys of a backup into an empty cluster of any size",
+		Short: "Write the keys of a backup into an empty cluster, or bring back a deleted prefix",
 		Long: `Write the keys of a backup into an empty cluster of any size.
-The tokens of locks continue above those of the old cluster. --users also creates its users.`,
-		Args: session.NotACommand(session.Named("DIRECTORY")),
+The tokens of locks continue above those of the old cluster. --users also creates its users.
+
+--prefix undoes a kvctl del --prefix in a cluster that is in use. It writes only the keys with that
+prefix, in database 0 or that of --db, and overwrites none. It skips locks and the timers of objects.`,
+		Example: "  kvctl restore /backups/monday --users\n  kvctl restore /backups/monday --prefix user/",
+		Args:    session.NotACommand(session.Named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.TokensAbove > backup.MaxTokensAbove {
 				return session.Usage(fmt.Errorf("--tokens-above is %d: use the token of a lock, at most %d", o.TokensAbove, backup.MaxTokensAbove))
 			}
+			if err := checkPrefixFlags(cmd, o); err != nil {
+				return session.Usage(err)
+			}
+			o.Keys.Database = k.Database.Number
 			place, err := k.placeToRead(args[0])
 			if err != nil {
 				return session.Usage(err)
 			}
-			return k.withBackup(cmd.Context(), func(c backup.Cluster) error {
+			connect := k.withBackup
+			if o.Keys.Prefix != "" {
+				connect = k.withCluster // the user needs no permissions for other keys
+			}
+			return connect(cmd.Context(), func(c backup.Cluster) error {
 				done, err := backup.Restore(cmd.Context(), c, place, o)
 				if done.Users+done.KeptUsers > 0 {
 					fmt.Fprintf(k.Stdout, "%d users restored, %d existed already\n", done.Users, done.KeptUsers)
 				}
-				if done.Written+done.Kept+done.Expired > 0 {
+				if done.Written+done.Kept+done.Expired > 0 || err == nil && o.Keys.Prefix != "" {
 					fmt.Fprintf(k.Stdout, "%d keys restored, %d existed already, %d had expired\n", done.Written, done.Kept, done.Expired)
+				}
+				if errors.Is(err, backup.ErrNoMatch) {
+					k.WarnOfPattern(o.Keys.Prefix)
 				}
 				return err
 			})
@@ -40,5 +57,27 @@ The tokens of locks continue above those of the old cluster. --users also create
 	cmd.Flags().BoolVar(&o.Continue, "continue", false, "continue a restore that was interrupted; keys that exist stay as they are")
 	cmd.Flags().BoolVar(&o.Users, "users", false, "also create the users of a backup that was made with --users; needs the role admin")
 	cmd.Flags().Uint64Var(&o.TokensAbove, "tokens-above", 0, "the highest token of a lock that other systems have seen, if the backup is too old to know it")
+	cmd.Flags().StringVar(&o.Keys.Prefix, "prefix", "", "restore only the missing keys with this prefix, into a cluster that may be in use")
+	session.AllowEmpty(cmd.Flags(), "prefix") // checkPrefixFlags rejects it
+	cmd.Flags().Var(&k.Database, "db", "the database of --prefix")
 	return cmd
+}
+
+// checkPrefixFlags checks the flags that select keys. An unset variable in a script must not widen the restore.
+// With quotes it leaves an empty value, and without them the next flag becomes the value.
+func checkPrefixFlags(cmd *cobra.Command, o backup.RestoreOptions) error {
+	flags := cmd.Flags()
+	name, _, _ := strings.Cut(o.Keys.Prefix, "=")
+	isFlag := strings.HasPrefix(name, "--") && flags.Lookup(name[2:]) != nil
+	switch {
+	case !flags.Changed("prefix") && flags.Changed("db"):
+		return errors.New("--db needs --prefix: a full restore writes all databases")
+	case !flags.Changed("prefix"):
+		return nil
+	case o.Keys.Prefix == "" || isFlag:
+		return fmt.Errorf("--prefix is %q, and nothing was restored: give it a value", o.Keys.Prefix)
+	case o.Users || o.TokensAbove != 0:
+		return errors.New("--prefix restores only keys: leave out --users and --tokens-above")
+	}
+	return nil
 }

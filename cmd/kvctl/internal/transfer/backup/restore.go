@@ -16,8 +16,16 @@ type Restored struct {
 	Users, KeptUsers int
 }
 
+func (r *Restored) addKeys(n bulk.Counts) {
+	r.Written += n[bulk.Created]
+	r.Kept += n[bulk.Unchanged] + n[bulk.Kept] + n[bulk.Locked]
+	r.Expired += n[bulk.Expired]
+}
+
 // RestoreOptions are the options of [Restore].
 type RestoreOptions struct {
+	// Keys, if it has a prefix, restores only these keys of one database. It excludes Users and TokensAbove.
+	Keys bulk.Selection
 	// Continue accepts a cluster that has keys.
 	Continue bool
 	// Users also creates the users of the backup.
@@ -29,7 +37,7 @@ type RestoreOptions struct {
 }
 
 // Restore writes a backup into a cluster. It first verifies the backup. It refuses a cluster that
-// has keys, unless it shall continue an earlier restore. It never overwrites a key or a user.
+// has keys, unless it continues an earlier restore or restores a prefix. It never overwrites a key or a user.
 func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done Restored, err error) {
 	m, err := verify(ctx, from, o.Users)
 	if err != nil {
@@ -51,6 +59,10 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if err := checkTarget(ctx, cluster, m, o); err != nil {
 		return done, err
 	}
+	records := readRecords(ctx, from, m.Files...)
+	if o.Keys.Prefix != "" {
+		return restorePrefix(ctx, cluster, records, o)
+	}
 	if o.Users {
 		if done.Users, done.KeptUsers, err = restoreUsers(ctx, c, from, *m.Users, o.Warn); err != nil {
 			return done, err
@@ -61,8 +73,8 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if err := continueTokens(ctx, c, m, o); err != nil {
 		return done, err
 	}
-	n, err := cluster.Write(ctx, readRecords(ctx, from, m.Files...), bulk.WriteOptions{})
-	done.Written, done.Kept, done.Expired = n[bulk.Created], n[bulk.Unchanged]+n[bulk.Kept]+n[bulk.Locked], n[bulk.Expired]
+	n, err := cluster.Write(ctx, records, bulk.WriteOptions{})
+	done.addKeys(n)
 	return done, err
 }
 
@@ -77,12 +89,12 @@ func checkTarget(ctx context.Context, cluster *bulk.Cluster, m Manifest, o Resto
 	if m.Format >= formatWithDatabases && !cluster.HasDatabases {
 		return errors.New("the backup has keys or users of other databases than 0, and the cluster has only that one: upgrade all nodes first")
 	}
-	if o.Continue {
+	if o.Continue || o.Keys.Prefix != "" {
 		return nil
 	}
 	keys, err := cluster.FirstKeys(ctx, "")
 	if len(keys) > 0 {
-		return fmt.Errorf("the cluster has keys, such as %v: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist", keys[0])
+		return fmt.Errorf("the cluster has keys, such as %v: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist; to bring back deleted keys, use --prefix", keys[0])
 	}
 	return err
 }
