@@ -120,6 +120,8 @@ func (o *Outcome) encodeAnswer(r *Request) []byte {
 		return message.AppendAnswer(r.repliesHeader(), answer.Replies, answer.Err)
 	}
 	m := storedAnswer{Refused: o.Refused, Of: r.fingerprint()}
+	m.Results = make([]storedResult, 0, len(o.Replies))
+	m.Written = make([]int, 0, len(o.unversioned))
 	for i, reply := range o.Replies {
 		m.Results = append(m.Results, storedResult(*reply.Result))
 		if len(m.Written) < len(o.unversioned) && o.unversioned[len(m.Written)] == reply.Result {

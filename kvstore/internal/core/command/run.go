@@ -2,6 +2,7 @@ package command
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
@@ -48,6 +49,11 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 		return tx.refuse(tx.errLoaded())
 	}
 	commands := tx.request.Commands
+	if len(commands) > 1 {
+		// Growing step by step would allocate three times the memory.
+		tx.keys.expected = min(len(commands), limits.Small.Batch.Commands)
+		replies = slices.Grow(replies, tx.keys.expected)
+	}
 	answerBytes, items := 0, 0
 	for i, args := range commands {
 		reply, err := tx.dryRuns.runCommand(tx, Lookup(args[0]), args)

@@ -189,7 +189,7 @@ type usedKeys struct {
 	first  entry
 	buffer [64]byte
 	// others has the entries of all further keys, by stored key. The map is made on first use, with
-	// room for expected keys.
+	// room for expected keys. The list of effects begins with that capacity too.
 	others   map[string]*entry
 	expected int
 }
@@ -343,6 +343,9 @@ func (tx *Tx) write(e *entry, change effect.Effect) {
 	e.Item = ItemOf(change, partition.Position{})
 	e.known = true
 	e.private = false
+	if tx.effects == nil && tx.keys.expected > 1 {
+		tx.effects = make([]effect.Effect, 0, tx.keys.expected+1) // one more for the idempotency record
+	}
 	tx.effects = effect.Add(tx.effects, change)
 	tx.changes = true
 	tx.written += cost(change)

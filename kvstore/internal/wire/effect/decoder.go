@@ -5,7 +5,7 @@ import "sync"
 // Decoder decodes one entry after the other into the same memory. Every replica decodes each entry several
 // times, and most need no allocation this way. It is not safe for concurrent use.
 type Decoder struct {
-	effects [128]Effect
+	effects [1024]Effect
 	// used is the most effects that it has held.
 	used int
 }
