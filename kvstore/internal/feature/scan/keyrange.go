@@ -56,7 +56,20 @@ func (sc *Scanner) CountRange(ctx context.Context, keyRange Range) (api.CountAns
 // that has neither a prefix nor both bounds. If it fails after a deletion, the error is
 // [api.ErrOutcomeUnknown], because every other error says that nothing was executed.
 func (sc *Scanner) DeleteRange(ctx context.Context, keyRange Range, dryRun bool) (api.DeleteAnswer, error) {
-	return deleteRange(ctx, sc, sc.core.Batches, keyRange, dryRun)
+	deletion := Deletion{
+		Command:  "DELETE " + api.PathKeys,
+		User:     keyRange.Rights.User().Name,
+		Database: keyRange.firstPage().KeyDatabase(),
+		Prefix:   string(keyRange.Prefix),
+		Start:    string(keyRange.Start),
+		End:      string(keyRange.End),
+	}
+	answer, err := deleteRange(ctx, sc, sc.core.Batches, keyRange, dryRun)
+	executed := err == nil || errors.Is(err, api.ErrOutcomeUnknown)
+	if executed && !dryRun {
+		sc.deletions.record(deletion, answer, err)
+	}
+	return answer, err
 }
 
 func deleteRange(ctx context.Context, pages pager, store keyDeleter, keyRange Range, dryRun bool) (answer api.DeleteAnswer, err error) {

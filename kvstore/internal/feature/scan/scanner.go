@@ -26,7 +26,8 @@ type Scanner struct {
 
 	core *core.Core
 	// kept has the snapshots that wait for their next pages.
-	kept Table
+	kept      Table
+	deletions *deletionLog
 
 	// stop ends the goroutine that drops expired snapshots.
 	stop     context.CancelFunc
@@ -35,7 +36,7 @@ type Scanner struct {
 
 // New returns the scanner of a node. The caller must close it.
 func New(c *core.Core) (*Scanner, error) {
-	sc := &Scanner{core: c}
+	sc := &Scanner{core: c, deletions: newDeletionLog(c.Log)}
 	open := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "open_scans",
 		Help: "Snapshots that are held for scans in progress.",
@@ -58,6 +59,7 @@ func (sc *Scanner) Open() int { return sc.kept.Len() }
 func (sc *Scanner) Close() {
 	sc.stop()
 	sc.expiring.Wait()
+	sc.deletions.close()
 }
 
 // Scan returns one page of the keys with a prefix. All pages of one snapshot

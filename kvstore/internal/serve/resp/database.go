@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -109,14 +110,25 @@ func (c *client) deleteAll(a args, database int) (reply, error) {
 	case !c.server.opts.AllowFlush:
 		return reply{}, refusal(command.Unsupported + strings.ToUpper(string(a[0])) + " is disabled: start the nodes with ALLOW_FLUSH=true")
 	}
-	return message.OK, c.withView(func(ctx context.Context, k Keyspace, v keyspace.View) error {
+	deletion := scan.Deletion{Command: strings.ToUpper(string(a[0])), Database: database}
+	if c.session != nil {
+		deletion.User = c.session.User().Name
+	}
+	var deleted int64
+	err := c.withView(func(ctx context.Context, k Keyspace, v keyspace.View) error {
 		v.Database = database
-		return k.Each(ctx, v, everything, c.deletePage)
+		return k.Each(ctx, v, everything, func(page []api.ScanItem) error {
+			n, err := c.deletePage(page)
+			deleted += n
+			return err
+		})
 	})
+	deletion.Log(c.server.opts.Logger, deleted, err)
+	return message.OK, err
 }
 
-// deletePage deletes keys in their own databases. It skips those that the client may not use.
-func (c *client) deletePage(page []api.ScanItem) error {
+// deletePage deletes keys in their own databases, and counts them. It skips those that the client may not use.
+func (c *client) deletePage(page []api.ScanItem) (deleted int64, _ error) {
 	selected := c.caller.Database
 	defer func() { c.caller.Database = selected }()
 	for len(page) > 0 {
@@ -131,12 +143,14 @@ func (c *client) deletePage(page []api.ScanItem) error {
 			continue
 		}
 		if err != nil {
-			return err
+			return deleted, err
 		}
 		c.caller.Database = database
-		if _, err := c.spread(del); err != nil {
-			return err
+		count, err := c.spread(del)
+		deleted += count.Int
+		if err != nil {
+			return deleted, err
 		}
 	}
-	return nil
+	return deleted, nil
 }
