@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -71,11 +72,14 @@ func (t *table) batch(partition uint32) storage.Batch {
 
 func sortedWrites(keys map[string]change) []storage.Write {
 	writes := make([]storage.Write, 0, len(keys))
-	for key, c := range keys {
+	// Sorting the keys is faster than sorting the much larger writes.
+	sorted := slices.AppendSeq(make([]string, 0, len(keys)), maps.Keys(keys))
+	slices.Sort(sorted)
+	for _, key := range sorted {
+		c := keys[key]
 		o := effect.Effect{Kind: c.kind, Type: c.valueType, Key: []byte(key), Value: c.value, Expires: c.expires}
 		writes = append(writes, storage.Write{Effect: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
 	}
-	slices.SortFunc(writes, func(a, b storage.Write) int { return bytes.Compare(a.Effect.Key, b.Effect.Key) })
 	return writes
 }
 

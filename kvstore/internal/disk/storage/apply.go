@@ -218,8 +218,9 @@ func (p *packer) addBatch(b *Batch) (added bool, err error) {
 			return false, err
 		}
 	}
+	bounds := p.store.boundsFor(b.Partition)
 	for i := range b.Writes {
-		if err := p.write(g, &c.Sum, &b.Writes[i]); err != nil {
+		if err := p.write(g, bounds, &c.Sum, &b.Writes[i]); err != nil {
 			return false, err
 		}
 	}
@@ -260,10 +261,13 @@ func (s *Store) newGeneration() uint64 {
 }
 
 // write adds w to the transaction and updates the partition's sum.
-func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
+func (p *packer) write(g layout.Generation, bounds *keyBounds, sum *Sum, w *Write) (err error) {
 	key := g.Key(w.Effect.Key)
 	id := p.store.recent.Fingerprint(key)
-	old, err := p.old(g, id, w.Effect.Key)
+	var old current
+	if isNew := bounds.admit(key[layout.ItemPrefix:]); !isNew {
+		old, err = p.old(g, id, w.Effect.Key)
+	}
 	if err != nil {
 		return fmt.Errorf("key %q of partition %d: %w", w.Effect.Key, g.Partition, err)
 	}

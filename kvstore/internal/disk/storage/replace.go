@@ -75,6 +75,7 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 		delete(s.loads, partition)
 	}
 	s.mu.Unlock()
+	delete(s.bounds, partition)
 	s.publish(true)
 	_ = s.writers.endPartition(partition) // its values are garbage
 	for _, g := range garbage {

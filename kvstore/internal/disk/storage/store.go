@@ -102,6 +102,8 @@ type Store struct {
 	writeLock chan struct{}
 	// recent describes the items of recently written keys. Its user holds writeLock.
 	recent *recent.Cache[current]
+	// bounds has the bounds of the current generations that have some. Its user holds writeLock.
+	bounds map[uint32]*keyBounds
 
 	// hadDamage is set before the first partition is found to be damaged.
 	hadDamage atomic.Bool
@@ -223,6 +225,7 @@ func Open(opts Options) (_ *Store, err error) {
 		writers:   newValueWriters(values),
 		writeLock: make(chan struct{}, 1),
 		recent:    recentItems,
+		bounds:    make(map[uint32]*keyBounds),
 		damaged:   make(map[uint32]damage),
 		loads:     make(map[uint32]*load),
 		tallies:   make(map[layout.Generation]tally),

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"runtime/debug"
 	"sync/atomic"
@@ -21,6 +22,7 @@ type view struct {
 	era         guard.Era
 	txn         *badger.Txn
 	generations map[uint32]uint64
+	bounds      map[uint32]*keyBounds
 	// refs counts the readers, and the store while the view is current.
 	refs atomic.Int64
 	gone chan struct{}
@@ -54,8 +56,10 @@ func (s *Store) publish(switched bool) {
 	v.refs.Store(1)
 	if switched {
 		v.generations = s.generations()
+		v.bounds = maps.Clone(s.bounds)
 	} else {
 		v.generations = old.generations
+		v.bounds = old.bounds
 	}
 	s.view.Store(v)
 	if old != nil {
@@ -138,7 +142,7 @@ func (s *Store) GetUpTo(partition uint32, key []byte, maxSize int) (Value, int, 
 
 func (s *Store) get(v *view, partition uint32, key []byte, maxSize int) (_ Value, size int, err error) {
 	number, ok := v.generations[partition]
-	if !ok {
+	if !ok || v.bounds[partition].excludes(key) {
 		return Value{}, 0, ErrNotFound
 	}
 	g := layout.Generation{Partition: partition, Number: number}

@@ -162,6 +162,9 @@ type rawPage struct {
 // that were read before it. It reads no value from the disk that has more than maxValue bytes.
 func (s *scan) read(ctx context.Context, from []byte, limit, maxValue int) (rawPage, error) {
 	p := rawPage{items: []api.ScanItem{}}
+	if s.pieces { // the pages of a backup are full
+		p.items = make([]api.ScanItem, 0, limit)
+	}
 	size := 0
 	for items := range s.spaces(ctx, from, maxValue) {
 		for item, err := range items {
