@@ -186,7 +186,7 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 
 # Measurements.
 
-.PHONY: bench compare failover-bench migration-bench copier-bench db-bench network-bench objects-bench watch-bench large-bench
+.PHONY: bench compare failover-bench bulk-bench bulk-scale migration-bench copier-bench db-bench network-bench objects-bench watch-bench large-bench
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -196,8 +196,14 @@ compare: build ## compare the speed of clients, TLS, Valkey and etcd (a quarter 
 failover-bench: ## measure how long writes stop after a kill -9, with the companion process and without it, and under transactions (KILLS=20)
 	$(SUITE) failover-bench $(MEASURE) -figures -kills $(KILLS)
 
+bulk-bench: ## compare moves, backups and restores with cp, TCP and Redis, and measure latency and freed space (20 minutes; needs root and Redis)
+	$(SUITE) bulk-bench $(MEASURE) -figures $(ARGS)
+
+bulk-scale: ## move data that exceed memory, from nearly full disks, and under a saturating load (20 minutes; needs root and Docker)
+	$(SUITE) bulk-scale $(MEASURE) -figures $(ARGS)
+
 HANDOVERS ?= 50
-migration-bench: ## measure hand-overs, the latency during copies, and the speed of copies (seven minutes, HANDOVERS=50)
+migration-bench: ## measure hand-overs, and the speed of copies within one process (five minutes, HANDOVERS=50)
 	$(SUITE) migration-bench $(MEASURE) -figures -handovers $(HANDOVERS)
 	for round in 1 2 3; do $(SUITE) copy-bench $(MEASURE) -benchtime 5x || exit 1; done
 
