@@ -5,8 +5,10 @@ import (
 	"flag"
 	"path/filepath"
 	"testing"
+	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/redis/go-redis/v9"
+
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
@@ -98,15 +100,16 @@ func (c limitedCluster) measure(name string, copiedMiB float64, step func()) {
 }
 
 // writeMixed writes the first count items, the last of them in short runs. A node stores the writes
-// of a slow client every 30 seconds. A count of all keys makes the primary store them at once.
+// of a slow client every 30 seconds. DBSIZE makes the primary store them at once.
 func (c *cluster) writeMixed(d dataset, count int) {
 	c.t.Helper()
 	fast := count - int(*slowShare*float64(count))
 	c.write(d, 0, fast)
+	counter := redis.NewClient(&redis.Options{Addr: c.Nodes()[0].RESPAddr, ReadTimeout: time.Minute})
+	defer counter.Close()
 	step := *runKeys * *partitions
 	for first := fast; first < count; first += step {
 		c.write(d, first, min(first+step, count))
-		_, err := c.client.Count(c.ctx, client.Range{})
-		must(c.t, "count", err)
+		must(c.t, "DBSIZE", counter.DBSize(c.ctx).Err())
 	}
 }
