@@ -115,18 +115,24 @@ func (c *cluster) addPaused() *localcluster.Node {
 	must(c.t, "add a node", err)
 	c.Install(i, c.kvnode)
 	must(c.t, "start", c.Restart(c.ctx, i))
-	must(c.t, "wait", c.WaitInSync(c.ctx))
+	must(c.t, "wait", c.WaitReady(c.ctx))
 	return c.Nodes()[i]
+}
+
+// resume resumes moves. It does not use kvctl, whose start would count towards their time.
+func (c *cluster) resume() {
+	c.t.Helper()
+	c.request(http.MethodPost, c.Nodes()[0], "/moves/resume")
 }
 
 // rebalance resumes moves, and waits until a new node has its share of the replicas.
 func (c *cluster) rebalance(added *localcluster.Node) {
 	c.t.Helper()
-	c.ctl("migration", "resume")
+	c.resume()
 	c.await("the first move", func() bool { return c.replicasOn(added) > 0 })
 	c.await("the last move", func() bool {
 		var stats struct{ Moving int }
-		must(c.t, "decode", json.Unmarshal(c.get(added, "/partitions/stats"), &stats))
+		must(c.t, "decode", json.Unmarshal(c.request(http.MethodGet, added, "/partitions/stats"), &stats))
 		return stats.Moving == 0
 	})
 }
@@ -137,7 +143,7 @@ func (c *cluster) drain(n *localcluster.Node) float64 {
 	c.t.Helper()
 	c.ctl("node", "drain", n.ID)
 	return seconds(func() {
-		c.ctl("migration", "resume")
+		c.resume()
 		c.await("the drain", func() bool { return c.replicasOn(n) == 0 })
 	})
 }

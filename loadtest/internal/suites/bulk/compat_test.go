@@ -4,9 +4,11 @@ package bulk
 
 import (
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
 func TestCompatPartitionsMoveInBothDirections(t *testing.T) {
@@ -19,6 +21,7 @@ func TestCompatPartitionsMoveInBothDirections(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, localcluster.Options{Binary: old, Nodes: 1, Env: []string{"LOG_RETAIN_BYTES=1"}})
+			c.ctx = harness.Within(t, 3*time.Minute)
 			c.write(data, 0, data.keys)
 			// Each start begins a new segment of the log. So the node can delete those with the data.
 			c.kvnode = old

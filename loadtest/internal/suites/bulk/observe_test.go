@@ -15,17 +15,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
-// get returns the body of a node's response.
-func (c *cluster) get(n *localcluster.Node, path string) []byte {
+// request returns the body of a node's response.
+func (c *cluster) request(method string, n *localcluster.Node, path string) []byte {
 	c.t.Helper()
-	request, err := http.NewRequestWithContext(c.ctx, http.MethodGet, "http://"+n.HTTPAddr+path, nil)
+	request, err := http.NewRequestWithContext(c.ctx, method, "http://"+n.HTTPAddr+path, nil)
 	must(c.t, path, err)
 	response, err := c.operator.Do(request)
 	must(c.t, path, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	must(c.t, path, err)
-	if response.StatusCode != http.StatusOK {
+	if response.StatusCode >= http.StatusMultipleChoices {
 		c.t.Fatalf("%s of %s: %s: %s", path, n.ID, response.Status, body)
 	}
 	return body
@@ -37,7 +37,7 @@ func (c *cluster) replicasOn(n *localcluster.Node) (count int) {
 	var list struct {
 		Partitions []struct{ Members []client.Member }
 	}
-	must(c.t, "decode", json.Unmarshal(c.get(n, "/partitions"), &list))
+	must(c.t, "decode", json.Unmarshal(c.request(http.MethodGet, n, "/partitions"), &list))
 	for _, p := range list.Partitions {
 		if slices.ContainsFunc(p.Members, func(m client.Member) bool { return m.Node == n.ID }) {
 			count++
@@ -50,7 +50,7 @@ func (c *cluster) replicasOn(n *localcluster.Node) (count int) {
 func (c *cluster) metric(series string, nodes ...*localcluster.Node) (sum float64) {
 	c.t.Helper()
 	for _, n := range nodes {
-		_, rest, _ := strings.Cut(string(c.get(n, "/metrics")), "\n"+series+" ")
+		_, rest, _ := strings.Cut(string(c.request(http.MethodGet, n, "/metrics")), "\n"+series+" ")
 		var value float64
 		_, err := fmt.Sscan(rest, &value)
 		must(c.t, series, err)
