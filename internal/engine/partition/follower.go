@@ -133,6 +133,7 @@ func (r *Replica) stepBehind(m Message) {
 		return
 	}
 	r.fetching = true
+	r.fetchCause = m
 	r.out.Snapshot = &m.From
 }
 
@@ -144,6 +145,10 @@ func (r *Replica) SnapshotLoaded(p Position) {
 		return
 	}
 	r.resetLog(p)
+	// Answer as if the primary had repeated its message, which it would do only with its next heartbeat.
+	if cause := r.fetchCause; cause.Kind == Behind && cause.Prev.LSN <= p.LSN {
+		r.stepRequest(cause)
+	}
 }
 
 // SnapshotFailed reports that no snapshot could be fetched. The primary asks again.

@@ -115,7 +115,7 @@ func (r *Replica) caughtUp(p *progress) bool {
 	p.rounds++
 	short := r.now-p.roundBegan <= time.Duration(p.rounds)*r.cfg.SilentAfter
 	p.roundEnd, p.roundBegan = r.log.last, r.now
-	return short
+	return short || p.match == r.log.last // the next round would be empty
 }
 
 // proposeInSync asks the control plane to replace the in-sync set. The members of

@@ -176,6 +176,11 @@ func (r *Replica) stepMismatch(p *progress, m Message) {
 		if m.Prev.LSN <= p.match || m.Prev.LSN >= p.next {
 			return
 		}
+		// Several Behind messages can be in flight when a snapshot ends. The first response has
+		// begun a probe, and the others must not move that below the start of the log.
+		if m.Prev.LSN <= base.LSN {
+			return
+		}
 		next = min(next, m.Prev.LSN)
 	}
 	p.probe(next)

@@ -102,6 +102,8 @@ type Replica struct {
 	// See followerreads.go.
 	completeIn uint64
 	fetching   bool
+	// fetchCause is the Behind message that began the last fetch of a snapshot.
+	fetchCause Message
 	// full is set by SetFull. starving is set after the replica has refused data for that
 	// reason, until there is space or another epoch.
 	full, starving bool

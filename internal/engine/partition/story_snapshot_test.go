@@ -187,3 +187,32 @@ func TestPeerThatLagsIsServedFromTheDisk(t *testing.T) {
 	s.wantLog("C", s.log("A")...)
 	s.wantCommitted("C", "0", "1", "2", "3", "4", "5", "6", "7", "8", "9")
 }
+
+// fetchingSnapshot returns a story in which C fetches a snapshot from A.
+func fetchingSnapshot(t *testing.T) *story {
+	s := truncatedLog(t)
+	s.tell("C")
+	s.node("A").r.Reconnected(storyMember("C"))
+	s.pass(300 * time.Millisecond)
+	return s
+}
+
+func TestALearnerContinuesAfterItsSnapshotWithoutAHeartbeat(t *testing.T) {
+	s := fetchingSnapshot(t)
+	s.load("C", "A")
+	s.settle()
+	s.accept("A") // C joins the in-sync set
+}
+
+func TestASecondResponseToBehindDoesNotMoveTheProbe(t *testing.T) {
+	s := fetchingSnapshot(t)
+	s.load("C", "A")
+	s.sync("C")
+	response := s.answers("C", Mismatch)[0]
+	primary := s.node("A").r
+	primary.Step(response)
+	primary.Step(response)
+	if got, want := primary.peer(storyMember("C")).next, response.Hint.LSN+1; got != want {
+		t.Errorf("the primary continues at %d, want %d", got, want)
+	}
+}
