@@ -119,6 +119,7 @@ type Node struct {
 	// changed is announced when a role or the map changes.
 	changed  Changes
 	contact  contact
+	probes   earlyProbes
 	inflight inflight.Writes
 	space    *diskspace.Watch
 	disks    *slowdisk.Watch

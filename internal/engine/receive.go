@@ -62,6 +62,8 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 			output.wrote = true
 		}
 		o.Join(&output)
+	} else {
+		n.probes.hold(e)
 	}
 	return nil
 }

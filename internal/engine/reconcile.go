@@ -14,7 +14,7 @@ const (
 	// tickEvery is the interval of the replicas' clock ticks.
 	tickEvery = 100 * time.Millisecond
 	// balanceEvery is how often a primary checks whether the map prefers
-	// another node as primary.
+	// another node as primary. It also checks after each new map.
 	balanceEvery = 250 * time.Millisecond
 	// followRest is how long a node rests after it has followed a map, as a multiple of
 	// the time that this took. When many partitions change one after the other, it then
@@ -44,6 +44,7 @@ func (n *Node) reconcile(ctx context.Context) {
 			n.follow(m)
 			n.tick()   // primaries then remove dead members at once
 			n.repair() // before the new primary hands a partition back to its damaged copy
+			n.balance()
 			select {
 			case <-ctx.Done():
 				return
@@ -124,6 +125,7 @@ func (n *Node) followPartition(m *clusterkit.Map, p *clusterkit.Partition) error
 			r.lost.Store(false)
 		}
 		r.incarnation = self.Incarnation
+		n.probes.deliver(r)
 	} else {
 		n.release(r)
 	}
