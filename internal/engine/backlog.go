@@ -50,7 +50,7 @@ func (r *Replica) nextAtRate(to partition.Member) (partition.Message, bool) {
 			n.peers.flush(true)
 		})
 	}
-	m, _, ok := r.next(to, true)
+	m, _, ok := r.next(to, true, min(n.config.MaxBatchBytes, n.copies.ChunkBytes()))
 	if !ok || len(m.Entries) == 0 {
 		return m, ok
 	}

@@ -114,7 +114,7 @@ func (n *Node) Next(part uint32, to replication.Peer, mayWait bool) (m partition
 	case !ok:
 		return m, false, false
 	case !r.catchesUp(member):
-		return r.next(member, mayWait)
+		return r.next(member, mayWait, r.node.config.MaxBatchBytes)
 	case !mayWait:
 		return m, true, false
 	}

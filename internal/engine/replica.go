@@ -408,9 +408,9 @@ func (r *Replica) Confirm(ctx context.Context, epoch uint64) error {
 }
 
 // next returns the next message to a peer. Entries that are no longer in memory
-// are read from the log. If that is necessary and mayWait is false, next
-// returns wait=true and takes no message.
-func (r *Replica) next(to partition.Member, mayWait bool) (m partition.Message, wait, ok bool) {
+// are read from the log, about readBytes of them. If that is necessary and mayWait
+// is false, next returns wait=true and takes no message.
+func (r *Replica) next(to partition.Member, mayWait bool, readBytes int) (m partition.Message, wait, ok bool) {
 	for {
 		r.mu.Lock()
 		if !mayWait && r.sm.MustLoad(to) {
@@ -422,7 +422,7 @@ func (r *Replica) next(to partition.Member, mayWait bool) (m partition.Message, 
 		if !ok || !load {
 			return m, false, ok
 		}
-		entries := r.node.commitLog.read(r.id, m.Prev.LSN+1)
+		entries := r.node.commitLog.read(r.id, m.Prev.LSN+1, readBytes)
 		r.mu.Lock()
 		if len(entries) == 0 {
 			r.sm.Retained(r.node.commitLog.log.FirstLSN(r.id))

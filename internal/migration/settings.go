@@ -28,6 +28,9 @@ const (
 	MinBytesPerSecond = 64 << 10
 	maxBytesPerSecond = 1 << 40
 	maxCopies         = 64
+
+	minChunkBytes = 64 << 10
+	maxChunkBytes = 1 << 20
 )
 
 // Defaults returns the settings of a node without any configuration.
@@ -58,9 +61,8 @@ func Burst(rate float64) int {
 // ChunkBytes returns the size of the chunks in which a snapshot is requested. It
 // is small for low rates, because an interrupted chunk is requested again.
 func ChunkBytes(rate float64) int {
-	const least, most = 64 << 10, 1 << 20
 	if math.IsInf(rate, 1) {
-		return most
+		return maxChunkBytes
 	}
-	return int(min(max(rate/2, least), most))
+	return int(min(max(rate/2, minChunkBytes), maxChunkBytes))
 }

@@ -9,6 +9,14 @@ import (
 	"golang.org/x/time/rate"
 )
 
+const (
+	// creditsPerSecond lets a limiter save the bytes of 25 ms. A copy can then make up for a late
+	// timer or a sync, which would otherwise keep it below its rate.
+	creditsPerSecond = 40
+	// chunksPerSecond is how many chunks a throttled stream has, within the bounds of their size.
+	chunksPerSecond = 128
+)
+
 // Throttle limits the rate of the copies that this node receives and sends.
 type Throttle struct {
 	In, Out *rate.Limiter
@@ -38,7 +46,7 @@ func (t *Throttle) Apply(s Settings) {
 	}
 	for _, l := range []*rate.Limiter{t.In, t.Out} {
 		l.SetLimit(limit)
-		l.SetBurst(Burst(float64(limit)))
+		l.SetBurst(max(Burst(float64(limit)), int(s.BytesPerSecond/creditsPerSecond)))
 	}
 }
 
@@ -63,8 +71,12 @@ func (t *Throttle) Rate() float64 {
 // Part returns how many bytes to send or read before the limit is checked again.
 func (t *Throttle) Part() int { return Burst(t.Rate()) }
 
-// ChunkBytes returns the size of the next chunk to request.
-func (t *Throttle) ChunkBytes() int { return ChunkBytes(t.Rate()) }
+// ChunkBytes returns the size of the chunks in a stream. They are small, because a node reads or
+// writes each without a pause, and requests wait meanwhile. [ChunkBytes] is for chunks that each
+// cost a round trip.
+func (t *Throttle) ChunkBytes() int {
+	return int(min(max(t.Rate()/chunksPerSecond, minChunkBytes), maxChunkBytes))
+}
 
 // Take waits until the limiter allows n bytes. It splits them into parts that
 // fit into the burst.

@@ -52,3 +52,21 @@ func TestThrottleHolds(t *testing.T) {
 		}
 	})
 }
+
+func TestAStreamHasSmallChunksAndMakesUpForShortDelays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		throttle := NewThrottle(Defaults())
+		began := time.Now()
+		for i := range chunksPerSecond {
+			if i%8 == 0 {
+				<-time.After(20 * time.Millisecond)
+			}
+			if err := Take(t.Context(), throttle.Out, throttle.ChunkBytes()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if took := time.Since(began); math.Abs(took.Seconds()-1) > 0.05 {
+			t.Errorf("the chunks of one second took %v", took)
+		}
+	})
+}

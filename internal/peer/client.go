@@ -29,6 +29,9 @@ const (
 	Long
 	// Bulk is like Short, but for large answers.
 	Bulk
+	// Stream is like Long, but for the data of snapshots. Without other calls in the lane, each
+	// snapshot reuses a connection whose TCP window an earlier one has opened.
+	Stream
 	// Shared is for calls that wait on behalf of one client, and for those that must keep up with them.
 	// Any number of them share one connection, see package multiplex. The endpoint is a POST with a
 	// Question, and without URL and Header. A node of release 0.3.0 or earlier gets them as in Long.
@@ -40,7 +43,7 @@ const (
 
 const (
 	idleTimeout = time.Minute
-	// idleLongConns is the number of idle connections to one node in the lane Long.
+	// idleLongConns is the number of idle connections to one node in the lanes Long and Stream.
 	idleLongConns = 64
 )
 
@@ -71,7 +74,7 @@ func newTransport(dial DialFunc, lane Lane) *http.Transport {
 		DisableCompression: true,
 		IdleConnTimeout:    idleTimeout,
 	}
-	if lane == Long {
+	if lane == Long || lane == Stream {
 		t.MaxIdleConnsPerHost = idleLongConns
 		return t
 	}

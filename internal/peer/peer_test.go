@@ -217,7 +217,7 @@ func TestLanesShareNoConnection(t *testing.T) {
 		io.WriteString(w, `"`+r.RemoteAddr+`"`)
 	}))
 	used := map[string]bool{}
-	for _, lane := range []peer.Lane{peer.Short, peer.Control, peer.Long, peer.Bulk} {
+	for _, lane := range []peer.Lane{peer.Short, peer.Control, peer.Long, peer.Bulk, peer.Stream} {
 		endpoint.Lane = lane
 		conn, err := endpoint.Call(t.Context(), client, addr, "")
 		if err != nil || used[conn] {

@@ -87,6 +87,7 @@ func (r *chunkReader) ask(ctx context.Context) error {
 		"after":  {base64.RawURLEncoding.EncodeToString(r.after)},
 		"bytes":  {strconv.Itoa(r.from.manager.throttle.ChunkBytes())},
 		"stream": {"true"},
+		"end":    {"true"},
 	})
 	if err != nil {
 		return r.from.failure(err)
@@ -101,14 +102,22 @@ func (r *chunkReader) isSeries() bool { return r.response.Header.Get("Content-Ty
 func (r *chunkReader) limitWait() *time.Timer { return time.AfterFunc(partTimeout, r.cancel) }
 
 // readLength reads the length before a chunk of a series. If the series has ended in good order,
-// the error also wraps [io.EOF].
+// the error also wraps [io.EOF]. At an end marker, it returns errNoMoreChunks.
 func (r *chunkReader) readLength() (int64, error) {
 	defer r.limitWait().Stop()
 	var length [lengthBytes]byte
 	if _, err := io.ReadFull(r.response, length[:]); err != nil {
 		return 0, fmt.Errorf("%w: a chunk is missing: %w", errUnreachable, err)
 	}
-	return int64(binary.LittleEndian.Uint32(length[:])), nil
+	if n := binary.LittleEndian.Uint32(length[:]); n > 0 {
+		return int64(n), nil
+	}
+	// Reading to the end also lets the next request reuse the connection.
+	if _, err := io.ReadFull(r.response, length[:1]); !errors.Is(err, io.EOF) {
+		return 0, fmt.Errorf("%w: the response does not end after its end marker", errSpoilt)
+	}
+	r.from.freed = true
+	return 0, errNoMoreChunks
 }
 
 // read reads a chunk into the empty buf, at the throttled rate for copies. It allocates memory as

@@ -20,6 +20,9 @@ const (
 	//
 	// A series may end after any chunk, and does not say why. The target asks for the rest, and the
 	// status of that response reports the end of the snapshot or an error.
+	//
+	// To save that round trip, the target can ask for an end marker: a length of 0 after the last
+	// chunk of the snapshot. Release 0.4.0 neither asks for it nor sends it.
 	seriesType  = "application/vnd.clusterkit.chunks"
 	lengthBytes = 4
 	// seriesTime is how long a series takes new chunks. Its end costs a round trip. In return, the
@@ -28,15 +31,16 @@ const (
 )
 
 // chunkRequest asks for the chunk after a key, of about size bytes. With series, it also asks for
-// the chunks that follow.
+// the chunks that follow, and with markEnd for an end marker.
 type chunkRequest struct {
-	pin    string
-	after  []byte
-	size   int
-	series bool
+	pin     string
+	after   []byte
+	size    int
+	series  bool
+	markEnd bool
 }
 
-// chunkBuffers holds buffers for encoding chunks.
+// chunkBuffers holds buffers for sending and receiving chunks.
 var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // reuse returns a buffer to chunkBuffers, unless it has grown for a large chunk.
@@ -70,7 +74,7 @@ func (m *Manager) sendChunks(ctx context.Context, w http.ResponseWriter, req chu
 	defer context.AfterFunc(m.ctx, cancel)()
 	out := chunkWriter{manager: m, held: held, response: w}
 	if req.series {
-		out.writeSeries(ctx, buf, turn, req.size)
+		out.writeSeries(ctx, buf, turn, req)
 	} else {
 		out.single(ctx, *buf)
 	}
@@ -93,7 +97,7 @@ func (w chunkWriter) single(ctx context.Context, chunk []byte) {
 }
 
 // writeSeries writes the chunk in buf, and then the next ones of its turn.
-func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, size int) {
+func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, req chunkRequest) {
 	w.response.Header().Set("Content-Type", seriesType)
 	end := time.Now().Add(seriesTime)
 	for {
@@ -104,7 +108,12 @@ func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, 
 		if err != nil || time.Now().After(end) {
 			return
 		}
-		if *buf, err = w.held.next((*buf)[:0], turn, size); err != nil {
+		*buf, err = w.held.next((*buf)[:0], turn, req.size)
+		if errors.Is(err, io.EOF) && req.markEnd {
+			w.held.finished.Store(true)
+			_ = w.send(make([]byte, lengthBytes)) // without the marker, the target asks again
+		}
+		if err != nil {
 			return
 		}
 	}

@@ -17,7 +17,7 @@ const (
 	// A failed copy is retried after a delay that doubles each time.
 	minCopyDelay = 100 * time.Millisecond
 	maxCopyDelay = 10 * time.Second
-	// busyDelay is the delay before a busy source is asked again.
+	// busyDelay is the longest delay before a busy source is asked again.
 	busyDelay = 500 * time.Millisecond
 	// sourceTimeout is how long a source may be silent before the copy looks
 	// for another one. The data received so far are kept until then.
@@ -57,20 +57,15 @@ func failureReason(err error) string {
 func (c *copying) copySnapshot(ctx context.Context, w wantedSnapshot) {
 	m := c.manager
 	c.note(func(f *migration.Facts) { f.Needed, f.Comparing, f.Source = true, false, w.from.Node })
-	err := c.fetch(ctx, w)
+	err := c.fetchWhenFree(ctx, w)
 	if err == nil {
 		c.mu.Lock()
 		c.failures, c.facts.Needed, c.facts.Stalled = 0, false, ""
 		c.mu.Unlock()
 		return
 	}
-	delay := busyDelay
-	switch {
-	case ctx.Err() != nil:
-		delay = 0
-	case errors.Is(err, errBusy):
-		c.note(func(f *migration.Facts) { f.Busy = true })
-	default:
+	var delay time.Duration
+	if ctx.Err() == nil && !errors.Is(err, errBusy) {
 		m.metrics.failed(err)
 		c.mu.Lock()
 		delay = min(minCopyDelay<<min(c.failures, 10), maxCopyDelay)
@@ -112,6 +107,11 @@ func (c *copying) fetch(ctx context.Context, w wantedSnapshot) error {
 	err = c.pull(ctx, from, l)
 	if err == nil {
 		err = l.Flush()
+	}
+	if from.freed {
+		// The next snapshot can begin while this one is installed.
+		c.releaseSlot()
+		m.announceFreed(from.peer.Node)
 	}
 	if err == nil {
 		err = c.install(ctx, w.replica, l)
@@ -218,7 +218,8 @@ func (c *copying) pull(ctx context.Context, from *source, l Loader) error {
 	chunks := make(chan received, chunksAhead-1)
 	free := make(chan []byte, chunksAhead+1)
 	for range chunksAhead + 1 {
-		free <- nil
+		buf, _ := chunkBuffers.Get().(*[]byte)
+		free <- *buf
 	}
 	var failed error
 	after := bytes.Clone(l.Loaded().Cursor)
@@ -229,6 +230,10 @@ func (c *copying) pull(ctx context.Context, from *source, l Loader) error {
 	err := c.write(ctx, l, chunks, free)
 	cancel()
 	for range chunks { // wait until the reader has ended
+	}
+	close(free)
+	for buf := range free {
+		reuse(&buf)
 	}
 	if err != nil {
 		return err

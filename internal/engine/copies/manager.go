@@ -97,6 +97,9 @@ func (m *Manager) Sent(n int) {
 	m.metrics.out.Add(float64(n))
 }
 
+// ChunkBytes returns how many bytes of entries to send to a new copy at a time.
+func (m *Manager) ChunkBytes() int { return m.throttle.ChunkBytes() }
+
 // Debt returns how long to wait before more entries are sent to a new copy.
 func (m *Manager) Debt() time.Duration { return migration.Debt(m.throttle.Out) }
 

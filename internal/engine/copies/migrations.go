@@ -30,6 +30,8 @@ type copying struct {
 	reason    string
 	began     time.Time
 	wake      chan struct{} // one slot
+	// sourceFreed signals that the source has finished another snapshot for this node.
+	sourceFreed chan struct{} // one slot
 	// hasSlot is used only by the copying goroutine and the reader that it
 	// starts.
 	hasSlot bool
@@ -104,7 +106,7 @@ func (m *Manager) migrate(ctx context.Context, change clusterkit.PartitionChange
 func (m *Manager) begin(change clusterkit.PartitionChange) *copying {
 	c := &copying{
 		manager: m, partition: uint32(change.Index), member: partition.Member(change.Member),
-		reason: change.Reason, began: time.Now(), wake: make(chan struct{}, 1),
+		reason: change.Reason, began: time.Now(), wake: make(chan struct{}, 1), sourceFreed: make(chan struct{}, 1),
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -2,6 +2,8 @@ package copies
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
@@ -35,4 +37,42 @@ func (c *copying) releaseSlot() {
 	c.hasSlot = false
 	c.note(func(f *migration.Facts) { f.Slot = false })
 	c.manager.slots.Release()
+}
+
+// fetchWhenFree is like fetch, but waits up to busyDelay for a busy source. It retries whenever
+// that source has finished another snapshot for this node, so that the source's slot is not idle.
+func (c *copying) fetchWhenFree(ctx context.Context, w wantedSnapshot) error {
+	defer c.note(func(f *migration.Facts) { f.Busy = false })
+	err := c.fetch(ctx, w)
+	timeout := time.After(busyDelay)
+	for errors.Is(err, errBusy) {
+		c.note(func(f *migration.Facts) { f.Busy = true })
+		select {
+		case <-ctx.Done():
+			return err
+		case <-timeout:
+			return err
+		case <-c.sourceFreed:
+		}
+		c.note(func(f *migration.Facts) { f.Busy = false })
+		err = c.fetch(ctx, w)
+	}
+	return err
+}
+
+// announceFreed wakes one of the copies that have found a source busy.
+func (m *Manager) announceFreed(source string) {
+	for _, c := range m.all() {
+		c.mu.Lock()
+		waits := c.facts.Busy && c.facts.Source == source
+		c.mu.Unlock()
+		if !waits {
+			continue
+		}
+		select {
+		case c.sourceFreed <- struct{}{}:
+			return
+		default:
+		}
+	}
 }

@@ -18,24 +18,24 @@ import (
 // askTimeout limits requests that the source answers at once.
 const askTimeout = 10 * time.Second
 
-// The calls of [SnapshotPath].
+// The calls of [SnapshotPath]. None waits for a connection, because the copy would count as stalled.
+// The slots limit their number.
 var (
-	holdCall    = snapshotCall(http.MethodPost, askTimeout, peer.JSON[heldSnapshot]())
-	keepCall    = snapshotCall(http.MethodPut, askTimeout, peer.Encoding[peer.None]{})
-	releaseCall = snapshotCall(http.MethodDelete, askTimeout, peer.Encoding[peer.None]{})
+	holdCall    = snapshotCall(http.MethodPost, peer.Stream, askTimeout, peer.JSON[heldSnapshot]())
+	keepCall    = snapshotCall(http.MethodPut, peer.Long, askTimeout, peer.Encoding[peer.None]{})
+	releaseCall = snapshotCall(http.MethodDelete, peer.Long, askTimeout, peer.Encoding[peer.None]{})
 	// chunkCall has no timeout, because the throttle decides how long the chunks take.
-	chunkCall = snapshotCall(http.MethodGet, 0, peer.Encoding[peer.None]{})
+	chunkCall = snapshotCall(http.MethodGet, peer.Stream, 0, peer.Encoding[peer.None]{})
 )
 
-func snapshotCall[A any](method string, timeout time.Duration, answer peer.Encoding[A]) *peer.Endpoint[url.Values, A] {
+func snapshotCall[A any](method string, lane peer.Lane, timeout time.Duration, answer peer.Encoding[A]) *peer.Endpoint[url.Values, A] {
 	return &peer.Endpoint[url.Values, A]{
-		Method:  method,
-		Path:    SnapshotPath,
-		URL:     func(query url.Values) string { return SnapshotPath + "?" + query.Encode() },
-		Answer:  answer,
-		Timeout: timeout,
-		// The slots limit the number of copies. One that waited for a connection would count as stalled.
-		Lane:     peer.Long,
+		Method:   method,
+		Path:     SnapshotPath,
+		URL:      func(query url.Values) string { return SnapshotPath + "?" + query.Encode() },
+		Answer:   answer,
+		Timeout:  timeout,
+		Lane:     lane,
 		ReadOnly: true,
 	}
 }
@@ -47,6 +47,8 @@ type source struct {
 	partition uint32
 	// heard is called whenever part of a chunk has arrived.
 	heard func()
+	// freed is set when the source has sent an end marker, and so has a free slot again.
+	freed bool
 }
 
 var (

@@ -51,6 +51,9 @@ type snapshotLease struct {
 	sent      atomic.Uint64
 	// sentAt is when data were last sent, or when the lease was opened, in Unix nanoseconds.
 	sentAt atomic.Int64
+	// finished is set from the end marker until another request for chunks. The snapshot does not
+	// count towards the limit on copies meanwhile.
+	finished atomic.Bool
 
 	// The lock of snapshotLeases guards these fields. users counts the requests
 	// that use the lease. idle drops the lease when it has been unused for
@@ -80,7 +83,7 @@ func (l *snapshotLeases) open(part uint32, to replication.Peer, urgent bool) (*s
 		switch {
 		case held.partition == part && held.to == to:
 			l.drop(held)
-		case !held.loaded && time.Since(time.Unix(0, held.sentAt.Load())) < snapshotPause:
+		case !held.loaded && !held.finished.Load() && time.Since(time.Unix(0, held.sentAt.Load())) < snapshotPause:
 			giving++
 		}
 	}
@@ -208,6 +211,7 @@ func (h *snapshotLease) first(buf, after []byte, size int) (chunk []byte, turn u
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.turn++
+	h.finished.Store(false)
 	if h.snap != nil {
 		h.snap.After(after)
 	}
@@ -258,7 +262,7 @@ func (l *snapshotLeases) count() int {
 	defer l.mu.Unlock()
 	n := 0
 	for _, held := range l.held {
-		if !held.loaded {
+		if !held.loaded && !held.finished.Load() {
 			n++
 		}
 	}

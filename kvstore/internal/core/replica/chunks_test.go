@@ -43,16 +43,15 @@ func startSources(nodes map[string]*storetest.Node, first func(http.ResponseWrit
 func intact(w http.ResponseWriter) http.ResponseWriter { return w }
 
 // A request for each of the three chunks would leave a long link idle for most of the time.
-// One more request learns that the snapshot has ended.
 func TestACopyOverALongLinkAsksAgainOnlyAfterAFault(t *testing.T) {
 	const inSecondChunk = 3 << 19
 	for name, tc := range map[string]struct {
 		fault      func(http.ResponseWriter) http.ResponseWriter
 		roundTrips int64
 	}{
-		"no fault":          {intact, 2},
-		"a broken series":   {func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, inSecondChunk} }, 3},
-		"a chunk is spoilt": {func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, inSecondChunk} }, 3},
+		"no fault":          {intact, 1},
+		"a broken series":   {func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, inSecondChunk} }, 2},
+		"a chunk is spoilt": {func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, inSecondChunk} }, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
