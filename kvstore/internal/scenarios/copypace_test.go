@@ -82,10 +82,11 @@ func TestADistantDrainTakesFewRoundTrips(t *testing.T) {
 	})
 }
 
-// Three targets compete for the two slots of the source.
+// Three targets compete for the two slots of the source. When one target has all its partitions, the
+// others can take half a second to notice the free slots.
 func TestADrainToSeveralNodesKeepsItsRate(t *testing.T) {
 	drainStory(t, 4, func(t *testing.T, w *world) {
-		const limit = 2 << 20
+		const limit = 512 << 10
 		w.throttle(limit)
 		share := pacedBlobs * blobBytes / w.timeDrain().Seconds() / limit
 		if share < 0.9 || share > 1.1 {
