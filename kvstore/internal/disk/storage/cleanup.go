@@ -21,9 +21,11 @@ import (
 // they tell which files need a rewrite.
 
 const (
-	// Partitions usually leave in a series. Stages 2 and 3 wait for [Options.ReclaimDelay] after the
-	// last one, so that they neither slow the moves down nor rewrite values that leave next. They wait
-	// at most maxSettleDelays times as long in total, and not at all for less than minSettleBytes.
+	// Partitions usually leave in a series. Stages 2 and 3 wait for its end, so that they neither slow the
+	// moves down nor rewrite values that leave next. They wait for settleDelays after the last partition,
+	// for at most maxSettleDelays after the first, and not at all for less than minSettleBytes. The unit
+	// is [Options.ReclaimDelay].
+	settleDelays    = 3
 	maxSettleDelays = 12
 	minSettleBytes  = 1 << 20
 	// After maxFailedRewrites, the later stages no longer wait for stage 2.
@@ -149,14 +151,18 @@ func (c *cleaner) untilSettled(queues cleanupQueues) time.Duration {
 	if totalBytes(queues.toDelete)+s.values.ReclaimableBytes() < minSettleBytes || len(s.Checkpoints()) == 0 {
 		return 0
 	}
-	afterLast := queues.lastDrop.Add(s.opts.ReclaimDelay)
+	afterLast := queues.lastDrop.Add(settleDelays * s.opts.ReclaimDelay)
 	atLatest := queues.firstDrop.Add(maxSettleDelays * s.opts.ReclaimDelay)
 	return min(time.Until(afterLast), time.Until(atLatest))
 }
 
 // rewrite is stage 2 for one file.
 func (c *cleaner) rewrite(ctx context.Context, file uint32) {
-	err := c.store.rewriteFile(ctx, file, cleanupRest)
+	rest := routineRest
+	if c.store.values.ReclaimableBytes() > shrink.SlackBytes {
+		rest = shortRest
+	}
+	err := c.store.rewriteFile(ctx, file, rest)
 	if err == nil || ctx.Err() != nil {
 		c.failedRewrites = 0
 		return

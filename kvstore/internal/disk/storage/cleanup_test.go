@@ -102,7 +102,7 @@ func cleanUpWithFault(t *testing.T, after int64, fault error) (struck bool) {
 		return nil
 	}))
 	w.drop(1)
-	<-time.After(2 * defaultReclaimDelay)
+	<-time.After((settleDelays + 1) * defaultReclaimDelay)
 	if errors.Is(fault, syscall.ENOSPC) {
 		w.wantIntact()
 		w.fs.beforeChange.Store(nil)

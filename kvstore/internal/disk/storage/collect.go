@@ -56,7 +56,7 @@ func (s *Store) SetCollectRate(keysPerSecond int) {
 // releaseValues tells the value log that the values of g are dropped, and measures the keys of g.
 // g is the first of toRelease, and becomes the last of toDelete.
 func (s *Store) releaseValues(ctx context.Context, g garbageGeneration) error {
-	pace := newPacer(cleanupRest)
+	pace := newPacer(routineRest)
 	prefix := g.AppendPrefix(nil)
 	g.bytes = 0
 	for from := prefix; ; {
@@ -137,7 +137,7 @@ func (s *Store) deleteAll(keys [][]byte) error {
 // and the approximate size of the keys and values.
 func (s *Store) deleteKeys(ctx context.Context, g layout.Generation, again bool) (deleted int, size int64, err error) {
 	prefix := g.AppendPrefix(nil)
-	pace := newPacer(cleanupRest)
+	pace := newPacer(routineRest)
 	for from := prefix; ; {
 		keys, _, takes, err := s.keysFrom(prefix, from, again)
 		if len(keys) == 0 {
@@ -150,6 +150,7 @@ func (s *Store) deleteKeys(ctx context.Context, g layout.Generation, again bool)
 		if err := s.deleteAll(keys); err != nil {
 			return deleted, size, err
 		}
+		s.republish() // a compaction keeps the deleted keys that the view shows
 		if err := pace.yield(ctx); err != nil {
 			return deleted, size, err
 		}

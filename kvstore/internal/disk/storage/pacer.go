@@ -23,8 +23,8 @@ type restFactor int
 
 const (
 	noRest restFactor = 0
-	// cleanupRest is for freeing the space of dropped partitions, for which an operator may be waiting.
-	cleanupRest restFactor = 1
+	// shortRest is for work that an operator is waiting for.
+	shortRest restFactor = 1
 	// routineRest is for all other background work.
 	routineRest restFactor = 2
 )
@@ -63,8 +63,8 @@ func (p *pacer) step(ctx context.Context) {
 func (p *pacer) restart() { p.began = time.Now() }
 
 const (
-	// compactionEntriesPerSecond takes about a third of one processor.
-	compactionEntriesPerSecond = 1_000_000
+	// compactionEntriesPerSecond takes about a fifth of one processor.
+	compactionEntriesPerSecond = 500_000
 	compactionBurst            = 20_000
 	// urgentLevelZeroTables is the backlog from which compactions run at full speed, well before
 	// Badger would stall writes.

@@ -19,6 +19,10 @@ import (
 const (
 	// paddingBytesPerSecond is the rate at which writeOut fills memtables.
 	paddingBytesPerSecond = 8 << 20
+	// paddingBytes is the size of each such write.
+	paddingBytes = 256 << 10
+	// If at most 1/leftoverShare of the deleted data survives a compaction, it is not worth another.
+	leftoverShare = 16
 	// maxDoublings limits the delay between attempts to reclaim space, to about
 	// ten minutes by default.
 	maxDoublings = 6
@@ -115,7 +119,7 @@ func (s *Store) reclaim(ctx context.Context) (again bool, err error) {
 		}
 		left += size
 	}
-	if left > 0 {
+	if left > totalBytes(deleted)/leftoverShare {
 		s.gone()
 		s.opts.Logger.Info("reclaimed a part of the space of deleted data; continuing later", "left", left)
 		return true, nil
@@ -189,10 +193,10 @@ func (s *Store) republish() {
 // key repeatedly. Badger begins the next memtable with the write after the one that
 // has filled it. That write is a deletion, so no padding stays in the new file.
 func (s *Store) writeOut(ctx context.Context) error {
-	key, padding := layout.OwnKey('p'), make([]byte, inlineLimit-1)
+	key, padding := layout.OwnKey('p'), make([]byte, paddingBytes)
 	version, memtable := s.db.MaxVersion(), s.newestMemtable()
-	for written := int64(0); written <= s.opts.MemTableBytes && s.newestMemtable() == memtable; written += inlineLimit {
-		if err := s.paddingLimit.WaitN(ctx, inlineLimit); err != nil {
+	for written := int64(0); written <= s.opts.MemTableBytes && s.newestMemtable() == memtable; written += paddingBytes {
+		if err := s.paddingLimit.WaitN(ctx, paddingBytes); err != nil {
 			return err
 		}
 		if err := s.checkSpace(); err != nil {

@@ -75,7 +75,7 @@ func (s *Store) Scrub(ctx context.Context) error {
 }
 
 func (s *Store) scrubPartition(ctx context.Context, partition uint32) error {
-	_, err := s.verify(ctx, partition, func() *rate.Limiter { return s.scrubLimit })
+	_, err := s.verify(ctx, partition, routineRest, func() *rate.Limiter { return s.scrubLimit })
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt) {
 		return nil // dropped meanwhile, or already reported
 	}
@@ -88,7 +88,7 @@ func (s *Store) scrubPartition(ctx context.Context, partition uint32) error {
 // Verify returns [ErrCorrupt] if the data are damaged, and [ErrNotFound] if there
 // are none.
 func (s *Store) Verify(ctx context.Context, partition uint32, bytesPerSecond func() int64) (bytes uint64, err error) {
-	return s.verify(ctx, partition, func() *rate.Limiter {
+	return s.verify(ctx, partition, shortRest, func() *rate.Limiter {
 		s.verifyLimit.SetLimit(cmp.Or(rate.Limit(bytesPerSecond()), rate.Inf))
 		return s.verifyLimit
 	})
@@ -117,8 +117,7 @@ type verification struct {
 
 // verify checks the keys of a partition in one snapshot, and then the values in windows. It
 // holds no snapshot while it waits for the limit, because that would keep overwritten data.
-func (s *Store) verify(ctx context.Context, partition uint32, limit func() *rate.Limiter) (bytes uint64, err error) {
-	rest := routineRest
+func (s *Store) verify(ctx context.Context, partition uint32, rest restFactor, limit func() *rate.Limiter) (bytes uint64, err error) {
 	if limit().Limit() == rate.Inf {
 		rest = noRest
 	}
@@ -157,8 +156,11 @@ func (v *verification) checkWindow(ctx context.Context) error {
 	return v.store.notice(w.generation, w.err)
 }
 
-// leastRead is what a read of the value log at least counts for the limit.
-const leastRead = 1 << 10
+// For the limit, an item counts as at least leastItem bytes, and a read of the value log as leastRead.
+const (
+	leastItem = 64
+	leastRead = 1 << 10
+)
 
 func (v *verification) checkItem(i int) error {
 	w := v.window
@@ -171,10 +173,10 @@ func (v *verification) checkItem(i int) error {
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return v.store.notice(w.generation, err)
 	}
-	size := len(w.key(i)) + layout.ValueHeader + len(value.Data)
+	size := len(w.key(i)) + len(value.Data)
 	v.bytes += uint64(size)
 	v.store.scrubbed.Add(uint64(size))
-	v.unpaid += max(size, leastRead*(w.values.Reads()-readsBefore))
+	v.unpaid += max(size, leastItem, leastRead*(w.values.Reads()-readsBefore))
 	return nil
 }
 

@@ -243,7 +243,7 @@ func Open(opts Options) (_ *Store, err error) {
 		closed:  make(chan struct{}),
 
 		collectLimit: rate.NewLimiter(rate.Limit(opts.CollectPerSecond), collectBatch),
-		paddingLimit: rate.NewLimiter(paddingBytesPerSecond, inlineLimit),
+		paddingLimit: rate.NewLimiter(paddingBytesPerSecond, paddingBytes),
 		scrubLimit:   rate.NewLimiter(rate.Inf, scrubStep),
 		verifyLimit:  rate.NewLimiter(rate.Inf, verifyBurst),
 	}

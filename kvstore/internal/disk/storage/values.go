@@ -130,7 +130,7 @@ func (s *Store) endFile(file uint32) error {
 
 // removeUnused removes the files without used values that no open snapshot shows.
 func (s *Store) removeUnused(ctx context.Context) error {
-	pace := newPacer(cleanupRest)
+	pace := newPacer(shortRest)
 	for _, file := range s.notShown(s.values.Unused()) {
 		if err := s.values.Remove(file); err != nil {
 			return err
