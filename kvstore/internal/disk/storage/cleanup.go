@@ -28,6 +28,8 @@ const (
 	settleDelays    = 3
 	maxSettleDelays = 12
 	minSettleBytes  = 1 << 20
+	// largeBacklogBytes takes about half a minute to free at the routine pace.
+	largeBacklogBytes = 64 << 20
 	// After maxFailedRewrites, the later stages no longer wait for stage 2.
 	maxFailedRewrites = 6
 )
@@ -111,10 +113,10 @@ func (s *Store) cleanUp(ctx context.Context) {
 // step does the next piece of work, or returns how long there is none.
 func (c *cleaner) step(ctx context.Context) (pause time.Duration, err error) {
 	s := c.store
-	queues := s.cleanupState()
-	if len(queues.toRelease) > 0 {
-		return 0, s.releaseValues(ctx, queues.toRelease[0])
+	if err := s.releaseAll(ctx); err != nil {
+		return 0, err
 	}
+	queues := s.cleanupState()
 	tight := s.pressure() == valuelog.Tight
 	if pause := c.untilSettled(queues); pause > 0 && !tight {
 		return pause, nil
@@ -156,13 +158,17 @@ func (c *cleaner) untilSettled(queues cleanupQueues) time.Duration {
 	return min(time.Until(afterLast), time.Until(atLatest))
 }
 
+// cleanupRest returns the pace of stages 2 and 3. They hurry only while much space is at stake.
+func (s *Store) cleanupRest() restFactor {
+	if s.Garbage().Bytes > largeBacklogBytes {
+		return shortRest
+	}
+	return routineRest
+}
+
 // rewrite is stage 2 for one file.
 func (c *cleaner) rewrite(ctx context.Context, file uint32) {
-	rest := routineRest
-	if c.store.values.ReclaimableBytes() > shrink.SlackBytes {
-		rest = shortRest
-	}
-	err := c.store.rewriteFile(ctx, file, rest)
+	err := c.store.rewriteFile(ctx, file, c.store.cleanupRest())
 	if err == nil || ctx.Err() != nil {
 		c.failedRewrites = 0
 		return

@@ -202,3 +202,17 @@ func TestBackgroundWorkRestsInProportion(t *testing.T) {
 		}
 	})
 }
+
+func TestASlowDeletionDoesNotKeepTheFilesOfLaterPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newBulkWorld(t, 2, Options{CollectPerSecond: 10})
+		w.writeRuns(1, 6*collectBatch, 200, manyKeys)
+		for p := range uint32(2) {
+			w.drop(p)
+			w.settle()
+		}
+		if size, g := w.valueFileBytes(), w.Garbage(); size > 0 || g.Generations != 2 {
+			t.Errorf("%d bytes of values are left: %+v", size, g)
+		}
+	})
+}

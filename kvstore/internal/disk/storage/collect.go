@@ -53,6 +53,16 @@ func (s *Store) SetCollectRate(keysPerSecond int) {
 	s.collectLimit.SetLimit(rate.Limit(keysPerSecond))
 }
 
+// releaseAll releases the values of the generations that wait for that.
+func (s *Store) releaseAll(ctx context.Context) error {
+	for _, g := range s.cleanupState().toRelease {
+		if err := s.releaseValues(ctx, g); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // releaseValues tells the value log that the values of g are dropped, and measures the keys of g.
 // g is the first of toRelease, and becomes the last of toDelete.
 func (s *Store) releaseValues(ctx context.Context, g garbageGeneration) error {
@@ -137,8 +147,12 @@ func (s *Store) deleteAll(keys [][]byte) error {
 // and the approximate size of the keys and values.
 func (s *Store) deleteKeys(ctx context.Context, g layout.Generation, again bool) (deleted int, size int64, err error) {
 	prefix := g.AppendPrefix(nil)
-	pace := newPacer(routineRest)
+	pace := newPacer(s.cleanupRest())
 	for from := prefix; ; {
+		// The deletion may take long, and the files of later partitions need not wait for it.
+		if err := s.releaseAll(ctx); err != nil {
+			return deleted, size, err
+		}
 		keys, _, takes, err := s.keysFrom(prefix, from, again)
 		if len(keys) == 0 {
 			return deleted, size, err

@@ -19,12 +19,12 @@ const (
 )
 
 // restFactor is how long background work rests, as a multiple of the time that it has worked.
-type restFactor int
+type restFactor float64
 
 const (
 	noRest restFactor = 0
 	// shortRest is for work that an operator is waiting for.
-	shortRest restFactor = 1
+	shortRest restFactor = 0.25
 	// routineRest is for all other background work.
 	routineRest restFactor = 2
 )
@@ -47,7 +47,8 @@ func (p *pacer) yield(ctx context.Context) error {
 		return ctx.Err()
 	}
 	defer p.restart()
-	return sleep.For(ctx, min(worked*time.Duration(p.rest), maxRest))
+	rest := time.Duration(float64(worked) * float64(p.rest))
+	return sleep.For(ctx, min(rest, maxRest))
 }
 
 // step is like yield, for loops whose rounds take less time than reading the clock. It no longer

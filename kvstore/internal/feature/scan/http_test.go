@@ -139,6 +139,6 @@ func TestAPageIsBinaryOnlyOnRequest(t *testing.T) {
 			t.Errorf("Accept %s: got %s with %+v, %v", accept, got, page, err)
 		}
 		failing := fakePages{err: api.ErrUnavailable}
-		wantError(t, failing.serve(request), http.StatusServiceUnavailable, api.CodeUnavailable)
+		_ = wantError(t, failing.serve(request), http.StatusServiceUnavailable, api.CodeUnavailable)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"math/rand/v2"
 
@@ -257,6 +258,9 @@ func (s *scan) readError(err error) error {
 	switch {
 	case errors.Is(err, storage.ErrOutdated):
 		return engine.ErrNotServing
+	case errors.Is(err, storage.ErrCorrupt) && s.pieces && !s.lastCopy:
+		// Another replica takes over, and the backup reads the partition again from there.
+		return fmt.Errorf("partition-%d: %w: %w", s.view.Partition(), err, engine.ErrNotServing)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return api.Errorf(api.CodeUnavailable, "partition-%d: the page was not read in time", s.view.Partition())
 	default:

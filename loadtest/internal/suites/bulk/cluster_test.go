@@ -79,10 +79,22 @@ func startFilled(t *testing.T, o localcluster.Options, d dataset) *cluster {
 	took := seconds(func() { c.write(d, 0, d.keys) })
 	t.Logf("wrote %d values of %d B to %d partitions in %.1f s", d.keys, d.valueBytes, *partitions, took)
 	c.restartAll()
+	if *figures {
+		c.storeWrites()
+	}
 	return c
 }
 
-// restartAll restarts the nodes with the program to measure. A node stores its recent writes when it stops.
+// storeWrites makes all replicas store their recent writes, as a verification does. They would
+// otherwise do so during a measurement.
+func (c *cluster) storeWrites() {
+	c.t.Helper()
+	c.throttle(0)
+	c.ctl("partition", "verify", "--all")
+	c.ctl("migration", "throttle", "--reset")
+}
+
+// restartAll restarts the nodes with the program to measure.
 func (c *cluster) restartAll() {
 	c.t.Helper()
 	must(c.t, "stop", c.StopAll(c.ctx))

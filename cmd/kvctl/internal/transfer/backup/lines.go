@@ -2,11 +2,11 @@ package backup
 
 import (
 	"bufio"
-	"cmp"
+	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"iter"
-	"math"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 )
@@ -41,21 +41,57 @@ const readBufferBytes = 64 << 10
 // decode returns the lines that a reader has, and ends after the first error.
 func (f lineFormat[Line]) decode(r io.Reader) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
-		var none Line
-		scanner := bufio.NewScanner(r)
-		scanner.Buffer(make([]byte, readBufferBytes), math.MaxInt)
-		for scanner.Scan() {
-			line, err := f.parse(scanner.Bytes())
+		input := bufio.NewReaderSize(r, readBufferBytes)
+		var text []byte
+		for {
+			var err error
+			text, err = readLine(input, text[:0])
+			if err != nil && !errors.Is(err, io.EOF) {
+				var none Line
+				yield(none, err)
+				return
+			}
+			line, err := f.parse(bytes.TrimSuffix(text, []byte("\n")))
 			if err != nil {
-				yield(none, cmp.Or(scanner.Err(), err)) // a failed read leaves an incomplete line
+				// The file has ended, is corrupt, or was edited and has other white space.
+				f.decodeValues(io.MultiReader(bytes.NewReader(text), input))(yield)
 				return
 			}
 			if !yield(line, nil) {
 				return
 			}
 		}
-		if err := scanner.Err(); err != nil {
-			yield(none, err)
+	}
+}
+
+// readLine appends the next line to text, with its line feed.
+func readLine(input *bufio.Reader, text []byte) ([]byte, error) {
+	for {
+		part, err := input.ReadSlice('\n')
+		text = append(text, part...)
+		if !errors.Is(err, bufio.ErrBufferFull) {
+			return text, err
+		}
+	}
+}
+
+// decodeValues is a slower decode, which accepts any white space within and between the JSON values.
+func (f lineFormat[Line]) decodeValues(r io.Reader) iter.Seq2[Line, error] {
+	return func(yield func(Line, error) bool) {
+		decoder := json.NewDecoder(r)
+		for {
+			var text json.RawMessage
+			var line Line
+			err := decoder.Decode(&text)
+			if errors.Is(err, io.EOF) {
+				return
+			}
+			if err == nil {
+				line, err = f.parse(text)
+			}
+			if !yield(line, err) || err != nil {
+				return
+			}
 		}
 	}
 }

@@ -22,6 +22,9 @@ func restorePrefix(ctx context.Context, cluster *bulk.Cluster, all bulk.Records,
 	filter := prefixFilter{keys: o.Keys, found: map[int]bool{}}
 	counts, err := cluster.Write(ctx, filter.apply(all), bulk.WriteOptions{})
 	done.addKeys(counts)
+	if err != nil {
+		o.Warn("the restore is incomplete: repeat the command to write the remaining keys")
+	}
 	if filter.locks > 0 {
 		o.Warn(fmt.Sprintf("locks are not restored, because their holders have lost them (keys skipped: %d)", filter.locks))
 	}
