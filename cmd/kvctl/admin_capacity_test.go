@@ -10,13 +10,14 @@ func TestUnknownFiguresAreNotZero(t *testing.T) {
 	const nodes = `"nodes":[{"id":"n1","ip":"h:1","alive":true,"zone":"z"},{"id":"n2","ip":"h:2","alive":true},{"id":"n3","ip":"h:3","alive":true}]`
 	const states = `200 {"partitions":[{"partition":"p0","usage":{"keys":7,"bytes":2048}},{"partition":"p1"},{"partition":"p2","usage":{"keys":1,"bytes":0,"behind":true}}],
 		"nodes":[{"node":"n1","answers":true,"resources":{"version":"v9","uptime_seconds":90000,"memory_bytes":1048576,
-			"disk":{"used_bytes":4096,"free_bytes":1024,"low_bytes":2048}}},{"node":"n2","answers":true},{"node":"n3"}]}`
+			"disk":{"used_bytes":4096,"reclaimable_bytes":3072,"free_bytes":1024,"low_bytes":2048}}},{"node":"n2","answers":true},{"node":"n3"}]}`
 	for _, tc := range []struct {
 		args, leader, states string
 		want                 []string
 	}{
 		{"status", "n1", states, []string{"z 4.0 KiB 1.0 KiB LOW 1.0 MiB 1d1h v9", "n2 h:2 yes - 0 0 - ? ? ? ? ?", "n3 h:3 yes",
 			"about 8 keys, 2.0 KiB in 2 of 3 partitions", "Largest: p0 with 7 keys, 2.0 KiB (", "2 of 3 nodes answer. No answer from n3"}},
+		{"status", "n1", states, []string{"still to be reclaimed from former replicas: 3.0 KiB on n1."}},
 		{"status", "", states, []string{"n2 h:2 yes", "n3 h:3 NO"}},
 		{"status", "", `200 {}`, []string{"n3 h:3 ? -", "Data: unknown"}},
 		{"status -o json", "", states, []string{`"alive": false, "answers": false }`, `"usage": { "keys": 7,`}},

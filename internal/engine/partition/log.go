@@ -94,21 +94,21 @@ func (h *history) forget(lsn uint64) {
 		return
 	}
 	n := min(lsn, h.last) - first + 1
-	large := false
+	forgotten := 0
 	for _, e := range h.tail[:n] {
 		h.bytes -= e.size()
-		large = large || len(e.Data) > lingerBytes
+		forgotten += len(e.Data)
 	}
 	// Callers may still hold slices of this array, so leave it to the garbage
 	// collector.
 	if h.tail = h.tail[n:]; len(h.tail) == 0 {
 		h.tail = nil
-	} else if large {
+	} else if forgotten > lingerBytes {
 		h.tail = slices.Clone(h.tail)
 	}
 }
 
-// lingerBytes is the largest entry that may stay in memory after forget. The array of the tail
+// lingerBytes is how much data may stay in memory after forget. The array of the tail
 // refers to forgotten entries until the tail outgrows it, which can take thousands of entries.
 const lingerBytes = 2 << 20
 

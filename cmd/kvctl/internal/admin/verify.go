@@ -126,7 +126,7 @@ func (v *verifier) verify(ctx context.Context, id string) (api.Verification, err
 			}
 		}
 		if v.k.Notices.Quiet() {
-			v.k.Notices.Printf("waiting for the nodes to read their copies of %s", id)
+			v.k.Notices.Printf("waiting for the nodes to read their copies of %s, at the rate of kvctl migration throttle", id)
 		}
 	})
 	result, err := v.once(attempt, id)

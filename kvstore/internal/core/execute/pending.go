@@ -18,7 +18,13 @@ type Pending struct {
 	order []pendingKey
 	// placed is the highest LSN that was passed to Placed.
 	placed uint64
+	// grown is set if keys has had more than keptKeys entries.
+	grown bool
 }
+
+// keptKeys is the size above which an empty map is dropped. A Go map never shrinks, so a restore would
+// otherwise leave a large one in each partition.
+const keptKeys = 256
 
 type pendingWrite struct {
 	effect effect.Effect
@@ -34,13 +40,14 @@ func (p *Pending) add(at partition.Position, effects []effect.Effect) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.keys == nil {
-		p.keys = map[string]pendingWrite{}
+		p.keys = make(map[string]pendingWrite, len(effects))
 	}
 	for _, o := range effects {
 		key := string(o.Key)
 		p.keys[key] = pendingWrite{o, at}
 		p.order = append(p.order, pendingKey{at.LSN, key})
 	}
+	p.grown = p.grown || len(p.keys) > keptKeys
 }
 
 // last returns the last pending write of a key. placed is set if all reads must see it.
@@ -73,6 +80,10 @@ func (p *Pending) Committed(lsn uint64) {
 	}
 	if p.order = p.order[n:]; len(p.order) == 0 {
 		p.order = nil
+	}
+	if p.grown && len(p.keys) == 0 {
+		p.keys = nil
+		p.grown = false
 	}
 }
 

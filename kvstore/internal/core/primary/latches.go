@@ -28,7 +28,12 @@ type latches struct {
 	mu sync.Mutex
 	// held has an entry for each [latch] that is taken.
 	held map[latch]heldLatch
+	// grown is set if held has had more than keptLatches entries.
+	grown bool
 }
+
+// keptLatches is the size above which an empty map is replaced, because a Go map never shrinks.
+const keptLatches = 400
 
 type heldLatch struct {
 	waiting []Waker
@@ -117,10 +122,15 @@ func (l *latches) try(wanted latch, task Waker, large bool) (taken, behindLarge 
 func (l *latches) release(held []latch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.grown = l.grown || len(l.held) > keptLatches
 	for _, one := range held {
 		for _, task := range l.held[one].waiting {
 			task.Wake()
 		}
 		delete(l.held, one)
+	}
+	if l.grown && len(l.held) == 0 {
+		l.held = map[latch]heldLatch{}
+		l.grown = false
 	}
 }

@@ -271,7 +271,9 @@ func (a *applier) process(ctx context.Context, queue []applyJob) bool {
 		if !a.apply(ctx, queue[:n]) {
 			return false
 		}
+		clear(queue[:n]) // the array would keep the stored tables in memory
 		queue = queue[n:]
+		a.reportExecuted() // a long queue must not keep the entries in memory twice
 		a.node.stored.Announce()
 	}
 	return ctx.Err() == nil

@@ -69,7 +69,7 @@ func wantCorruptSnapshot(t *testing.T, s *Store) {
 
 func TestValueUnderAnotherKeyIsDetected(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
-	mustApply(t, s, batch(1, set(1, "key", "value")))
+	mustApply(t, s, batch(1, set(1, "key", "value"), set(1, "zebra", "no greater key is looked up")))
 	c, _ := s.Checkpoint(1)
 	g := layout.Generation{Partition: 1, Number: c.Generation}
 	err := s.db.Update(func(txn *badger.Txn) error {
