@@ -110,7 +110,7 @@ func cleanUpWithFault(t *testing.T, after int64, fault error) (struck bool) {
 		w.powerCycle()
 	}
 	w.settle()
-	w.wantReclaimed(before, before/4)
+	w.wantReclaimed(before, before/4-moveBytes) // the failed transaction leaves its values behind, like overwritten ones
 	w.powerCycle()
 	w.wantIntact()
 	return changes.Load() > after
@@ -214,5 +214,18 @@ func TestASlowDeletionDoesNotKeepTheFilesOfLaterPartitions(t *testing.T) {
 		if size, g := w.valueFileBytes(), w.Garbage(); size > 0 || g.Generations != 2 {
 			t.Errorf("%d bytes of values are left: %+v", size, g)
 		}
+	})
+}
+
+// Each sync pads the file to a block. A file that is mostly padding would be rewritten again and again.
+func TestARewriteOfManySmallPartitionsAddsNoPadding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newBulkWorld(t, 200, cached)
+		w.writeRuns(2, 1, 300, manyKeys)
+		must(t, w.rewriteFile(t.Context(), 1, noRest))
+		if size, used := w.values.Sizes(); used < size*9/10 {
+			t.Errorf("%d of %d bytes are in use", used, size)
+		}
+		w.wantIntact()
 	})
 }

@@ -50,6 +50,11 @@ type movedValue struct {
 	from      valuelog.Location
 }
 
+func (v movedValue) generation() layout.Generation {
+	g, _ := layout.ParseGeneration(v.key)
+	return g
+}
+
 // rewriteFile empties a file of the value log, and removes it unless a snapshot shows it. Values
 // after a corrupt record stay. It does nothing if the disk has no room for the values.
 func (s *Store) rewriteFile(ctx context.Context, file uint32, rest restFactor) error {
@@ -125,59 +130,77 @@ func (r *rewrite) fillBatch(records []record) (n int) {
 	return n
 }
 
-// moveBatch moves the records that are in r.values. Each transaction has values of one generation.
+// moveBatch moves the records that are in r.values.
 func (r *rewrite) moveBatch(ctx context.Context, records []record) error {
-	var run []movedValue
-	runBytes := 0
+	var values []movedValue
+	size := 0
 	for i, current := range records {
 		key := r.key(current)
 		data, err := r.values.Value(i, key)
 		if err != nil {
 			return err
 		}
-		run = append(run, movedValue{key: key, data: data, from: current.at})
-		runBytes += int(current.at.Length)
-
-		hasRoom := runBytes < moveBytes && len(run) < moveCount
-		if hasRoom && i+1 < len(records) && generationOf(r.key(records[i+1])) == generationOf(key) {
+		values = append(values, movedValue{key: key, data: data, from: current.at})
+		size += int(current.at.Length)
+		if size < moveBytes && len(values) < moveCount {
 			continue
 		}
-		if err := r.commit(run); err != nil {
+		if err := r.moveValues(ctx, values); err != nil {
 			return err
 		}
-		if err := r.pace.yield(ctx); err != nil {
-			return err
-		}
-		run = nil
-		runBytes = 0
+		values = nil
+		size = 0
 	}
-	return nil
+	return r.moveValues(ctx, values)
 }
 
-func generationOf(key []byte) layout.Generation {
-	g, _ := layout.ParseGeneration(key)
-	return g
+// moveValues commits the moves of some values, and rests after each transaction.
+func (r *rewrite) moveValues(ctx context.Context, values []movedValue) (err error) {
+	for len(values) > 0 && err == nil {
+		values, err = r.commit(values)
+		err = cmp.Or(err, r.pace.yield(ctx))
+	}
+	return err
 }
 
-// commit writes the values that are still current to another file, and points their keys there.
-func (r *rewrite) commit(run []movedValue) (err error) {
+// commit writes the values that are still current to other files, and points their keys there. It
+// returns the remaining values if they would need more files than it can sync at once.
+func (r *rewrite) commit(values []movedValue) (remaining []movedValue, err error) {
 	s := r.store
 	if err := s.checkSpace(); err != nil {
-		return err
+		return nil, err
 	}
 	s.writeLock <- struct{}{}
 	defer func() { <-s.writeLock }()
 	r.pace.restart()
 
-	// The lock protects only the keys of current generations.
-	g := generationOf(run[0].key)
-	if c, ok := s.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
-		return nil
-	}
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	p := s.newPacker()
 	defer p.discard()
-	// The transaction syncs one file in any case, so even a short run goes to the partition's own.
+	for len(values) > 0 && len(p.writers) < concurrentSyncs {
+		g := values[0].generation()
+		n := 1
+		for n < len(values) && values[n].generation() == g {
+			n++
+		}
+		if err := p.moveRun(g, values[:n]); err != nil {
+			return nil, err
+		}
+		values = values[n:]
+	}
+	if !p.uncommitted {
+		return values, nil
+	}
+	return values, p.commit()
+}
+
+// moveRun adds the moves of one generation's values to the transaction.
+func (p *packer) moveRun(g layout.Generation, run []movedValue) error {
+	// Store.writeLock protects only the keys of current generations.
+	if c, ok := p.store.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
+		return nil
+	}
+	// Even a short run goes to the partition's own file, or it would need another rewrite.
 	if err := p.beginRun(g, minOwnRunBytes); err != nil {
 		return err
 	}
@@ -186,10 +209,7 @@ func (r *rewrite) commit(run []movedValue) (err error) {
 			return err
 		}
 	}
-	if !p.uncommitted {
-		return nil
-	}
-	return p.commit()
+	return nil
 }
 
 // move adds the move of a value to the transaction, unless its key has another value by now.
