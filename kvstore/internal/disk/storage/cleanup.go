@@ -89,6 +89,8 @@ type cleaner struct {
 	// unsuccessful attempts in a row.
 	compactAt time.Time
 	fruitless int
+	// shrinkAt is the earliest time to consult shrinking again.
+	shrinkAt  time.Time
 	shrinking shrink.Schedule
 }
 
@@ -96,7 +98,7 @@ type cleaner struct {
 // have deleted or replaced.
 func (s *Store) cleanUp(ctx context.Context) {
 	<-s.counted
-	c := &cleaner{store: s}
+	c := &cleaner{store: s, shrinkAt: time.Now().Add(shrink.Interval)}
 	for ctx.Err() == nil {
 		pause, err := c.step(ctx)
 		if err != nil {
@@ -207,6 +209,10 @@ func (c *cleaner) compact(ctx context.Context) error {
 // shrinkIfDue rewrites the tables if package shrink says so.
 func (c *cleaner) shrinkIfDue(ctx context.Context) error {
 	s := c.store
+	if time.Now().Before(c.shrinkAt) {
+		return nil
+	}
+	c.shrinkAt = time.Now().Add(shrink.Interval)
 	before := s.tableSpace()
 	if !c.shrinking.Due(s.shrinkState(time.Now(), before)) {
 		return nil
