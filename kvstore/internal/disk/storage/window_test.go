@@ -51,6 +51,8 @@ func (w *bulkWorld) mostReadsPerMiB() (most int64) {
 		read()
 		most = max(most, (w.fs.reads.Load()-before)<<20/usage.bytes())
 	}
+	w.readAhead.mu.Lock()
+	defer w.readAhead.mu.Unlock()
 	if w.readAhead.free != readAheadWindows*w.opts.ReadAheadBytes {
 		w.t.Errorf("only %d bytes have returned to the budget", w.readAhead.free)
 	}
