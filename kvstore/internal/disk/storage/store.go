@@ -79,7 +79,6 @@ const (
 	defaultReserveBytes     = 128 << 20
 	defaultCollectPerSecond = 200_000
 	defaultReclaimDelay     = 5 * time.Second
-	defaultReadAheadBytes   = 16 << 20
 
 	// maxLargeValue lets the size of a small value fit into 16 bits.
 	maxLargeValue = 32 << 10

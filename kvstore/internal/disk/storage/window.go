@@ -18,6 +18,8 @@ const (
 	firstWindowBytes = 2 << 10
 	// baseWindowBytes is the size that every window may have without the [readAheadBudget].
 	baseWindowBytes = 128 << 10
+	// defaultReadAheadBytes is the default of the largest size.
+	defaultReadAheadBytes = 16 << 20
 	// windowBytesPerRead is how large a window of a bulk reader becomes for each read that it needs.
 	windowBytesPerRead = 96 << 10
 	// itemOverhead is the memory that a window and its batch need to describe an item.
