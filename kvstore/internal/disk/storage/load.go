@@ -59,7 +59,7 @@ type Loader struct {
 const commitsInflight = 2
 
 // A transaction of a load ends at loadCount items, or at loadBytes of keys and values. Its fsync is
-// then short, and so is the wait of other writes. Even the smallest memtable has room for it.
+// then short, and so is the wait of other writes.
 const (
 	loadCount = 2048
 	loadBytes = 768 << 10
@@ -178,12 +178,14 @@ func (l *Loader) add(item *Item, crc uint32) error {
 		return fmt.Errorf("%w: key %q after %q", ErrOrder, item.Key, l.loaded.Last)
 	}
 	cost := int64(layout.ItemPrefix + 2*len(item.Key) + entryOverhead + s.opts.LargeValue.StoredSize(len(item.Data)))
-	if limit := s.db.MaxBatchSize()*9/10 - loadRecordCost; cost >= limit {
+	limit := s.db.MaxBatchSize()*9/10 - loadRecordCost
+	if cost >= limit {
 		return fmt.Errorf("%w: key %q with %d bytes, the limit is %d: raise Options.MemTableBytes",
 			ErrTooLarge, item.Key, cost, limit)
 	}
 	size := cost + int64(len(item.Data))
-	if l.count > 0 && (l.size+size > loadBytes || l.count == loadCount) {
+	full := l.size+size > min(loadBytes, limit) || l.count >= min(loadCount, s.db.MaxBatchCount()*9/10)
+	if l.count > 0 && full {
 		if err := l.commit(); err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ const (
 	// paddingBytesPerSecond is the rate at which writeOut fills memtables.
 	paddingBytesPerSecond = 8 << 20
 	// paddingBytes is the size of each such write.
-	paddingBytes = 256 << 10
+	paddingBytes = inlineLimit / 4
 	// If at most 1/leftoverShare of the deleted data survives a compaction, it is not worth another.
 	leftoverShare = 16
 	// maxDoublings limits the delay between attempts to reclaim space, to about
