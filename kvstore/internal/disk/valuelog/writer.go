@@ -111,7 +111,10 @@ func (w *Writer) create() error {
 	if taken {
 		return w.create() // the count has meanwhile found keys that refer to a lost file with this number
 	}
-	w.file, w.number, w.offset, w.durable = f, number, 0, 0
+	w.file = f
+	w.number = number
+	w.offset = 0
+	w.durable = 0
 	return nil
 }
 
