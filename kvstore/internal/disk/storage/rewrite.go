@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"runtime/debug"
 	"slices"
 
@@ -55,8 +56,9 @@ func (v movedValue) generation() layout.Generation {
 	return g
 }
 
-// rewriteFile empties a file of the value log, and removes it unless a snapshot shows it. Values
-// after a corrupt record stay. It does nothing if the disk has no room for the values.
+// rewriteFile empties a file of the value log, and removes it unless a snapshot shows it. It does
+// nothing if the disk has no room for the values. A corrupt record stays, and marks its partition
+// as corrupt. The file then goes when that replica is replaced, or the key is written.
 func (s *Store) rewriteFile(ctx context.Context, file uint32, rest restFactor) error {
 	select {
 	case s.rewriteLock <- struct{}{}:
@@ -75,36 +77,47 @@ func (s *Store) rewriteFile(ctx context.Context, file uint32, rest restFactor) e
 	if errors.Is(err, valuelog.ErrRemoved) {
 		return nil // its last values were overwritten meanwhile
 	}
-	if err == nil || errors.Is(err, valuelog.ErrCorrupt) || errors.Is(err, ErrCorrupt) {
+	if err == nil || errors.Is(err, ErrCorrupt) {
 		s.values.Kept(file)
 	}
 	return cmp.Or(err, s.removeUnused(ctx))
 }
 
 func (r *rewrite) run(ctx context.Context, file uint32) error {
-	err := r.store.values.Records(file, func(key []byte, at valuelog.Location) error {
-		start := len(r.keys)
-		r.keys = append(r.keys, key...)
-		r.records = append(r.records, record{at: at, keyStart: uint32(start), keyEnd: uint32(len(r.keys))})
-		if len(r.keys)+recordOverhead*len(r.records) >= r.store.opts.ReadAheadBytes {
-			return r.moveRecords(ctx)
-		}
-		return r.pace.yield(ctx)
-	})
-	if err != nil && !errors.Is(err, valuelog.ErrCorrupt) {
+	add := func(key []byte, at valuelog.Location) error { return r.add(ctx, key, at) }
+	err := r.store.values.Records(file, add)
+	if errors.Is(err, valuelog.ErrCorrupt) && !errors.Is(err, valuelog.ErrRemoved) {
+		r.store.opts.Logger.Warn("a file of the value log is corrupt; searching the keys for its values", "error", err)
+		r.forgetRecords()
+		err = r.store.recordsByKeys(ctx, file, r.pace, add)
+	}
+	if err != nil {
 		return err
 	}
-	return cmp.Or(r.moveRecords(ctx), err)
+	return r.moveRecords(ctx)
+}
+
+// add collects a record, and moves the collected ones if they fill the memory.
+func (r *rewrite) add(ctx context.Context, key []byte, at valuelog.Location) error {
+	start := len(r.keys)
+	r.keys = append(r.keys, key...)
+	r.records = append(r.records, record{at: at, keyStart: uint32(start), keyEnd: uint32(len(r.keys))})
+	if len(r.keys)+recordOverhead*len(r.records) >= r.store.opts.ReadAheadBytes {
+		return r.moveRecords(ctx)
+	}
+	return r.pace.yield(ctx)
+}
+
+func (r *rewrite) forgetRecords() {
+	r.records = r.records[:0]
+	r.keys = r.keys[:0]
 }
 
 func (r *rewrite) key(of record) []byte { return r.keys[of.keyStart:of.keyEnd] }
 
 // moveRecords sorts the records, moves their values, and forgets them.
 func (r *rewrite) moveRecords(ctx context.Context) error {
-	defer func() {
-		r.records = r.records[:0]
-		r.keys = r.keys[:0]
-	}()
+	defer r.forgetRecords()
 	slices.SortFunc(r.records, func(a, b record) int {
 		r.pace.step(ctx)
 		return bytes.Compare(r.key(a), r.key(b))
@@ -137,6 +150,11 @@ func (r *rewrite) moveBatch(ctx context.Context, records []record) error {
 	for i, current := range records {
 		key := r.key(current)
 		data, err := r.values.Value(i, key)
+		if errors.Is(err, valuelog.ErrCorrupt) {
+			g, _ := layout.ParseGeneration(key)
+			_ = r.store.notice(g, fmt.Errorf("%w: key %q: %w", ErrCorrupt, key[layout.ItemPrefix:], err))
+			continue
+		}
 		if err != nil {
 			return err
 		}

@@ -115,26 +115,19 @@ type verification struct {
 	unpaid int
 }
 
-// verify checks the keys of a partition in one snapshot, and then the values in windows. It
-// holds no snapshot while it waits for the limit, because that would keep overwritten data.
+// verify checks the keys of a partition in one snapshot, and then the values in windows.
 func (s *Store) verify(ctx context.Context, partition uint32, rest restFactor, limit func() *rate.Limiter) (bytes uint64, err error) {
 	if limit().Limit() == rate.Inf {
 		rest = noRest
 	}
-	err = s.verifyKeys(ctx, partition, rest)
+	if err := s.verifyKeys(ctx, partition, rest); err != nil {
+		return 0, err
+	}
 
 	w := s.newWindow(layout.Generation{}, true)
 	defer w.close()
 	v := verification{store: s, limit: limit, window: w}
-	for from := []byte{}; from != nil && err == nil; from = w.next {
-		err = s.withSnapshot(partition, func(r *ReadSnapshot) error {
-			w.generation = r.generation
-			return s.notice(r.generation, r.advance(w, nil, from))
-		})
-		if err == nil {
-			err = v.checkWindow(ctx)
-		}
-	}
+	err = w.slide(partition, func() error { return v.checkWindow(ctx) })
 	if err == nil {
 		err = limit().WaitN(ctx, v.unpaid)
 	}
@@ -153,7 +146,7 @@ func (v *verification) checkWindow(ctx context.Context) error {
 			}
 		}
 	}
-	return v.store.notice(w.generation, w.err)
+	return nil
 }
 
 // For the limit, an item counts as at least leastItem bytes, and a read of the value log as leastRead.

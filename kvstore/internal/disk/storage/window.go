@@ -74,6 +74,28 @@ func (w *window) advance(it *badger.Iterator) {
 	w.fill(it, func() {})
 }
 
+// slide moves the window over a whole partition, and calls visit at each position. It holds no
+// snapshot during visit, so a slow reader keeps no overwritten data on disk.
+func (w *window) slide(partition uint32, visit func() error) error {
+	s := w.store
+	for from := []byte{}; from != nil; from = w.next {
+		err := s.withSnapshot(partition, func(r *ReadSnapshot) error {
+			w.generation = r.generation
+			return s.notice(r.generation, r.advance(w, nil, from))
+		})
+		if err != nil {
+			return err
+		}
+		if err := visit(); err != nil {
+			return err
+		}
+		if w.err != nil {
+			return s.notice(w.generation, w.err)
+		}
+	}
+	return nil
+}
+
 // grow chooses the size for the next items from what the present ones cost.
 func (w *window) grow() {
 	if w.size < baseWindowBytes {

@@ -38,14 +38,15 @@ func (f *file) reclaimable() int64 {
 		return 0
 	case f.used <= 0:
 		return f.size
-	case f.movable() && min(f.dropped, unused) >= f.size/droppedShare:
+	case min(f.dropped, unused) >= f.size/droppedShare:
 		return unused
 	default:
 		return 0
 	}
 }
 
-// ReclaimableBytes returns the space that dropped values are still going to free.
+// ReclaimableBytes returns the space that dropped values are still going to free. That includes
+// files that wait for the repair of a corrupt record.
 func (l *Log) ReclaimableBytes() (bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,7 +69,7 @@ func (l *Log) MostDropped(maxUsed int64) (number uint32, ok bool) {
 	}
 	var best float64
 	for n, f := range l.files {
-		if f.size == 0 || f.used > max(maxUsed, 0) || f.written && f.used <= 0 {
+		if f.size == 0 || !f.movable() || f.used > max(maxUsed, 0) || f.written && f.used <= 0 {
 			continue
 		}
 		if share := float64(f.reclaimable()) / float64(f.size); share > best {

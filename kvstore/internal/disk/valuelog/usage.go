@@ -56,9 +56,7 @@ func (f *file) unused() bool {
 }
 
 // uses reports whether the record at the location is in use.
-func (l *Log) uses(f *file, at Location) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (f *file) uses(at Location) bool {
 	word, bit := f.start(at)
 	return *word&bit != 0
 }

@@ -6,12 +6,10 @@
 package valuelog
 
 import (
-	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -248,64 +246,6 @@ func parse(b []byte) (key, value []byte, ok bool) {
 		return nil, nil, false
 	}
 	return b[recordHeader:keyEnd], b[keyEnd:len(b):len(b)], true
-}
-
-// Records calls f for each record of a file that is in use, in order, until f returns an
-// error. f must not keep the key.
-func (l *Log) Records(number uint32, f func(key []byte, at Location) error) (err error) {
-	defer func() {
-		if err != nil && l.removed(number) {
-			err = fmt.Errorf("%w: file %d: %w", ErrRemoved, number, err)
-		}
-	}()
-	l.mu.Lock()
-	file := l.files[number]
-	l.mu.Unlock()
-	if file == nil {
-		return fmt.Errorf("%w: file %d", ErrRemoved, number)
-	}
-	r := bufio.NewReaderSize(io.NewSectionReader(file, 0, file.size), writeBytes)
-	var record []byte
-	for offset := int64(0); offset < file.size; {
-		header, err := r.Peek(recordHeader)
-		if err != nil && !errors.Is(err, io.EOF) {
-			return fmt.Errorf("valuelog: read %s: %w", file.name, err)
-		}
-		if len(header) < recordHeader {
-			return nil // the file ends here
-		}
-		if rest := untilBlock(offset); rest < recordHeader || binary.LittleEndian.Uint32(header[4:]) == 0 {
-			if _, err := r.Discard(int(rest)); err != nil {
-				return fmt.Errorf("valuelog: read %s: %w", file.name, err)
-			}
-			offset += rest
-			continue
-		}
-		length := recordHeader + int64(binary.LittleEndian.Uint32(header[4:])) + int64(binary.LittleEndian.Uint32(header[8:]))
-		if length > file.size-offset {
-			return nil // it was being written during a crash, and is not in use
-		}
-		at := Location{number, uint32(offset), uint32(length)}
-		offset += length
-		if !l.uses(file, at) {
-			if _, err := r.Discard(int(length)); err != nil {
-				return fmt.Errorf("valuelog: read %s: %w", file.name, err)
-			}
-			continue
-		}
-		record = resized(record, int(length))
-		if _, err := io.ReadFull(r, record); err != nil {
-			return fmt.Errorf("valuelog: read %s: %w", file.name, err)
-		}
-		key, _, ok := parse(record)
-		if !ok {
-			return fmt.Errorf("%w: %s at offset %d", ErrCorrupt, file.name, at.Offset)
-		}
-		if err := f(key, at); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // untilBlock returns the number of bytes from the offset to the end of its block.
