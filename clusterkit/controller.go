@@ -270,24 +270,11 @@ func (p *planner) changeServers(ctx context.Context, m *Map, now time.Duration) 
 		return p.leadership.Transfer(ctx, p.raft)
 	}
 	p.log.Info("changing the Raft servers", "server", change.Id, "change", change.Kind)
-	if err := p.awaitServerChange(change.Apply(p.raft, future.Index())); err != nil {
+	if err := change.Apply(p.raft, future.Index()); err != nil {
 		return fmt.Errorf("%s of Raft server %s: %w", change.Kind, change.Id, err)
 	}
 	// Raft takes no snapshot while a change of the servers is its last entry.
 	return p.raft.Barrier(barrierTimeout).Error()
-}
-
-// stalledChangeDelay is how long a change of the Raft servers may take before another entry follows it.
-const stalledChangeDelay = time.Second
-
-// awaitServerChange waits until a change of the Raft servers is committed.
-//
-// Raft 1.8.0 replicates a promotion before it counts the new voter, and ignores an acknowledgement that
-// arrives in between. If the quorum needs that voter, only a later entry commits the promotion.
-func (p *planner) awaitServerChange(change raft.Future) error {
-	laterEntry := time.AfterFunc(stalledChangeDelay, func() { p.raft.Barrier(barrierTimeout) })
-	defer laterEntry.Stop()
-	return change.Error()
 }
 
 // caughtUp reports whether the node had nearly all entries at its last renewal.

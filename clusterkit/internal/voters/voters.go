@@ -98,9 +98,21 @@ type Change struct {
 	address raft.ServerAddress
 }
 
-// Apply asks Raft for the change, which must not be a [Resignation]. It fails if the configuration
-// has changed since prevIndex.
-func (c Change) Apply(r *raft.Raft, prevIndex uint64) raft.Future {
+// stalledChangeDelay is how long a change may take before another entry follows it.
+const stalledChangeDelay = time.Second
+
+// Apply asks Raft for the change, which must not be a [Resignation], and waits until it is committed.
+// It fails if the configuration has changed since prevIndex.
+func (c Change) Apply(r *raft.Raft, prevIndex uint64) error {
+	// Raft 1.8.0 replicates a promotion before it counts the new voter, and ignores an acknowledgement
+	// that arrives in between. If the quorum needs that voter, only a later entry commits the promotion.
+	change := c.request(r, prevIndex)
+	laterEntry := time.AfterFunc(stalledChangeDelay, func() { r.Barrier(ChangeTimeout) })
+	defer laterEntry.Stop()
+	return change.Error()
+}
+
+func (c Change) request(r *raft.Raft, prevIndex uint64) raft.Future {
 	switch c.Kind {
 	case Promotion:
 		return r.AddVoter(c.Id, c.address, prevIndex, ChangeTimeout)
