@@ -25,6 +25,20 @@ func TestHandOverWaitsForAReservedWrite(t *testing.T) {
 	s.wantRole("A", Relinquished)
 }
 
+// A primary rejects writes during a handover, and may need a tick to end that.
+func TestAPrimaryOmitsNoTickDuringAHandOver(t *testing.T) {
+	s := serving(t, "A", "B", "C")
+	s.pass(2 * time.Second)
+	s.do("A", func(r *Replica) {
+		if r.NextTick() == 0 || !r.Reserve(1) || !r.HandOver(storyMember("B"), time.Second) {
+			t.Fatal("A is not idle, or does not hand over")
+		}
+		if next := r.NextTick(); next != 0 {
+			t.Errorf("A omits the ticks before %v", next)
+		}
+	})
+}
+
 func TestHandOver(t *testing.T) {
 	s := serving(t, "A", "B", "C")
 	s.propose("A", "x")

@@ -46,7 +46,7 @@ func (r *Replica) NextTick() time.Duration {
 
 // atRest reports whether a primary has nothing to do but to send idle heartbeats.
 func (r *Replica) atRest() bool {
-	return r.role == Serving && !r.reads.running && r.proposal == nil &&
+	return r.role == Serving && !r.reads.running && r.proposal == nil && !r.handover.draining &&
 		len(r.view.Absent) == 0 && !slices.ContainsFunc(r.view.InSync, r.slow) && len(r.view.InSync) == len(r.view.Members) &&
 		!slices.ContainsFunc(r.peers, func(p *progress) bool { return !p.idle(r) || p.idleDue(r) })
 }
