@@ -251,7 +251,7 @@ func (c *commitLog) report(group []logWrite) {
 // read returns entries starting at lsn, or none if the log no longer holds
 // them.
 func (c *commitLog) read(part uint32, lsn uint64, maxBytes int) []partition.Entry {
-	entries, err := c.log.Read(part, lsn, maxBytes)
+	entries, err := c.log.ReadBriefly(part, lsn, maxBytes)
 	if err != nil && !errors.Is(err, wal.ErrTruncated) && !errors.Is(err, wal.ErrClosed) {
 		c.node.Fail(err)
 	}

@@ -302,10 +302,12 @@ func TestNobodySendsForOthersWithoutEnd(t *testing.T) {
 	// Each flush calls the source twice: for the message, and to learn that
 	// there are no more.
 	asked, flusherAsked := 0, 0
-	src.asked = func(_ uint32, mayWait bool) {
-		if !mayWait {
+	src.asked = func(uint32, bool) {
+		s.mu.Lock()
+		if s.holder == byFlusher {
 			flusherAsked++
 		}
+		s.mu.Unlock()
 		if asked++; asked%2 == 0 && asked < 2*count {
 			flush(uint64(asked / 2))
 		}

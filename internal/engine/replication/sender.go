@@ -82,6 +82,8 @@ type Sender struct {
 	buf    []byte
 	rest   []byte // the part of buf that conn must take next
 	large  splitter
+	// writeTime is how long the last blocking write has taken.
+	writeTime time.Duration
 	// The buffers of the last messages that gather took, for reuse.
 	emptyQueue []Envelope
 	emptyReady []uint32
@@ -352,10 +354,12 @@ func (s *Sender) writeRest() error {
 	if len(s.rest) == 0 {
 		return nil
 	}
-	if err := s.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+	began := time.Now()
+	if err := s.conn.SetWriteDeadline(began.Add(writeTimeout)); err != nil {
 		return err
 	}
 	n, err := s.conn.Write(s.rest)
+	s.writeTime = time.Since(began)
 	s.written(n)
 	return err
 }
@@ -383,12 +387,12 @@ func (s *Sender) gather(mayWait bool) (left bool) {
 	for i := range queue {
 		buf = appendMessage(buf, queue[i].Partition, &queue[i].Message)
 	}
+	reads := s.newReadBudget(mayWait)
 	for i, part := range ready {
 		for len(buf) <= frameTarget && !s.large.holds(part) {
-			m, wait, ok := s.source.Next(part, s.to, mayWait)
+			m, wait, ok := s.source.Next(part, s.to, false)
 			if wait {
-				s.keep(part)
-				left = true
+				m, ok = reads.next(part)
 			}
 			if !ok {
 				break
@@ -405,6 +409,7 @@ func (s *Sender) gather(mayWait bool) (left bool) {
 			break
 		}
 	}
+	left = reads.end() || left
 	if len(s.large.waiting) > 0 {
 		buf = s.continueLarge(buf)
 		left = true

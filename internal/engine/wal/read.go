@@ -2,6 +2,7 @@ package wal
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
@@ -18,7 +19,20 @@ const spanWaste = 4 << 10
 // Read returns [ErrTruncated] if the log no longer holds the entry from, and a
 // [*CorruptError] if the records on disk are damaged.
 func (l *Log) Read(partition uint32, from uint64, maxBytes int) ([]Entry, error) {
-	r, err := l.locate(partition, from, maxBytes)
+	return l.read(partition, from, maxBytes, math.MaxInt)
+}
+
+// briefReads is the maximum number of disk reads in one call of ReadBriefly.
+const briefReads = 8
+
+// ReadBriefly is like Read, and returns fewer entries if they are scattered. All partitions share
+// the log, so each entry may need its own disk read.
+func (l *Log) ReadBriefly(partition uint32, from uint64, maxBytes int) ([]Entry, error) {
+	return l.read(partition, from, maxBytes, briefReads)
+}
+
+func (l *Log) read(partition uint32, from uint64, maxBytes, maxReads int) ([]Entry, error) {
+	r, err := l.locate(partition, from, maxBytes, maxReads)
 	if err != nil || len(r.entries) == 0 {
 		return nil, err
 	}
@@ -48,7 +62,7 @@ type piece struct {
 
 // locate finds the locations of the entries. It holds l.mu, so that fetching them
 // does not need the lock.
-func (l *Log) locate(partition uint32, from uint64, maxBytes int) (*reading, error) {
+func (l *Log) locate(partition uint32, from uint64, maxBytes, maxReads int) (*reading, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -68,17 +82,19 @@ func (l *Log) locate(partition uint32, from uint64, maxBytes int) (*reading, err
 		if len(r.entries) > 0 && size > maxBytes {
 			break
 		}
+		i := len(r.where)
+		switch n := len(r.pieces); {
+		case n > 0 && r.joins(&r.pieces[n-1], at):
+			r.pieces[n-1].next = i + 1
+		case n == maxReads:
+			return r, nil
+		default:
+			s := l.segments[at.segment-l.segments[0].seq]
+			s.readers++
+			r.pieces = append(r.pieces, piece{s, i, i + 1})
+		}
 		r.where = append(r.where, at)
 		r.entries = append(r.entries, Entry{Epoch: x.epoch(lsn), LSN: lsn})
-	}
-	for i, at := range r.where {
-		if n := len(r.pieces); n > 0 && r.joins(&r.pieces[n-1], at) {
-			r.pieces[n-1].next = i + 1
-			continue
-		}
-		s := l.segments[at.segment-l.segments[0].seq]
-		s.readers++
-		r.pieces = append(r.pieces, piece{s, i, i + 1})
 	}
 	return r, nil
 }
