@@ -20,6 +20,9 @@ const (
 	// time that appending the deletions takes. The rest comes later, when they are replicated and
 	// written to the storage.
 	deletionCost = 3
+	// followerRest is how long a follower pauses after reading keys, as a multiple of the time that
+	// it has read. It needs their timers only after a failover.
+	followerRest = 8
 	// maxPause limits the pause between two steps of one replica while many keys are due. The
 	// pauses leave processor time for clients: see [Expirer.charge].
 	maxPause = 250 * time.Millisecond
@@ -188,8 +191,9 @@ func (e *Expirer) step(ctx context.Context, p Partition, primary, stuck bool) (p
 		s.readSpans(p, now, primary)
 	}
 	if !primary {
-		next := e.charge(began, time.Since(began))
-		return time.Until(next), false
+		reading := time.Since(began)
+		next := e.charge(began, reading)
+		return max(time.Until(next), min(followerRest*reading, maxPause)), false
 	}
 	s.fire(now)
 	due := s.due(batchKeys)

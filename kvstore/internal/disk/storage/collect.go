@@ -66,7 +66,7 @@ func (s *Store) releaseAll(ctx context.Context) error {
 // releaseValues tells the value log that the values of g are dropped, and measures the keys of g.
 // g is the first of toRelease, and becomes the last of toDelete.
 func (s *Store) releaseValues(ctx context.Context, g garbageGeneration) error {
-	pace := newPacer(routineRest)
+	pace := newPacer(longRest)
 	prefix := g.AppendPrefix(nil)
 	g.bytes = 0
 	for from := prefix; ; {

@@ -98,12 +98,13 @@ func (d *defragmenter) sample(ctx context.Context, partition uint32) (files []ui
 		defer w.close()
 		w.size = s.opts.ReadAheadBytes
 		pace := newPacer(routineRest)
+		w.step = func() { pace.step(ctx) }
 		it.Seek(r.generation.Key(from))
-		w.fill(it, func() { pace.step(ctx) })
+		w.fill(it)
 		if from != nil && w.next == nil {
 			// The rest of the partition does not fill a window, and would look fragmented.
 			it.Rewind()
-			w.fill(it, func() { pace.step(ctx) })
+			w.fill(it)
 		}
 		d.cursors[partition] = w.next
 		files = d.fragmentedFiles(w)

@@ -25,8 +25,10 @@ const (
 	noRest restFactor = 0
 	// shortRest is for work that an operator is waiting for.
 	shortRest restFactor = 0.25
-	// routineRest is for all other background work.
+	// routineRest is for work that must keep up with the writes of clients.
 	routineRest restFactor = 2
+	// longRest is for passes over keys, which use a whole core while they run.
+	longRest restFactor = 8
 )
 
 // pacer divides background work into short slices with rests between them. When requests keep the

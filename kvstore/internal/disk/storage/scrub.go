@@ -75,7 +75,7 @@ func (s *Store) Scrub(ctx context.Context) error {
 }
 
 func (s *Store) scrubPartition(ctx context.Context, partition uint32) error {
-	_, err := s.verify(ctx, partition, routineRest, func() *rate.Limiter { return s.scrubLimit })
+	_, err := s.verify(ctx, partition, longRest, func() *rate.Limiter { return s.scrubLimit })
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt) {
 		return nil // dropped meanwhile, or already reported
 	}
@@ -126,8 +126,13 @@ func (s *Store) verify(ctx context.Context, partition uint32, rest restFactor, l
 
 	w := s.newWindow(layout.Generation{}, true)
 	defer w.close()
+	pace := newPacer(rest)
+	w.step = func() { pace.step(ctx) }
 	v := verification{store: s, limit: limit, window: w}
-	err = w.slide(partition, func() error { return v.checkWindow(ctx) })
+	err = w.slide(partition, func() error {
+		defer pace.restart() // the limiter has paced the values
+		return v.checkWindow(ctx)
+	})
 	if err == nil {
 		err = limit().WaitN(ctx, v.unpaid)
 	}

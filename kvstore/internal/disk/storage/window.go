@@ -42,6 +42,8 @@ type window struct {
 	bulk bool
 	// size limits the memory of the items. reserved is the part that comes from the budget.
 	size, reserved int
+	// step is called after each key that the window takes. Background work rests there.
+	step func()
 
 	// entries has the Badger key and the stored form of each item.
 	entries []byte
@@ -59,7 +61,7 @@ type windowItem struct{ start, keyEnd, end uint32 }
 
 // newWindow returns an empty window. The caller must close it.
 func (s *Store) newWindow(g layout.Generation, bulk bool) *window {
-	return &window{store: s, generation: g, bulk: bulk, values: s.values.NewBatch()}
+	return &window{store: s, generation: g, bulk: bulk, step: func() {}, values: s.values.NewBatch()}
 }
 
 // close returns the window's memory to the budget.
@@ -71,7 +73,7 @@ func (w *window) close() {
 // advance replaces the items by those at the iterator, which it moves behind them.
 func (w *window) advance(it *badger.Iterator) {
 	w.grow()
-	w.fill(it, func() {})
+	w.fill(it)
 }
 
 // slide moves the window over a whole partition, and calls visit at each position. It holds no
@@ -119,8 +121,8 @@ func (w *window) clear() {
 	w.err = nil
 }
 
-// fill is advance without a change of the size. It calls step after each item.
-func (w *window) fill(it *badger.Iterator, step func()) {
+// fill is advance without a change of the size.
+func (w *window) fill(it *badger.Iterator) {
 	w.clear()
 	defer recovered(&w.err, debug.SetPanicOnFault(true))
 	for size := 0; it.Valid() && w.err == nil; it.Next() {
@@ -133,7 +135,7 @@ func (w *window) fill(it *badger.Iterator, step func()) {
 			size += w.add(entry.Key(), stored)
 			return nil
 		})
-		step()
+		w.step()
 	}
 }
 
