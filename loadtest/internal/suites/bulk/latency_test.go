@@ -37,7 +37,7 @@ func TestLatencyDuringBackup(t *testing.T) {
 			name := fmt.Sprintf("a backup at %d MiB/s", limit)
 			dir := filepath.Join(t.TempDir(), "backup")
 			p99, took := c.p99During(func() { c.ctl("backup", dir, "--rate", strconv.Itoa(limit*mib)) })
-			compare(t, "p99 during "+name, p99, "ms", "at rest", rest)
+			p99.report(t, name, rest)
 			compare(t, "keys and values of "+name, data.mebibytes()/took, "MiB/s", "limit", float64(limit))
 		}
 	}
@@ -66,7 +66,7 @@ func measureJoin(t *testing.T, limit int) {
 
 	name := fmt.Sprintf("a join at %d MiB/s", limit)
 	p99, took := c.p99During(func() { c.rebalance(added) })
-	compare(t, "p99 during "+name, p99, "ms", "at rest", rest)
+	p99.report(t, name, rest)
 	compare(t, "rate of "+name, (c.sentMiB(old...)-sent)/took, "MiB/s", "limit", float64(limit))
 
 	// Nodes keep moved data for a while. That idle time would improve the p99.
@@ -78,7 +78,7 @@ func measureJoin(t *testing.T, limit int) {
 		c.rest() // a p99 needs enough requests
 		c.awaitShrink(old, stored-freedGoal*moved, cleanupTime-restTime)
 	})
-	compare(t, "p99 during the cleanup after "+name, p99, "ms", "at rest", rest)
+	p99.report(t, "the cleanup after "+name, rest)
 }
 
 // TestJoinFinishesUnderASaturatingLoad has clients that send requests as fast as the nodes respond.
@@ -99,11 +99,32 @@ func TestJoinFinishesUnderASaturatingLoad(t *testing.T) {
 
 func (c *cluster) rest() { must(c.t, "rest", sleep.For(c.ctx, restTime)) }
 
-// p99During returns the p99 of requests during a step in milliseconds, and the seconds that the step took.
-func (c *cluster) p99During(step func()) (p99, took float64) {
+// tailLatency has the p99 of all requests, and the median of each second's p99, in milliseconds. A few
+// stalls of a shared machine can decide the first, and hardly change the second.
+type tailLatency struct{ overall, medianSecond float64 }
+
+func (l tailLatency) report(t *testing.T, work string, rest tailLatency) {
+	t.Helper()
+	compare(t, "p99 during "+work, l.overall, "ms", "at rest", rest.overall)
+	compare(t, "p99 of the median second during "+work, l.medianSecond, "ms", "at rest", rest.medianSecond)
+}
+
+// p99During returns the latency of requests during a step, and the seconds that the step took.
+func (c *cluster) p99During(step func()) (p99 tailLatency, took float64) {
 	c.t.Helper()
 	result := c.underLoad(requestRate, func() { took = seconds(step) })
-	return result.All.Latencies.Summary().P99.Seconds() * 1000, took
+	var eachSecond []float64
+	for _, interval := range result.Intervals {
+		if interval.OK >= requestRate/2 {
+			eachSecond = append(eachSecond, interval.Latency.P99.Seconds()*1000)
+		}
+	}
+	p99.overall = result.All.Latencies.Summary().P99.Seconds() * 1000
+	p99.medianSecond = p99.overall
+	if len(eachSecond) > 0 {
+		p99.medianSecond = median(eachSecond)
+	}
+	return p99, took
 }
 
 // underLoad sends reads and writes during a step, and fails the test if a write is lost. A rate of 0 is unlimited.
