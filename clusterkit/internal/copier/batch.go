@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/internal/base/varint"
 )
 
 // A batch is the answer to a request for a page. All numbers are unsigned varints, and a string is
@@ -73,49 +74,22 @@ func decodeBatch(encoded []byte) (batch, error) {
 		return batch{}, errChecksum
 	}
 	b := batch{encodedBytes: len(encoded)}
-	d := decoder{rest: encoded[:end]}
-	kind := d.number()
-	for !d.failed && (kind == kindValue || kind == kindDeleted) && len(b.items) < appdata.MaxItems {
+	d := varint.Reader{Rest: encoded[:end]}
+	kind := d.Number()
+	for !d.Failed && (kind == kindValue || kind == kindDeleted) && len(b.items) < appdata.MaxItems {
 		item := appdata.Item{Deleted: kind == kindDeleted}
-		item.Version.Epoch = d.number()
-		item.Version.Counter = d.number()
-		item.Key = string(d.bytes())
-		item.Value = d.bytes()
+		item.Version.Epoch = d.Number()
+		item.Version.Counter = d.Number()
+		item.Key = string(d.Bytes())
+		item.Value = d.Bytes()
 		b.items = append(b.items, item)
-		kind = d.number()
+		kind = d.Number()
 	}
-	b.page.Items = int(d.number())
-	b.page.Bytes = int(d.number())
-	b.page.Last = string(d.bytes())
-	if d.failed || kind != kindEnd || len(d.rest) > 0 {
+	b.page.Items = int(d.Number())
+	b.page.Bytes = int(d.Number())
+	b.page.Last = string(d.Bytes())
+	if d.Failed || kind != kindEnd || len(d.Rest) > 0 {
 		return batch{}, errMalformed
 	}
 	return b, nil
-}
-
-// decoder reads the fields of a batch. After a failure, its results have no meaning.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
-
-func (d *decoder) number() uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 {
-		d.failed = true
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *decoder) bytes() []byte {
-	length := d.number()
-	if length > uint64(len(d.rest)) {
-		d.failed = true
-		return nil
-	}
-	b := d.rest[:length:length]
-	d.rest = d.rest[length:]
-	return b
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/varint"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -28,65 +29,38 @@ func Decode(body []byte) (page api.ScanAnswer, err error) {
 		return page, errChecksum
 	}
 
-	d := decoder{rest: body[len(magic):end]}
-	page.Partition = int(d.number())
-	page.Cursor = string(d.bytes())
-	page.Snapshot = string(d.bytes())
-	count := d.number()
+	d := varint.Reader{Rest: body[len(magic):end]}
+	page.Partition = int(d.Number())
+	page.Cursor = string(d.Bytes())
+	page.Snapshot = string(d.Bytes())
+	count := d.Number()
 	if count > maxItems {
 		return api.ScanAnswer{}, errMalformed
 	}
 	page.Items = make([]api.ScanItem, count)
 	for i := range page.Items {
-		d.item(&page.Items[i])
+		decodeItem(&d, &page.Items[i])
 	}
-	if d.failed || len(d.rest) > 0 {
+	if d.Failed || len(d.Rest) > 0 {
 		return api.ScanAnswer{}, errMalformed
 	}
 	return page, nil
 }
 
-// decoder reads the fields of a page. Once failed is set, its results have no meaning.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
-
-func (d *decoder) item(item *api.ScanItem) {
-	flags := d.number()
+func decodeItem(d *varint.Reader, item *api.ScanItem) {
+	flags := d.Number()
 	if flags&^(hasValue|hasPiece) != 0 {
-		d.failed = true
+		d.Failed = true
 	}
-	item.Key = d.bytes()
-	item.Version = string(d.bytes())
-	item.TTL = int64(d.number())
-	item.Database = int(d.number())
-	item.Type = string(d.bytes())
+	item.Key = d.Bytes()
+	item.Version = string(d.Bytes())
+	item.TTL = int64(d.Number())
+	item.Database = int(d.Number())
+	item.Type = string(d.Bytes())
 	if flags&hasValue != 0 {
-		item.Value = d.bytes()
+		item.Value = d.Bytes()
 	}
 	if flags&hasPiece != 0 {
-		item.Piece = &api.Piece{Generation: d.number(), Number: d.number(), Data: d.bytes()}
+		item.Piece = &api.Piece{Generation: d.Number(), Number: d.Number(), Data: d.Bytes()}
 	}
-}
-
-func (d *decoder) number() uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 {
-		d.failed = true
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *decoder) bytes() []byte {
-	length := d.number()
-	if length > uint64(len(d.rest)) {
-		d.failed = true
-		return nil
-	}
-	data := d.rest[:length:length]
-	d.rest = d.rest[length:]
-	return data
 }
