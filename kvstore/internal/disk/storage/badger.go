@@ -60,8 +60,8 @@ func badgerOptions(o Options) badger.Options {
 
 		MemTableSize: o.MemTableBytes,
 		NumMemtables: maxMemtables - 1,
-		// Badger keeps the buffers in which it builds tables, each twice the size
-		// of a table. So the tables are small. They double with each level, because each has
+		// Badger builds several tables at once, each in a buffer of twice its
+		// size. So the tables are small. They double with each level, because each has
 		// an open file.
 		BaseTableSize:           2 << 20,
 		BaseLevelSize:           baseLevelBytes,
@@ -215,10 +215,16 @@ func checkValuesHaveKeys(dir string) error {
 
 // guardCompactions lets Badger compact, with the checks of the guard.
 func (s *Store) guardCompactions(ctx context.Context) {
+	pace := s.compactionPacer(ctx)
+	buffers := findTableBuffers(s.db)
 	s.guard.Resume(&guard.Owner{
-		DB:   s.db,
-		Pace: s.compactionPacer(ctx),
-		Fail: func(err error) error { return s.fail("restore the keys of a compaction", err) },
+		DB: s.db,
+		Pace: func(entries uint64) {
+			buffers.release()
+			pace(entries)
+		},
+		Finished: buffers.release,
+		Fail:     func(err error) error { return s.fail("restore the keys of a compaction", err) },
 		Borrow: func() (*badger.Txn, func()) {
 			v := s.acquire()
 			if v == nil {

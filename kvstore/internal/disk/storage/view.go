@@ -122,6 +122,10 @@ func (s *Store) GetUpTo(partition uint32, key []byte, maxSize int) (Value, int, 
 		if v == nil {
 			return Value{}, 0, ErrClosed
 		}
+		if incomplete == nil && v.bounds[partition].excludes(key) {
+			v.release()
+			return Value{}, 0, ErrNotFound
+		}
 		value, size, err := s.get(v, partition, key, maxSize)
 		invalid := s.checkView(v)
 		v.release()
@@ -142,7 +146,7 @@ func (s *Store) GetUpTo(partition uint32, key []byte, maxSize int) (Value, int, 
 
 func (s *Store) get(v *view, partition uint32, key []byte, maxSize int) (_ Value, size int, err error) {
 	number, ok := v.generations[partition]
-	if !ok || v.bounds[partition].excludes(key) {
+	if !ok {
 		return Value{}, 0, ErrNotFound
 	}
 	g := layout.Generation{Partition: partition, Number: number}

@@ -55,6 +55,8 @@ type Owner struct {
 	Borrow func() (txn *badger.Txn, release func())
 	// Pace, unless nil, is called before a compaction writes a table. It may wait, to slow that down.
 	Pace func(entries uint64)
+	// Finished, unless nil, is called at the end of a compaction.
+	Finished func()
 	// Fail is called if lost keys cannot be restored. It returns the error for readers.
 	Fail func(error) error
 }
@@ -225,6 +227,9 @@ func (g *Guard) finish(c *compaction) {
 		g.repair(c, end)
 	}
 	end()
+	if c.owner != nil && c.owner.Finished != nil {
+		c.owner.Finished()
+	}
 	if g.failure.Load() == nil {
 		g.flag.clear(runningCompaction)
 	}
