@@ -22,6 +22,9 @@ func TestVerifyWaitsOnceForAllUnavailablePartitions(t *testing.T) {
 		if got.code != session.ExitUnavailable || !strings.Contains(got.stdout, "partition-1 is unavailable: no room") || strings.Count(got.stdout, " ok ") != 1 {
 			t.Errorf("%+v", got)
 		}
+		if !strings.Contains(got.stderr, "2 partitions have failed") {
+			t.Errorf("the error does not count the partitions: %s", got.stderr)
+		}
 	})
 }
 

@@ -175,7 +175,7 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		fmt.Fprintf(w, verifyRow, cells...)
 	}
 	warnOfUnchecked := sync.OnceFunc(func() { v.k.Environment().Warn(uncheckedWarning) })
-	var first error
+	var failures []error
 	for _, id := range partitions {
 		result, err := v.verify(ctx, id)
 		if err != nil {
@@ -197,11 +197,14 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		if err == nil && !result.OK {
 			err = fmt.Errorf("%s: %w", id, session.ErrUnequal)
 		}
-		if first == nil {
-			first = err
+		if err != nil {
+			failures = append(failures, err)
 		}
 	}
-	return first
+	if len(failures) > 1 {
+		return fmt.Errorf("%w (%d partitions have failed: see the table)", failures[0], len(failures))
+	}
+	return cmp.Or(failures...)
 }
 
 // printDamaged prints a line for each collection that lacks pages on all copies.
