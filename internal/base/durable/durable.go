@@ -133,8 +133,8 @@ type osFile struct {
 	direct *os.File
 }
 
-// aroundBytes is how much ReadAround reads from the disk at once.
-const aroundBytes = 256 << 10
+// AroundBytes is how much ReadAround reads from the disk at once.
+const AroundBytes = 256 << 10
 
 func (f *osFile) ReadAround(p []byte, off int64) (n int, err error) {
 	read, missing := readCached(f.File, p, off)
@@ -142,7 +142,7 @@ func (f *osFile) ReadAround(p []byte, off int64) (n int, err error) {
 		return len(p), nil
 	}
 	if missing {
-		prefetch(f.File, off-off%aroundBytes, aroundBytes)
+		prefetch(f.File, off-off%AroundBytes, AroundBytes)
 	}
 	return f.ReadAt(p, off)
 }

@@ -15,7 +15,7 @@ import (
 // One read from the disk also brings the data around it into the page cache.
 func TestReadAround(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "file")
-	want := bytes.Repeat([]byte("0123456789abcdef"), 4*aroundBytes/16)
+	want := bytes.Repeat([]byte("0123456789abcdef"), 4*AroundBytes/16)
 	if err := os.WriteFile(name, want, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestReadAround(t *testing.T) {
 	// cached returns how much of one part of the file is in the page cache.
 	cached := func(part uint64) int64 {
 		var all unix.Cachestat_t
-		if err := unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Off: part * aroundBytes, Len: aroundBytes}, &all, 0); err != nil {
+		if err := unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Off: part * AroundBytes, Len: AroundBytes}, &all, 0); err != nil {
 			t.Skipf("before Linux 6.5: %v", err)
 		}
 		return int64(all.Cache) * int64(os.Getpagesize())
@@ -48,13 +48,13 @@ func TestReadAround(t *testing.T) {
 	// The look into the cache starts a read of its page. If that ends at once, nothing was missing.
 	await.NoError(t, "a read that waits for the disk", func() error {
 		evict()
-		const middle = 2*aroundBytes + aroundBytes/2 + 3
+		const middle = 2*AroundBytes + AroundBytes/2 + 3
 		got := make([]byte, 100)
 		if _, err := f.ReadAround(got, middle); err != nil || !bytes.Equal(got, want[middle:][:len(got)]) {
 			t.Fatalf("ReadAround returns %q, %v", got, err)
 		}
-		if n := cached(2); n < aroundBytes/4 { // the system may read less at once
-			return fmt.Errorf("the page cache has %d bytes of the part, want about %d", n, aroundBytes)
+		if n := cached(2); n < AroundBytes/4 { // the system may read less at once
+			return fmt.Errorf("the page cache has %d bytes of the part, want about %d", n, AroundBytes)
 		}
 		return nil
 	})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -51,6 +52,8 @@ type reading struct {
 	entries   []Entry
 	where     []location
 	pieces    []piece
+	// newest is the location of the partition's last entry.
+	newest location
 }
 
 // piece is a range of entries that are close together in one file, and are fetched
@@ -75,6 +78,9 @@ func (l *Log) locate(partition uint32, from uint64, maxBytes, maxReads int) (*re
 	}
 	if from <= x.base.LSN {
 		return nil, fmt.Errorf("%w: entry %d of partition %d, the first one held is %d", ErrTruncated, from, partition, x.base.LSN+1)
+	}
+	if len(x.where) > 0 {
+		r.newest = x.where[len(x.where)-1]
 	}
 	for lsn, size := from, 0; lsn <= x.last().LSN; lsn++ {
 		at := x.where[lsn-x.base.LSN-1]
@@ -120,11 +126,21 @@ func (l *Log) release(pieces []piece) {
 	}
 }
 
+// isFarBehind reports whether to read ahead from a location. A reader that catches up then needs few
+// disk reads, and never loads blocks that are being written.
+func (r *reading) isFarBehind(at location) bool {
+	return at.segment < r.newest.segment || r.newest.offset-at.offset > durable.AroundBytes
+}
+
 func (r *reading) fetch(p *piece) error {
 	start := int64(r.where[p.first].offset)
 	last := r.where[p.next-1]
 	buf := make([]byte, int64(last.offset)+int64(last.length)-start)
-	if _, err := p.segment.file.ReadAt(buf, start); err != nil {
+	read := p.segment.file.ReadAt
+	if r.isFarBehind(last) {
+		read = p.segment.file.ReadAround
+	}
+	if _, err := read(buf, start); err != nil {
 		return fmt.Errorf("wal: read %s: %w", p.segment.name, err)
 	}
 	for i := p.first; i < p.next; i++ {
