@@ -62,6 +62,11 @@ func (l *link) observeCut(now time.Time) time.Duration {
 // isHeard reports whether the server has recently sent its report itself.
 func (l *link) isHeard(now time.Time) bool { return now.Sub(l.heard) < missedAfter }
 
+// isSilent reports whether no report of the server has arrived recently, directly or through another one.
+func (l *link) isSilent(now time.Time) bool {
+	return !l.isHeard(now) && now.Sub(l.relayed) >= missedAfter
+}
+
 // runs reports whether the report of the server is current.
 func (l *link) runs(now time.Time) bool {
 	return now.Sub(l.heard) < reportLasts || now.Sub(l.relayed) < reportLasts

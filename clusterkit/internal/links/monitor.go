@@ -163,6 +163,9 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 		if !l.isHeard(now) {
 			s.missed = append(s.missed, server)
 		}
+		if l.isSilent(now) {
+			s.silent = append(s.silent, server)
+		}
 		s.mixed = s.mixed || l.oldRelease
 	}
 	m.alert = slices.ContainsFunc(qualities, func(q quality) bool { return q.lost > 0 })
@@ -183,6 +186,9 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	var wanted Role
 	if cut, slow := s.Count(); cut+slow > 0 { // a node without bad links is in the best clique
 		wanted = Decide(&s.view)[self]
+	}
+	if wanted.Out && !s.Role().Out && !s.hasUselessLinkToLiveServer() {
+		wanted = Role{}
 	}
 	lease := cmp.Or(cluster.Map, new(topology.Map)).Config.LeaseDuration
 	if s.missesActiveServer() { // a link that flaps may never be cut for long enough to count

@@ -20,6 +20,8 @@ type State struct {
 	view View
 	// missed are the servers that this node does not hear itself.
 	missed []string
+	// silent are the missed servers whose reports no other server relays.
+	silent []string
 	// longCuts are the running servers that have been unreachable for longCut.
 	longCuts []string
 	// mixed is set if a server runs a release without pings.
@@ -88,6 +90,13 @@ func (s *State) OutOfReach() []string {
 // Count returns the number of this node's cut links and slow links to nodes that run.
 func (s *State) Count() (cut, slow int) {
 	return len(s.view.cuts()[s.own.Server]), len(s.view.slowLinks()[s.own.Server])
+}
+
+// hasUselessLinkToLiveServer ignores silent servers, because they may have failed with an outdated
+// report. For example, that report calls this node unreachable, although it has resumed since.
+func (s *State) hasUselessLinkToLiveServer() bool {
+	others := servers(s.view.uselessLinks()[s.own.Server])
+	return len(others.without(s.silent...)) > 0
 }
 
 // missesActiveServer reports whether this node does not hear a server that runs and has all its roles.
