@@ -10,6 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
 )
 
@@ -56,12 +58,7 @@ func startBusyKeys(c *campaign) {
 		requests.Wait()
 	})
 	kv := c.newClient(requestWithin)
-	c.finally(func(ctx context.Context) {
-		b.finish(func(key string) string {
-			value, _ := kv.Get(ctx, key) // a missing value is a finding
-			return string(value.Data)
-		})
-	})
+	c.finally(func(ctx context.Context) { b.finish(ctx, kv) })
 }
 
 func (b *busyKeys) increment(ctx context.Context, node *redis.Client, scripted bool) {
@@ -100,9 +97,21 @@ func (b *busyKeys) newJob() string {
 	return fmt.Sprint("job ", b.sent)
 }
 
-func (b *busyKeys) finish(get func(key string) string) {
-	counter := get(busyCounter)
-	if twin := get(busyTwin); twin != counter {
+func (b *busyKeys) finish(ctx context.Context, kv *client.Client) {
+	// A node that was paused may still execute requests that have timed out. So one snapshot must have both keys.
+	both, err := kv.Batch(ctx,
+		api.Command{Op: api.OpGet, Key: []byte(busyCounter)},
+		api.Command{Op: api.OpGet, Key: []byte(busyTwin)})
+	if err != nil {
+		b.story.found(BrokenPromise, busyCounter, "it cannot be read at the end: %v", err)
+		return
+	}
+	get := func(key string) string {
+		value, _ := kv.Get(ctx, key) // a missing value is a finding
+		return string(value.Data)
+	}
+	counter := string(both[0].Value)
+	if twin := string(both[1].Value); twin != counter {
 		b.story.found(BrokenPromise, busyCounter, "it ends at %q, and its twin at %q", counter, twin)
 	}
 	last, _ := strconv.ParseInt(counter, 10, 64) // it is absent if every request has failed
