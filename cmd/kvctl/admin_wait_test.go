@@ -96,13 +96,16 @@ func TestBalancedWaitsForWhatAPauseHoldsBack(t *testing.T) {
 func TestHealthyWaitsForTheLeaseOfEachNode(t *testing.T) {
 	onBothKinds(t, "slow links", func(_ *testing.T, c *clustertest.Cluster, o operator) {
 		o.says("cluster wait --timeout 1m")
+		// A renewal takes two round trips, or 400 ms, which keeps all sessions open. On the fast
+		// clock of node-3, its lease of one second has always expired by then.
+		c.Clock("node-3").SetRate(3)
 		for _, from := range c.IDs() {
 			for _, to := range c.IDs() {
-				c.SetDelay(from, to, 220*time.Millisecond)
+				c.SetDelay(from, to, 100*time.Millisecond)
 			}
 		}
 		<-time.After(5 * time.Second)
-		o.refused("holds no lease", "cluster", "wait", "--timeout", "10s")
+		o.refused("node-3 holds no lease", "cluster", "wait", "--timeout", "10s")
 	})
 }
 
