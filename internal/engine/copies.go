@@ -57,6 +57,7 @@ func newCopies(n *Node, limits func(*clusterkit.Map) migration.Settings) *copies
 type copyNode struct{ node *Node }
 
 func (c copyNode) Map() *clusterkit.Map      { return c.node.cluster.Map() }
+func (c copyNode) HoldsLease() bool          { return c.node.cluster.HoldsLease() }
 func (c copyNode) Changed() <-chan struct{}  { return c.node.Changed() }
 func (c copyNode) Fail(err error)            { c.node.Fail(err) }
 func (c copyNode) DiskFull(node string) bool { return c.node.space.RoomOf(node) > ForData }

@@ -23,7 +23,7 @@ func TestPhases(t *testing.T) {
 		"in sync":                   {Facts{InSync: true, Needed: true, Paused: true}, InSync, ""},
 		"the log suffices":          {Facts{Primary: "a"}, CatchingUp, ""},
 		"no primary":                {Facts{}, CatchingUp, "no primary"},
-		"no session":                {Facts{Primary: "a", NoSession: true}, CatchingUp, "links to the primary a"},
+		"no lease":                  {Facts{Primary: "a", NoLease: true}, CatchingUp, "links to the primary a"},
 		"the log is full":           {Facts{Primary: "a", Unwritten: "no space"}, CatchingUp, "no space"},
 		"compared":                  {Facts{Primary: "a", Comparing: true}, Comparing, ""},
 		"pauses do not stop a log":  {Facts{Primary: "a", Paused: true}, CatchingUp, ""},

@@ -54,8 +54,8 @@ type Facts struct {
 	Silent time.Duration
 	// Primary is the primary of the partition, or "" if there is none.
 	Primary string
-	// NoSession: the partition map lists this node as down, for example because of a cut link.
-	NoSession bool
+	// NoLease: this node holds no lease, for example because of a cut link.
+	NoLease bool
 	// Comparing: the primary is comparing the digests.
 	Comparing bool
 }
@@ -71,8 +71,8 @@ func (f Facts) Phase() (phase Phase, waiting string) {
 		return InSync, ""
 	case !f.Needed && f.Primary == "":
 		return CatchingUp, "the partition has no primary"
-	case !f.Needed && f.NoSession:
-		return CatchingUp, fmt.Sprintf("this node has no session: check its links to the primary %s and to the other nodes", f.Primary)
+	case !f.Needed && f.NoLease:
+		return CatchingUp, fmt.Sprintf("this node holds no lease: check its links to the primary %s and to the other nodes", f.Primary)
 	case !f.Needed && f.Comparing:
 		return Comparing, f.Unwritten
 	case !f.Needed:

@@ -12,6 +12,8 @@ import (
 type Node interface {
 	// Map returns the latest map, or nil before the node has joined a cluster.
 	Map() *clusterkit.Map
+	// HoldsLease reports whether the node is in contact with the Raft leader, and has a session.
+	HoldsLease() bool
 	// Changed returns a channel that is closed when a role or the map changes.
 	Changed() <-chan struct{}
 	// Replica returns the node's replica of a partition, or nil if it has none. Two results

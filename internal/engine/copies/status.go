@@ -83,7 +83,7 @@ func (c *copying) status() Copy {
 	f := c.facts
 	f.Paused = c.standing().Paused
 	f.Silent = c.silent()
-	f.NoSession = !c.hasSession()
+	f.NoLease = !c.manager.node.HoldsLease()
 	if !f.Needed && c.manager.node.DiskSlow() {
 		f.Unwritten = "the disk of this node is slow, so the copy stays out of the in-sync set"
 	}
@@ -108,12 +108,6 @@ func (c *copying) status() Copy {
 		}
 	}
 	return s
-}
-
-// hasSession reports whether the map lists this node as up.
-func (c *copying) hasSession() bool {
-	self := c.manager.node.Map().Node(c.member.Node)
-	return self != nil && self.Alive
 }
 
 // behind returns how many entries the primary has committed that this copy

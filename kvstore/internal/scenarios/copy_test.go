@@ -197,3 +197,23 @@ func TestLinkCutInTheMiddleOfACopy(t *testing.T) {
 		})
 	}
 }
+
+// The newcomer gets no map after the cut, so its own map still lists it as up.
+func TestAnIsolatedCopySaysWhyItWaits(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	run(t, partitions(blobPartitions), func(_ *testing.T, w *world) {
+		w.setBlobs(blobs)
+		w.throttle(slowRate)
+		w.Add(newcomer)
+		m := w.awaitCopy("reads the log", func(m api.Migration) bool {
+			return m.Phase == "catching up by log" && m.Behind > 0
+		})
+		w.Isolate(newcomer)
+		w.awaitWaiting(m.Partition, "check its links")
+		w.Heal()
+		w.throttle(0)
+		w.settle()
+		w.verify()
+	})
+}
