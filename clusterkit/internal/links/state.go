@@ -92,8 +92,9 @@ func (s *State) Count() (cut, slow int) {
 	return len(s.view.cuts()[s.own.Server]), len(s.view.slowLinks()[s.own.Server])
 }
 
-// hasUselessLinkToLiveServer ignores silent servers, because they may have failed with an outdated
-// report. For example, that report calls this node unreachable, although it has resumed since.
+// hasUselessLinkToLiveServer reports whether this node has one of [View.uselessLinks].
+// It ignores silent servers, because they may have failed with an outdated report.
+// For example, that report calls this node unreachable, although it has resumed since.
 func (s *State) hasUselessLinkToLiveServer() bool {
 	others := servers(s.view.uselessLinks()[s.own.Server])
 	return len(others.without(s.silent...)) > 0
