@@ -49,6 +49,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 		PersistentPreRun: func(*cobra.Command, []string) { started = true },
 	}
 	root.AddCommand(runCommand(getenv, stdout, stderr), clusterCommand(getenv, stdout, stderr), demoCommand(stdout), queueDemoCommand(stdout), faultsCommand(stdout), checkCommand(stdout), compareCommand(stdout, stderr))
+	root.AddCommand(sweepCommand(stdout))
 	notation.ApplyAll(root)
 	root.SetVersionTemplate("loadtest {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)

@@ -121,10 +121,8 @@ func (o *compareOptions) check() error {
 		}
 		o.keyCounts = append(o.keyCounts, count)
 	}
-	for _, setting := range o.Env {
-		if name, _, ok := strings.Cut(setting, "="); !ok || name == "" {
-			return fmt.Errorf("--env is %q: use NAME=value, like GOGC=200", setting)
-		}
+	if err := checkNodeEnv(o.Env); err != nil {
+		return err
 	}
 	var err error
 	if o.Valkey, err = findPeer("valkey", o.Valkey, "valkey-server"); err != nil {
@@ -143,6 +141,16 @@ func (o *compareOptions) check() error {
 		return err
 	}
 	return errors.Join(makeDir("dir", o.Dir), makeDir("profiles", o.Profiles))
+}
+
+// checkNodeEnv validates the values of --env.
+func checkNodeEnv(env []string) error {
+	for _, setting := range env {
+		if name, _, ok := strings.Cut(setting, "="); !ok || name == "" {
+			return fmt.Errorf("--env is %q: use NAME=value, like GOGC=200", setting)
+		}
+	}
+	return nil
 }
 
 // findPeer returns the path of the server that a flag names, "" if it names none. In a

@@ -55,6 +55,9 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 		}
 		return func() (caller, error) { return transferCaller(endless, s.accounts, b.swap), nil }, nil
 	}
+	if l.access == overHTTP {
+		return httpCallerFactory(ctx, l.command, s, keys), nil
+	}
 	if l.access == goClient || l.access == withoutIDs {
 		c, err := s.goClient(l.access)
 		if err != nil {

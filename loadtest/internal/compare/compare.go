@@ -17,6 +17,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
 // Options configure a comparison.
@@ -58,6 +60,9 @@ type Options struct {
 	Profiles string
 	// Progress receives the addresses of the nodes, and a line for each turn.
 	Progress io.Writer
+
+	// place, if not nil, puts each kvnode into a network namespace.
+	place func(id string) (localcluster.Place, error)
 }
 
 // comparison is the state of one [Run].
@@ -141,19 +146,15 @@ func (c *comparison) rounds(ctx context.Context, loads []load) error {
 	return nil
 }
 
-// storeBacklogs makes the primaries store their recent writes, which DBSIZE does before it counts.
+// storeBacklogs calls [servers.storeBacklog] for each cluster of kvnodes.
 func (c *comparison) storeBacklogs(ctx context.Context) error {
-	ctx, disconnect := context.WithTimeout(ctx, answerWithin)
-	defer disconnect()
 	for sys, s := range c.servers {
 		if len(s.nodes) == 0 {
 			continue
 		}
-		conn, err := s.dial(ctx, s.redisAddr)
-		if err != nil {
+		if err := s.storeBacklog(ctx); err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}
-		_, _ = conn.do(string(dbSize)) // after a timeout, the primaries go on
 	}
 	return nil
 }

@@ -80,5 +80,5 @@ func (d *driver) wait() (counts, latency) {
 	at := func(percentile float64) time.Duration {
 		return time.Duration(micros.ValueAtPercentile(percentile)) * time.Microsecond
 	}
-	return total, latency{median: at(50), p999: at(99.9), longest: at(100)}
+	return total, latency{median: at(50), p99: at(99), p999: at(99.9), longest: at(100)}
 }

@@ -57,6 +57,8 @@ const (
 	manyPipelines access = "many-pipelines"
 	// autoPipelined is one [autoPipeliner] that all callers share.
 	autoPipelined access = "go-redis"
+	// overHTTP gives each caller an HTTP connection to one of the nodes.
+	overHTTP access = "http"
 	// overGRPC is one connection to the leader of etcd that all callers share.
 	overGRPC access = "grpc"
 )

@@ -83,6 +83,12 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 	if kind == secured {
 		options.JoinToken, options.Env = identity.NewToken(), slices.Concat(o.Env, []string{"ANONYMOUS=false"})
 	}
+	if o.place != nil {
+		options.Place = o.place
+		options.Pprof = false
+		options.JoinToken = identity.NewToken() // required beyond loopback
+		options.Env = slices.Concat(o.Env, []string{"ANONYMOUS=true"})
+	}
 	c, err := localcluster.Start(ctx, options)
 	if err != nil {
 		return nil, err
@@ -107,6 +113,18 @@ func (s *servers) goClient(a access) (*client.Client, error) {
 		cfg.RequestIDs = client.OnNoWrite
 	}
 	return client.New(cfg)
+}
+
+// storeBacklog makes the primaries store their recent writes, which DBSIZE does before it counts.
+func (s *servers) storeBacklog(ctx context.Context) error {
+	ctx, disconnect := context.WithTimeout(ctx, answerWithin)
+	defer disconnect()
+	conn, err := s.dial(ctx, s.redisAddr)
+	if err != nil {
+		return err
+	}
+	_, _ = conn.do(string(dbSize)) // after a timeout, the primaries go on
+	return nil
 }
 
 // routes says which server receives the commands for a key.

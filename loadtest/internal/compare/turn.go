@@ -36,7 +36,7 @@ func (c *counts) add(other counts) {
 }
 
 // latency describes the times of requests. A pipeline is one request.
-type latency struct{ median, p999, longest time.Duration }
+type latency struct{ median, p99, p999, longest time.Duration }
 
 // turn is the result of running a load once.
 type turn struct {

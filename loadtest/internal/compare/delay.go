@@ -1,0 +1,52 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+)
+
+// withCluster calls use with a new cluster, and then stops the cluster. If rtt is not 0, the nodes run
+// in network namespaces, with that round-trip time between them and to this process.
+func withCluster(ctx context.Context, o Options, dir string, rtt time.Duration, use func(*servers) error) (err error) {
+	var network *wire.Network
+	if rtt > 0 {
+		if network, err = wire.New(ctx, 0); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, network.Close()) }()
+		o.place = func(id string) (localcluster.Place, error) {
+			host, enter, err := network.Attach(ctx, id)
+			return localcluster.Place{Host: host, Enter: enter}, err
+		}
+	}
+	s, err := start(ctx, kvstore, o, dir)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	if rtt > 0 {
+		if err := delayLinks(network, s.nodes, rtt); err != nil {
+			return err
+		}
+	}
+	return use(s)
+}
+
+// delayLinks delays each direction of each link by half of rtt.
+func delayLinks(network *wire.Network, nodes []*localcluster.Node, rtt time.Duration) error {
+	shape := wire.Shape{Delay: rtt / 2}
+	peers := []string{wire.Host}
+	for _, n := range nodes {
+		for _, peer := range peers {
+			if err := errors.Join(network.Shape(n.ID, peer, shape), network.Shape(peer, n.ID, shape)); err != nil {
+				return err
+			}
+		}
+		peers = append(peers, n.ID)
+	}
+	return nil
+}

@@ -1,0 +1,189 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+)
+
+const (
+	// sweepWriteKeys is the number of keys that a point writes to.
+	sweepWriteKeys = 100_000
+	// sweepReadKeys and sweepReadBytes limit the data that a point must write before it reads.
+	sweepReadKeys  = 10_000
+	sweepReadBytes = 32 << 20
+	// maxInFlight limits the requests of an open loop, because each needs its own connections.
+	maxInFlight = 4000
+	// concurrentDials shortens the time to connect thousands of clients over delayed links.
+	concurrentDials = 64
+	// memoryInterval is the time between two samples of the nodes' memory.
+	memoryInterval = 50 * time.Millisecond
+)
+
+// point is one load of a sweep.
+type point struct {
+	label      string
+	access     access
+	command    command
+	rtt        time.Duration
+	duration   time.Duration
+	clients    int
+	valueBytes int
+	// depth is the number of keys in a pipeline or a batch. If it is more than 1, there is one client.
+	depth int
+	// offeredRate is the requests per second of an open loop, and 0 for a closed loop.
+	offeredRate float64
+}
+
+// sample is one measurement of a point.
+type sample struct {
+	turn
+	peak memory
+}
+
+// openLoop returns the same load at a fixed rate of requests.
+func (p point) openLoop(rate float64) point {
+	p.label = printer.Sprintf("offered %.0f/s", rate)
+	p.offeredRate = rate
+	p.clients = min(maxInFlight, 1+int(rate*p.duration.Seconds()))
+	return p
+}
+
+// measure runs a point on a new cluster, so that it inherits no deferred storage work.
+func (o SweepOptions) measure(ctx context.Context, p point) (sample, error) {
+	dir, err := os.MkdirTemp(o.Dir, "point-")
+	if err != nil {
+		return sample{}, err
+	}
+	var m sample
+	err = withCluster(ctx, Options{Binary: o.Binary, Env: o.Env}, dir, p.rtt, func(s *servers) (err error) {
+		m, err = p.run(ctx, s)
+		return err
+	})
+	if err != nil {
+		return sample{}, err
+	}
+	return m, os.RemoveAll(dir)
+}
+
+// run connects the clients of the point, warms them up, and measures them.
+func (p point) run(ctx context.Context, s *servers) (sample, error) {
+	s.valueBytes = p.valueBytes
+	keys, err := p.prepareKeys(ctx, s)
+	if err != nil {
+		return sample{}, fmt.Errorf("write the keys: %w", err)
+	}
+	connected, disconnect := context.WithTimeout(ctx, 2*(p.duration+answerWithin))
+	defer disconnect()
+	callers, err := p.connect(connected, s, keys)
+	if err != nil {
+		return sample{}, err
+	}
+	warmUp, err := runToCompletion(ctx, s, callers, p.duration/4)
+	if err != nil {
+		return sample{}, err
+	}
+	if p.offeredRate > 0 {
+		callers = paced(ctx, callers, p.offeredRate)
+	}
+	m, err := runToCompletion(ctx, s, callers, p.duration)
+	warmUp.measured = 0 // but its failures count
+	m.add(warmUp.counts)
+	return m, err
+}
+
+// prepareKeys returns the keys of the point. For reads, it writes them first.
+func (p point) prepareKeys(ctx context.Context, s *servers) (*keySpace, error) {
+	if p.command == set {
+		return newKeySpace(sweepWriteKeys, p.valueBytes), nil
+	}
+	keys := newKeySpace(min(sweepReadKeys, sweepReadBytes/p.valueBytes), p.valueBytes)
+	if err := fill(ctx, s, keys); err != nil {
+		return nil, err
+	}
+	return keys, s.storeBacklog(ctx)
+}
+
+// connect returns the callers of the point. Their connections close when ctx ends.
+func (p point) connect(ctx context.Context, s *servers, keys *keySpace) ([]caller, error) {
+	l := load{kvstore, p.access, p.command}
+	if p.depth > 1 || p.access == pipelined {
+		call, err := connectBatchCaller(ctx, l, p.depth, s, keys)
+		return []caller{call}, err
+	}
+	newCaller, err := callerFactory(ctx, l, s, keys)
+	if err != nil {
+		return nil, err
+	}
+	callers := make([]caller, p.clients)
+	var dials errgroup.Group
+	dials.SetLimit(concurrentDials)
+	for i := range callers {
+		dials.Go(func() (err error) {
+			callers[i], err = newCaller()
+			return err
+		})
+	}
+	return callers, dials.Wait()
+}
+
+// runToCompletion starts requests for d, and measures until the last one has completed. A fixed
+// window would be imprecise, because a large batch can take longer than d.
+func runToCompletion(ctx context.Context, s *servers, callers []caller, d time.Duration) (sample, error) {
+	drv := driver{countLast: true}
+	drv.measuring.Store(true)
+	began := time.Now()
+	drv.start(callers)
+	var m sample
+	running, completed := context.WithCancel(context.WithoutCancel(ctx))
+	go func() {
+		defer completed()
+		_ = sleep.For(ctx, d)
+		drv.stopped.Store(true)
+		drv.running.Wait()
+		m.elapsed = time.Since(began)
+	}()
+	peak, err := peakMemory(running, s.pids)
+	<-running.Done()
+	m.peak = peak
+	m.counts, m.latency = drv.wait()
+	return m, cmp.Or(context.Cause(ctx), err)
+}
+
+// peakMemory samples the memory of some processes until ctx ends, and returns the maximum.
+func peakMemory(ctx context.Context, pids []int) (memory, error) {
+	var peak memory
+	for {
+		now, err := memoryOf(pids)
+		peak.resident = max(peak.resident, now.resident)
+		peak.anonymous = max(peak.anonymous, now.anonymous)
+		if err != nil || sleep.For(ctx, memoryInterval) != nil {
+			return peak, err
+		}
+	}
+}
+
+// paced returns callers that share one schedule of rate requests per second. A request starts when it
+// is due, regardless of earlier responses, unless all callers have a request in flight.
+func paced(ctx context.Context, callers []caller, rate float64) []caller {
+	began := time.Now()
+	var scheduled atomic.Int64
+	wrapped := make([]caller, len(callers))
+	for i, call := range callers {
+		wrapped[i] = func() (int, error) {
+			due := time.Duration(float64(scheduled.Add(1)) / rate * float64(time.Second))
+			if err := sleep.For(ctx, due-time.Since(began)); err != nil {
+				return 0, broken(err)
+			}
+			return call()
+		}
+	}
+	return wrapped
+}

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
+)
+
+const (
+	// maxSweepValueBytes and maxSweepDepth bound the memory of the generator.
+	maxSweepValueBytes = 1 << 20
+	maxSweepDepth      = 10_000
+	// maxRTT keeps the delay far below the timeouts of the nodes.
+	maxRTT = 100 * time.Millisecond
+)
+
+// sweepOptions are the flags of loadtest sweep. check parses the lists into the embedded options.
+type sweepOptions struct {
+	compare.SweepOptions
+	apis, axes, rtts       []string
+	sizes, depths, clients []string
+}
+
+func sweepCommand(stdout io.Writer) *cobra.Command {
+	var o sweepOptions
+	cmd := &cobra.Command{
+		Use:   "sweep",
+		Short: "Find throughput cliffs by value size, pipeline depth, number of clients and overload",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.check(cmd.Context()); err != nil {
+				return &exitError{exitUsage, err}
+			}
+			var passed bool
+			err := inDir(cmd.Context(), o.Dir, func(dir string) (err error) {
+				o.Dir = dir
+				passed, err = compare.Sweep(cmd.Context(), o.SweepOptions, stdout)
+				return err
+			})
+			if err == nil && !passed {
+				return errors.New("the sweep failed: see the lines with CLIFF or FAILED")
+			}
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&o.apis, "apis", []string{"redis", "http", "go"}, "comma-separated APIs to measure")
+	f.StringSliceVar(&o.axes, "axes", []string{"size", "batch-size", "depth", "clients", "overload"}, "comma-separated series to measure for each API")
+	f.StringSliceVar(&o.rtts, "rtt", []string{"0", "2ms"}, "comma-separated round-trip times between the nodes and to the clients; more than 0 needs root")
+	f.StringSliceVar(&o.sizes, "sizes", []string{"16", "1kB", "4kB", "32kB", "256kB", "1MB"}, "value sizes of the axes size and batch-size")
+	f.StringSliceVar(&o.depths, "depths", []string{"1", "10", "100", "1000"}, "points of the axis depth")
+	f.StringSliceVar(&o.clients, "clients", []string{"1", "10", "100", "1000"}, "points of the axis clients")
+	f.BoolVar(&o.Reads, "reads", false, "measure reads instead of writes")
+	f.DurationVar(&o.Duration, "duration", 750*time.Millisecond, "measured time of one point; three times as long on the axis overload")
+	f.StringVar(&o.Binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
+	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
+	f.StringVar(&o.Dir, "dir", "", "directory for data and logs, on the disk to measure (default: a temporary directory)")
+	return cmd
+}
+
+// check validates the flags, and finds kvnode.
+func (o *sweepOptions) check(ctx context.Context) (err error) {
+	if o.Duration <= 0 {
+		return fmt.Errorf("--duration is %v: use more than 0", o.Duration)
+	}
+	if o.APIs, err = parseChoices("apis", o.apis, compare.APIs); err != nil {
+		return err
+	}
+	if o.Axes, err = parseChoices("axes", o.axes, compare.Axes); err != nil {
+		return err
+	}
+	if o.RTTs, err = parseAscending("rtt", o.rtts, notation.Duration, 0, maxRTT); err != nil {
+		return err
+	}
+	if o.Sizes, err = parseAscending("sizes", o.sizes, notation.Size[int], compare.MinValueBytes, maxSweepValueBytes); err != nil {
+		return err
+	}
+	if o.Depths, err = parseAscending("depths", o.depths, notation.Int[int], 1, maxSweepDepth); err != nil {
+		return err
+	}
+	if o.Clients, err = parseAscending("clients", o.clients, notation.Int[int], 1, mostCallers); err != nil {
+		return err
+	}
+	if err := checkNodeEnv(o.Env); err != nil {
+		return err
+	}
+	if o.Binary, err = findBinary(o.Binary); err != nil {
+		return err
+	}
+	if rtt := slices.Max(o.RTTs); rtt > 0 {
+		if reason := wire.Lacks(ctx); reason != "" {
+			return fmt.Errorf("--rtt has %v, but %s: use --rtt 0", rtt, reason)
+		}
+	}
+	return makeDir("dir", o.Dir)
+}
+
+// parseChoices parses the list of a flag whose values must be among the choices.
+func parseChoices[T ~string](flag string, texts []string, choices []T) ([]T, error) {
+	if len(texts) == 0 {
+		return nil, fmt.Errorf("--%s is empty: use some of %v", flag, choices)
+	}
+	var chosen []T
+	for _, text := range texts {
+		if !slices.Contains(choices, T(text)) {
+			return nil, fmt.Errorf("--%s has %q: use some of %v", flag, text, choices)
+		}
+		chosen = append(chosen, T(text))
+	}
+	return chosen, nil
+}
+
+// parseAscending parses the list of a flag, and returns its distinct values in ascending order.
+func parseAscending[T int | time.Duration](flag string, texts []string, parse func(string) (T, error), low, high T) ([]T, error) {
+	if len(texts) == 0 {
+		return nil, fmt.Errorf("--%s is empty: use values from %v to %v", flag, low, high)
+	}
+	var values []T
+	for _, text := range texts {
+		value, err := parse(text)
+		if err != nil || value < low || value > high {
+			return nil, fmt.Errorf("--%s has %q: use values from %v to %v", flag, text, low, high)
+		}
+		values = append(values, value)
+	}
+	slices.Sort(values)
+	return slices.Compact(values), nil
+}
