@@ -62,7 +62,7 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.Groups, "rows", compare.UsualGroups(), "comma-separated groups of rows to measure; sizes and turnover run only if they are named")
+	f.StringSliceVar(&o.Groups, "rows", compare.UsualGroups(), "comma-separated groups of rows to measure; headline, sizes and turnover run only if they are named")
 	f.StringSliceVar(&o.keys, "keys", []string{"100000", "1000000"}, "comma-separated numbers of keys; each gets new clusters and its own table")
 	f.IntVar(&o.Rounds, "rounds", 3, "number of turns of each load")
 	f.DurationVar(&o.Duration, "duration", 2500*time.Millisecond, "measured time of one turn")
@@ -79,6 +79,7 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 	f.StringVar(&o.Earlier, "earlier", "", "path of another kvnode program: compare each load of the rows with the same load there")
 	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
 	f.StringVar(&o.Profiles, "profiles", "", "run each load once more, and write CPU profiles of the nodes and of loadtest to this directory")
+	f.StringVar(&o.Plot, "plot", "", "also measure SET latency against throughput, and write the plot to this SVG file")
 	f.StringVar(&o.Dir, "dir", "", "directory for data and logs, on the disk to measure (default: a temporary directory)")
 	notation.Apply(f, "value-size")
 	return cmd
@@ -140,7 +141,19 @@ func (o *compareOptions) check() error {
 	if o.Binary, err = findBinary(o.Binary); err != nil {
 		return err
 	}
-	return errors.Join(makeDir("dir", o.Dir), makeDir("profiles", o.Profiles))
+	return errors.Join(makeDir("dir", o.Dir), makeDir("profiles", o.Profiles), checkPlotFile(o.Plot))
+}
+
+// checkPlotFile finds a file that cannot be written before the measurements begin. It keeps an existing plot.
+func checkPlotFile(path string) error {
+	if path == "" {
+		return nil
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return fmt.Errorf("--plot is %q: use a file that you can write to: %w", path, err)
+	}
+	return file.Close()
 }
 
 // checkNodeEnv validates the values of --env.
@@ -204,6 +217,12 @@ func (o *compareOptions) run(ctx context.Context, dir string, stdout io.Writer) 
 		}
 		if err := result.WriteText(stdout); err != nil {
 			return failed, err
+		}
+		if options.Plot != "" {
+			if err := os.WriteFile(options.Plot, result.SVG(), 0o644); err != nil {
+				return failed, err
+			}
+			options.Plot = "" // only the first number of keys is plotted
 		}
 		failed = failed || result.Failed()
 		if options.Groups = compare.GroupsToRepeat(o.Groups); len(options.Groups) == 0 {

@@ -13,7 +13,7 @@ func TestCompareMeasuresRealClusters(t *testing.T) {
 	short.Skip(t)
 	kvnode := gobuild.Program(t, "cmd/kvnode")
 	var stdout, stderr strings.Builder
-	args := strings.Fields("compare --rows go,tls,multikey,valkey,transfer,etcd,busy,script,one-collection,sizes,turnover,dbsize,memory,latency,idle --keys 200 --callers 8 --value-size 5000 --elements 100 --jobs 100 --space-wait 0 --rounds 1 --duration 30ms --env PARTITION_COUNT=3")
+	args := strings.Fields("compare --rows headline,go,tls,multikey,valkey,transfer,etcd,busy,script,one-collection,sizes,turnover,dbsize,memory,latency,idle --keys 200 --callers 8 --value-size 5000 --elements 100 --jobs 100 --space-wait 0 --rounds 1 --duration 30ms --env PARTITION_COUNT=3")
 	if etcd, err := exec.LookPath("etcd"); err == nil {
 		args = append(args, "--etcd", etcd)
 	}
@@ -23,7 +23,7 @@ func TestCompareMeasuresRealClusters(t *testing.T) {
 	if got := run(t.Context(), append(args, "--kvnode", kvnode), noEnv, &stdout, &stderr); got != exitOK {
 		t.Fatalf("exit code %d\nstdout: %s\nstderr: %s", got, &stdout, &stderr)
 	}
-	for _, want := range []string{"GET: Go client to cluster client", "SET: plain client, TLS to none", "transfer by MULTI", "MGET of 100", "two busy keys", "undeclared key", "RPOP on one key", "DEL after ZADD", "disk space", "on etcd", "p99.9", "without requests", "DBSIZE: ", "resident memory of kvstore-tls: "} {
+	for _, want := range []string{"GET: Go client to cluster client", "SET: plain client, TLS to none", "transfer by MULTI", "MGET of 100", "two busy keys", "undeclared key", "RPOP on one key", "DEL after ZADD", "disk space", "on etcd", "p99.9", "GET: HTTP to", "server CPU per op", "Disk: ", "without requests", "DBSIZE: ", "resident memory of kvstore-tls: "} {
 		if !strings.Contains(stdout.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, &stdout)
 		}

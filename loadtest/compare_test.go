@@ -30,6 +30,7 @@ func TestCompareUsage(t *testing.T) {
 		{[]string{"--etcd", t.TempDir()}, "use the path of etcd"},
 		{[]string{"--kvnode", "/nowhere/kvnode"}, "--kvnode is"},
 		{[]string{"--kvnode", os.Args[0], "--profiles", os.Args[0]}, "use a directory"},
+		{[]string{"--kvnode", os.Args[0], "--plot", t.TempDir()}, "use a file"},
 	} {
 		var stdout, stderr strings.Builder
 		got := run(t.Context(), append([]string{"compare"}, tc.args...), noEnv, &stdout, &stderr)

@@ -56,8 +56,8 @@ func (s *servers) bank(ctx context.Context) (bank, error) {
 		c, err := s.goClient(goClient)
 		return kvBank{c}, err
 	}
-	leader, err := s.etcd.Leader(ctx) // the other members would forward each write
-	return etcdBank{etcdclient.New(leader)}, err
+	c, err := s.etcdClient(ctx)
+	return etcdBank{c}, err
 }
 
 // inParts calls do for all accounts, a few at a time. i is the index of the first key.

@@ -55,6 +55,11 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 		}
 		return func() (caller, error) { return transferCaller(endless, s.accounts, b.swap), nil }, nil
 	}
+	if s.etcd != nil {
+		c, err := s.etcdClient(ctx)
+		context.AfterFunc(ctx, c.Close)
+		return func() (caller, error) { return etcdCaller(ctx, c, l.command, keys), nil }, err
+	}
 	if l.access == overHTTP {
 		return httpCallerFactory(ctx, l.command, s, keys), nil
 	}
@@ -67,7 +72,7 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 		return func() (caller, error) { return goCaller(endless, c, l.command, keys, s.accounts), nil }, nil
 	}
 	r := s.firstNode()
-	if l.access == clusterClient || l.access == autoPipelined {
+	if l.access == clusterClient || l.access == oneClusterClient || l.access == autoPipelined {
 		var err error
 		if r, err = s.primaries(ctx); err != nil {
 			return nil, err

@@ -58,6 +58,8 @@ type Options struct {
 	SpaceWait time.Duration
 	// Profiles, if not "", is an existing directory for CPU profiles of each load on kvnodes.
 	Profiles string
+	// Plot, if not "", adds the measurements for [Result.SVG]. The caller writes that to this file.
+	Plot string
 	// Progress receives the addresses of the nodes, and a line for each turn.
 	Progress io.Writer
 
@@ -96,8 +98,12 @@ func Run(ctx context.Context, o Options, keys int) (*Result, error) {
 func (c *comparison) run(ctx context.Context) error {
 	c.result.findLibraries(ctx)
 	loads := c.loads()
-	for _, sys := range c.systems(loads) {
-		if err := c.prepare(ctx, sys, loads, filepath.Join(c.dir, string(sys))); err != nil {
+	allLoads := slices.Clone(loads)
+	for _, cv := range c.result.curves {
+		allLoads = append(allLoads, cv.load)
+	}
+	for _, sys := range c.systems(allLoads) {
+		if err := c.prepare(ctx, sys, allLoads, filepath.Join(c.dir, string(sys))); err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}
 	}
@@ -118,6 +124,9 @@ func (c *comparison) run(ctx context.Context) error {
 		if err := c.rounds(ctx, reads); err != nil {
 			return err
 		}
+	}
+	if err := c.measureCurves(ctx); err != nil {
+		return err
 	}
 	if c.result.shows(turnoverGroup) {
 		if err := c.awaitSpace(ctx); err != nil {
@@ -239,7 +248,8 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 	if sys == queueStore && c.result.shows(turnoverGroup) {
 		return c.passJobs(ctx, s)
 	}
-	if sys == etcd || sys == queueStore || sys == oneRedis {
+	onlyAccounts := sys == etcd && !slices.Contains(loads, load{etcd, overGRPC, set})
+	if onlyAccounts || sys == queueStore || sys == oneRedis {
 		return nil
 	}
 	began := time.Now()

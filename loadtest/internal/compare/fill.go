@@ -24,6 +24,9 @@ func fill(ctx context.Context, s *servers, keys *keySpace) error {
 	limit := answerWithin + time.Duration(keys.count())*perKey
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))
 	defer cancel()
+	if s.etcd != nil {
+		return fillEtcd(ctx, s, keys)
+	}
 	r, err := s.primaries(ctx)
 	if err != nil {
 		return err

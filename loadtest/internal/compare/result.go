@@ -36,6 +36,8 @@ type Result struct {
 	libraries map[*workers.Library]foundLibrary
 	sizes     []*sizeRow
 	space     space
+	// curves is empty without a plot.
+	curves []*curve
 }
 
 func newResult(o Options, keys int) *Result {
@@ -44,7 +46,7 @@ func newResult(o Options, keys int) *Result {
 		selected = againstEarlier(selected)
 	}
 	return &Result{
-		options: o, keys: keys, rows: selected,
+		options: o, keys: keys, rows: selected, curves: newCurves(o),
 		turns: map[load][]turn{}, memory: map[system][]memory{}, libraries: map[*workers.Library]foundLibrary{},
 	}
 }
@@ -122,6 +124,12 @@ func (r *Result) WriteText(w io.Writer) error {
 		}
 	}
 	_ = table.Flush() // writing to memory cannot fail
+	if r.shows(headlineGroup) {
+		r.writeHeadline(&b)
+	}
+	if len(r.curves) > 0 {
+		r.writeCurves(&b)
+	}
 	if r.shows(latencyGroup) && len(r.turns) > 0 {
 		r.writeLatencies(&b)
 	}
@@ -145,11 +153,15 @@ func (r *Result) WriteText(w io.Writer) error {
 func (r *Result) conditions() []string {
 	o := r.options
 	lines := []string{fmt.Sprintf("A turn has %v of warm-up, and %d callers unless its load has its own number.", o.WarmUp, o.Callers)}
+	lines = append(lines, describeMachine(o.Dir))
 	if len(o.Env) > 0 {
 		lines = append(lines, "The kvnodes have "+strings.Join(o.Env, " ")+".")
 	}
 	if r.valkeyVersion != "" {
 		lines = append(lines, "Valkey "+r.valkeyVersion+" has appendfsync always and WAIT 2, so a SET is on three disks. \"On one disk\" omits the WAIT.")
+	}
+	if r.shows(headlineGroup) && o.Etcd != "" {
+		lines = append(lines, "etcd has three members, so a SET is on at least two disks. Its GETs are linearizable.")
 	}
 	for _, row := range r.rows {
 		if library, used := r.libraries[row.load.command.library()]; used && r.missing(row) == "" {

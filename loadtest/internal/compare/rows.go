@@ -47,6 +47,8 @@ const (
 	withoutIDs access = "go-no-id"
 	// clusterClient gives each caller a connection to each primary.
 	clusterClient access = "cluster"
+	// oneClusterClient is like clusterClient, with a single caller.
+	oneClusterClient access = "cluster-single"
 	// plainClient gives each caller a connection to the first node.
 	plainClient access = "plain"
 	// oneConnection is a single caller with a connection to the first node.
@@ -61,6 +63,8 @@ const (
 	overHTTP access = "http"
 	// overGRPC is one connection to the leader of etcd that all callers share.
 	overGRPC access = "grpc"
+	// oneGRPCCaller is like overGRPC, with a single caller.
+	oneGRPCCaller access = "grpc-single"
 )
 
 // depth returns the number of commands that a caller sends at once.
@@ -142,7 +146,7 @@ func (l load) String() string { return fmt.Sprintf("%s-%s-%s", l.system, l.acces
 // callers returns the number of callers, which is usual unless the load has its own.
 func (l load) callers(usual int) int {
 	switch {
-	case l.access == oneConnection || l.access == pipelined:
+	case l.access == oneConnection || l.access == pipelined || l.access == oneClusterClient || l.access == oneGRPCCaller:
 		return 1
 	case l.access == manyPipelines:
 		return pipelineCallers
@@ -171,7 +175,9 @@ func (r row) loads() []load {
 	return []load{r.load, r.baseline}
 }
 
-var rows = []row{
+var rows = slices.Concat(detailRows, headlineRows(set), headlineRows(get))
+
+var detailRows = []row{
 	{"go", "SET: Go client to cluster client", load{kvstore, goClient, set}, load{kvstore, clusterClient, set}},
 	{"go", "GET: Go client to cluster client", load{kvstore, goClient, get}, load{kvstore, clusterClient, get}},
 	{"plain", "SET: plain client to cluster client", load{kvstore, plainClient, set}, load{kvstore, clusterClient, set}},
@@ -306,11 +312,15 @@ const (
 	sizesGroup = "sizes"
 	// turnoverGroup shows the speed and the space of a queue through which many jobs have passed.
 	turnoverGroup = "turnover"
+	// headlineGroup has the published benchmarks beside Valkey and etcd.
+	headlineGroup = "headline"
 )
 
 // UsualGroups returns the groups that run unless others are named.
 func UsualGroups() []string {
-	return slices.DeleteFunc(Groups(), func(group string) bool { return group == sizesGroup || group == turnoverGroup })
+	return slices.DeleteFunc(Groups(), func(group string) bool {
+		return group == sizesGroup || group == turnoverGroup || group == headlineGroup
+	})
 }
 
 // Groups returns the names of the groups of rows.
@@ -325,7 +335,7 @@ func Groups() []string {
 // GroupsToRepeat returns those of the groups that are worth measuring again with another
 // number of keys.
 func GroupsToRepeat(groups []string) []string {
-	once := []string{"plain-valkey", "one-node", "five-nodes", "skewed", "counter", "busy", "script", "one-collection", "collections", "sidekiq", "celery", turnoverGroup, sizesGroup, idleGroup}
+	once := []string{"plain-valkey", "one-node", "five-nodes", "skewed", "counter", "busy", "script", "one-collection", "collections", "sidekiq", "celery", turnoverGroup, sizesGroup, idleGroup, headlineGroup}
 	repeated := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
 	if slices.Equal(repeated, []string{latencyGroup}) {
 		return nil // no load is left

@@ -17,7 +17,7 @@ const (
 	// confirmRounds is the number of alternating runs that confirm a cliff.
 	confirmRounds = 2
 	// sweepColumns is the format of a line in the table of a series.
-	sweepColumns = "  %-24s %9s %8s %8s %8s %9s %9s%s\n"
+	sweepColumns = "  %-26s %9s %8s %8s %8s %9s %9s%s\n"
 )
 
 // SweepOptions configure a [Sweep].
@@ -103,7 +103,7 @@ func (w *sweep) runOverload(ctx context.Context, s series, peak scoredPoint) err
 	if peak.score == 0 {
 		return nil // all requests have failed, which is a finding already
 	}
-	p := peak.openLoop(2 * peak.score)
+	p := peak.overloaded(peak.score)
 	score, err := w.runPoint(ctx, s, p, "")
 	if err != nil {
 		return err
@@ -136,11 +136,14 @@ func (w *sweep) checkCliff(ctx context.Context, s series, earlier []scoredPoint,
 	return nil
 }
 
-// remeasure replaces the scores of the points with the medians of alternating runs.
-func (w *sweep) remeasure(ctx context.Context, s series, points ...*scoredPoint) error {
-	scores := make([][]float64, len(points))
+// remeasure replaces the scores of both points with the medians of alternating runs.
+func (w *sweep) remeasure(ctx context.Context, s series, best, current *scoredPoint) error {
+	var scores [2][]float64
 	for range confirmRounds {
-		for i, p := range points {
+		for i, p := range []*scoredPoint{best, current} {
+			if p.offeredRate > 0 {
+				p.point = best.overloaded(best.score) // the peak has just been updated
+			}
 			score, err := w.runPoint(ctx, s, p.point, "  again ")
 			if err != nil {
 				return err

@@ -20,7 +20,8 @@ const (
 	sweepReadKeys  = 10_000
 	sweepReadBytes = 32 << 20
 	// maxInFlight limits the requests of an open loop, because each needs its own connections.
-	maxInFlight = 4000
+	// A node accepts that many if it may open 16,384 files.
+	maxInFlight = 2000
 	// concurrentDials shortens the time to connect thousands of clients over delayed links.
 	concurrentDials = 64
 	// memoryInterval is the time between two samples of the nodes' memory.
@@ -48,8 +49,9 @@ type sample struct {
 	peak memory
 }
 
-// openLoop returns the same load at a fixed rate of requests.
-func (p point) openLoop(rate float64) point {
+// overloaded returns the same load as an open loop at twice a peak throughput.
+func (p point) overloaded(peak float64) point {
+	rate := 2 * peak
 	p.label = printer.Sprintf("offered %.0f/s", rate)
 	p.offeredRate = rate
 	p.clients = min(maxInFlight, 1+int(rate*p.duration.Seconds()))

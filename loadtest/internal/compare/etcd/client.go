@@ -59,6 +59,18 @@ func (c *Client) Leads(ctx context.Context) (bool, error) {
 	return leader != 0 && leader == status.first(statusHeader).number(headerMember), err
 }
 
+// Put writes a key.
+func (c *Client) Put(ctx context.Context, key string, value []byte) error {
+	_, err := c.call(ctx, "KV/Put", message{}.with(putKey, []byte(key)).with(putValue, value))
+	return err
+}
+
+// Get reads a key linearizably. The value of an absent key is empty.
+func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
+	response, err := c.call(ctx, "KV/Range", message{}.with(rangeKey, []byte(key)))
+	return response.first(rangeEntries).first(entryValue), err
+}
+
 // Read returns the keys as this member has them, without asking the others. That is the
 // cheapest read, and good enough before a [Client.Swap].
 func (c *Client) Read(ctx context.Context, keys ...string) ([]Entry, error) {
