@@ -194,12 +194,22 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 
 # Measurements.
 
-.PHONY: bench compare failover-bench bulk-bench bulk-scale migration-bench copier-bench db-bench network-bench objects-bench watch-bench large-bench
+.PHONY: bench compare compare-release failover-bench bulk-bench bulk-scale migration-bench copier-bench db-bench network-bench objects-bench watch-bench large-bench
 bench: ## run the benchmarks
 	$(WORK) $(GO) test -run '^$$' -bench . -benchmem $(PACKAGES)
 
 compare: build ## compare the speed of clients, TLS, Valkey and etcd (a quarter of an hour, VALKEY=path of valkey-server, ETCD=path of etcd, FLAGS=more flags)
 	bin/loadtest compare $(if $(VALKEY),--valkey "$(VALKEY)") $(if $(ETCD),--etcd "$(ETCD)") $(FLAGS)
+
+# RELEASE and CANDIDATE each name a release, a git revision, or "." for the working tree.
+CANDIDATE ?= .
+BUILD_NODE = $(GO) run ./internal/testkit/release/buildnode
+compare-release: ## compare the speed of this tree with a release or git revision (four minutes, RELEASE=0.4.0, CANDIDATE=another one instead of this tree, FLAGS=more flags)
+	$(if $(RELEASE),,$(error RELEASE is missing: use a release or a git revision, like RELEASE=0.4.0))
+	$(BUILD_NODE) "$(RELEASE)" bin/kvnode-baseline
+	$(BUILD_NODE) "$(CANDIDATE)" bin/kvnode-candidate
+	$(GO) build -o bin/ ./loadtest
+	bin/loadtest compare-release --baseline bin/kvnode-baseline --kvnode bin/kvnode-candidate $(FLAGS)
 
 failover-bench: ## measure how long writes stop after a kill -9, with the companion process and without it, and under transactions (KILLS=20)
 	$(SUITE) failover-bench $(MEASURE) -figures -kills $(KILLS)

@@ -48,7 +48,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 		SilenceUsage:     true,
 		PersistentPreRun: func(*cobra.Command, []string) { started = true },
 	}
-	root.AddCommand(runCommand(getenv, stdout, stderr), clusterCommand(getenv, stdout, stderr), demoCommand(stdout), queueDemoCommand(stdout), faultsCommand(stdout), checkCommand(stdout), compareCommand(stdout, stderr))
+	root.AddCommand(runCommand(getenv, stdout, stderr), clusterCommand(getenv, stdout, stderr), demoCommand(stdout), queueDemoCommand(stdout), faultsCommand(stdout), checkCommand(stdout), compareCommand(stdout, stderr), compareReleaseCommand(stdout, stderr))
 	root.AddCommand(sweepCommand(stdout))
 	notation.ApplyAll(root)
 	root.SetVersionTemplate("loadtest {{.Version}}\n")
@@ -81,7 +81,7 @@ func needsCommand(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		missing = fmt.Sprintf("unknown command %q", args[0])
 	}
-	return fmt.Errorf("%s, use one of: run, cluster, demo, faults, check, compare, demo-queues", missing)
+	return fmt.Errorf("%s, use one of: run, cluster, demo, faults, check, compare, compare-release, demo-queues", missing)
 }
 
 // flagError returns a message that names the invalid flag and what to use
