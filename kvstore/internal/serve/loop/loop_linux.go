@@ -14,9 +14,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// A loop is busy while each of its last busyAfter sleeps has taken less than shortSleep.
+// A loop is busy while each of its last busyAfter sleeps has taken less than shortSleep. That must
+// exceed the time of a commit, because a loop whose clients all write sleeps until the next one.
 const (
-	shortSleep = time.Millisecond
+	shortSleep = 10 * time.Millisecond
 	busyAfter  = 8
 )
 
