@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
@@ -299,6 +300,7 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 	if out.Fatal != nil {
 		r.markCorrupt(out.Fatal)
 	}
+	r.sm.Recycle(&out)
 }
 
 // reportLost asks the control plane to assign this copy again, because the disk
@@ -338,9 +340,7 @@ func (r *Replica) answerWrites(through uint64, err error) {
 			w.notify()
 		}
 	}
-	if r.writes = r.writes[i:]; len(r.writes) == 0 {
-		r.writes = nil
-	}
+	r.writes = reuse.DropFirst(r.writes, i)
 }
 
 // roleChanged publishes whether the replica serves. If the replica is no longer

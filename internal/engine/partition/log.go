@@ -65,6 +65,9 @@ func (h *history) append(e Entry) {
 	h.bytes += e.size()
 }
 
+// newest returns the last n entries, which must be in the tail. They are never overwritten.
+func (h *history) newest(n int) []Entry { return slices.Clip(h.tail[len(h.tail)-n:]) }
+
 // truncate removes the entries from lsn on.
 func (h *history) truncate(lsn uint64) {
 	if lsn > h.last {

@@ -3,6 +3,8 @@ package partition
 import (
 	"slices"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
 )
 
 // stage is the way in which a primary sends entries to a peer.
@@ -227,7 +229,7 @@ func (p *progress) acknowledge(lsn uint64) {
 		p.bytes -= p.inflight[n].bytes
 		n++
 	}
-	p.inflight = p.inflight[n:]
+	p.inflight = reuse.DropFirst(p.inflight, n)
 }
 
 // Hold pauses or resumes the entries for a learner. Heartbeats continue. It does

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
 )
 
 // Config holds the settings of a replica.
@@ -208,6 +210,15 @@ func (r *Replica) Drain() Output {
 	return out
 }
 
+// Recycle hands back the memory of an Output that the caller has carried out, and no longer uses. It is
+// optional, and saves the allocations of the next Output. The entries stay valid.
+func (r *Replica) Recycle(done *Output) {
+	r.out.Writes = append(reuse.Empty(done.Writes), r.out.Writes...)
+	r.out.Messages = append(reuse.Empty(done.Messages), r.out.Messages...)
+	r.out.Notices = append(reuse.Empty(done.Notices), r.out.Notices...)
+	r.out.Ready = append(reuse.Empty(done.Ready), r.out.Ready...)
+}
+
 // Role returns the role of the replica and its epoch. The epoch of a follower is 0.
 func (r *Replica) Role() (Role, uint64) { return r.role, r.epoch }
 
@@ -382,20 +393,21 @@ func (r *Replica) setRole(role Role, epoch uint64) {
 
 // Synced reports that all writes through sequence number seq are on disk.
 func (r *Replica) Synced(seq uint64) {
-	for len(r.writes) > 0 && r.writes[0].seq <= seq {
-		w := r.writes[0]
-		r.writes = r.writes[1:]
+	durable := 0
+	for ; durable < len(r.writes) && r.writes[durable].seq <= seq; durable++ {
+		w := r.writes[durable]
 		if w.hasState {
 			r.stateSynced = w.state
 		}
 		r.synced = max(r.synced, w.last)
 	}
+	r.writes = reuse.DropFirst(r.writes, durable)
 	n := 0
 	for n < len(r.replies) && r.replies[n].after <= seq {
 		r.send(r.replies[n].msg)
 		n++
 	}
-	r.replies = r.replies[n:]
+	r.replies = reuse.DropFirst(r.replies, n)
 	switch {
 	case r.role == Activating && r.stateSynced.Promise >= r.epoch:
 		r.startRecovery()

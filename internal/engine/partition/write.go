@@ -11,7 +11,9 @@ func (r *Replica) appendLocal(entries []Entry) {
 	for _, e := range entries {
 		r.log.append(e)
 	}
-	r.write(Write{Entries: entries, Commit: r.commit}, pendingWrite{last: r.log.last})
+	// The write uses the tail's memory, so the caller's slice needs no allocation.
+	appended := r.log.newest(len(entries))
+	r.write(Write{Entries: appended, Commit: r.commit}, pendingWrite{last: r.log.last})
 }
 
 // truncate removes the entries from lsn on. The disk follows when an entry with

@@ -3,6 +3,7 @@ package execute
 import (
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -78,9 +79,7 @@ func (p *Pending) Committed(lsn uint64) {
 			delete(p.keys, k.key)
 		}
 	}
-	if p.order = p.order[n:]; len(p.order) == 0 {
-		p.order = nil
-	}
+	p.order = reuse.DropFirst(p.order, n)
 	if p.grown && len(p.keys) == 0 {
 		p.keys = nil
 		p.grown = false
