@@ -102,6 +102,15 @@ func (c *Claim) TrySet(bytes int) bool {
 	return true
 }
 
+// TrySetOptional is like [Claim.TrySet] for memory that only saves time. It leaves about half of the quota
+// to the claims that are necessary.
+func (c *Claim) TrySetOptional(bytes int) bool {
+	if c != nil && c.quota != nil && c.quota.Used()-c.bytes+bytes > c.quota.limit/2 {
+		return false
+	}
+	return c.TrySet(bytes)
+}
+
 // Set changes the size of the claim even if that exceeds the quota. It is for memory that cannot be
 // dropped, such as the response to a committed write.
 func (c *Claim) Set(bytes int) {

@@ -76,6 +76,11 @@ func (m *memoryAccount) claimInput() {
 	}
 }
 
+// claimReadAhead takes memory for a long pipeline from the input quota, if that has plenty.
+func (m *memoryAccount) claimReadAhead(bytes int) bool {
+	return m.inputClaim.TrySetOptional(bytes + m.client.features.transactionMemory())
+}
+
 // hold counts memory that a response keeps until [memoryAccount.releaseReplies].
 func (m *memoryAccount) hold(bytes int) { m.held += bytes }
 

@@ -14,7 +14,8 @@ const (
 	maxQueued = 1024
 	// keptQueue is the largest capacity of the queue that an idle client keeps.
 	keptQueue = 256
-	// restTime is how long a pipeline waits for its rest, after longPipeline commands have arrived.
+	// restTime is how long a pipeline waits for its rest, after longPipeline commands have arrived
+	// or the input buffer is full.
 	restTime     = 2 * time.Millisecond
 	longPipeline = 8
 )
@@ -118,21 +119,25 @@ func (p *pipeline) enqueue(r *response) {
 }
 
 // awaitRest reads on if the input ends in the middle of a long pipeline, because each part of that
-// would take its own round trips. It reports whether more has arrived.
+// would wait for its own commit. It reports whether more has arrived.
 func (p *pipeline) awaitRest() bool {
 	c := p.client
-	if len(p.queue) < longPipeline || c.caller.Elsewhere != route.Forward || !c.in.MayExtend() {
+	if p.empty() || c.in.Large() {
 		return false
 	}
+	if c.in.Full() {
+		if !c.in.Grow(c.memory.claimReadAhead) {
+			return false
+		}
+		p.restDeadline = time.Time{}
+	} else if !c.in.More() || len(p.queue) < longPipeline {
+		return false
+	}
+
 	if p.restDeadline.IsZero() {
 		p.restDeadline = time.Now().Add(restTime)
 	}
-	left := time.Until(p.restDeadline)
-	if left <= 0 || c.conn.backlog.empty() && !c.conn.receive(left) {
-		return false
-	}
-	_ = c.in.Extend(&c.conn.backlog) // the backlog has data
-	return true
+	return time.Now().Before(p.restDeadline) && c.in.Extend(c.conn.inputUntil(p.restDeadline))
 }
 
 // drain executes the requests that wait, and sends all queued responses.

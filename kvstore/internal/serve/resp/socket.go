@@ -3,6 +3,7 @@ package resp
 import (
 	"bytes"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -95,6 +96,16 @@ func (s *socket) receive(wait time.Duration) bool {
 	s.readDeadline = time.Time{}
 	_ = s.raw.SetReadDeadline(time.Now().Add(wait)) // it fails only if the connection is closed
 	return s.backlog.readFrom(s.Conn)
+}
+
+// inputUntil returns a source for one read, which waits no longer than the deadline.
+func (s *socket) inputUntil(deadline time.Time) io.Reader {
+	if !s.backlog.empty() {
+		return &s.backlog
+	}
+	s.readDeadline = time.Time{}
+	_ = s.raw.SetReadDeadline(deadline) // it fails only if the connection is closed
+	return s.Conn
 }
 
 // awaitInput adds the next input to the backlog, unless an interrupt comes first. It has no timeout. It

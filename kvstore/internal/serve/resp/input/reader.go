@@ -18,6 +18,8 @@ const (
 	// keeps a larger one only up to KeptBuffer.
 	ReadBuffer = 16 << 10
 	KeptBuffer = 64 << 10
+	// maxReadAhead is the size up to which the buffer grows for a pipeline.
+	maxReadAhead = 512 << 10
 	// maxArg limits one argument. It is a little more than a value may have, so that the command itself
 	// can reject most values that are too long, and name the field.
 	maxArg = limits.MaxValue + 64<<10
@@ -305,28 +307,33 @@ func (r *Reader) Release() {
 // Fill reads more data from the connection. All arguments become invalid.
 func (r *Reader) Fill() error { return r.FillFrom(r.src) }
 
-// MayExtend reports whether more input is probably on its way, and [Reader.Extend] has room for it.
-func (r *Reader) MayExtend() bool {
-	if r.Large() {
+// Full reports whether the input has filled the buffer, so that more has probably arrived.
+func (r *Reader) Full() bool { return r.end == len(r.buf) }
+
+// Grow continues in a buffer of twice the size, and reports whether it has. The arguments stay valid,
+// because the earlier buffers stay with the caller. admit gets the total size of all buffers, and may
+// forbid one beyond [KeptBuffer].
+func (r *Reader) Grow(admit func(bytes int) bool) bool {
+	size := 2 * len(r.buf)
+	if r.Large() || size > maxReadAhead {
 		return false
 	}
-	if r.end == len(r.buf) {
-		return len(r.buf) < KeptBuffer
+	if size > KeptBuffer && !admit(2*size) {
+		return false
 	}
-	return r.More()
+	larger := make([]byte, size)
+	r.end = copy(larger, r.buf[r.start:r.end])
+	r.start = 0
+	r.buf = larger
+	return true
 }
 
-// Extend is like [Reader.FillFrom], but the arguments stay valid.
-func (r *Reader) Extend(src io.Reader) error {
-	if r.end == len(r.buf) {
-		larger := make([]byte, 2*len(r.buf))
-		r.end = copy(larger, r.buf[r.start:r.end])
-		r.start = 0
-		r.buf = larger
-	}
-	n, err := src.Read(r.buf[r.end:])
+// Extend is like [Reader.FillFrom], but the arguments stay valid. It reports whether it has read anything.
+// The buffer must not be full.
+func (r *Reader) Extend(src io.Reader) bool {
+	n, _ := src.Read(r.buf[r.end:]) // a later read returns a lasting error again
 	r.end += n
-	return err
+	return n > 0
 }
 
 // Detach leaves the memory of the last arguments to the caller, so that they stay valid.
