@@ -65,6 +65,7 @@ type Router struct {
 	// waitlist makes groups of the transactions that this node coordinates, and that want the same keys.
 	// coordinators has a task for each group that runs.
 	waitlist     *txn.Waitlist
+	groupBatcher groupBatcher
 	coordinators *task.Runner
 	hotKeys      hotKeys
 	admission    admission
@@ -112,6 +113,7 @@ func New(opts Options) (*Router, error) {
 
 	rt.hotKeys.seed = maphash.MakeSeed()
 	rt.waitlist = txn.NewWaitlist(rt.startGroup, rt.partitionOf)
+	rt.groupBatcher.waitlist = rt.waitlist
 	rt.coordinators = task.NewRunner()
 	rt.running, rt.stop = context.WithCancel(context.Background())
 	rt.background.Go(func() { rt.followStart(rt.running) })

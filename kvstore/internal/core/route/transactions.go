@@ -137,7 +137,7 @@ func (t transaction) commit() ([]command.Response, error) {
 		rt.waitlist.StartAlone(submission)
 	case len(requests.Members) > 1 && !requests.Extends: // a slow script would delay the other pipelines
 		rt.waitlist.Gather(submission)
-		t.caller.Task.Defer(rt.waitlist)
+		t.caller.Task.Defer(&rt.groupBatcher)
 	default:
 		rt.waitlist.Join(submission)
 	}

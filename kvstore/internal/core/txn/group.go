@@ -69,7 +69,7 @@ func (g *Group) accepts(s *Submission) bool {
 
 // maxSharedKeys limits a group of gathered submissions. A larger one would gain little, and would more
 // often meet the locks of another node's group.
-const maxSharedKeys = 256
+const maxSharedKeys = 1024
 
 // mayShare reports whether a submission may join the group, although they have no key in common.
 func (g *Group) mayShare(s *Submission) bool {

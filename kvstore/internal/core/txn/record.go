@@ -87,7 +87,11 @@ type Intent struct {
 }
 
 func (i *Intent) encode() []byte {
-	b := make([]byte, 0, 48)
+	size := maxHeaderBytes
+	for _, key := range i.Keys {
+		size += binary.MaxVarintLen16 + len(key)
+	}
+	b := make([]byte, 0, size)
 	b = appendID(b, i.ID)
 	b = binary.AppendUvarint(b, uint64(len(i.Keys)))
 	for _, key := range i.Keys {
@@ -103,7 +107,9 @@ func (i *Intent) encode() []byte {
 func DecodeIntent(b []byte) (Intent, error) {
 	d := message.NewDecoder(b)
 	i := Intent{ID: readID(&d)}
-	for range d.Count() {
+	count := d.Count()
+	i.Keys = slices.Grow(i.Keys, count)
+	for range count {
 		i.Keys = append(i.Keys, d.Bytes())
 	}
 	i.Large = d.More() && d.Byte() != 0
@@ -154,8 +160,15 @@ func sortWrites(all []effect.Effect, remote map[string]*command.Remote) (local [
 	return local, writeSets
 }
 
+// maxHeaderBytes is an upper bound for the numbers at the start of a record, or of one of its write sets.
+const maxHeaderBytes = 5 * binary.MaxVarintLen64
+
 func encodeDecision(id ID, writeSets []writeSet) []byte {
-	b := make([]byte, 0, 64)
+	size := maxHeaderBytes
+	for _, s := range writeSets {
+		size += maxHeaderBytes + effect.Size(effect.Entry{Effects: s.effects})
+	}
+	b := make([]byte, 0, size)
 	b = appendID(b, id)
 	b = binary.AppendUvarint(b, uint64(len(writeSets)))
 	for _, s := range writeSets {

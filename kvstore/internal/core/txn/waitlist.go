@@ -51,6 +51,8 @@ type Waitlist struct {
 	waiting []*Submission
 	// gathered has the submissions of [Waitlist.Gather] since the last [Waitlist.Flush].
 	gathered []*Submission
+	// runningPipelines counts the gathered submissions in the groups with hasClaims.
+	runningPipelines int
 }
 
 // NewWaitlist returns an empty waitlist. It calls start for each group that is ready to run, while
@@ -76,8 +78,8 @@ func (w *Waitlist) Join(s *Submission) {
 	w.begin(w.place(s, nil))
 }
 
-// Gather is like [Waitlist.Join], but the submission waits for the next [Waitlist.Flush]. The gathered
-// submissions then share groups, even if they have no key in common.
+// Gather is like [Waitlist.Join], but the submission waits for the next [Waitlist.Flush], or for the
+// end of a group. The gathered submissions then share groups, even if they have no key in common.
 //
 // It is for pipelines. A transaction costs two log entries in each partition, however many keys it has
 // there. Fifty pipelines of 16 keys would make a thousand entries, and in groups of twenty they make a hundred.
@@ -93,14 +95,25 @@ func (w *Waitlist) Gather(s *Submission) {
 func (w *Waitlist) Flush() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var forming []*Group
+	w.begin(w.placeGathered(nil))
+}
+
+// RunningPipelines returns how many gathered submissions have started, and not ended.
+func (w *Waitlist) RunningPipelines() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.runningPipelines
+}
+
+// placeGathered calls [Waitlist.place] for each gathered submission whose caller still waits.
+func (w *Waitlist) placeGathered(forming []*Group) []*Group {
 	for _, s := range w.gathered {
 		if !s.ended {
 			forming = w.place(s, forming)
 		}
 	}
 	w.gathered = nil
-	w.begin(forming)
+	return forming
 }
 
 // describe notes the keys and the size of a new submission.
@@ -156,12 +169,9 @@ func (w *Waitlist) Leave(s *Submission) (mayExecute bool) {
 	return s.group.sealed
 }
 
-// regroup goes through the waiting submissions in order, makes groups of those whose keys have
-// become free, and starts these groups. It drops the submissions whose callers have given up.
+// regroup goes through the waiting and gathered submissions in order, makes groups of those whose keys
+// are free, and starts these groups. It drops the submissions whose callers have given up.
 func (w *Waitlist) regroup() {
-	if len(w.waiting) == 0 {
-		return
-	}
 	waiting := w.waiting
 	w.waiting = nil
 	clear(w.wanted)
@@ -171,7 +181,7 @@ func (w *Waitlist) regroup() {
 			forming = w.place(s, forming)
 		}
 	}
-	w.begin(forming)
+	w.begin(w.placeGathered(forming))
 }
 
 // place finds the place for a submission. forming are the new groups that have not started yet, and
@@ -195,6 +205,9 @@ func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 		return forming
 	}
 	g.add(s)
+	if s.shares {
+		w.runningPipelines++
+	}
 	// A single request claims only the keys outside its [Home], because it locks no others. When a
 	// second submission joins, the group claims the remaining keys of the first.
 	switch {
@@ -280,9 +293,12 @@ func (w *Waitlist) release(g *Group) {
 				delete(w.claimed, key)
 			}
 		}
+		if s.shares {
+			w.runningPipelines--
+		}
 		wanted = wanted || w.isWanted(s.keys)
 	}
-	if wanted {
+	if wanted || len(w.gathered) > 0 {
 		w.regroup()
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -31,6 +32,10 @@ type budget struct {
 	total int
 }
 
+// stepHeaderBytes is how much of a transaction's step stands for its key. That spreads the steps over the
+// partitions without hashing their values.
+const stepHeaderBytes = 32
+
 // costOf returns the partition whose budget a request uses, and how many bytes it counts.
 //
 // A write is copied several times on its way to the disk. A node with little memory has no reserve for
@@ -41,7 +46,11 @@ func (b *budget) costOf(r *binaryconn.Incoming, router *route.Router) (part, siz
 	}
 	part = noPartition
 	if len(r.Commands) > 0 && len(r.Commands[0]) > 1 {
-		part, _ = router.Partition(r.Commands[0][1]) // the router reports the error when it runs the request
+		key := r.Commands[0][1]
+		if txn.IsStep(r.Request) {
+			key = key[:min(len(key), stepHeaderBytes)]
+		}
+		part, _ = router.Partition(key) // the router reports the error when it runs the request
 	}
 	return part, taskBytes + r.Size*(memory.MaxBuffers/b.limit)
 }
