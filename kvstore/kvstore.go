@@ -25,7 +25,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,6 +37,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/base/sysmon"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
@@ -283,7 +283,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		OverlayBytes: budget.Overlay(),
 		QuotaBytes:   budget.Quota(),
 		Buffers:      budget.Buffers(limits),
-		Large:        budget.Large(runtime.GOMAXPROCS(0)),
+		Large:        budget.Large(sysmon.Processors()),
 	})
 	if err != nil {
 		return nil, err

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
+	"os"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -31,6 +33,10 @@ func (c *config) claimMemory(log *slog.Logger) int64 {
 	}
 	if budget == 0 && limits.Contained() {
 		budget = limits.ProcessBudget()
+	}
+	if os.Getenv("GOGC") == "" {
+		tuner := gcTuner{maxGarbage: cmp.Or(budget, limits.SharedBudget()).Garbage()}
+		tuner.tune()
 	}
 	if budget == 0 {
 		return 0

@@ -35,6 +35,9 @@ const (
 	// readAheadPart is the part of the budget for one reader of a whole partition, up to maxReadAhead.
 	readAheadPart = 32
 	maxReadAhead  = 64 << 20
+	// garbagePart is the part of the rest that Go's garbage may take, up to maxGarbage.
+	garbagePart = 16
+	maxGarbage  = 96 << 20
 	// sharedPart is the part of the memory that a node takes if other programs may need the rest.
 	sharedPart = 4
 )
@@ -87,6 +90,9 @@ func (b Budget) Large(processors int) Large {
 	atOnce := min(part/(largeCopies*data), max(2, processors/2))
 	return Large{DataBytes: data, AtOnce: atOnce}
 }
+
+// Garbage returns how much the node can afford to allocate between two garbage collections.
+func (b Budget) Garbage() int64 { return min(max(int64(b)-workBytes, 0)/garbagePart, maxGarbage) }
 
 // Heap returns what the caches leave to Go's runtime.
 func (b Budget) Heap() int64 { return int64(b) - int64(b.Caches()) }

@@ -11,11 +11,11 @@ import (
 	"log/slog"
 	"math"
 	"math/rand/v2"
-	"runtime"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sysmon"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -109,7 +109,7 @@ func New(c *core.Core, subscribers Subscribers) *Engine {
 
 // newEngine returns an engine whose scripts write to this log.
 func newEngine(log *slog.Logger) *Engine {
-	longAtOnce := min(2, max(1, runtime.GOMAXPROCS(0)/2))
+	longAtOnce := min(2, max(1, sysmon.Processors()/2))
 	return &Engine{
 		log:       log,
 		programs:  newPrograms(),

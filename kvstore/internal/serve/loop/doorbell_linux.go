@@ -10,9 +10,9 @@ import (
 
 // doorbell lets a loop wait for its events without a thread.
 //
-// While a goroutine blocks in a system call, Go's runtime wakes up about fifty times to check on it.
-// On a quiet node, that costs ten times as much as the command that has woken the loop. A goroutine
-// that waits in Go's own poller causes no such checks.
+// A goroutine that blocks in epoll keeps its processor, on which the goroutines that it has just woken
+// are queued. It also makes the runtime's monitor wake up to check on it. Waiting in Go's own poller
+// has neither cost.
 //
 // Go's poller cannot watch the loop's epoll itself, because it would then process every event of a busy
 // loop too. So it watches a second epoll, which reports the first only once after each call of wait.
@@ -22,6 +22,11 @@ type doorbell struct {
 	epoll   int
 	file    *os.File
 	poller  syscall.RawConn
+	// onPoll is the method poll, bound once to save an allocation for each wait.
+	onPoll func(uintptr) bool
+	// armed is set once the current wait has called arm, and armErr is the result.
+	armed  bool
+	armErr error
 }
 
 func newDoorbell(watched int) (*doorbell, error) {
@@ -33,6 +38,7 @@ func newDoorbell(watched int) (*doorbell, error) {
 		return nil, errors.Join(err, unix.Close(epoll))
 	}
 	d := &doorbell{watched: watched, epoll: epoll, file: os.NewFile(uintptr(epoll), "doorbell")}
+	d.onPoll = d.poll
 	d.poller, err = d.file.SyscallConn()
 	if err == nil {
 		err = d.arm(unix.EPOLL_CTL_ADD)
@@ -50,13 +56,23 @@ func (d *doorbell) arm(operation int) error {
 
 // wait returns when the loop has events. After an error, it has not waited.
 func (d *doorbell) wait() error {
-	if err := d.arm(unix.EPOLL_CTL_MOD); err != nil {
+	d.armed = false
+	if err := d.poller.Read(d.onPoll); err != nil {
 		return err
 	}
-	return d.poller.Read(func(uintptr) (hasRung bool) {
-		var events [1]unix.EpollEvent
-		return len(readyEvents(d.epoll, events[:])) > 0
-	})
+	return d.armErr
+}
+
+// poll reports whether the wait is over. Go's poller calls it at once, and then after each event. The first
+// call arms the doorbell, because the poller ignores the events from before.
+func (d *doorbell) poll(uintptr) (done bool) {
+	if !d.armed {
+		d.armed = true
+		d.armErr = d.arm(unix.EPOLL_CTL_MOD)
+		return d.armErr != nil
+	}
+	var events [1]unix.EpollEvent
+	return len(readyEvents(d.epoll, events[:])) > 0
 }
 
 func (d *doorbell) close() { _ = d.file.Close() }

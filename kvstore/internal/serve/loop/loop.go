@@ -4,10 +4,10 @@ package loop
 
 import (
 	"net"
-	"runtime"
 	"sync"
 	"syscall"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sysmon"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -22,7 +22,7 @@ type Loops struct {
 // Start starts one loop for every two processors. The other processors replicate and store what
 // the clients write.
 func (ls *Loops) Start() error {
-	for range max(1, runtime.GOMAXPROCS(0)/2) {
+	for range max(1, sysmon.Processors()/2) {
 		l, err := newLoop()
 		if l == nil { // without an error on a system that has no loops
 			return err

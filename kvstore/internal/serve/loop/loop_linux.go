@@ -4,21 +4,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"net"
-	"runtime"
 	"sync"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
-)
-
-// A loop is busy while each of its last busyAfter sleeps has taken less than shortSleep. That must
-// exceed the time of a commit, because a loop whose clients all write sleeps until the next one.
-const (
-	shortSleep = 10 * time.Millisecond
-	busyAfter  = 8
 )
 
 // loop waits for sockets with epoll, and runs their tasks.
@@ -31,10 +22,8 @@ type loop struct {
 	tasks *task.Scheduler
 	epoll int
 	// alarm is an eventfd that interrupts the wait.
-	alarm int
-	// doorbell is for the sleep of a loop that is not busy. shortSleeps counts those in a row that were short.
-	doorbell    *doorbell
-	shortSleeps int
+	alarm    int
+	doorbell *doorbell
 
 	mu    sync.Mutex
 	conns map[int32]*conn
@@ -123,13 +112,12 @@ func (l *loop) stop() {
 // run runs rounds until the loop is stopped and its last task has ended.
 func (l *loop) run() {
 	var (
-		buffer  [256]unix.EpollEvent
-		round   task.Round
-		woken   []*conn
-		flushed bool
+		buffer [256]unix.EpollEvent
+		round  task.Round
+		woken  []*conn
 	)
 	for {
-		events, ended := l.poll(buffer[:], flushed)
+		events, ended := l.poll(buffer[:])
 		if ended {
 			l.tasks.Close()
 			l.doorbell.close()
@@ -142,46 +130,21 @@ func (l *loop) run() {
 			c.wake()
 		}
 		clear(woken)
-		flushed = l.tasks.Run(&round)
+		l.tasks.Run(&round)
 	}
 }
 
-// poll returns the next events. It waits for them unless a task is ready. flushed says that the last
-// round has handed work to other goroutines.
-func (l *loop) poll(buffer []unix.EpollEvent, flushed bool) (events []unix.EpollEvent, ended bool) {
-	if flushed {
-		events = readyEvents(l.epoll, buffer)
-		if len(events) > 0 {
-			return events, false
-		}
-		if _, ready := l.tasks.Len(); ready == 0 {
-			runtime.Gosched() // the goroutine that commits may need this processor
-		}
-	}
+// poll returns the next events. It waits for them unless a task is ready.
+func (l *loop) poll(buffer []unix.EpollEvent) (events []unix.EpollEvent, ended bool) {
 	asleep, ended := l.sleep()
 	if ended {
 		return nil, true
 	}
-	if !asleep {
+	if !asleep || l.doorbell.wait() == nil {
 		return readyEvents(l.epoll, buffer), false
 	}
-
-	began := time.Now()
-	events = l.awaitEvents(buffer)
-	l.shortSleeps = min(l.shortSleeps+1, busyAfter)
-	if time.Since(began) >= shortSleep {
-		l.shortSleeps = 0
-	}
-	return events, false
-}
-
-// awaitEvents sleeps until there are events. A busy loop blocks in epoll, which wakes it soonest.
-func (l *loop) awaitEvents(buffer []unix.EpollEvent) []unix.EpollEvent {
-	if l.shortSleeps < busyAfter && l.doorbell.wait() == nil {
-		return readyEvents(l.epoll, buffer)
-	}
 	n, _ := unix.EpollWait(l.epoll, buffer, -1) // with valid arguments, it can only be interrupted
-	return buffer[:max(0, n)]
+	return buffer[:max(0, n)], false
 }
 
 // readyEvents returns the events that an epoll has now. It cannot block, so it does not tell the runtime

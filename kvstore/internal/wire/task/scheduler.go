@@ -87,9 +87,8 @@ type Round struct {
 	flushers []Flusher
 }
 
-// Run runs each task that is ready until it pauses. Then it flushes what they have deferred, and
-// reports whether there was anything.
-func (s *Scheduler) Run(r *Round) (flushed bool) {
+// Run runs each task that is ready until it pauses. Then it flushes what they have deferred.
+func (s *Scheduler) Run(r *Round) {
 	s.mu.Lock()
 	empty := r.tasks[:0]
 	r.tasks = s.ready
@@ -103,11 +102,9 @@ func (s *Scheduler) Run(r *Round) (flushed bool) {
 	for _, f := range r.flushers {
 		f.Flush()
 	}
-	flushed = len(r.flushers) > 0
 	clear(r.tasks)
 	clear(r.flushers)
 	r.flushers = r.flushers[:0]
-	return flushed
 }
 
 // takeFlushers moves what a task has deferred to the round, which keeps each flusher once.
