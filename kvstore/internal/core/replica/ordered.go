@@ -122,7 +122,7 @@ func (w *recentWrites) next() storage.Entry {
 	var c change
 	for _, t := range w.tables {
 		if newer, ok := t.keys[key]; ok {
-			c = newer
+			c = *newer
 		}
 	}
 	return recentEntry([]byte(key), c)

@@ -53,7 +53,8 @@ type overlay struct {
 // key that was written many times is in it once. The storage writes a table in one
 // transaction.
 type table struct {
-	keys  map[string]change
+	// keys has the last change of each key. In the active table, a later write overwrites it in place.
+	keys  map[string]*change
 	order keyOrder
 	// through is the position of the last entry, and marked is set if that is a mark.
 	through partition.Position
@@ -70,7 +71,7 @@ func (t *table) batch(partition uint32) storage.Batch {
 	return storage.Batch{Partition: partition, Through: t.through, Writes: sortedWrites(t.keys)}
 }
 
-func sortedWrites(keys map[string]change) []storage.Write {
+func sortedWrites(keys map[string]*change) []storage.Write {
 	writes := make([]storage.Write, 0, len(keys))
 	// Sorting the keys is faster than sorting the much larger writes.
 	sorted := slices.AppendSeq(make([]string, 0, len(keys)), maps.Keys(keys))
@@ -112,26 +113,27 @@ func (o *overlay) add(at partition.Position, logged int64, effects []effect.Effe
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if !o.active {
-		o.tables = append(o.tables, &table{keys: map[string]change{}, since: time.Now()})
+		o.tables = append(o.tables, &table{keys: map[string]*change{}, since: time.Now()})
 		o.active, begun = true, true
 	}
 	t := o.tables[len(o.tables)-1]
 	before := t.memory
 	for i := range effects {
 		w := &effects[i]
-		old, known := t.keys[string(w.Key)]
+		c, known := t.keys[string(w.Key)]
 		if known {
-			t.size -= o.limits.Cost(len(w.Key), len(old.value))
-			t.memory -= int64(len(old.value))
+			t.size -= o.limits.Cost(len(w.Key), len(c.value))
+			t.memory -= int64(len(c.value))
 		} else {
+			c = new(change)
+			t.keys[string(w.Key)] = c
 			t.memory += int64(len(w.Key)) + changeOverhead
 			t.order.add(w.Key)
 		}
-		c := change{w.Kind, w.Type, w.Value, w.Expires, w.VersionIn(at)}
+		*c = change{w.Kind, w.Type, w.Value, w.Expires, w.VersionIn(at)}
 		if len(c.value) <= copiedValue {
 			c.value = bytes.Clone(c.value)
 		}
-		t.keys[string(w.Key)] = c
 		t.size += o.limits.Cost(len(w.Key), len(c.value))
 		t.memory += int64(len(c.value))
 	}
@@ -219,11 +221,11 @@ type over struct {
 func (o *overlay) under(prefix string) over {
 	o.mu.RLock()
 	all := over{pruned: o.prunes}
-	newest := map[string]change{}
+	newest := map[string]*change{}
 	for _, t := range o.tables {
 		for key, c := range t.keys {
 			if strings.HasPrefix(key, prefix) {
-				newest[key] = c
+				newest[key] = new(*c)
 			}
 		}
 	}
