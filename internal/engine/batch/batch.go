@@ -10,6 +10,8 @@ const (
 	// busyClients is the number of clients with uncommitted entries from which on the
 	// next entries wait for a batch.
 	busyClients = 4
+	// pauseFactor limits the pause after a commit, as a multiple of the time that the commit took.
+	pauseFactor = 2
 	// maxBatchDelay limits the time between two batches if nothing is committed.
 	maxBatchDelay = 5 * time.Millisecond
 )
@@ -19,18 +21,22 @@ const (
 // number of entries. With many clients, small batches would take most of the processor
 // time.
 //
-// So a node with many clients sends a batch and waits until it is committed. It then waits
-// for the same time again, in which the clients get their answers and send their next
-// requests. The next batch has all of these. A node with few clients never waits, however
-// many commands each of them sends at once.
+// So a node with many clients sends a batch and waits until it is committed. It then pauses
+// while the clients get their responses and send their next requests. The pause ends when:
 //
-// With many clients, this saves a fifth of the CPU time. A fixed pause of a millisecond
-// would gather batches of half the size.
+//   - as many clients have written as in the recent batches,
+//   - half as many have, and the log is about to be written anyway, or
+//   - it has taken twice as long as the commit.
+//
+// The second rule brings the primaries into step, so that their batches share the fsyncs. A node
+// with few clients never waits, however many commands each of them sends at once.
 type Schedule struct {
 	mu sync.Mutex
 	// gathered is how many clients have appended entries since the last batch. pending is
 	// how many did so before that batch, and after the last commit.
 	gathered, pending int
+	// expected is the number of clients in the largest recent batch. Each batch lowers it by an eighth.
+	expected int
 	// began is when the last batch began, or zero if entries were committed since.
 	began time.Time
 	// next is the earliest time of the next batch. due fires then.
@@ -45,11 +51,21 @@ func NewSchedule() *Schedule {
 	return b
 }
 
-// Add records that clients have appended entries.
+// Add records that clients have appended entries. 0 stands for a write to the log that cannot wait, such
+// as the entries of another primary. The caller must then begin a batch, unless it is too early.
 func (b *Schedule) Add(clients int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.gathered += clients
+	enough := b.expected
+	if clients == 0 {
+		enough /= 2
+	}
+	isPausing := b.began.IsZero() && !b.next.IsZero()
+	if isPausing && b.gathered >= enough {
+		b.next = time.Time{}
+		b.due.Stop()
+	}
 }
 
 // Early reports whether it is too early for the next batch.
@@ -69,6 +85,7 @@ func (b *Schedule) Begin(now time.Time) bool {
 	b.pending += b.gathered
 	b.gathered = 0
 	if b.pending >= busyClients {
+		b.expected = max(b.pending, b.expected*7/8)
 		b.began = now
 		b.wait(now, maxBatchDelay)
 	}
@@ -81,7 +98,7 @@ func (b *Schedule) Committed(now time.Time) {
 	defer b.mu.Unlock()
 	b.pending = 0
 	if !b.began.IsZero() {
-		b.wait(now, min(now.Sub(b.began), b.next.Sub(now)))
+		b.wait(now, min(pauseFactor*now.Sub(b.began), b.next.Sub(now)))
 		b.began = time.Time{}
 	}
 }
