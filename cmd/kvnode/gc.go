@@ -13,7 +13,9 @@ const (
 	minGCPercent = 35
 	maxGCPercent = 200
 	// gcInterval is the time between two collections that a busy node aims for.
-	gcInterval = 500 * time.Millisecond
+	gcInterval = 400 * time.Millisecond
+	// rateWindow is the shortest time over which the allocation rate is measured, to ignore brief bursts.
+	rateWindow = 500 * time.Millisecond
 )
 
 // gcTuner sets GOGC after each garbage collection. A node that allocates quickly then uses idle memory of
@@ -21,7 +23,15 @@ const (
 type gcTuner struct {
 	// maxGarbage is how many bytes the node can afford to allocate between two collections.
 	maxGarbage int64
-	previous   heapSample
+	// bytesPerSecond is the allocation rate in the window that has ended with windowStart.
+	bytesPerSecond float64
+	windowStart    heapSample
+}
+
+// startGCTuner tunes GOGC until the process ends.
+func startGCTuner(maxGarbage int64) {
+	t := &gcTuner{maxGarbage: maxGarbage, windowStart: sampleHeap()}
+	t.tune()
 }
 
 // heapSample has the size of the live heap, and the bytes allocated since the start of the process.
@@ -43,18 +53,26 @@ func sampleHeap() heapSample {
 // tune sets GOGC, and runs again after the next collection.
 func (t *gcTuner) tune() {
 	now := sampleHeap()
-	debug.SetGCPercent(t.percent(now))
-	t.previous = now
+	t.observe(now)
+	debug.SetGCPercent(t.percent(now.live))
 
 	unreachable := new([32]byte) // a smaller object could share its memory with a live one
 	runtime.AddCleanup(unreachable, (*gcTuner).tune, t)
 }
 
+// observe updates the allocation rate if the window is over.
+func (t *gcTuner) observe(now heapSample) {
+	elapsed := now.at.Sub(t.windowStart.at)
+	if elapsed < rateWindow {
+		return
+	}
+	t.bytesPerSecond = float64(now.allocated-t.windowStart.allocated) / elapsed.Seconds()
+	t.windowStart = now
+}
+
 // percent returns the GOGC with which the next collection is gcInterval away, if the node can afford that.
-func (t *gcTuner) percent(now heapSample) int {
-	elapsed := max(now.at.Sub(t.previous.at), time.Millisecond)
-	bytesPerSecond := float64(now.allocated-t.previous.allocated) / elapsed.Seconds()
-	garbage := min(int64(bytesPerSecond*gcInterval.Seconds()), t.maxGarbage)
-	percent := 100 * garbage / max(now.live, 1)
+func (t *gcTuner) percent(liveHeap int64) int {
+	garbage := min(int64(t.bytesPerSecond*gcInterval.Seconds()), t.maxGarbage)
+	percent := 100 * garbage / max(liveHeap, 1)
 	return int(min(max(percent, minGCPercent), maxGCPercent))
 }

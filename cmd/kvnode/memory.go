@@ -35,8 +35,7 @@ func (c *config) claimMemory(log *slog.Logger) int64 {
 		budget = limits.ProcessBudget()
 	}
 	if os.Getenv("GOGC") == "" {
-		tuner := gcTuner{maxGarbage: cmp.Or(budget, limits.SharedBudget()).Garbage()}
-		tuner.tune()
+		startGCTuner(cmp.Or(budget, limits.SharedBudget()).Garbage())
 	}
 	if budget == 0 {
 		return 0
