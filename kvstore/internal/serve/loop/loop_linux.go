@@ -22,8 +22,8 @@ type loop struct {
 	tasks *task.Scheduler
 	epoll int
 	// alarm is an eventfd that interrupts the wait.
-	alarm    int
-	doorbell *doorbell
+	alarm   int
+	sleeper *sleeper
 
 	mu    sync.Mutex
 	conns map[int32]*conn
@@ -45,7 +45,7 @@ func newLoop() (l *loop, err error) {
 	}
 	err = l.watch(l.alarm, unix.EPOLLIN)
 	if err == nil {
-		l.doorbell, err = newDoorbell(l.epoll)
+		l.sleeper, err = newSleeper(l.epoll)
 	}
 	if err != nil {
 		return nil, errors.Join(err, unix.Close(l.epoll), unix.Close(l.alarm))
@@ -120,7 +120,7 @@ func (l *loop) run() {
 		events, ended := l.poll(buffer[:])
 		if ended {
 			l.tasks.Close()
-			l.doorbell.close()
+			l.sleeper.close()
 			_ = unix.Close(l.alarm)
 			_ = unix.Close(l.epoll)
 			return
@@ -140,11 +140,10 @@ func (l *loop) poll(buffer []unix.EpollEvent) (events []unix.EpollEvent, ended b
 	if ended {
 		return nil, true
 	}
-	if !asleep || l.doorbell.wait() == nil {
+	if !asleep {
 		return readyEvents(l.epoll, buffer), false
 	}
-	n, _ := unix.EpollWait(l.epoll, buffer, -1) // with valid arguments, it can only be interrupted
-	return buffer[:max(0, n)], false
+	return l.sleeper.awaitEvents(buffer), false
 }
 
 // readyEvents returns the events that an epoll has now. It cannot block, so it does not tell the runtime
