@@ -147,8 +147,10 @@ func (f *features) dispatch(cmd *row, a args) (taken bool) {
 	case f.inPipeline():
 		err = pipelineOf(c).addCommand(cmd, a)
 	case cmd.runsScript():
+		admitCommand(c, cmd, a)
 		err = executeScript(c, cmd, a)
 	default:
+		admitCommand(c, cmd, a)
 		return false
 	}
 	if err != errResponded { //nolint:errorlint // it is never wrapped

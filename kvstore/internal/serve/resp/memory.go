@@ -28,6 +28,8 @@ type memoryAccount struct {
 	replyClaim, inputClaim memory.Claim
 	// large is nil until the connection has a large command, transaction or reply.
 	large *largeRequests
+	// window is nil until the connection has a heavy write.
+	window *windowSlot
 
 	// mu guards the fields below, which other goroutines use for CLIENT LIST and for eviction.
 	mu sync.Mutex
@@ -100,6 +102,7 @@ func (m *memoryAccount) countReply(r *reply) {
 
 // releaseReplies records that all responses are encoded, and frees the memory that they held.
 func (m *memoryAccount) releaseReplies() {
+	m.leaveWindow()
 	m.held = 0
 	m.replyClaim.Release()
 	if !m.inLargeCommand() && !m.inLargeTransaction() {
@@ -151,6 +154,14 @@ func (m *memoryAccount) releaseShare() {
 	}
 }
 
+// leaveWindow frees the connection's slot in the write window. That happens with the responses, and before
+// any wait for the client or for memory.
+func (m *memoryAccount) leaveWindow() {
+	if m.window != nil {
+		m.window.share.Set(0)
+	}
+}
+
 // usage returns all memory that the connection uses, in bytes.
 func (m *memoryAccount) usage() int {
 	c := m.client
@@ -178,6 +189,7 @@ func (m *memoryAccount) endTransfer(bytes int) {
 // record shows other goroutines the current usage, and since when the server waits for the client.
 // It evicts stalled clients if the server exceeds its limit.
 func (m *memoryAccount) record(waitingSince time.Time) {
+	m.leaveWindow()
 	server := m.client.server
 	total := m.usage()
 	counted := max(0, total-m.shareBytes())
@@ -203,6 +215,7 @@ func (m *memoryAccount) endWait() {
 // close releases all memory, after the connection has ended.
 func (m *memoryAccount) close() {
 	m.remove()
+	m.leaveWindow()
 	m.releaseShare()
 	m.replyClaim.Release()
 	m.inputClaim.Release()

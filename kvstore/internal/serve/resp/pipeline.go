@@ -14,10 +14,8 @@ const (
 	maxQueued = 1024
 	// keptQueue is the largest capacity of the queue that an idle client keeps.
 	keptQueue = 256
-	// restTime is how long a pipeline waits for its rest, after longPipeline commands have arrived
-	// or the input buffer is full.
-	restTime     = 2 * time.Millisecond
-	longPipeline = 8
+	// restTime is how long a pipeline waits for its rest. That begins again when the input buffer grows.
+	restTime = 2 * time.Millisecond
 )
 
 const errBroken = refusal("ERR not executed: the connection is broken")
@@ -118,7 +116,7 @@ func (p *pipeline) enqueue(r *response) {
 	}
 }
 
-// awaitRest reads on if the input ends in the middle of a long pipeline, because each part of that
+// awaitRest reads on if the input ends in the middle of a pipeline, because each part of that
 // would wait for its own commit. It reports whether more has arrived.
 func (p *pipeline) awaitRest() bool {
 	c := p.client
@@ -130,7 +128,7 @@ func (p *pipeline) awaitRest() bool {
 			return false
 		}
 		p.restDeadline = time.Time{}
-	} else if !c.in.More() || len(p.queue) < longPipeline {
+	} else if !c.in.More() {
 		return false
 	}
 
@@ -146,6 +144,7 @@ func (p *pipeline) drain() {
 		return
 	}
 	p.unstarted = route.Pipeline{Requests: p.buffers.requestsOf(p.queue)}
+	admitRequests(p.client, p.unstarted.Requests...)
 	rest := p.queue
 	for len(rest) > 0 {
 		rest = p.runSome(rest)

@@ -213,7 +213,9 @@ func (t *transaction) submit(commands []args) {
 	if c.features.inPipeline() {
 		r.attached.request.commands = commands
 	} else {
-		replies, err := c.server.scripts.Do(&c.caller, message.Request{Commands: commands})
+		request := message.Request{Commands: commands}
+		admitRequests(c, request)
+		replies, err := c.server.scripts.Do(&c.caller, request)
 		r.reply, r.err = t.finish(replies, err)
 	}
 	c.respond(r)
