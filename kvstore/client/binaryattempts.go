@@ -31,9 +31,15 @@ func (c *Client) overBinary(
 		return c.mayUse(ctx, op, conn)
 	}
 	for attempts := 1; fitsBinary(commands) && c.chooseBinary(ctx, op, connect); attempts++ {
+		leaveWindow := conn.EnterWindow(ctx, batchBytes(commands), c.deadline(ctx, op))
+		if ctx.Err() != nil {
+			leaveWindow()
+			break // HTTP reports that
+		}
 		x := exchange{conn: conn, database: c.database, batch: api.Batch{ID: op.id, Commands: commands}}
 		repeatable := !op.write || op.id != nil
 		c.binary.run(ctx, c.attemptEnd(ctx, op), repeatable, &x)
+		leaveWindow()
 		if x.err == nil {
 			op.cluster.Bind(ctx)
 			return x.results, true, nil
@@ -122,12 +128,16 @@ func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
 
 // fitsBinary is false for batches that may be large requests. These go over HTTP.
 func fitsBinary(commands []api.Command) bool {
+	return len(commands) <= limits.Small.Batch.Commands && batchBytes(commands) <= limits.Small.Batch.Bytes
+}
+
+func batchBytes(commands []api.Command) int {
 	size := 0
 	for i := range commands {
 		c := &commands[i]
 		size += len(c.Key) + len(c.Value) + len(c.Op) + len(c.If) + len(c.Version)
 	}
-	return len(commands) <= limits.Small.Batch.Commands && size <= limits.Small.Batch.Bytes
+	return size
 }
 
 // mgetOverBinary reads the keys of each partition as a batch. It returns nil if anything fails.

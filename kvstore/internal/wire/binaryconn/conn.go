@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -51,6 +53,8 @@ type Conn struct {
 	retired atomic.Bool
 	// largeBytes is the result of [Conn.LargeBytes].
 	largeBytes atomic.Int64
+	// window counts the bytes of [Conn.EnterWindow].
+	window *semaphore.Weighted
 
 	mu    sync.Mutex
 	calls map[uint64]*Call
@@ -86,6 +90,7 @@ func newConn(conn net.Conn, id Identity, pool *Pool) *Conn {
 		pool:     pool,
 		write:    make(chan struct{}, 1),
 		closed:   make(chan struct{}),
+		window:   semaphore.NewWeighted(windowBytes),
 		calls:    map[uint64]*Call{},
 	}
 	c.heard.Store(int64(time.Since(started)))

@@ -1,0 +1,30 @@
+package binaryconn
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestLongRequestsWaitForTheWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newConn(nil, Identity{}, nil)
+		enter := func(what string, bytes int, timeout, want time.Duration) func() {
+			t.Helper()
+			began := time.Now()
+			leave := c.EnterWindow(t.Context(), bytes, began.Add(timeout))
+			if took := time.Since(began); took != want {
+				t.Errorf("%s waits %v, want %v", what, took, want)
+			}
+			return leave
+		}
+		first := enter("the first request", windowBytes, time.Minute, 0)
+		enter("a short request", longRequest-1, time.Minute, 0)()
+		enter("a request with little time", longRequest, 20*time.Millisecond, 10*time.Millisecond)()
+		time.AfterFunc(time.Millisecond, first)
+		stalled := enter("the next request", windowBytes, time.Minute, time.Millisecond)
+		enter("a request behind a stalled one", longRequest, time.Minute, slotTime)()
+		stalled()
+		enter("a request after all others", windowBytes, time.Minute, 0)()
+	})
+}
