@@ -194,7 +194,7 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 
 # Measurements.
 
-.PHONY: bench compare compare-release failover-bench bulk-bench bulk-scale migration-bench copier-bench db-bench network-bench objects-bench watch-bench large-bench
+.PHONY: bench compare compare-release sweep failover-bench bulk-bench bulk-scale migration-bench copier-bench db-bench network-bench objects-bench watch-bench large-bench
 bench: ## run the benchmarks
 	$(WORK) $(GO) test -run '^$$' -bench . -benchmem $(PACKAGES)
 
@@ -210,6 +210,9 @@ compare-release: ## compare the speed of this tree with a release or git revisio
 	$(BUILD_NODE) "$(CANDIDATE)" bin/kvnode-candidate
 	$(GO) build -o bin/ ./loadtest
 	bin/loadtest compare-release --baseline bin/kvnode-baseline --kvnode bin/kvnode-candidate $(FLAGS)
+
+sweep: build ## look for cliffs in throughput along value size, depth, clients and overload (ten minutes, FLAGS=more flags; needs root)
+	bin/loadtest sweep $(FLAGS)
 
 failover-bench: ## measure how long writes stop after a kill -9, with the companion process and without it, and under transactions (KILLS=20)
 	$(SUITE) failover-bench $(MEASURE) -figures -kills $(KILLS)

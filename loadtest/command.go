@@ -81,7 +81,7 @@ func needsCommand(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		missing = fmt.Sprintf("unknown command %q", args[0])
 	}
-	return fmt.Errorf("%s, use one of: run, cluster, demo, faults, check, compare, compare-release, demo-queues", missing)
+	return fmt.Errorf("%s, use one of: run, cluster, demo, faults, check, compare, compare-release, sweep, demo-queues", missing)
 }
 
 // flagError returns a message that names the invalid flag and what to use

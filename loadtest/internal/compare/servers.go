@@ -89,6 +89,8 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 		options.JoinToken = identity.NewToken() // required beyond loopback
 		options.Env = slices.Concat(o.Env, []string{"ANONYMOUS=true"})
 	}
+	// The companions of a killed cluster would keep reporting that for seconds, and slow the next run down.
+	options.Env = slices.Concat([]string{"COMPANION=false"}, options.Env)
 	c, err := localcluster.Start(ctx, options)
 	if err != nil {
 		return nil, err
