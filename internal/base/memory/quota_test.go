@@ -38,3 +38,18 @@ func TestQuota(t *testing.T) {
 		})
 	}
 }
+
+func TestOptionalClaimsLeaveHalfOfTheQuota(t *testing.T) {
+	q := NewQuota(1 << 20)
+	first := q.NewClaim()
+	second := q.NewClaim()
+	if !first.TrySetOptional(256<<10) || !first.TrySetOptional(512<<10) {
+		t.Fatal("an optional claim cannot grow to half of the quota")
+	}
+	if second.TrySetOptional(64 << 10) {
+		t.Error("optional claims exceed half of the quota")
+	}
+	if !second.TrySet(512 << 10) {
+		t.Error("a necessary claim does not get the other half")
+	}
+}

@@ -27,29 +27,60 @@ func TestFewClientsNeverWait(t *testing.T) {
 	})
 }
 
-func TestManyClientsShareBatches(t *testing.T) {
-	const commit = 800 * time.Microsecond
+const commitTime = 800 * time.Microsecond
+
+// pausedAfter returns a schedule that has just committed a batch of some clients.
+func pausedAfter(clients int) *Schedule {
+	b := NewSchedule()
+	b.Add(clients)
+	b.Begin(time.Now())
+	time.Sleep(commitTime)
+	b.Committed(time.Now())
+	return b
+}
+
+func TestTheNextBatchBeginsWhenAllClientsAreBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := NewSchedule()
-		for range busyClients {
-			b.client()
+		b := pausedAfter(16)
+		for range 15 {
+			if b.client() {
+				t.Fatal("a batch begins before the clients of the last one can return")
+			}
 		}
-		for range 3 {
-			began := time.Now()
-			time.Sleep(commit)
-			b.Committed(time.Now())
-			for range 2 * busyClients {
-				if b.client() {
-					t.Fatal("a batch begins before the clients of the last one can return")
-				}
+		if !b.client() {
+			t.Fatal("the batch waits although all clients are back")
+		}
+		b.Add(100)
+		if b.Begin(time.Now()) {
+			t.Error("a batch begins before the last one is committed")
+		}
+	})
+}
+
+func TestHalfABatchSharesTheWriteOfAnotherPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for clients, want := range map[int]bool{7: false, 8: true} {
+			b := pausedAfter(16)
+			b.Add(clients)
+			b.Add(0)
+			if got := b.Begin(time.Now()); got != want {
+				t.Errorf("with %d of 16 clients, Begin is %v", clients, got)
 			}
-			<-b.due.C
-			if took := time.Since(began); took != 2*commit {
-				t.Errorf("the next batch begins after %v, want %v", took, 2*commit)
-			}
-			if !b.Begin(time.Now()) {
-				t.Fatal("no batch begins when it is due")
-			}
+		}
+	})
+}
+
+func TestThePauseEndsIfClientsStayAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := pausedAfter(16)
+		committed := time.Now()
+		b.client()
+		<-b.Due()
+		if took := time.Since(committed); took != 2*commitTime {
+			t.Errorf("the pause takes %v, want %v", took, 2*commitTime)
+		}
+		if !b.Begin(time.Now()) || !b.client() {
+			t.Error("a few clients still wait")
 		}
 	})
 }

@@ -28,9 +28,9 @@ var budgets = []struct {
 	load  budgetLoad
 	limit cost
 }{
-	{budgetLoad{command: "SET", clients: 1, depth: 1}, cost{allocations: 100, messages: 6, frames: 4, walWrites: 3, walBytes: 1086}},
-	{budgetLoad{command: "SET", clients: 1, depth: 32}, cost{allocations: 669, messages: 6, frames: 4, walWrites: 3, walBytes: 31776}},
-	{budgetLoad{command: "SET", clients: 32, depth: 1}, cost{allocations: 767, messages: 10, frames: 7, walWrites: 4, walBytes: 31808}},
+	{budgetLoad{command: "SET", clients: 1, depth: 1}, cost{allocations: 78, messages: 6, frames: 4, walWrites: 3, walBytes: 1086}},
+	{budgetLoad{command: "SET", clients: 1, depth: 32}, cost{allocations: 417, messages: 6, frames: 4, walWrites: 3, walBytes: 31776}},
+	{budgetLoad{command: "SET", clients: 32, depth: 1}, cost{allocations: 464, messages: 6, frames: 4, walWrites: 3, walBytes: 31776}},
 	{budgetLoad{command: "GET", clients: 1, depth: 1}, cost{allocations: 3}},
 	{budgetLoad{command: "GET", clients: 1, depth: 32}, cost{allocations: 3}},
 	{budgetLoad{command: "GET", clients: 32, depth: 1}, cost{allocations: 95}},

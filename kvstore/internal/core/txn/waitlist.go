@@ -163,15 +163,15 @@ func (w *Waitlist) Leave(s *Submission) (mayExecute bool) {
 	defer w.mu.Unlock()
 	s.ended = true
 	if s.group == nil {
-		w.regroup()
+		w.begin(w.regroup())
 		return false
 	}
 	return s.group.sealed
 }
 
-// regroup goes through the waiting and gathered submissions in order, makes groups of those whose keys
-// are free, and starts these groups. It drops the submissions whose callers have given up.
-func (w *Waitlist) regroup() {
+// regroup goes through the waiting submissions in order, and returns new groups of those whose keys have
+// become free. It drops the submissions whose callers have given up.
+func (w *Waitlist) regroup() []*Group {
 	waiting := w.waiting
 	w.waiting = nil
 	clear(w.wanted)
@@ -181,7 +181,7 @@ func (w *Waitlist) regroup() {
 			forming = w.place(s, forming)
 		}
 	}
-	w.begin(w.placeGathered(forming))
+	return forming
 }
 
 // place finds the place for a submission. forming are the new groups that have not started yet, and
@@ -280,7 +280,7 @@ func (w *Waitlist) begin(groups []*Group) {
 }
 
 // release removes the claims of a group that has ended (see [Waitlist]), and starts the submissions
-// that wait for its keys. A second call does nothing.
+// that wait for its keys, and the gathered ones. A second call does nothing.
 func (w *Waitlist) release(g *Group) {
 	if !g.hasClaims {
 		return
@@ -299,6 +299,7 @@ func (w *Waitlist) release(g *Group) {
 		wanted = wanted || w.isWanted(s.keys)
 	}
 	if wanted || len(w.gathered) > 0 {
-		w.regroup()
+		forming := w.regroup()
+		w.begin(w.placeGathered(forming))
 	}
 }
