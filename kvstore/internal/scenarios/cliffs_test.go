@@ -37,36 +37,53 @@ func TestABurstOfHeavyWritesWaitsInsteadOfTimingOut(t *testing.T) {
 	for _, load := range []struct{ clients, depth, size int }{{200, 1, 500_000}, {1000, 25, 4000}} {
 		t.Run(fmt.Sprintf("%+v", load), func(t *testing.T) {
 			run(t, partitions(1), func(t *testing.T, w *world) {
-				w.settle()
-				options := *w.redisWithoutRetries(w.Map().Partitions[0].Primary).Options()
-				options.PoolSize = load.clients
-				options.MaxRetries = -1
-				options.ReadTimeout = time.Minute
-				options.WriteTimeout = time.Minute
-				options.PushNotificationProcessor = nil
-				r := redis.NewClient(&options)
-				defer r.Close()
-				for _, id := range w.IDs() {
-					w.Disk(id).SetDelay(150 * time.Millisecond)
-				}
-
 				commands := forKeys(load.depth, "SET", strings.Repeat("v", load.size))
-				var failed atomic.Int64
-				var clients sync.WaitGroup
-				for range load.clients {
-					clients.Go(func() {
-						for _, reply := range pipeline(t, r, commands...) {
-							if reply != "OK" {
-								failed.Add(1)
-							}
-						}
-					})
-				}
-				clients.Wait()
-				if failed.Load() > 0 {
-					t.Errorf("%d of %d writes failed", failed.Load(), load.clients*load.depth)
+				if failed, _ := w.burst(load.clients, commands, 120*time.Millisecond); failed > 0 {
+					t.Errorf("%d of %d writes failed", failed, load.clients*load.depth)
 				}
 			})
 		})
 	}
+}
+
+func TestStuckHeavyWritesDelayOthersOnlyBriefly(t *testing.T) {
+	short.Heavy(t)
+	run(t, partitions(1), func(t *testing.T, w *world) {
+		commands := forKeys(1, "SET", strings.Repeat("v", 500_000))
+		if failed, took := w.burst(100, commands, 5*time.Second); failed != 100 || took > 4*time.Second {
+			t.Errorf("%d writes failed after %v, want all within a second of their timeout", failed, took)
+		}
+	})
+}
+
+// burst lets each client send one pipeline to the first primary, while all disks have a delay.
+func (w *world) burst(clients int, commands [][]any, delay time.Duration) (failed int64, took time.Duration) {
+	w.settle()
+	options := *w.redisWithoutRetries(w.Map().Partitions[0].Primary).Options()
+	options.PoolSize = clients
+	options.MaxRetries = -1
+	options.ReadTimeout = time.Minute
+	options.WriteTimeout = time.Minute
+	options.PushNotificationProcessor = nil
+	r := redis.NewClient(&options)
+	defer r.Close()
+	for _, id := range w.IDs() {
+		w.Disk(id).SetDelay(delay)
+		defer w.Disk(id).SetDelay(0)
+	}
+
+	began := time.Now()
+	var failures atomic.Int64
+	var running sync.WaitGroup
+	for range clients {
+		running.Go(func() {
+			for _, reply := range pipeline(w.t, r, commands...) {
+				if reply != "OK" {
+					failures.Add(1)
+				}
+			}
+		})
+	}
+	running.Wait()
+	return failures.Load(), time.Since(began)
 }

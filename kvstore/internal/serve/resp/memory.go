@@ -158,7 +158,7 @@ func (m *memoryAccount) releaseShare() {
 // any wait for the client or for memory.
 func (m *memoryAccount) leaveWindow() {
 	if m.window != nil {
-		m.window.share.Set(0)
+		m.window.leave()
 	}
 }
 

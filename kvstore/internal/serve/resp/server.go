@@ -153,7 +153,7 @@ type Server struct {
 	memory atomic.Int64
 	pool   *pool.Pool
 	// window limits the heavy writes in flight: see window.go.
-	window *pool.Pool
+	window writeWindow
 	// refusalLog limits the lines about commands that Redis would have executed.
 	refusalLog rate.Sometimes
 	slowLog    slowlog.Log
@@ -209,7 +209,7 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(o.Broker != nil), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
-	s.window = pool.New(windowBytes)
+	s.window.slots = pool.New(windowBytes)
 	s.pool = pool.New((o.LargeAtOnce + 1) * o.Limits.Arguments)
 	s.started = time.Now()
 	s.refusalLog.Interval = time.Minute

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -22,10 +23,18 @@ const (
 	commandWeight = 1 << 10
 	// Writes that weigh less than heavyWeight together never wait.
 	heavyWeight = 32 << 10
-	// maxWindowWait is the time after which a client proceeds anyway. The writes in flight may be stuck on a
-	// partition that it does not need.
+	// A waiting client proceeds anyway if no write has left the window for stallTime, because those may be
+	// stuck on a partition that it does not need. It never waits longer than maxWindowWait.
+	stallTime     = time.Second
 	maxWindowWait = 10 * time.Second
 )
+
+// writeWindow is the write window of a node.
+type writeWindow struct {
+	slots *pool.Pool
+	// departures counts the slots that were freed.
+	departures atomic.Uint64
+}
 
 // windowSlot is a connection's part of the write window.
 type windowSlot struct {
@@ -70,13 +79,35 @@ func enterWindow(c *client, weight int) {
 	}
 	if c.memory.window == nil {
 		slot := &windowSlot{client: c}
-		slot.share = c.server.window.NewShare(slot)
+		slot.share = c.server.window.slots.NewShare(slot)
 		c.memory.window = slot
 	}
-	deadline := time.Now().Add(maxWindowWait)
-	c.memory.window.share.Await(weight, func() bool {
-		return !c.conn.stopping.Load() && c.caller.Task.Await(c.caller.Context, deadline)
+	c.memory.window.await(weight)
+}
+
+func (s *windowSlot) await(weight int) {
+	c := s.client
+	departures := &c.server.window.departures
+	seen := departures.Load()
+	movedAt := time.Now()
+	deadline := movedAt.Add(maxWindowWait)
+	s.share.Await(weight, func() (keepWaiting bool) {
+		if count := departures.Load(); count != seen {
+			seen = count
+			movedAt = time.Now()
+		}
+		if time.Since(movedAt) >= stallTime || c.conn.stopping.Load() {
+			return false
+		}
+		return c.caller.Task.Await(c.caller.Context, deadline)
 	})
+}
+
+func (s *windowSlot) leave() {
+	if s.share.Bytes() > 0 {
+		s.client.server.window.departures.Add(1)
+		s.share.Set(0)
+	}
 }
 
 // Wake implements [pool.Client].
