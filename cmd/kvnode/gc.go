@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,16 +22,20 @@ const (
 // gcTuner sets GOGC after each garbage collection. A node that allocates quickly then uses idle memory of
 // its budget, instead of collecting a small heap dozens of times a second.
 type gcTuner struct {
-	// maxGarbage is how many bytes the node can afford to allocate between two collections.
-	maxGarbage int64
+	// maxGarbage is how many bytes the node can afford to allocate between two collections. It is 0
+	// until the memory budget is known.
+	maxGarbage atomic.Int64
 	// bytesPerSecond is the allocation rate in the window that has ended with windowStart.
 	bytesPerSecond float64
 	windowStart    heapSample
 }
 
-// startGCTuner tunes GOGC until the process ends.
-func startGCTuner(maxGarbage int64) {
-	t := &gcTuner{maxGarbage: maxGarbage, windowStart: sampleHeap()}
+// processGC is the tuner of this process. It has an effect only if main starts it.
+var processGC gcTuner
+
+// start tunes GOGC until the process ends.
+func (t *gcTuner) start() {
+	t.windowStart = sampleHeap()
 	t.tune()
 }
 
@@ -72,7 +77,7 @@ func (t *gcTuner) observe(now heapSample) {
 
 // percent returns the GOGC with which the next collection is gcInterval away, if the node can afford that.
 func (t *gcTuner) percent(liveHeap int64) int {
-	garbage := min(int64(t.bytesPerSecond*gcInterval.Seconds()), t.maxGarbage)
+	garbage := min(int64(t.bytesPerSecond*gcInterval.Seconds()), t.maxGarbage.Load())
 	percent := 100 * garbage / max(liveHeap, 1)
 	return int(min(max(percent, minGCPercent), maxGCPercent))
 }

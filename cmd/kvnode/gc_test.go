@@ -23,7 +23,8 @@ func TestGCPercentFollowsTheAllocationsWithinTheBudget(t *testing.T) {
 		{"large heap", 8192 * mib, 400 * mib, 1000 * mib, time.Second, 35},
 		{"small budget", 256 * mib, 40 * mib, 1000 * mib, time.Second, 35},
 	} {
-		tuner := gcTuner{maxGarbage: c.budget.Garbage()}
+		var tuner gcTuner
+		tuner.maxGarbage.Store(c.budget.Garbage())
 		tuner.observe(heapSample{at: time.Time{}.Add(c.elapsed), allocated: c.allocated})
 		if got := tuner.percent(c.live); got != c.want {
 			t.Errorf("%s: GOGC is %d, want %d", c.name, got, c.want)

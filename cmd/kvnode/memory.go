@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"os"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -34,9 +33,7 @@ func (c *config) claimMemory(log *slog.Logger) int64 {
 	if budget == 0 && limits.Contained() {
 		budget = limits.ProcessBudget()
 	}
-	if os.Getenv("GOGC") == "" {
-		startGCTuner(cmp.Or(budget, limits.SharedBudget()).Garbage())
-	}
+	processGC.maxGarbage.Store(cmp.Or(budget, limits.SharedBudget()).Garbage())
 	if budget == 0 {
 		return 0
 	}
