@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition/reuse"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition/reuse"
 )
 
 // stage is the way in which a primary sends entries to a peer.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition/reuse"
 )
 
 // Config holds the settings of a replica.

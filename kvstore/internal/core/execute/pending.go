@@ -3,8 +3,8 @@ package execute
 import (
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/reuse"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition/reuse"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
