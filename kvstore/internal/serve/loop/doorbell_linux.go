@@ -64,12 +64,15 @@ func (d *doorbell) wait() error {
 }
 
 // poll reports whether the wait is over. Go's poller calls it at once, and then after each event. The first
-// call arms the doorbell, because the poller ignores the events from before.
+// call arms the doorbell. It must also look for events, because the poller has discarded those from before,
+// and the kernel does not report an event again that is still queued.
 func (d *doorbell) poll(uintptr) (done bool) {
 	if !d.armed {
 		d.armed = true
 		d.armErr = d.arm(unix.EPOLL_CTL_MOD)
-		return d.armErr != nil
+	}
+	if d.armErr != nil {
+		return true
 	}
 	var events [1]unix.EpollEvent
 	return len(readyEvents(d.epoll, events[:])) > 0
