@@ -54,13 +54,14 @@ func sweepCommand(stdout io.Writer) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&o.apis, "apis", []string{"redis", "http", "go"}, "comma-separated APIs to measure")
-	f.StringSliceVar(&o.axes, "axes", []string{"size", "batch-size", "depth", "clients", "overload"}, "comma-separated series to measure for each API")
+	f.StringSliceVar(&o.axes, "axes", []string{"size", "batch-size", "depth", "clients", "heavy-clients", "overload"},
+		"comma-separated series to measure for each API")
 	f.StringSliceVar(&o.rtts, "rtt", []string{"0", "2ms"}, "comma-separated round-trip times between the nodes and to the clients; more than 0 needs root")
 	f.StringSliceVar(&o.sizes, "sizes", []string{"16", "1kB", "4kB", "32kB", "256kB", "1MB"}, "value sizes of the axes size and batch-size")
 	f.StringSliceVar(&o.depths, "depths", []string{"1", "10", "100", "1000"}, "points of the axis depth")
-	f.StringSliceVar(&o.clients, "clients", []string{"1", "10", "100", "1000"}, "points of the axis clients")
+	f.StringSliceVar(&o.clients, "clients", []string{"1", "10", "100", "1000"}, "points of the axes clients and heavy-clients")
 	f.BoolVar(&o.Reads, "reads", false, "measure reads instead of writes")
-	f.DurationVar(&o.Duration, "duration", 750*time.Millisecond, "measured time of one point; three times as long on the axis overload")
+	f.DurationVar(&o.Duration, "duration", 750*time.Millisecond, "measured time of one point; three times as long on the axes heavy-clients and overload")
 	f.StringVar(&o.Binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
 	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
 	f.StringVar(&o.Dir, "dir", "", "directory for data and logs, on the disk to measure (default: a temporary directory)")

@@ -30,7 +30,9 @@ func dialHTTP(ctx context.Context, addr string) (*httpConn, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { socket.Close() })
-	return &httpConn{addr: addr, socket: socket, in: bufio.NewReader(socket)}, nil
+	c := &httpConn{addr: addr, socket: socket, in: bufio.NewReader(socket)}
+	_, err = c.do(http.MethodGet, "/livez", nil) // a node closes a new connection that sends nothing for seconds
+	return c, err
 }
 
 // httpCallerFactory spreads its callers evenly over the nodes, as a load balancer would.

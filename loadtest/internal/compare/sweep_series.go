@@ -29,20 +29,23 @@ const (
 	depthAxis Axis = "depth"
 	// clientsAxis varies the number of clients without pipelines.
 	clientsAxis Axis = "clients"
+	// heavyClientsAxis is like clientsAxis, with values of heavyValueBytes.
+	heavyClientsAxis Axis = "heavy-clients"
 	// overloadAxis finds the peak throughput in closed loops, and then offers twice as much.
 	overloadAxis Axis = "overload"
 )
 
 // Axes lists all values of [Axis].
-var Axes = []Axis{sizeAxis, batchSizeAxis, depthAxis, clientsAxis, overloadAxis}
+var Axes = []Axis{sizeAxis, batchSizeAxis, depthAxis, clientsAxis, heavyClientsAxis, overloadAxis}
 
 const (
 	// sweepClients and sweepValueBytes apply unless the axis sets them.
 	sweepClients    = 64
 	sweepValueBytes = 256
+	heavyValueBytes = 500_000
 	// maxBatchValueBytes keeps the values of a batch within the store's limits for one request.
 	maxBatchValueBytes = 64 << 20
-	// overloadDurations lengthens the points of overloadAxis, so that queues have time to grow.
+	// overloadDurations lengthens the points of overloadAxis and heavyClientsAxis, so that queues have time to grow.
 	overloadDurations = 3
 )
 
@@ -93,7 +96,7 @@ func (o SweepOptions) steps(axis Axis) []int {
 	switch axis {
 	case depthAxis:
 		return o.Depths
-	case clientsAxis:
+	case clientsAxis, heavyClientsAxis:
 		return o.Clients
 	case overloadAxis:
 		return peakClients
@@ -119,11 +122,14 @@ func (p point) at(axis Axis, step int) point {
 	case depthAxis:
 		p.depth = step
 		p.label = printer.Sprintf("depth %d", step)
-	case clientsAxis, overloadAxis:
+	case clientsAxis, heavyClientsAxis, overloadAxis:
 		p.clients = step
 		p.label = printer.Sprintf("clients %d", step)
 	}
-	if axis == overloadAxis {
+	if axis == heavyClientsAxis {
+		p.valueBytes = heavyValueBytes
+	}
+	if axis == overloadAxis || axis == heavyClientsAxis {
 		p.duration *= overloadDurations
 	}
 	return p
