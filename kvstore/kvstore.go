@@ -339,6 +339,7 @@ func (n *Node) prepareRedis(o Options) {
 		Logger:        n.log,
 		Recovered:     n.core.Router.Recovered,
 		Store:         n.core.Router,
+		AdmitWrites:   n.core.Router.AdmitWrites,
 		Limits:        n.core.Router.LargeLimits(),
 		Quota:         n.core.Router.Quota(),
 		InputQuota:    n.core.Buffers.Input,

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/skshohagmiah/clusterkit/internal/engine/partition"
+import (
+	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
 
 const waitsForTime = "the primary waits for the time of the other nodes"
 
@@ -41,4 +44,18 @@ func (r *Replica) obstacle() string {
 	default:
 		return "it was not ready for this request: retry"
 	}
+}
+
+// HasOutage reports whether the map shows a partition with too few replicas for writes.
+func (n *Node) HasOutage() bool {
+	m := n.cluster.Map()
+	if m == nil {
+		return true
+	}
+	for i := range m.Partitions {
+		if copies.Complete(m, &m.Partitions[i]) < m.Config.MinInSync {
+			return true
+		}
+	}
+	return false
 }

@@ -31,15 +31,15 @@ func (c *Client) overBinary(
 		return c.mayUse(ctx, op, conn)
 	}
 	for attempts := 1; fitsBinary(commands) && c.chooseBinary(ctx, op, connect); attempts++ {
-		leaveWindow := conn.EnterWindow(ctx, batchBytes(commands), c.deadline(ctx, op))
+		slot := conn.Window.Enter(ctx, batchBytes(commands), time.Until(c.deadline(ctx, op))/2)
 		if ctx.Err() != nil {
-			leaveWindow()
+			slot.Leave()
 			break // HTTP reports that
 		}
 		x := exchange{conn: conn, database: c.database, batch: api.Batch{ID: op.id, Commands: commands}}
 		repeatable := !op.write || op.id != nil
 		c.binary.run(ctx, c.attemptEnd(ctx, op), repeatable, &x)
-		leaveWindow()
+		slot.Leave()
 		if x.err == nil {
 			op.cluster.Bind(ctx)
 			return x.results, true, nil

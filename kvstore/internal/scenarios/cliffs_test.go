@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,7 +11,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 func TestLongValuesDoNotSplitAPipeline(t *testing.T) {
@@ -38,7 +41,7 @@ func TestABurstOfHeavyWritesWaitsInsteadOfTimingOut(t *testing.T) {
 		t.Run(fmt.Sprintf("%+v", load), func(t *testing.T) {
 			run(t, partitions(1), func(t *testing.T, w *world) {
 				commands := forKeys(load.depth, "SET", strings.Repeat("v", load.size))
-				if failed, _ := w.burst(load.clients, commands, 120*time.Millisecond); failed > 0 {
+				if failed := w.burst(load.clients, commands, 120*time.Millisecond); failed > 0 {
 					t.Errorf("%d of %d writes failed", failed, load.clients*load.depth)
 				}
 			})
@@ -46,18 +49,63 @@ func TestABurstOfHeavyWritesWaitsInsteadOfTimingOut(t *testing.T) {
 	}
 }
 
-func TestStuckHeavyWritesDelayOthersOnlyBriefly(t *testing.T) {
+func TestABurstOfHeavyHTTPWritesWaitsInsteadOfTimingOut(t *testing.T) {
 	short.Heavy(t)
-	run(t, partitions(1), func(t *testing.T, w *world) {
-		commands := forKeys(1, "SET", strings.Repeat("v", 500_000))
-		if failed, took := w.burst(100, commands, 5*time.Second); failed != 100 || took > 4*time.Second {
-			t.Errorf("%d writes failed after %v, want all within a second of their timeout", failed, took)
+	value := strings.Repeat("v", 500_000)
+	for _, request := range []struct{ method, path, body string }{
+		{http.MethodPut, "/v1/kv/k", value},
+		{http.MethodPost, "/v1/commands", `{"commands":[["SET","k","` + value + `"]]}`},
+	} {
+		t.Run(request.method, func(t *testing.T) {
+			run(t, partitions(1), func(t *testing.T, w *world) {
+				w.settle()
+				for _, id := range w.IDs() {
+					w.Disk(id).SetDelay(300 * time.Millisecond)
+					defer w.Disk(id).SetDelay(0)
+				}
+				var running sync.WaitGroup
+				for range 200 {
+					running.Go(func() {
+						status, response := w.Request(w.Map().Partitions[0].Primary, request.method, request.path, request.body)
+						if status >= http.StatusMultipleChoices {
+							t.Errorf("status %d: %s", status, response)
+						}
+					})
+				}
+				running.Wait()
+			})
+		})
+	}
+}
+
+func TestWritesToAnUnavailablePartitionDoNotDelayOthers(t *testing.T) {
+	config := partitions(3)
+	config.Cluster.ReplicationFactor = 1
+	run(t, config, func(t *testing.T, w *world) {
+		w.settle()
+		healthy := keyWithPrimary(w, "node-1")
+		unavailable := keyWithPrimary(w, "node-3")
+		w.Kill("node-3")
+		await.True(t, "the map shows the failure", func() bool { return !w.Map().Node("node-3").Alive })
+
+		r := w.RedisWith(redis.Options{Addr: kvtest.RedisAddr("node-1"), MaxRetries: -1, ReadTimeout: time.Minute, PoolSize: 100})
+		value := strings.Repeat("v", 500_000)
+		var running sync.WaitGroup
+		defer running.Wait()
+		for range 40 {
+			running.Go(func() { r.Set(t.Context(), unavailable, value, 0) })
+		}
+		<-time.After(100 * time.Millisecond) // on virtual time, they have filled the window
+		began := time.Now()
+		must(t, "write to a healthy partition", r.Set(t.Context(), healthy, value, 0).Err())
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("it took %v", took)
 		}
 	})
 }
 
 // burst lets each client send one pipeline to the first primary, while all disks have a delay.
-func (w *world) burst(clients int, commands [][]any, delay time.Duration) (failed int64, took time.Duration) {
+func (w *world) burst(clients int, commands [][]any, delay time.Duration) (failed int64) {
 	w.settle()
 	options := *w.redisWithoutRetries(w.Map().Partitions[0].Primary).Options()
 	options.PoolSize = clients
@@ -72,7 +120,6 @@ func (w *world) burst(clients int, commands [][]any, delay time.Duration) (faile
 		defer w.Disk(id).SetDelay(0)
 	}
 
-	began := time.Now()
 	var failures atomic.Int64
 	var running sync.WaitGroup
 	for range clients {
@@ -85,5 +132,5 @@ func (w *world) burst(clients int, commands [][]any, delay time.Duration) (faile
 		})
 	}
 	running.Wait()
-	return failures.Load(), time.Since(began)
+	return failures.Load()
 }

@@ -40,6 +40,8 @@ func (r *Runner) execute(ctx context.Context, client route.Client, request messa
 	defer caller.Task.Close()
 	caller.Timeout = timeout
 	caller.Patient = true
+	slot := r.router.AdmitWrites(ctx, caller.Task, request)
+	defer slot.Leave()
 	replies, err := r.router.Do(caller, request)
 	defer caller.Recycle() // not after a panic in Do, which may leave the call in use
 	if err != nil {

@@ -1,6 +1,9 @@
 package replica
 
 import (
+	"context"
+	"time"
+
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -31,4 +34,12 @@ func (r *Replica) Admit(needs command.Needs) error {
 		return engine.ErrNotServing
 	}
 	return nil
+}
+
+// StorageIsBehind reports whether heavy writes should wait for this node's storage.
+func (n *Node) StorageIsBehind() bool { return n.applier.exceeds(&n.applier.all, heavyTables) }
+
+// AwaitStorage blocks while [Node.StorageIsBehind], until the context or the timeout ends.
+func (n *Node) AwaitStorage(ctx context.Context, timeout time.Duration) {
+	n.applier.awaitRoom(ctx, time.Now().Add(timeout), heavyTables)
 }

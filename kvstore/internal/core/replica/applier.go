@@ -26,9 +26,14 @@ const (
 	// A large request already waits at largeTables times these limits. So it goes at the pace of the
 	// storage, and does not make the node hold back the writes of others.
 	largeTables = 1.1
+	// Heavy writes wait at heavyTables times these limits. That leaves room for the entries of other
+	// primaries, which would have to send them again.
+	heavyTables = 1.25
 	// stepMemory is about how much of the queued tables is stored at once. Their memory is free
 	// only after the step, so writes that are held back wait that long.
 	stepMemory = 8 << 20
+	// longValue is the average size of values above which [applier.warmsCache] may skip a table.
+	longValue = 16 << 10
 	// gatherDelay is how long the applier waits after a commit, so that it handles
 	// many of them together.
 	gatherDelay = 250 * time.Millisecond
@@ -199,13 +204,14 @@ func (a *applier) catchUp(ctx context.Context, r *Replica) error {
 // from primaries.
 func (a *applier) overloaded() bool { return a.exceeds(&a.all, maxTables) }
 
-// awaitRoom waits until a large request may add its next writes, or until the context or the deadline ends.
-func (a *applier) awaitRoom(ctx context.Context, deadline time.Time) {
+// awaitRoom waits until all tables are within a multiple of their limits, or until the context or the
+// deadline ends.
+func (a *applier) awaitRoom(ctx context.Context, deadline time.Time, times float64) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for {
 		stored := a.node.stored.Next()
-		if !a.exceeds(&a.all, largeTables) {
+		if !a.exceeds(&a.all, times) {
 			return
 		}
 		select {
@@ -313,7 +319,7 @@ func (a *applier) apply(ctx context.Context, jobs []applyJob) bool {
 		return false
 	}
 	for _, j := range jobs {
-		j.replica.overlay.stored(j.table, j.replica.Serving() != 0)
+		j.replica.overlay.stored(j.table, a.warmsCache(j))
 		j.replica.expiries.Stored(writes[j.table])
 		a.all.add(-j.table.memory, -j.table.logged)
 		j.replica.digests.changed(marks[j.replica])
@@ -321,6 +327,16 @@ func (a *applier) apply(ctx context.Context, jobs []applyJob) bool {
 		j.replica.Stored(j.table.through.LSN)
 	}
 	return true
+}
+
+// warmsCache reports whether to cache the keys of a stored table before any client reads the replica. A primary
+// does, except for long values while other tables wait: caching those takes as long as storing them.
+func (a *applier) warmsCache(j applyJob) bool {
+	hasLongValues := j.table.memory > int64(len(j.table.keys))*longValue
+	if hasLongValues && a.exceeds(&a.all, 1) {
+		return false
+	}
+	return j.replica.Serving() != 0
 }
 
 // store writes the batches to the storage. It retries while the disk is full.

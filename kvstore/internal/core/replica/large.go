@@ -14,7 +14,7 @@ func (a *Attempt) startLarge(r *Replica, job *Job) error {
 	writes := job.Plan.Writes || job.Step.Kind == txn.Finish
 	// A Decide does not wait. It might then append just before its deadline, with an unknown outcome.
 	if writes && job.Step.Kind != txn.Decide {
-		r.node.applier.awaitRoom(job.Context, job.Deadline)
+		r.node.applier.awaitRoom(job.Context, job.Deadline, largeTables)
 	}
 	return a.start(r, job)
 }

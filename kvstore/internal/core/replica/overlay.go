@@ -245,7 +245,7 @@ func (o *overlay) pruned() uint64 {
 }
 
 // stored removes the oldest table, which is now in the storage. The cache gets the states of the
-// keys that it has. On a primary, and on a follower that is being read, it also gets the others.
+// keys that it has. If warm is set, or the replica is being read, it also gets the others.
 // No older state can replace them later, because keep rejects what was read from the storage before.
 //
 // A key that is also in a newer table stays in the overlay, and the cache may hold an
@@ -253,8 +253,8 @@ func (o *overlay) pruned() uint64 {
 // first uses the cache only if the overlay lacked the key. At that time the cached state
 // was the newest, or it was cached later. One that checks the overlay afterwards finds
 // the key there, or sees that the overlay was pruned.
-func (o *overlay) stored(t *table, primary bool) {
-	isUsed := o.wasRead.Swap(false) || primary
+func (o *overlay) stored(t *table, warm bool) {
+	isUsed := o.wasRead.Swap(false) || warm
 	o.mu.Lock()
 	o.prunes++
 	o.caches = o.caches || isUsed

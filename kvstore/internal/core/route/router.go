@@ -25,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 // Cluster is what a router needs of clusterkit: the map, the lease, and the partition of a key.
@@ -69,6 +70,7 @@ type Router struct {
 	coordinators *task.Runner
 	hotKeys      hotKeys
 	admission    admission
+	writeWindow  *window.Window
 	quota        *memory.Quota
 	// round counts how often this node has revoked its permits to write ([message.Permit]). Each new
 	// permit carries the count, so a primary can tell whether it is older than a revocation: see
@@ -111,6 +113,7 @@ func New(opts Options) (*Router, error) {
 		pool.MaxPause = 50 * time.Millisecond
 	}
 
+	rt.writeWindow = window.New()
 	rt.hotKeys.seed = maphash.MakeSeed()
 	rt.waitlist = txn.NewWaitlist(rt.startGroup, rt.partitionOf)
 	rt.groupBatcher.waitlist = rt.waitlist

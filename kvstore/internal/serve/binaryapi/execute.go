@@ -91,6 +91,8 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 	if r.Pipelined {
 		return c.runPipelined(caller, r)
 	}
+	slot := c.admitWrites(caller, r)
+	defer slot.Leave()
 	return s.core.Router.Do(caller, r.Request)
 }
 

@@ -29,7 +29,7 @@ func CommandRoutes(router *route.Router, keys scripting.Keyspace, broker *pubsub
 	store.Limits = router.LargeLimits()
 	store.Keyspace = keys
 	store.Broker = broker
-	s := commandServer{store}
+	s := commandServer{router: router, store: store}
 	return []rest.Route{{
 		Path:    api.PathCommands,
 		Methods: []rest.Method{rest.Post(s.post, api.QueryDatabase).With(httpcheck.Idempotent)},
@@ -37,7 +37,10 @@ func CommandRoutes(router *route.Router, keys scripting.Keyspace, broker *pubsub
 	}}
 }
 
-type commandServer struct{ store *scripting.Store }
+type commandServer struct {
+	router *route.Router
+	store  *scripting.Store
+}
 
 func (s commandServer) post(w http.ResponseWriter, r *http.Request) {
 	client, err := access.ClientOf(r)
@@ -62,6 +65,8 @@ func (s commandServer) post(w http.ResponseWriter, r *http.Request) {
 func (s commandServer) execute(ctx context.Context, client route.Client, request message.Request) ([]api.Reply, error) {
 	caller := client.NewCaller(ctx)
 	defer caller.Task.Close()
+	slot := s.router.AdmitWrites(ctx, caller.Task, request)
+	defer slot.Leave()
 	caller.Timeout = commandsTimeout // the attempts of a script share it
 	if deadline, ok := ctx.Deadline(); ok {
 		caller.Timeout = min(commandsTimeout, time.Until(deadline))

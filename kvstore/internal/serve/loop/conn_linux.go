@@ -55,6 +55,8 @@ func (c *conn) note(events uint32) {
 	}
 }
 
+func (c *conn) peerClosed() bool { return c.hungUp.Load() }
+
 func (c *conn) wake() {
 	if t := c.task.Load(); t != nil {
 		t.Wake()

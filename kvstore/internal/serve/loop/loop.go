@@ -39,6 +39,12 @@ func Supports(conn net.Conn) bool {
 	return ok
 }
 
+// PeerClosed reports whether a loop serves the connection, and has seen that its peer sends no more.
+func PeerClosed(conn net.Conn) bool {
+	polled, ok := conn.(interface{ peerClosed() bool })
+	return ok && polled.peerClosed()
+}
+
 // Take takes over a connection. The caller uses the result in its place, and calls start once.
 // start runs a function as the task of the connection. Only that task may read and write. Any
 // goroutine may set deadlines or close the connection.

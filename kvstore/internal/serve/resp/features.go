@@ -147,10 +147,10 @@ func (f *features) dispatch(cmd *row, a args) (taken bool) {
 	case f.inPipeline():
 		err = pipelineOf(c).addCommand(cmd, a)
 	case cmd.runsScript():
-		admitCommand(c, cmd, a)
+		admitCommand(c, a)
 		err = executeScript(c, cmd, a)
 	default:
-		admitCommand(c, cmd, a)
+		admitCommand(c, a)
 		return false
 	}
 	if err != errResponded { //nolint:errorlint // it is never wrapped

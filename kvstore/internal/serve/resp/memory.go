@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 const (
@@ -28,8 +29,8 @@ type memoryAccount struct {
 	replyClaim, inputClaim memory.Claim
 	// large is nil until the connection has a large command, transaction or reply.
 	large *largeRequests
-	// window is nil until the connection has a heavy write.
-	window *windowSlot
+	// slot is nil unless the connection has heavy writes in flight.
+	slot *window.Slot
 
 	// mu guards the fields below, which other goroutines use for CLIENT LIST and for eviction.
 	mu sync.Mutex
@@ -157,9 +158,8 @@ func (m *memoryAccount) releaseShare() {
 // leaveWindow frees the connection's slot in the write window. That happens with the responses, and before
 // any wait for the client or for memory.
 func (m *memoryAccount) leaveWindow() {
-	if m.window != nil {
-		m.window.leave()
-	}
+	m.slot.Leave()
+	m.slot = nil
 }
 
 // usage returns all memory that the connection uses, in bytes.

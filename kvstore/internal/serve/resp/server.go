@@ -29,6 +29,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 // The keys in [clusterkit.Node.Services] for the addresses of a node's Redis ports.
@@ -83,6 +84,8 @@ type Options struct {
 	Parts    Parts
 	Keyspace Keyspace
 	Replicas Replicas
+	// AdmitWrites, if set, is [route.Router.AdmitWrites].
+	AdmitWrites func(context.Context, *task.Task, ...message.Request) *window.Slot
 	// Writes reports the writes of the cluster to clients that cache.
 	Writes tracking.Source
 	// Broker passes published messages on. Without it, the server lacks the commands for them.
@@ -152,8 +155,6 @@ type Server struct {
 	// memory is the memory that clients use beside their shares of the pool, in bytes.
 	memory atomic.Int64
 	pool   *pool.Pool
-	// window limits the heavy writes in flight: see window.go.
-	window writeWindow
 	// refusalLog limits the lines about commands that Redis would have executed.
 	refusalLog rate.Sometimes
 	slowLog    slowlog.Log
@@ -209,7 +210,6 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(o.Broker != nil), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
-	s.window.slots = pool.New(windowBytes)
 	s.pool = pool.New((o.LargeAtOnce + 1) * o.Limits.Arguments)
 	s.started = time.Now()
 	s.refusalLog.Interval = time.Minute

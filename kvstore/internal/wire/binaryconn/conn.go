@@ -11,10 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 // socketBytes is how much a socket accepts without blocking, even if the node reads nothing.
@@ -53,8 +52,9 @@ type Conn struct {
 	retired atomic.Bool
 	// largeBytes is the result of [Conn.LargeBytes].
 	largeBytes atomic.Int64
-	// window counts the bytes of [Conn.EnterWindow].
-	window *semaphore.Weighted
+	// Window is for the long requests of a client. Without it, a burst would exceed the node's memory for
+	// requests, and each rejected one would be sent twice.
+	Window *window.Window
 
 	mu    sync.Mutex
 	calls map[uint64]*Call
@@ -90,7 +90,7 @@ func newConn(conn net.Conn, id Identity, pool *Pool) *Conn {
 		pool:     pool,
 		write:    make(chan struct{}, 1),
 		closed:   make(chan struct{}),
-		window:   semaphore.NewWeighted(windowBytes),
+		Window:   window.New(),
 		calls:    map[uint64]*Call{},
 	}
 	c.heard.Store(int64(time.Since(started)))

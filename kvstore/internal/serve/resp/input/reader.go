@@ -352,7 +352,7 @@ func (r *Reader) FillFrom(src io.Reader) error {
 	case r.end == len(r.buf):
 		buf := r.buf
 		if r.start < len(buf)/2 {
-			buf = make([]byte, 2*len(buf))
+			buf = make([]byte, r.nextBufferSize())
 		}
 		r.end = copy(buf, r.buf[r.start:r.end])
 		r.buf, r.start = buf, 0
@@ -363,4 +363,14 @@ func (r *Reader) FillFrom(src io.Reader) error {
 		return nil
 	}
 	return err
+}
+
+// nextBufferSize returns the size to which the full buffer grows. Once a good part of a long argument has
+// arrived, the buffer takes all of it. Each further doubling would copy the argument again.
+func (r *Reader) nextBufferSize() int {
+	doubled := 2 * len(r.buf)
+	if len(r.buf) < KeptBuffer || r.dropped != nil {
+		return doubled
+	}
+	return max(doubled, r.pos+r.bulk+MaxLine)
 }

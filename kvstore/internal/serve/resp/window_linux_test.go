@@ -1,0 +1,75 @@
+package resp
+
+import (
+	"context"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
+)
+
+// contextStore reports the state of each request's context.
+type contextStore struct {
+	Store
+	errs chan error
+}
+
+func (s contextStore) Do(caller *route.Caller, _ message.Request) ([]message.Reply, error) {
+	s.errs <- caller.Context.Err()
+	return nil, net.ErrClosed
+}
+
+func TestAQueuedWriteIsDroppedOnlyIfItsClientGaveUp(t *testing.T) {
+	for _, tc := range []struct {
+		name            string
+		timeout         time.Duration
+		closes, dropped bool
+	}{
+		{"closed after the timeout", time.Nanosecond, true, true},
+		{"closed before the timeout", time.Hour, true, false},
+		{"still connected", time.Nanosecond, false, false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			errs := make(chan error, 1)
+			admitted := make(chan struct{})
+			server, addr := serve(t, polledConns, newStore(), func(o *Options) {
+				o.Store = contextStore{o.Store, errs}
+				o.Timeout = tc.timeout
+				o.AdmitWrites = func(_ context.Context, waiting *task.Task, _ ...message.Request) *window.Slot {
+					waiting.Leave()
+					defer waiting.Return()
+					<-admitted
+					return nil
+				}
+			})
+			c := dial(t, addr)
+			c.send("SET k " + strings.Repeat("v", window.Heavy))
+			if tc.closes {
+				c.conn.Close()
+				await.True(t, "the server sees the close", func() bool { return hasClosedClient(server) })
+			}
+			close(admitted)
+			if err := <-errs; (err != nil) != tc.dropped {
+				t.Errorf("the context of the write has the error %v", err)
+			}
+		})
+	}
+}
+
+func hasClosedClient(server *Server) bool {
+	server.mu.Lock()
+	defer server.mu.Unlock()
+	for c := range server.clients {
+		if loop.PeerClosed(c.conn.raw) {
+			return true
+		}
+	}
+	return false
+}
