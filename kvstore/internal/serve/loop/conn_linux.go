@@ -21,8 +21,10 @@ type conn struct {
 	fd            int
 	local, remote net.Addr
 	task          atomic.Pointer[task.Task]
-	// readable is false when all received data have been read. hungUp is set when the peer sends no more.
-	readable, hungUp atomic.Bool
+	// readable is false when all received data have been read.
+	readable atomic.Bool
+	// hungUp is when the peer has ended its input, and nil before that.
+	hungUp atomic.Pointer[time.Time]
 
 	mu                    sync.Mutex
 	readUntil, writeUntil time.Time
@@ -48,14 +50,17 @@ func duplicate(c net.Conn) int {
 func (c *conn) note(events uint32) {
 	const over = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
 	if events&over != 0 {
-		c.hungUp.Store(true)
+		c.hungUp.CompareAndSwap(nil, new(time.Now()))
 	}
 	if events&(unix.EPOLLIN|over) != 0 {
 		c.readable.Store(true)
 	}
 }
 
-func (c *conn) peerClosed() bool { return c.hungUp.Load() }
+func (c *conn) peerClosedAfter(t time.Time) bool {
+	closed := c.hungUp.Load()
+	return closed != nil && closed.After(t)
+}
 
 func (c *conn) wake() {
 	if t := c.task.Load(); t != nil {
@@ -108,7 +113,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		}
 		n, err := c.transfer(unix.SYS_READ, b)
 		// The end of the input may have been reported together with these data.
-		if n == len(b) || c.hungUp.Load() {
+		if n == len(b) || c.hungUp.Load() != nil {
 			c.readable.Store(true)
 		}
 		if n == 0 && err == nil {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sysmon"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -39,10 +40,10 @@ func Supports(conn net.Conn) bool {
 	return ok
 }
 
-// PeerClosed reports whether a loop serves the connection, and has seen that its peer sends no more.
-func PeerClosed(conn net.Conn) bool {
-	polled, ok := conn.(interface{ peerClosed() bool })
-	return ok && polled.peerClosed()
+// PeerClosedAfter reports whether a loop serves the connection, and its peer has closed it after t.
+func PeerClosedAfter(conn net.Conn, t time.Time) bool {
+	polled, ok := conn.(interface{ peerClosedAfter(t time.Time) bool })
+	return ok && polled.peerClosedAfter(t)
 }
 
 // Take takes over a connection. The caller uses the result in its place, and calls start once.

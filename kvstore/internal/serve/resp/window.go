@@ -30,7 +30,8 @@ func admitRequests(c *client, requests ...message.Request) {
 	c.memory.leaveWindow()
 	began := time.Now()
 	c.memory.slot = opts.AdmitWrites(c.caller.Context, c.caller.Task, requests...)
-	if loop.PeerClosed(c.conn.raw) && time.Since(began) > opts.Timeout {
+	// A client that closes earlier, as "nc -N" does after sending, still expects its writes to run.
+	if loop.PeerClosedAfter(c.conn.raw, began.Add(opts.Timeout)) {
 		abandonRequests(c)
 	}
 }

@@ -38,6 +38,7 @@ func TestAQueuedWriteIsDroppedOnlyIfItsClientGaveUp(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			errs := make(chan error, 1)
+			queued := make(chan struct{})
 			admitted := make(chan struct{})
 			server, addr := serve(t, polledConns, newStore(), func(o *Options) {
 				o.Store = contextStore{o.Store, errs}
@@ -45,15 +46,20 @@ func TestAQueuedWriteIsDroppedOnlyIfItsClientGaveUp(t *testing.T) {
 				o.AdmitWrites = func(_ context.Context, waiting *task.Task, _ ...message.Request) *window.Slot {
 					waiting.Leave()
 					defer waiting.Return()
+					close(queued)
 					<-admitted
 					return nil
 				}
 			})
 			c := dial(t, addr)
 			c.send("SET k " + strings.Repeat("v", window.Heavy))
+			<-queued
 			if tc.closes {
 				c.conn.Close()
-				await.True(t, "the server sees the close", func() bool { return hasClosedClient(server) })
+				await.True(t, "the server sees the close", func() bool { return hasClosedClient(server, time.Time{}) })
+				if hasClosedClient(server, time.Now()) {
+					t.Error("the close also counts for a later time, so a long wait would drop the write")
+				}
 			}
 			close(admitted)
 			if err := <-errs; (err != nil) != tc.dropped {
@@ -63,11 +69,11 @@ func TestAQueuedWriteIsDroppedOnlyIfItsClientGaveUp(t *testing.T) {
 	}
 }
 
-func hasClosedClient(server *Server) bool {
+func hasClosedClient(server *Server, after time.Time) bool {
 	server.mu.Lock()
 	defer server.mu.Unlock()
 	for c := range server.clients {
-		if loop.PeerClosed(c.conn.raw) {
+		if loop.PeerClosedAfter(c.conn.raw, after) {
 			return true
 		}
 	}
