@@ -47,7 +47,7 @@ func runGoPoller(t *testing.T) {
 	calls := 0
 	err = poller.Read(func(uintptr) (done bool) {
 		calls++
-		writer.Close()
+		_ = writer.Close() // only the first call succeeds
 		return calls > 1
 	})
 	if err != nil {

@@ -41,6 +41,6 @@ func admitRequests(c *client, requests ...message.Request) {
 func abandonRequests(c *client) {
 	ended, cancel := context.WithCancel(c.caller.Context)
 	cancel()
-	c.caller.Context = ended
+	c.caller.Context = ended //nolint:fatcontext // the connection ends after this command
 	c.out.broken = true
 }
