@@ -101,7 +101,7 @@ func (c *httpConn) MGet(_ context.Context, keys ...string) ([]api.Result, error)
 }
 
 func (c *httpConn) post(path string, request any) ([]api.Result, error) {
-	body, err := json.Marshal(request)
+	body, err := api.Marshal(request)
 	if err != nil {
 		return nil, err
 	}

@@ -52,8 +52,8 @@ type packet struct {
 }
 
 // maxLate is the maximum number of delayed packets on a link. Further packets
-// are lost, as in a full queue.
-const maxLate = 4096
+// are lost, as in a full queue. It has room for the bursts of a thousand connections.
+const maxLate = 32 << 10
 
 // carry sends, delays or drops a packet. It does not retain data. It calls
 // delayed when the first packet is delayed.
