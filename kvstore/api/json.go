@@ -100,11 +100,15 @@ type batchJSON struct {
 
 // MarshalJSON implements [json.Marshaler].
 func (b Batch) MarshalJSON() ([]byte, error) {
-	j := batchJSON{b.ID, make([]commandJSON, len(b.Commands))}
-	for i, c := range b.Commands {
-		j.Commands[i] = c.toJSON()
+	empty, err := Marshal(batchJSON{b.ID, []commandJSON{}})
+	if err != nil {
+		return nil, err
 	}
-	return Marshal(j)
+	valueBytes := 0
+	for i := range b.Commands {
+		valueBytes += len(b.Commands[i].Key) + len(b.Commands[i].Value)
+	}
+	return fillList(empty, b.Commands, Command.toJSON, valueBytes)
 }
 
 // UnmarshalJSON implements [json.Unmarshaler], with the rules of [Unmarshal].
@@ -186,29 +190,38 @@ func (r *Result) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// MarshalJSON implements [json.Marshaler]. It encodes one result at a time into a buffer of about the final
-// size. Encoding them all at once would hold four copies of each value.
+// MarshalJSON implements [json.Marshaler].
 func (a BatchAnswer) MarshalJSON() ([]byte, error) {
-	const otherFields = 64
-	size := otherFields
+	valueBytes := 0
 	for _, r := range a.Results {
-		size += otherFields + base64.StdEncoding.EncodedLen(len(r.Value))
+		valueBytes += len(r.Value)
 	}
+	return fillList([]byte(`{"results":[]}`), a.Results, Result.toJSON, valueBytes)
+}
+
+// fillList returns a JSON object with items in its last field, which is an empty list. It encodes one item
+// at a time into a buffer of about the final size. Encoding them all at once would hold four copies of each value.
+func fillList[T, J any](object []byte, items []T, toJSON func(T) J, valueBytes int) ([]byte, error) {
+	const (
+		otherFields = 68
+		end         = "]}"
+	)
+	size := len(object) + len(items)*otherFields + base64.StdEncoding.EncodedLen(valueBytes)
 	b := bytes.NewBuffer(make([]byte, 0, size))
 	encoder := json.NewEncoder(b)
 	encoder.SetEscapeHTML(false)
 
-	b.WriteString(`{"results":[`)
-	for i, r := range a.Results {
+	b.Write(bytes.TrimSuffix(object, []byte(end)))
+	for i, item := range items {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		if err := encoder.Encode(r.toJSON()); err != nil {
+		if err := encoder.Encode(toJSON(item)); err != nil {
 			return nil, err
 		}
 		b.Truncate(b.Len() - len("\n"))
 	}
-	b.WriteString("]}")
+	b.WriteString(end)
 	return b.Bytes(), nil
 }
 

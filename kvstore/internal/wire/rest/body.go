@@ -85,8 +85,18 @@ func read(w http.ResponseWriter, r *http.Request, t *Ticket, limit int64) ([]byt
 			return nil, err
 		}
 		t.setUnread(false)
-		return body.Read(inTime(r.Body), int(size))
+		return readLarge(inTime(r.Body), int(size))
 	}
+}
+
+// readLarge reads a body that has space in the [Room]. Once its first megabyte has arrived, it allocates
+// the rest at once. A buffer that doubles would touch more than twice the memory.
+func readLarge(r io.Reader, size int) ([]byte, error) {
+	first, err := body.Read(r, min(size, freeBytes))
+	if err != nil || len(first) == size {
+		return first, err
+	}
+	return body.ReadTrusting(io.MultiReader(bytes.NewReader(first), r), size, size)
 }
 
 // readChunked reads a body of unknown length. If that turns out to be large, or too large for the input
