@@ -13,7 +13,7 @@ import (
 
 const (
 	// The weight of a write is the size of its arguments, plus commandWeight.
-	commandWeight = 1 << 10
+	commandWeight = 512
 	// maxWindowWait limits the wait for a slot, and maxStorageWait the wait for the storage after that.
 	maxWindowWait  = 20 * time.Second
 	maxStorageWait = time.Second
@@ -60,8 +60,8 @@ func (rt *Router) windowTimeout(ctx context.Context) time.Duration {
 	return timeout
 }
 
-// writeWeight returns the weight of the writes in some requests. It is at most that of one small request,
-// because a large one has its own admission, and must not fill the window for seconds.
+// writeWeight returns the weight of the writes in some requests. It is at most that of one small batch,
+// because a large request has its own admission, and must not fill the window for seconds.
 func writeWeight(requests []message.Request) int {
 	weight := 0
 	for i := range requests {
@@ -69,7 +69,7 @@ func writeWeight(requests []message.Request) int {
 			weight += commandWriteWeight(args)
 		}
 	}
-	return min(weight, limits.Small.Arguments)
+	return min(weight, limits.Small.Batch.Bytes)
 }
 
 func commandWriteWeight(args message.Args) int {

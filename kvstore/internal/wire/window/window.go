@@ -15,7 +15,7 @@ import (
 
 const (
 	// capacity is the total weight of the heavy requests in flight, in bytes.
-	capacity = 16 << 20
+	capacity = 8 << 20
 	// Heavy is the weight from which a request needs a slot.
 	Heavy = 32 << 10
 	// slotTime is how long a slot lasts at most, so that a stalled partition cannot block the others.
