@@ -161,7 +161,7 @@ func (c *Client) mgetOverBinary(ctx context.Context, op *operation, keys []strin
 		results[i] = x.results[0]
 		x.results = x.results[1:]
 		size += len(results[i].Value)
-		if size > limits.Small.Batch.Answer {
+		if size > limits.Large.Batch.Answer {
 			op.large = true
 			return nil
 		}
