@@ -25,12 +25,16 @@ type writer struct {
 	version3 bool
 	// broken is set after a write has failed. Nothing is written from then on.
 	broken bool
+	// pauseDue is set after a long write. The pause follows before the next one, or after the flush.
+	// Otherwise a thousand clients would each hold a long value that they have already sent.
+	pauseDue bool
 	// uncounted is how many bytes of buffered output do not count towards [Options.MaxMemory].
 	uncounted int
 }
 
 // encode appends a reply in the client's version of the protocol. It sends a long one in parts.
 func (w *writer) encode(r *reply) {
+	w.pauseIfDue()
 	switch k := r.Kind; {
 	case k == message.Status:
 		w.buf = append(append(append(w.buf, '+'), r.Bytes...), '\r', '\n')
@@ -76,7 +80,7 @@ func (w *writer) encode(r *reply) {
 	}
 	if len(w.buf) >= writeAt {
 		w.writeOut()
-		w.pause()
+		w.pauseDue = true
 	}
 	for i := range r.Items {
 		w.encode(&r.Items[i])
@@ -94,8 +98,9 @@ func (w *writer) encodeValue(value []byte) {
 	} else {
 		w.writeOut()
 		for piece := range slices.Chunk(value, valuePiece) {
+			w.pauseIfDue()
 			w.write(piece)
-			w.pause()
+			w.pauseDue = true
 		}
 	}
 	w.buf = append(w.buf, '\r', '\n')
@@ -115,8 +120,15 @@ func (w *writer) encodePairs(r *reply) {
 	}
 }
 
+func (w *writer) pauseIfDue() {
+	if w.pauseDue {
+		w.pause()
+	}
+}
+
 // pause lets the other clients run, after a part of a reply was sent.
 func (w *writer) pause() {
+	w.pauseDue = false
 	w.client.caller.Task.Yield()
 	w.client.activity.readClock() // the next command is not slow because the client reads slowly
 }
@@ -127,6 +139,7 @@ func (w *writer) flush() {
 	if cap(w.buf) > writeAt {
 		w.buf = nil
 	}
+	w.pauseIfDue()
 }
 
 // writeOut writes the encoded replies, and keeps the buffer for the next ones.
