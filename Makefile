@@ -211,7 +211,7 @@ compare-release: ## compare the speed of this tree with a release or git revisio
 	$(GO) build -o bin/ ./loadtest
 	bin/loadtest compare-release --baseline bin/kvnode-baseline --kvnode bin/kvnode-candidate $(FLAGS)
 
-sweep: build ## look for cliffs in throughput along value size, depth, clients and overload (ten minutes, FLAGS=more flags; needs root)
+sweep: build ## look for cliffs in throughput along value size, depth, clients and overload (a quarter of an hour, FLAGS=more flags; needs root)
 	bin/loadtest sweep $(FLAGS)
 
 failover-bench: ## measure how long writes stop after a kill -9, with the companion process and without it, and under transactions (KILLS=20)
