@@ -56,8 +56,8 @@ type PartitionChange struct {
 // library if a library has started it, it runs no code of the application, and it waits. So
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
 // of a database are not. That also holds inside pprof.Do. The goroutines that the rest of the
-// program starts meanwhile are not awaited. To tell them apart, the node runs Go's execution trace
-// during the copy. If your program uses runtime/trace too, see docs/reference/library.md.
+// program starts meanwhile are not awaited. If the node cannot tell them apart, it calls the hook
+// again with Go's execution trace: see docs/reference/library.md.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines

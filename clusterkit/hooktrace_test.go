@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
@@ -43,14 +45,33 @@ func TestAHookIsCalledAgainIfAProfilerHidItsGoroutine(t *testing.T) {
 		}
 		c := clustertest.New(t, config)
 		c.Add("node-2")
-		c.Eventually("the first call", func() bool { return calls.Load() == 1 })
+		c.Eventually("the call that asks for the trace", func() bool { return calls.Load() == 2 })
 		trace.Stop()
 
-		<-time.After(spawned.OrphanWait + 5*time.Second)
-		if calls.Load() != 2 || copiedToSecondNode(c.Map()) {
+		<-time.After(spawned.OrphanWait + 10*time.Second)
+		if calls.Load() != 3 || copiedToSecondNode(c.Map()) {
 			t.Errorf("after %d calls, the partition is %+v", calls.Load(), c.Map().Partitions[0])
 		}
 		close(end)
 		c.WaitFor("the copy", copiedToSecondNode)
+	})
+}
+
+func TestAProgramCanTraceItselfDuringAJoin(t *testing.T) {
+	var end chan struct{}
+	var calls atomic.Int32
+	hook := func(*testing.T, *clusterkit.ClusterKit) {
+		calls.Add(1)
+		go collectGarbage(end)
+	}
+	withHookOnSecondNode(t, hook, func(t *testing.T, c *clustertest.Cluster, _ *prometheus.Registry) {
+		end = make(chan struct{})
+		c.Eventually("the call", func() bool { return calls.Load() > 0 })
+		<-time.After(2 * spawned.RepeatAfter)
+		if trace.IsEnabled() {
+			t.Error("the node has taken a trace reader")
+		}
+		close(end)
+		c.WaitFor("the copies", copiedToSecondNode)
 	})
 }

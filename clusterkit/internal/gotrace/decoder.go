@@ -9,7 +9,7 @@ import (
 
 type threadID uint64
 
-// Decoder extracts the starts and exits of goroutines from a trace. The parent of a goroutine is the one
+// Decoder extracts the starts, waits and exits of goroutines from a trace. The parent of a goroutine is the one
 // that runs on the same thread. So unlike golang.org/x/exp/trace, it need not order the events of different
 // threads, and keeps up with a busy program.
 type Decoder struct {
@@ -17,6 +17,7 @@ type Decoder struct {
 	// running has the goroutine on each thread.
 	running map[threadID]ID
 	pending Generation
+	tables  waitTables
 	// reading is the generation of the last batch, and handled is the last one that was passed on.
 	reading, handled uint64
 
@@ -31,6 +32,7 @@ func NewDecoder(handle func(Generation)) *Decoder {
 		handle:  handle,
 		running: map[threadID]ID{},
 		pending: Generation{Children: map[ID][]ID{}},
+		tables:  newWaitTables(),
 		failed:  make(chan struct{}),
 	}
 }
@@ -67,9 +69,11 @@ func (d *Decoder) decode(data []byte) error {
 
 func (d *Decoder) endGeneration() {
 	if d.reading > d.handled {
+		d.pending.Waits = d.tables.waits()
 		d.handle(d.pending)
 		d.handled = d.reading
 		d.pending = Generation{Children: map[ID][]ID{}}
+		d.tables.reset()
 	}
 }
 
@@ -90,7 +94,11 @@ func (d *Decoder) decodeBatch(data []byte) error {
 		return nil
 	}
 	switch eventType(events[0]) {
-	case stackTable, stringTable, cpuSamples, clockSync:
+	case stackTable:
+		return d.tables.addStacks(bytes.Clone(events[1:]))
+	case stringTable:
+		return d.tables.addStrings(bytes.Clone(events[1:]))
+	case cpuSamples, clockSync:
 		return nil
 	default:
 		return d.decodeEvents(thread, events)
@@ -114,7 +122,10 @@ func (d *Decoder) decodeEvents(thread threadID, events []byte) (err error) {
 			d.pending.Children[running] = append(d.pending.Children[running], goroutine)
 		case goStart, goSwitch, goCreateSyscall:
 			running = goroutine
-		case goStop, goBlock, goSyscallEndBlocked:
+		case goBlock:
+			d.tables.blocks[block{running, stringID(arguments[1]), stackID(arguments[2])}] = true
+			running = 0
+		case goStop, goSyscallEndBlocked:
 			running = 0
 		case goDestroy, goDestroySyscall:
 			d.pending.Exited = append(d.pending.Exited, running)

@@ -31,6 +31,8 @@ func TestDecoderReportsWhatItCannotRead(t *testing.T) {
 		"unknown event type 99": generationOf(1, 99, 0),
 		"unknown batch type 99": {{99}},
 		"truncated":             generationOf(1, byte(goCreate), 0),
+		"a string is truncated": generationOf(1, byte(stringTable), byte(stringEntry), 1, 9, 0),
+		"table entry 99":        generationOf(1, byte(stackTable), 99),
 		"0 bytes instead of 5":  {{byte(eventBatch), 1, 1, 0, 5}},
 	} {
 		d := NewDecoder(func(Generation) {})

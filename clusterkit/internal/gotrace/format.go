@@ -25,6 +25,12 @@ const (
 	clockSync   eventType = 50
 )
 
+// These types begin an entry of a table. A number and a length follow.
+const (
+	stackEntry  eventType = 3 // then for each frame: program counter, function, file, line
+	stringEntry eventType = 5 // then the bytes
+)
+
 // These events start or end a goroutine, or change which one a thread runs.
 const (
 	goCreate            eventType = 14
@@ -33,7 +39,7 @@ const (
 	goDestroy           eventType = 17
 	goDestroySyscall    eventType = 18
 	goStop              eventType = 19
-	goBlock             eventType = 20
+	goBlock             eventType = 20 // timestamp, reason, stack
 	goSyscallEndBlocked eventType = 24
 	goStatus            eventType = 25 // timestamp, goroutine, thread, status
 	goSwitch            eventType = 45 // this and the next two are for iter.Pull

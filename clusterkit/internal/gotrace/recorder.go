@@ -1,4 +1,4 @@
-// Package gotrace reports which goroutine has started which. It reads the runtime's execution trace,
+// Package gotrace reports which goroutine has started which, and where each has waited. It reads the runtime's execution trace,
 // the only record of a goroutine that has exited.
 package gotrace
 
@@ -27,6 +27,8 @@ type Generation struct {
 	// Children has the goroutines that each goroutine has started. Those of timers have the parent 0.
 	Children map[ID][]ID
 	Exited   []ID
+	// Waits has each place once for each goroutine, in any order.
+	Waits []Wait
 }
 
 // Recorder traces the program. A process has one at a time, and its methods must not overlap.

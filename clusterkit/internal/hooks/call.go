@@ -79,6 +79,10 @@ func (h *Runner) complete(j *copyJob) bool {
 			return true
 		}
 		due = failed
+		if errors.Is(err, spawned.ErrUntraced) {
+			h.log.Warn("partition hook will be called again, with the execution trace", "partition", change.PartitionID, "reason", err)
+			continue
+		}
 		h.log.Error("partition hook failed and will be called again: the copy is not complete yet", "partition", change.PartitionID, "to", change.CopyTo.ID, "attempt", change.Attempt, "error", err)
 	}
 }
@@ -242,7 +246,7 @@ func (h *Runner) callEach(ctx context.Context, j *copyJob, hooks []Hook, change 
 			}
 			switch {
 			case acknowledges:
-				watches[i] = h.application.Watch()
+				watches[i] = h.application.Watch(j.unexplained)
 				watches[i].Run(ctx, call)
 			case h.Acknowledge != nil:
 				// A watch without the execution trace must not suspect this call's goroutines.

@@ -42,6 +42,8 @@ type copyJob struct {
 	awaitedSince time.Time
 	// doubtRetries counts the errors of [Runner.checkDoubt]. Only the partition's goroutine uses it.
 	doubtRetries int
+	// unexplained has the orphans of calls that were ambiguous. Only the partition's goroutine changes it.
+	unexplained spawned.Unexplained
 }
 
 // Phase is the progress of the hooks with a copy.

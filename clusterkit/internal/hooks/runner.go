@@ -139,6 +139,13 @@ func (h *Runner) CopiesData() bool {
 	return len(h.hooks) > 0 || h.copier != nil
 }
 
+// HasPlainHooks reports whether the application has a copy hook of its own.
+func (h *Runner) HasPlainHooks() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.hooks) > 0
+}
+
 // Seal is called when the node starts.
 func (h *Runner) Seal() {
 	h.mu.Lock()

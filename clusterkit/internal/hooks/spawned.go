@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -52,8 +53,9 @@ func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 	began := time.Now()
 	warned := false
 	for len(watches) > 0 && j.ctx.Err() == nil {
-		var working spawned.Goroutine
-		watches, working = unfinished(watches)
+		left, working := unfinished(watches)
+		j.endAmbiguous(watches)
+		watches = left
 		if len(watches) == 0 {
 			return
 		}
@@ -70,6 +72,16 @@ func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 	h.abandon(j.partition, watches)
 }
 
+// endAmbiguous ends the watches whose calls must be repeated with the execution trace.
+func (j *copyJob) endAmbiguous(watches []*spawned.Watch) {
+	for _, w := range watches {
+		if orphans := w.EndIfAmbiguous(); orphans != nil {
+			maps.Copy(orphans, j.unexplained)
+			j.unexplained = orphans
+		}
+	}
+}
+
 // maxDoubtRetries limits the retries of a hook during which the execution trace always fails.
 const maxDoubtRetries = 2
 
@@ -80,9 +92,13 @@ func (h *Runner) checkDoubt(j *copyJob, w *spawned.Watch) error {
 	if doubt == nil {
 		return nil
 	}
+	retry := fmt.Errorf("the library could not tell whether the hook's goroutines were done, because %w", doubt)
+	if errors.Is(doubt, spawned.ErrUntraced) {
+		return retry
+	}
 	if j.doubtRetries < maxDoubtRetries*len(h.hooks) && spawned.CanTrace() {
 		j.doubtRetries++
-		return fmt.Errorf("the library could not tell whether the hook's goroutines were done, because %w", doubt)
+		return retry
 	}
 	h.log.Warn("a copy no longer waits for goroutines of unknown origin: if the hook replaces its profiler labels, let it wait for its goroutines, or "+blindFix,
 		"partition", j.partitionID, "waited", spawned.OrphanWait, "error", doubt)

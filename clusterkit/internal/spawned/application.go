@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
 // Application tells the code of a program from that of its libraries. In doubt, code belongs to
@@ -18,6 +19,8 @@ type Application struct {
 	observer observer
 	// blind is the result of Prepare.
 	blind error
+	// needsTrace is set once a call was ambiguous without the execution trace.
+	needsTrace atomic.Bool
 }
 
 // NewApplication returns the running program. Its libraries are the standard library, and the
@@ -105,6 +108,17 @@ func (a *Application) works(s stack) bool {
 	}
 	i := a.firstFrame(s)
 	return i >= 0 && !readsConnection(s, i)
+}
+
+// awaitsResponse reports whether the application has called a library that waits to receive, as the clients
+// of HTTP, gRPC and databases do. The stack is one at which the trace has shown a wait.
+func (a *Application) awaitsResponse(s stack) bool {
+	for _, f := range slices.Backward(s.frames) {
+		if packageOf(f.Function) != "runtime" {
+			return a.firstFrame(s) >= 0 && !a.owns(f) && !isClusterKit(f)
+		}
+	}
+	return false
 }
 
 // mayCopy reports whether a goroutine of unknown origin could do the work of a hook. That excludes

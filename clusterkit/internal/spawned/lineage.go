@@ -13,6 +13,8 @@ type lineage struct {
 
 	mu          sync.Mutex
 	openWatches int
+	// census is from before the first open watch. It spares a large program without the trace a dump.
+	census census
 
 	// looking guards the rest. It is held during a flush, for which a new call need not wait.
 	// To replace the trace takes both locks.
@@ -24,26 +26,33 @@ type lineage struct {
 // processLineage is shared by all nodes of the process, like the execution trace.
 var processLineage lineage
 
-// open counts a new watch. It returns the trace that covers the call, and the number of the last
-// dump before it.
-func (l *lineage) open() (trace *tracing, lastDump uint64) {
+// open counts a new watch, and starts the trace if the watch needs it. It returns the trace that covers
+// the call, and what is known of the goroutines before it.
+func (l *lineage) open(needsTrace bool) (*tracing, suspects) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.openWatches == 0 {
-		l.begin()
-	} else if l.trace.err() != nil {
+		l.begin(needsTrace)
+	} else if needsTrace && l.trace.err() != nil {
 		l.retryTrace()
 	}
 	l.openWatches++
-	return l.trace, l.orphans.dumps.Load()
+	return l.trace, suspects{dumpBefore: l.orphans.dumps.Load(), censusBefore: l.census}
 }
 
-func (l *lineage) begin() {
+func (l *lineage) begin(needsTrace bool) {
 	l.looking.Lock()
 	defer l.looking.Unlock()
 	l.owners.reset(map[gotrace.ID]watchID{})
-	l.trace = startTracing(l.owners.update)
-	if !isLargeProgram() || l.trace.err() != nil {
+	l.census = nil
+	l.trace = withoutTracing()
+	if needsTrace {
+		l.trace = startTracing(l.owners.update)
+	}
+	switch large := isLargeProgram(); {
+	case large && !needsTrace:
+		l.census = takeCensus()
+	case !large || l.trace.err() != nil:
 		l.orphans.update(takeDump()) // these are older than the call
 	}
 }
@@ -68,9 +77,9 @@ func (l *lineage) close() {
 	l.orphans.since = nil
 }
 
-// CanTrace reports whether a new watch would have the execution trace.
+// CanTrace reports whether a new watch could have the execution trace.
 func CanTrace() bool {
-	trace, _ := processLineage.open()
+	trace, _ := processLineage.open(true)
 	defer processLineage.close()
 	processLineage.looking.Lock()
 	defer processLineage.looking.Unlock()

@@ -1,6 +1,7 @@
 package spawned
 
 import (
+	"maps"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,9 @@ type snapshot struct {
 	profile []record
 	// owners is from [lineage.profile], and only set in a large program.
 	owners map[gotrace.ID]watchID
+	// relabelledTasks has the entry functions of the goroutines that this or an earlier profile has shown in
+	// a task, with other labels than ours. That is how the copy of a hook with a tracer looks.
+	relabelledTasks map[string]bool
 	// dump is nil until a watch asks for it.
 	dump []dumped
 }
@@ -61,12 +65,19 @@ func (o *observer) refresh(credit time.Duration) {
 	if time.Until(o.restUntil) > credit {
 		return
 	}
-	o.latest = snapshot{number: o.begun.Add(1), began: time.Now()}
+	s := snapshot{number: o.begun.Add(1), began: time.Now(), relabelledTasks: map[string]bool{}}
 	if isLargeProgram() {
-		o.latest.profile, o.latest.owners = processLineage.profile(o.timed)
-		return
+		s.profile, s.owners = processLineage.profile(o.timed)
+	} else {
+		o.timed(func() { s.profile = takeProfile() })
 	}
-	o.timed(func() { o.latest.profile = takeProfile() })
+	maps.Copy(s.relabelledTasks, o.latest.relabelledTasks)
+	for _, r := range s.profile {
+		if r.relabelled && inTask(r.stack) {
+			s.relabelledTasks[r.entry()] = true
+		}
+	}
+	o.latest = s
 }
 
 // snapshotAfter returns a snapshot with a higher number, or false while the observer rests.

@@ -1,6 +1,7 @@
 package spawned
 
 import (
+	"runtime/metrics"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,17 @@ import (
 
 // OrphanWait is how long a watch without the trace waits for the orphans that appeared since its call.
 const OrphanWait = time.Minute
+
+// goroutinesCreated counts the goroutines that the process has ever started. It is 0 if the runtime
+// lacks that metric.
+func goroutinesCreated() uint64 {
+	samples := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
+	metrics.Read(samples)
+	if samples[0].Value.Kind() != metrics.KindUint64 {
+		return 0
+	}
+	return samples[0].Value.Uint64()
+}
 
 // orphans compares each dump with the one before.
 type orphans struct {
@@ -56,26 +68,37 @@ func (o *orphans) chainBreak(id gotrace.ID, dump map[gotrace.ID]dumped) uint64 {
 	return 0
 }
 
-// suspects are the orphans that a watch without the trace cannot rule out.
+// suspects are the orphans that a watch cannot rule out.
 type suspects struct {
-	// They appeared after the dump with this number.
-	dumpBefore uint64
-	// deadline is zero while the call's known goroutines work.
-	deadline time.Time
-	// abandoned is set if a suspect has outlasted the deadline.
+	// They appeared after the dump with this number, or in a large program after this census.
+	dumpBefore   uint64
+	censusBefore census
+	// found has those of the last dump.
+	found map[gotrace.ID]stack
+	// since is when they became the only reason to wait, and waited is how long they have been seen since.
+	since  time.Time
+	waited time.Duration
+	// abandoned is set if the watch has stopped waiting for one.
 	abandoned bool
 }
 
-// find returns a suspect that could be copying. The dump shows no other work of the call.
-func (s *suspects) find(dump []dumped, app *Application) (stack, bool) {
-	if s.deadline.IsZero() {
-		s.deadline = time.Now().Add(OrphanWait)
-	}
+// find returns a suspect to wait for. The dump shows no other work of the call.
+func (s *suspects) find(dump []dumped, isSuspect func(dumped) bool) (suspect stack, wait bool) {
+	s.found = map[gotrace.ID]stack{}
 	for _, g := range dump {
-		if g.orphanSince > s.dumpBefore && g.owner == "" && app.mayCopy(g.stack) {
-			s.abandoned = time.Now().After(s.deadline)
-			return g.stack, !s.abandoned
+		if isSuspect(g) {
+			suspect = g.stack
+			s.found[g.id] = suspect
 		}
 	}
-	return stack{}, false
+	if len(s.found) == 0 {
+		s.waited = 0
+		return stack{}, false
+	}
+	if s.since.IsZero() {
+		s.since = time.Now()
+	}
+	s.waited = time.Since(s.since)
+	s.abandoned = s.waited > OrphanWait
+	return suspect, !s.abandoned
 }

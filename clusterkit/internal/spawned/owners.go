@@ -17,12 +17,15 @@ type owners struct {
 	// While pinned is set, goroutines that exit keep their entries, and are listed in exited.
 	pinned bool
 	exited []gotrace.ID
+	// waits has an entry for each watch that collects the places at which its goroutines have waited.
+	waits map[watchID][]stack
 }
 
 func (o *owners) reset(byGoroutine map[gotrace.ID]watchID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.byGoroutine = byGoroutine
+	o.waits = map[watchID][]stack{}
 }
 
 // assign sets the owner of a goroutine that has no children yet.
@@ -43,10 +46,32 @@ func (o *owners) update(changes gotrace.Generation) {
 			o.passOn(parent, changes.Children)
 		}
 	}
+	for _, wait := range changes.Waits {
+		owner := o.byGoroutine[wait.Goroutine]
+		if collected, collects := o.waits[owner]; collects {
+			o.waits[owner] = append(collected, stack{frames: wait.Stack, complete: true, parked: true})
+		}
+	}
 	o.exited = append(o.exited, changes.Exited...)
 	if !o.pinned {
 		o.forgetExited()
 	}
+}
+
+// takeWaits returns where the goroutines of a watch have waited since its last call. The first call
+// begins to collect them.
+func (o *owners) takeWaits(owner watchID) []stack {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	collected := o.waits[owner]
+	o.waits[owner] = nil
+	return collected
+}
+
+func (o *owners) stopCollecting(owner watchID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.waits, owner)
 }
 
 // passOn gives the owner of a goroutine to its descendants that have none. The lock is held.

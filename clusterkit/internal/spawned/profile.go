@@ -15,7 +15,11 @@ type record struct {
 	stack
 	// owner is the value of our label, or "" if the goroutines lack it.
 	owner watchID
-	count int
+	// relabelled is true if they have labels, but not ours.
+	relabelled bool
+	count      int
+	// key identifies the stack and the labels.
+	key string
 }
 
 var (
@@ -38,14 +42,26 @@ func takeProfile() []record {
 		if head == nil {
 			continue
 		}
-		r := record{stack: stackAt(head[2])}
+		r := record{stack: stackAt(head[2]), key: head[2] + head[3]}
 		r.count, _ = strconv.Atoi(head[1]) // it has only digits
 		if ours := ourLabel.FindStringSubmatch(head[3]); ours != nil {
 			r.owner = watchID(ours[1])
 		}
+		r.relabelled = r.owner == "" && head[3] != ""
 		records = append(records, r)
 	}
 	return records
+}
+
+// census counts the goroutines of a profile by [record.key].
+type census map[string]int
+
+func takeCensus() census {
+	counts := census{}
+	for _, r := range takeProfile() {
+		counts[r.key] = r.count
+	}
+	return counts
 }
 
 // stackAt returns the stack for a list of program counters.

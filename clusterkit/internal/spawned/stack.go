@@ -4,6 +4,7 @@ import (
 	"go/token"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -20,6 +21,12 @@ type stack struct {
 
 // entry returns the function in which the goroutine began.
 func (s stack) entry() string { return s.frames[0].Function }
+
+// equal reports whether two goroutines are at the same lines of the same functions.
+func (s stack) equal(other stack) bool {
+	samePlace := func(a, b runtime.Frame) bool { return a.Line == b.Line && a.Function == b.Function }
+	return slices.EqualFunc(s.frames, other.frames, samePlace)
+}
 
 // literal matches what the compiler appends to the name of a function to name a function literal in it.
 var literal = regexp.MustCompile(`(\.func\d+|\.gowrap\d+|\.\d+)+$`)

@@ -21,6 +21,13 @@ func startTracing(handle func(gotrace.Generation)) *tracing {
 	return t
 }
 
+// withoutTracing returns a run that never started.
+func withoutTracing() *tracing {
+	t := &tracing{}
+	t.failure.Store(&ErrUntraced)
+	return t
+}
+
 func (t *tracing) flush() {
 	if t.recorder == nil {
 		return

@@ -101,7 +101,7 @@ func TestWithoutTheTraceAnUnrelatedOrphanOnlyDelaysAWatch(t *testing.T) {
 	takeFlightRecorder(t)
 	takeStream(t)
 	synctest.Test(t, func(t *testing.T) {
-		w := watch(t, func() {})
+		w := watch(t, func() { go func() {}() })
 		go startTracedPump(t.Context().Done())
 		synctest.Wait()
 		if got := staysOpen(t, w); !strings.Contains(got.Doubt, "flight recorder") {

@@ -12,7 +12,9 @@
 package spawned
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"runtime/pprof"
 	"slices"
 	"strconv"
@@ -48,9 +50,14 @@ type Watch struct {
 	app *Application
 	id  watchID
 	// caller is the goroutine that has made the call.
-	caller   gotrace.ID
-	trace    *tracing
-	suspects suspects
+	caller     gotrace.ID
+	trace      *tracing
+	suspects   suspects
+	repetition repetition
+	// began is when the call began.
+	began time.Time
+	// startedNothing is set if no goroutine at all has started during the call.
+	startedNothing bool
 
 	// seen is the number of the last snapshot that was judged, or that began before the call returned.
 	seen uint64
@@ -63,11 +70,12 @@ type Watch struct {
 }
 
 // Watch returns a watch for a new call. The caller must call Run, and then Check until the watch is
-// done, or Close.
-func (a *Application) Watch() *Watch {
+// done, or Close. earlier is nil unless the call repeats an ambiguous one.
+func (a *Application) Watch(earlier Unexplained) *Watch {
 	id := strconv.FormatUint(watches.Add(1), 10)
 	w := &Watch{app: a, id: watchID(id), credit: restCredit}
-	Detach(func() { w.trace, w.suspects.dumpBefore = processLineage.open() }) // the trace has goroutines
+	w.repetition = repetition{earlier: maps.Clone(earlier), entries: map[string]bool{}}
+	Detach(func() { w.trace, w.suspects = processLineage.open(a.needsTrace.Load()) }) // the trace has goroutines
 	return w
 }
 
@@ -85,8 +93,13 @@ func (w *Watch) Doubt() error {
 func (w *Watch) Run(ctx context.Context, f func(context.Context)) {
 	w.caller = gotrace.CurrentID()
 	processLineage.owners.assign(w.caller, w.id)
+	w.readWaits() // this begins to collect them
 	defer func() { w.seen = w.app.observer.begun.Load() }()
+	w.began = time.Now()
+	created := goroutinesCreated()
 	pprof.Do(ctx, pprof.Labels(label, string(w.id)), f)
+	w.startedNothing = created != 0 && created == goroutinesCreated()
+	w.repetition.worked = time.Since(w.began) >= Interval
 }
 
 // Check reports whether the goroutines are done. If not, it returns the one for which the watch waits,
@@ -99,10 +112,15 @@ func (w *Watch) Check() (awaited Goroutine, done bool) {
 	if err := w.app.blind; err != nil {
 		return Goroutine{Function: "unknown", Doubt: err.Error()}, false
 	}
+	if w.startedNothing && w.repetition.earlier == nil {
+		w.Close()
+		return Goroutine{}, true
+	}
 	s, ok := w.app.observer.snapshotAfter(w.seen, w.credit)
 	if !ok {
 		return w.awaited, false
 	}
+	w.repetition.relabelledTasks = s.relabelledTasks
 	if s.dump == nil && w.needsDump(s) {
 		s = w.app.observer.latestWithDump()
 	}
@@ -119,6 +137,7 @@ func (w *Watch) Check() (awaited Goroutine, done bool) {
 func (w *Watch) Close() {
 	if !w.done {
 		w.done = true
+		processLineage.owners.stopCollecting(w.id)
 		processLineage.close()
 	}
 }
@@ -133,11 +152,17 @@ func (w *Watch) needsDump(s snapshot) bool {
 	if slices.ContainsFunc(labelled, w.app.works) {
 		return false
 	}
-	return isSmall || slices.ContainsFunc(labelled, w.app.mayCopy) || !w.allAreLabelled(s)
+	return isSmall || slices.ContainsFunc(labelled, w.app.mayCopy) || w.repetition.awaitsAny() || !w.allAreLabelled(s)
 }
 
-// allAreLabelled reports whether the label has found as many goroutines as the trace.
+// allAreLabelled reports whether the label has found as many goroutines as the trace. Without the
+// trace, it reports whether all other goroutines that could be copying were in the census too.
 func (w *Watch) allAreLabelled(s snapshot) bool {
+	if w.trace.err() != nil {
+		return !slices.ContainsFunc(s.profile, func(r record) bool {
+			return r.owner == "" && r.count > w.suspects.censusBefore[r.key] && w.app.mayCopy(r.stack)
+		})
+	}
 	var labelled, descendants int
 	for _, r := range s.profile {
 		if r.owner == w.id {
@@ -149,19 +174,26 @@ func (w *Watch) allAreLabelled(s snapshot) bool {
 			descendants++
 		}
 	}
-	return w.trace.err() == nil && labelled == descendants
+	return labelled == descendants
 }
 
 func (w *Watch) judge(s snapshot) (awaited Goroutine, done bool) {
+	w.readWaits()
 	own := w.goroutinesIn(s)
+	for _, g := range own {
+		w.repetition.entries[g.entry()] = true
+	}
 	if working, found := w.findWork(s, own); found {
 		w.idleSince = time.Time{}
-		w.suspects.deadline = time.Time{}
+		w.suspects.since = time.Time{}
+		w.suspects.waited = 0
+		w.repetition.worked = w.repetition.worked || s.began.Sub(w.began) >= Interval || inTask(working)
 		return w.app.describe(working, ""), false
 	}
-	if err := w.trace.err(); err != nil {
-		if orphan, found := w.suspects.find(s.dump, w.app); found {
-			return w.app.describe(orphan, "its parent has exited, and "+err.Error()), false
+	if w.idleSince.IsZero() { // idle goroutines start no orphans
+		if orphan, found := w.findSuspect(s); found {
+			reason := cmp.Or(w.trace.err(), ErrUntraced)
+			return w.app.describe(orphan, "its parent has exited, and "+reason.Error()), false
 		}
 	}
 	for _, g := range own {
@@ -174,6 +206,27 @@ func (w *Watch) judge(s snapshot) (awaited Goroutine, done bool) {
 		w.idleSince = time.Now()
 	}
 	return Goroutine{}, len(own) == 0 || s.began.Sub(w.idleSince) >= idleTime
+}
+
+// findSuspect returns an orphan that may belong to this call, or to the one that it repeats.
+func (w *Watch) findSuspect(s snapshot) (stack, bool) {
+	isNew := func(g dumped) bool {
+		return g.orphanSince > w.suspects.dumpBefore && g.owner == "" && w.app.mayCopy(g.stack)
+	}
+	w.repetition.addChildren(s.dump, w.app)
+	if w.repetition.firstCopyMayRun(s.dump) {
+		w.suspects.since = time.Time{}
+	}
+	if w.trace.err() != nil {
+		return w.suspects.find(s.dump, func(g dumped) bool { return isNew(g) || w.repetition.awaits(g.id) })
+	}
+	for _, g := range s.dump {
+		// A large program has no dump from before the call, so all its orphans look new.
+		if s.owners == nil && isNew(g) && !w.repetition.awaits(g.id) {
+			w.repetition.dismissLike(g.stack)
+		}
+	}
+	return w.suspects.find(s.dump, func(g dumped) bool { return w.repetition.awaits(g.id) })
 }
 
 // goroutinesIn returns the goroutines that certainly descend from the call. Some may be there twice.

@@ -25,9 +25,14 @@ import (
 
 func watch(t *testing.T, f func()) *Watch { return watchIn(t, NewApplication(), f) }
 
-// watchIn calls f in a goroutine that starts no others, as the hook runner does.
+// watchIn watches f with the execution trace, as after an ambiguous call.
 func watchIn(t *testing.T, app *Application, f func()) *Watch {
-	w := app.Watch()
+	app.needsTrace.Store(true)
+	return run(t, app.Watch(nil), f)
+}
+
+// run calls f in a goroutine that starts no others, as the hook runner does.
+func run(t *testing.T, w *Watch, f func()) *Watch {
 	var call sync.WaitGroup
 	call.Go(func() { w.Run(t.Context(), func(context.Context) { f() }) })
 	call.Wait()

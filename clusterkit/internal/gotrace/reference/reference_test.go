@@ -3,6 +3,7 @@ package reference
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"runtime"
 	"runtime/pprof"
 	"runtime/trace"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -25,9 +27,13 @@ import (
 type history struct {
 	parents map[gotrace.ID]gotrace.ID
 	exited  map[gotrace.ID]bool
+	// waits has the goroutine and its functions, the outermost first.
+	waits map[string]bool
 }
 
-func newHistory() history { return history{map[gotrace.ID]gotrace.ID{}, map[gotrace.ID]bool{}} }
+func newHistory() history {
+	return history{map[gotrace.ID]gotrace.ID{}, map[gotrace.ID]bool{}, map[string]bool{}}
+}
 
 func (h history) add(g gotrace.Generation) {
 	for parent, children := range g.Children {
@@ -37,6 +43,13 @@ func (h history) add(g gotrace.Generation) {
 	}
 	for _, id := range g.Exited {
 		h.exited[id] = true
+	}
+	for _, wait := range g.Waits {
+		var functions []string
+		for _, f := range wait.Stack {
+			functions = append(functions, f.Function)
+		}
+		h.waits[fmt.Sprint(wait.Goroutine, functions)] = true
 	}
 }
 
@@ -137,6 +150,12 @@ func decodeWithReference(t testing.TB, all writes) history {
 			h.parents[id] = gotrace.ID(max(0, event.Goroutine()))
 		case to == reference.GoNotExist:
 			h.exited[id] = true
+		case slices.Contains([]string{"network", "select", "chan receive"}, event.StateTransition().Reason):
+			var functions []string
+			for f := range event.Stack().Frames() {
+				functions = slices.Insert(functions, 0, f.Func)
+			}
+			h.waits[fmt.Sprint(id, functions)] = true
 		}
 	}
 }
@@ -155,6 +174,9 @@ func TestDecoderAgreesWithGosOwn(t *testing.T) {
 	}
 	if !maps.Equal(got.exited, want.exited) {
 		t.Errorf("the %d exits differ from the expected %d", len(got.exited), len(want.exited))
+	}
+	if len(want.waits) == 0 || !maps.Equal(got.waits, want.waits) {
+		t.Errorf("got the waits %v, want %v", got.waits, want.waits)
 	}
 }
 
