@@ -241,8 +241,8 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 // library if a library has started it, it runs no code of the application, and it waits. So
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
 // of a database are not. That also holds inside pprof.Do. The goroutines that the rest of the
-// program starts meanwhile are not awaited. To tell them apart, the node runs Go's execution trace
-// during the copy. If your program uses runtime/trace too, see docs/reference/library.md.
+// program starts meanwhile are not awaited. If the node cannot tell them apart, it calls the hook
+// again with Go's execution trace: see docs/reference/library.md.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
@@ -332,6 +332,10 @@ type (
 	Member = clusterkit.Member
 	// Departure is a copy that has left an in-sync set, and may still answer reads.
 	Departure = clusterkit.Departure
+	// EligibleReplica is a replica that has left the in-sync set, and has missed no write since.
+	EligibleReplica = clusterkit.EligibleReplica
+	// Branch records that a primary has continued without the logs of some replicas.
+	Branch = clusterkit.Branch
 	// Health summarizes the state of the cluster according to its map.
 	Health = clusterkit.Health
 	// HealthStatus is the overall status in a Health.

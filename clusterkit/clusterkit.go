@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/leadership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
@@ -93,8 +94,12 @@ type ClusterKit struct {
 	failures  *failures.Tracker
 	// storageCalls counts the goroutines that use the application's Storage outside of hooks.
 	storageCalls wait.Group
+	// host is nil unless the application has called NewDB or CopyPartitions.
+	host atomic.Pointer[replica.Host]
 	// db is nil unless the application has called NewDB.
 	db atomic.Pointer[replication.DB]
+	// ledger is nil unless that DB has durable storage.
+	ledger atomic.Pointer[ledger.Ledger]
 	// caughtUp is set once the node has had its data back after a restart.
 	caughtUp atomic.Bool
 	losses   *failures.Losses
@@ -214,7 +219,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.peers = peer.NewClient(ck.DialContext, ck.clusterUUID)
 	ck.failures = failures.NewTracker(ck.log)
 	ck.losses = failures.NewLosses(ck.log)
-	ck.proposer = &proposer{pending: &ck.pendingApplies}
+	ck.proposer = newProposer(ck.state, &ck.pendingApplies)
 	ck.hooks = hooks.NewRunner(opts.NodeID, ck.storeID, ck.joined, ck.log)
 	if !opts.ManagedReplication && !opts.ExplicitAcknowledge {
 		ck.hooks.Acknowledge = ck.copied
@@ -254,7 +259,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.proposer.precheck, ck.proposer.amend = ck.controller.precheck, ck.controller.amendForked
 	ck.setAddresses(opts.RaftAddr, opts.HTTPAddr)
 	ck.founder = newFounder(ck.serverID(), opts.Bootstrap && !ck.returning, len(ck.joinAddrs()) == 0, ck.log)
-	ck.voteGate = raftnode.NewVoteGate(raft.ServerID(ck.serverID()), ck.addressBook.Voters, ck.registered)
+	ck.voteGate = raftnode.NewVoteGate(raft.ServerID(ck.serverID()), ck.dir.Identity().Protocol, ck.addressBook.Voters, ck.registered)
 	ck.api = newAPI(ck)
 	ck.metrics = &metrics.Metrics{
 		Registerer: opts.Registerer, NodeID: opts.NodeID, Seen: metrics.NewMapCounters(ck.joined), Requests: ck.api.Requests,
@@ -367,6 +372,9 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.proposer.raft, ck.proposer.client = r, ck.net.client
 	ck.controller.raft, ck.controller.transport = r, ck.net.raft
 	ck.addressBook.Raft.Store(r)
+	if err := ck.startStorageCheck(); err != nil {
+		return false, err
+	}
 	if err := ck.dir.Update(func(id *datadir.Identity) { id.Starts++ }); err != nil {
 		return false, err
 	}

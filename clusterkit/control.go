@@ -114,7 +114,7 @@ func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.R
 		return state.Result{}, fmt.Errorf("%w: %w", fault.ErrBadRequest, err)
 	}
 	switch c := c.(type) {
-	case state.ChangeInSync, state.Transfer, state.Acknowledge, state.RebuildReplica:
+	case state.ChangeInSync, state.Transfer, state.Acknowledge, state.RebuildReplica, state.RevokeEligible, state.ReportStorage:
 	case state.Drain, state.SetWeight, state.Remove, state.AcceptDataLoss, state.Relocate:
 	case state.Pause, state.CancelMoves, state.SetReplicationFactor, state.SetMinInSync, state.RaiseEpochs, state.SetMetadata, state.PrepareStop:
 	case state.Register:

@@ -190,7 +190,7 @@ func (p *planner) once(ctx context.Context) error {
 	now := p.clock.Now()
 	return errors.Join(
 		p.raiseProtocol(ctx, m),
-		p.desire(ctx, m, now),
+		p.desire(ctx, now),
 		p.move(ctx, now),
 		p.changeServers(ctx, p.state.Map(), now),
 	)
@@ -209,9 +209,11 @@ func (p *planner) raiseProtocol(ctx context.Context, m *Map) error {
 	return nil
 }
 
-func (p *planner) desire(ctx context.Context, m *Map, now time.Duration) error {
+func (p *planner) desire(ctx context.Context, now time.Duration) error {
+	requests := p.state.PlanRequests() // first, so that the map shows the effects of all of them
+	m := p.state.Map()
 	nodes := state.Placeable(m, p.absences.Awaited(m, now, p.reReplicationDelay))
-	basis := state.PlanBasis{Nodes: nodes, Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
+	basis := state.PlanBasis{Nodes: nodes, Replicas: m.Config.ReplicationFactor, Paused: m.Paused, Requests: requests}
 	if basis.Equal(p.planned) {
 		return nil
 	}

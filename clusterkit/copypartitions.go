@@ -8,10 +8,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/latecommit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/salvage"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/verify"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // Item is one entry of a partition, such as a row, a key with its value, or a file.
@@ -48,13 +52,16 @@ type Storage struct {
 	// Store stores each item, unless its key already has a higher version. So an item with an equal
 	// version replaces the stored one. That comparison and the write must be one step, because new
 	// writes arrive meanwhile. When Store returns nil, the items must be as durable as an acknowledged write.
+	// After an error, they may still be committed: with a [DB], for up to a day.
 	//
 	// A call has up to 1,000 items in the order of their keys, with about 1 MiB or one larger item.
 	// Store may keep them, but must not change the bytes of their values.
 	Store func(ctx context.Context, partitionID string, items []Item) error
 
 	// Delete deletes all items of a partition that has moved away, and succeeds if there are none.
-	// It is a hook of [ClusterKit.HandlePartitionRelease].
+	// It is a hook of [ClusterKit.HandlePartitionRelease]. Unless the data is volatile, the library
+	// first reads the partition, and saves the items that the other nodes have lost.
+	// After an error, the deletion may still be committed: with a [DB], for up to an hour.
 	Delete func(ctx context.Context, partitionID string) error
 }
 
@@ -94,14 +101,23 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 		panic("clusterkit: NewDB or CopyPartitions is called twice: call one of them with one Storage, and use a prefix in the keys for each kind of data")
 	}
 	data := appdata.Storage{ReadFunc: storage.read, StoreFunc: storage.store, DeleteFunc: storage.Delete}
+	data, guard := ck.guardStorage(data, tombstones)
+	copied := data
+	if tombstones == copier.DropsTombstones && !ck.opts.VolatileStore {
+		l := ledger.New(ck.opts.DataDir, data, ck.log)
+		ck.ledger.Store(l)
+		data = l.ForReplicas()
+		copied = l.ForCopier()
+	}
+	saved := salvage.New(ck.opts.DataDir, ck.log)
 	c := copier.New(copier.Node{
 		Map: ck.Map, Watch: ck.Watch, HoldsLease: ck.HoldsLease, ID: ck.opts.NodeID, Store: ck.storeID,
-		Peers: ck.peers, Progressed: ck.hooks.Progressed, Tombstones: tombstones, Log: ck.log,
-	}, data)
+		Peers: ck.peers, Progressed: ck.hooks.Progressed, SaveLost: saved.SaveLost, Tombstones: tombstones, Log: ck.log,
+	}, copied)
 	host := replica.NewHost(replica.Node{
 		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
 		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
-		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Log: ck.log,
+		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Ledger: ck.ledger.Load(), Salvage: saved, Log: ck.log,
 		Propose: func(ctx context.Context, command state.Command) error {
 			_, err := ck.proposer.propose(ctx, command)
 			return err
@@ -110,12 +126,27 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 			ck.handover.GiveUp(partition, epoch)
 			ck.ready.Notify()
 		},
-	}, data)
+	}, data, guard)
+	ck.host.Store(host)
 	ck.hooks.AddRelease(host.Release)
 	ck.handleForNodes(copier.Pattern(), c)
 	ck.api.AddVerify(verify.New(host, c.Pace))
 	ck.copier.Store(c)
 	return c, host
+}
+
+// guardStorage protects a storage that may purge its tombstones from late commits.
+func (ck *ClusterKit) guardStorage(data appdata.Storage, tombstones copier.Tombstones) (appdata.Storage, *latecommit.Guard) {
+	isEnabled := func() bool { return !ck.opts.VolatileStore && ck.Map().Protocol >= protocol.StoreJournal }
+	journal := &latecommit.Journal{Context: ck.ctx, Dir: ck.dir.Path, Enabled: isEnabled, Log: ck.log}
+	if tombstones == copier.KeepsTombstones || ck.opts.VolatileStore {
+		journal.Remove()
+	}
+	if tombstones == copier.KeepsTombstones {
+		return data, nil
+	}
+	guard := latecommit.NewGuard(data, journal)
+	return guard.Storage(), guard
 }
 
 // awaitStorage waits after the stop for the calls of the storage, so that the application can close it.

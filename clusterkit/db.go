@@ -60,13 +60,17 @@ func (db *DB) GroupCommit(storeAll func(ctx context.Context, byPartition map[str
 	if storeAll == nil || db.ck.started.Load() {
 		panic("clusterkit: GroupCommit: call it with a function, before Start")
 	}
-	db.host.GroupCommit = appdata.NewGroupCommit(func(ctx context.Context, received map[string][]appdata.Item) error {
+	store := func(ctx context.Context, received map[string][]appdata.Item) error {
 		byPartition := make(map[string][]Item, len(received))
 		for partitionID, items := range received {
 			byPartition[partitionID] = publicItems(items)
 		}
-		return storeAll(ctx, byPartition)
-	})
+		return db.host.Guard.Track(ctx, received, func() error { return storeAll(ctx, byPartition) })
+	}
+	if db.host.Ledger != nil {
+		store = db.host.Ledger.ForGroupCommit(store)
+	}
+	db.host.GroupCommit = appdata.NewGroupCommit(store)
 }
 
 // canRoute reports whether this node can find the primary of a key. A node that is stopping or has

@@ -79,6 +79,9 @@ func (in Internals) Joined(m *Map) bool { return in.ck.joined(m) }
 
 func (in Internals) LogEnd() raftnode.LogEnd { return in.ck.logEnd() }
 
+// Snapshot makes a Raft snapshot, and keeps the usual part of the log.
+func (in Internals) Snapshot() error { return in.ck.addressBook.Raft.Load().Snapshot().Error() }
+
 func (in Internals) Streams() *raftnode.Streams { return in.ck.net.streams }
 
 // ManagesSessions reports whether the node does the work of the Raft leader.

@@ -21,6 +21,10 @@ type (
 	Member = topology.Member
 	// Departure is a copy that has left an in-sync set, and may still answer reads.
 	Departure = topology.Departure
+	// EligibleReplica is a replica that has left the in-sync set, and has missed no write since.
+	EligibleReplica = topology.EligibleReplica
+	// Branch records that a primary has continued without the logs of some replicas.
+	Branch = topology.Branch
 	// Move is one pending change that brings a partition closer to its planned nodes.
 	Move = topology.Move
 )

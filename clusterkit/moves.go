@@ -32,14 +32,14 @@ func (ck *ClusterKit) Moves() []Move {
 }
 
 // PauseMoves stops moves of copies and primaries until [ClusterKit.ResumeMoves]. Copies
-// of [ClusterKit.CopyPartitions] stop where they are, primaries still fail over, and lost
-// copies are still replaced. The application's own hooks complete their copies, unless they
-// pause too: see [Map.Paused].
+// of [ClusterKit.CopyPartitions] stop where they are, primaries still fail over, and
+// under-replicated partitions are still repaired. The application's own hooks complete their
+// copies, unless they pause too: see [topology.CopiesPaused].
 func (ck *ClusterKit) PauseMoves(ctx context.Context) error {
 	return ck.change(ctx, "pause moves", state.Pause{Paused: true})
 }
 
-// ResumeMoves ends a pause and plans the placement again.
+// ResumeMoves ends a pause, if there is one, and plans the placement again.
 func (ck *ClusterKit) ResumeMoves(ctx context.Context) error {
 	return ck.change(ctx, "resume moves", state.Pause{})
 }

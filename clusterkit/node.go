@@ -61,6 +61,8 @@ type InSyncChange struct {
 	Epoch     uint64   `json:"epoch"`
 	Version   uint64   `json:"version"`
 	InSync    []Member `json:"in_sync"`
+	// Branch, if the primary sets it, is added to Partition.Branches. It is ignored before protocol 6.
+	Branch *Branch `json:"branch,omitempty"`
 }
 
 // ProposeInSync changes the in-sync set of a partition. The new set must consist of

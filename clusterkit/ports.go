@@ -91,6 +91,7 @@ func (p *ports) transport(ck *ClusterKit, log hclog.Logger) *raftnode.Transport 
 func (p *ports) serve(ck *ClusterKit) {
 	control := controlHandler(ck.controller, ck.process, ck.handleAnnouncement, ck.processEnded)
 	control.Handle("POST "+links.Path, ck.links)
+	control.HandleFunc("POST "+pathEvidence, ck.serveEvidence)
 	p.control = &http.Server{Handler: control, ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout}
 	p.control.ErrorLog = slog.NewLogLogger(ck.log.Handler(), slog.LevelWarn)
 	p.wg.Go(func() { _ = p.control.Serve(p.streams.Requests()) })

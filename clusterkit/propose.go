@@ -10,9 +10,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/insync"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -29,6 +31,19 @@ type proposer struct {
 	pending *raftnode.PendingApplies
 	// removing is true while this leader checks and proposes a removal.
 	removing atomic.Bool
+	// state has the map of this node.
+	state  *state.Machine
+	inSync insync.Batcher
+}
+
+func newProposer(machine *state.Machine, pending *raftnode.PendingApplies) *proposer {
+	p := &proposer{state: machine, pending: pending}
+	p.inSync = insync.Batcher{
+		Commit:       func(c state.Command) (state.Result, error) { return p.apply(context.Background(), c) },
+		Go:           pending.Run,
+		QueueTimeout: enqueueTimeout,
+	}
+	return p
 }
 
 const (
@@ -106,6 +121,9 @@ func (p *proposer) accept(ctx context.Context, encoded []byte) (state.Result, er
 	if err := p.precheck(ctx, c); err != nil {
 		return state.Result{}, err
 	}
+	if change, ok := c.(state.ChangeInSync); ok && p.mayBatch() {
+		return p.inSync.Propose(ctx, change)
+	}
 	if registration, ok := c.(state.Register); ok {
 		if c, err = p.amend(registration); err == nil {
 			encoded, err = state.Encode(c)
@@ -115,6 +133,11 @@ func (p *proposer) accept(ctx context.Context, encoded []byte) (state.Result, er
 		}
 	}
 	return p.applyEncoded(ctx, encoded)
+}
+
+func (p *proposer) mayBatch() bool {
+	m := p.state.Map()
+	return m != nil && m.Protocol >= protocol.InSyncBatches
 }
 
 // leader returns the address of the Raft leader, if it is another node.

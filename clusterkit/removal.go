@@ -23,6 +23,10 @@ import (
 // removalPoll is how often a removal checks Raft's configuration, which sends no notification.
 const removalPoll = 20 * time.Millisecond
 
+// drainEcho is how long a decommission waits to see its drain in the local map before it drains again.
+// A simultaneous undrain can hide the drain.
+const drainEcho = time.Second
+
 // Remove permanently removes a node. Its data directory can never join again. A running
 // node must have no copies. A node that is down is removed with its copies, which are
 // immediately made again on other nodes. Remove is refused if the node has the last
@@ -40,6 +44,8 @@ func (ck *ClusterKit) Remove(ctx context.Context, node string) error {
 // error matches [ErrDraining]. The node then continues to drain and must keep running, and the
 // call may be repeated. The node is given as in [ClusterKit.Drain]. With a node ID, the call
 // affects only the node that has the ID when the drain starts.
+//
+// [ClusterKit.Undrain] cancels a decommission, which then fails with [ErrRefused].
 func (ck *ClusterKit) Decommission(ctx context.Context, node string) error {
 	return ck.whileInCluster(ctx, node, ck.decommission)
 }
@@ -142,7 +148,7 @@ func (ck *ClusterKit) mayEnd(ctx context.Context, server raft.ServerID) bool {
 }
 
 func (ck *ClusterKit) decommission(ctx context.Context, node string) error {
-	raftID, err := ck.changeNode(ctx, "decommission", node, drainOf(true))
+	raftID, err := ck.startDrain(ctx, node)
 	// An earlier call may have removed the node. One that joins under its ID now is another.
 	gone := errors.Is(err, ErrNoNode) || errors.Is(err, ErrStale) && raftID != ""
 	if err != nil && !gone {
@@ -166,7 +172,41 @@ func (ck *ClusterKit) decommission(ctx context.Context, node string) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("decommission %s: %s: %w: %w", node, obstacle.Error(), ErrDraining, ctx.Err())
 		}
+		if !gone && ck.isUndrained(raftID) {
+			return fmt.Errorf("decommission %s: %w: it was undrained, and stays in the cluster", raftnode.NodeIDOf(node), ErrRefused)
+		}
 	}
+}
+
+// startDrain drains a node, waits until the local map shows that, and returns the node's Raft ID. From then
+// on, a map without the drain means that an operator has cancelled it.
+func (ck *ClusterKit) startDrain(ctx context.Context, node string) (string, error) {
+	for {
+		raftID, err := ck.changeNode(ctx, "decommission", node, drainOf(true))
+		if err != nil {
+			return raftID, err
+		}
+		attempt, cancel := context.WithTimeout(ctx, drainEcho)
+		err = ck.await(attempt, func() bool { return !ck.isUndrained(raftID) })
+		cancel()
+		if err == nil {
+			return raftID, nil
+		}
+		if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
+			return raftID, fmt.Errorf("decommission %s: %w: %w", node, ErrDraining, err)
+		}
+		node = raftID
+	}
+}
+
+// isUndrained reports whether the local map has the node with this Raft ID, and no drain of it.
+func (ck *ClusterKit) isUndrained(raftID string) bool {
+	m := ck.Map()
+	if m == nil {
+		return false
+	}
+	n := m.Node(raftnode.NodeIDOf(raftID))
+	return n != nil && n.RaftID == raftID && !n.Draining
 }
 
 // mayPass reports whether the removal of a drained node can succeed later. It is refused while a

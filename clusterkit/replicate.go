@@ -61,6 +61,11 @@ func (ck *ClusterKit) Replicate(ctx context.Context, partition *Partition, write
 	if err := state.CheckMinInSync(m, current); err != nil {
 		return rejectedWrite{err}
 	}
+	if db := ck.db.Load(); db != nil && len(current.Eligible) > 0 {
+		if err := db.RevokeEligible(ctx, partition); err != nil {
+			return rejectedWrite{err}
+		}
+	}
 	version := Version(ck.sequencer.Next(partition.Epoch))
 	writeOn := func(ctx context.Context, node *Node) (peer.None, error) {
 		err := write(ctx, node, version)

@@ -176,6 +176,9 @@ func (ck *ClusterKit) release() error {
 	ck.wg.Wait()
 	_ = ck.pendingApplies.Wait(context.Background())
 	errs = append(errs, ck.hooks.Cursor.Flush())
+	if l := ck.ledger.Load(); l != nil {
+		errs = append(errs, l.Close())
+	}
 	if ck.store != nil {
 		errs = append(errs, ck.store.Close())
 	}

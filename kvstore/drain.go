@@ -22,6 +22,7 @@ const (
 // could not hand over fail over when the session of the node ends.
 func (n *Node) Drain() {
 	n.leaving.Store(true)
+	n.core.Engine.PlanShutdown()
 	n.binary.Drain()
 	said := time.NewTimer(farewell)
 	defer said.Stop()

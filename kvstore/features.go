@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/insync"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lostwrites"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
@@ -92,6 +93,7 @@ func (f *features) open(c *core.Core, o Options) error {
 	f.add(backup.New(c))
 	f.add(busy.New(c))
 	f.add(elements.New(c))
+	f.add(lostwrites.New(c))
 
 	f.program = program.NewHost(c)
 	f.add(f.program)

@@ -35,7 +35,7 @@ func describedOperations(w *testworld.World) map[string]describedOperation {
 	return operations
 }
 
-func TestEveryWriteRejectsWhatItWouldIgnore(t *testing.T) {
+func TestEveryWriteRejectsWhatItMustNotIgnore(t *testing.T) {
 	reads := []string{"POST " + api.PathMGet, "POST " + api.PathChanges, "POST " + api.PathDigests}
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
@@ -48,24 +48,14 @@ func TestEveryWriteRejectsWhatItWouldIgnore(t *testing.T) {
 				continue
 			}
 			rejects := func(header ...string) { expectHTTP(w, request, "{}", 400, "header "+header[0], header...) }
-			rejects("Content-Encoding", "gzip")
-			rejects("Content-Range", "bytes 5-6/7")
 			rejects("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT")
 			rejects("X-Http-Method-Override", "GET")
-			rejects("Clusterkit-Db", "1")
-			rejects(api.HeaderClient, "")
-			rejects(api.HeaderSeq, "1", api.HeaderSeq, "2")
 			onKey := strings.Contains(request, api.PathKV)
 			if !onKey {
-				rejects("If-Match", "")
 				rejects("If-Match", `"1.1"`)
-				rejects("If-None-Match", "*")
 			}
-			if !strings.HasPrefix(request, "DELETE ") {
-				rejects("Clusterkit-Ttl", "")
-				if !onKey && !strings.Contains(request, api.PathLocks) {
-					rejects("Clusterkit-Ttl", "5000")
-				}
+			if !onKey && request != "POST "+api.PathLocks+"x" {
+				rejects("If-None-Match", "*")
 			}
 			for _, version := range []string{"0", api.Version} {
 				expectHTTP(w, request+"?dryrun=true", "", 400, "dryrun", api.HeaderAPIVersion, version)
@@ -78,25 +68,59 @@ func TestEveryWriteRejectsWhatItWouldIgnore(t *testing.T) {
 	})
 }
 
-func TestAmbiguousRequestsAreRejected(t *testing.T) {
+func TestRequestsThatWouldGiveAWrongResultAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
-		expectHTTP(w, "GET /partitions/key?key=a&key=b", "", 400, "only once")
 		expectHTTP(w, "GET /nodes?version=1;wait=1s", "", 400, "malformed")
-		expectHTTP(w, "GET /v1/count", "", 400, "If-Match", "If-Match", `"1.1"`)
-		expectHTTP(w, "PUT /metadata/k", `{"value":"a","Value":"b"}`, 400, "twice")
-		expectHTTP(w, "PUT /metadata/k", `{"value":"a"}}`, 400, "more data")
 		expectHTTP(w, "PUT /metadata/k", "{\"value\":\"\xff\"}", 400, "UTF-8")
+		expectHTTP(w, "PUT /metadata/k?cas=0", `{"value":"a"}`, 400, "cas")
+		expectHTTP(w, "PUT /metadata/k", `{"value":"a"}`, 400, "If-Match", "If-Match", "*")
 		expectHTTP(w, "POST /v1/locks/job", "ttl=1h", 400, "body")
+		expectHTTP(w, "POST /v1/locks/job", "--b\r\nContent-Disposition: form-data; name=\"ttl\"\r\n\r\n1h\r\n--b--", 400, "body")
 		expectHTTP(w, "POST /moves/cancel", `{"partitions":[]}`, 400, "is empty")
+		expectHTTP(w, "POST /moves/cancel?partition=0", "", 400, "partition")
+		expectHTTP(w, "POST /moves/pause?dry-run", "", 400, "dry-run")
 		expectHTTP(w, "PUT /v1/kv/k", "v", 400, "If-Match", "If-Match", "")
-		expectHTTP(w, "PUT /v1/kv/k", "v", 400, "neither", api.HeaderLarge, "deny")
-		expectHTTP(w, "POST /v1/users/x/token", "", 400, "request ID", api.HeaderClient, "a", api.HeaderSeq, "1")
+		expectHTTP(w, "PUT /v1/kv/k", "v", 400, "Clusterkit-Db", "Clusterkit-Db", "1")
+		for _, part := range []string{"bytes 5-6/7", "bytes 0-1/7", "bytes */7"} {
+			expectHTTP(w, "PUT /v1/kv/k", "ab", 400, "partial", "Content-Range", part)
+		}
 		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"delete","key":"a","k\u0065y":"b"}]}`, 400, "twice")
-		expectHTTP(w, "POST /v1/batch", `{"id":{"client":"b","seq":1},"commands":[]}`, 400, "id differs", api.HeaderClient, "b", api.HeaderSeq, "2")
-		const withID = `{"id":{"client":"a","seq":1},"commands":[["DEL","a"]]}`
-		expectHTTP(w, "POST /v1/commands", withID, 400, "id differs", api.HeaderClient, "a", api.HeaderSeq, "2")
-		expectHTTP(w, "POST /v1/commands", withID, 200, "", api.HeaderClient, "a", api.HeaderSeq, "1")
+		for _, request := range []string{"POST /v1/batch", "POST /v1/commands", "POST " + api.PathLoad, "PUT /metadata/k", "PUT /v1/users/x"} {
+			expectHTTP(w, request, `{"commands":[{"op":"set","key":"a","value":"b"}]}`, 400, "header Clusterkit-T", api.HeaderTTL, "5000")
+		}
+	})
+}
+
+func TestRequestsThatWorkedInRelease040StillDo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := testworld.Start(t)
+		for _, header := range [][]string{
+			{"Content-Encoding", "gzip"},
+			{"Content-Range", "bytes 0-1/*"},
+			{"Range", "bytes=0-", "If-Range", `"1.1"`},
+			{"Clusterkit-Db", "0"},
+			{api.HeaderLarge, "true"},
+			{api.HeaderTTL, "", api.HeaderClient, "", api.HeaderSeq, ""},
+			{api.HeaderTTL, "60000", api.HeaderTTL, "70000"},
+		} {
+			expectHTTP(w, "PUT /v1/kv/k", "\x1f\x8b", 204, "", header...)
+			expectHTTP(w, "GET /v1/kv/k", "", 200, "\x1f\x8b", "If-Match", "")
+		}
+		expectHTTP(w, "POST /v1/kv/k?op=append", "c", 200, "", "Content-Range", "bytes 2-2/3")
+		expectHTTP(w, "PUT /v1/kv/k?tenant=shop", "v", 204, "", api.HeaderAPIVersion, "0")
+		expectHTTP(w, "GET /v1/count", "", 200, "", "If-Match", `"1.1"`)
+		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, "", "X-Http-Method-Override", "GET")
+		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"get","key":"k"}]}`, 200, "", api.HeaderTTL, "5000", "If-Match", "")
+		for _, seq := range []string{"2", "3"} { // the ID in the body counts
+			const increment = `{"id":{"client":"a","seq":1},"commands":[["INCRBY","n","7"]]}`
+			expectHTTP(w, "POST /v1/commands", increment, 200, "7", api.HeaderClient, "a", api.HeaderSeq, seq)
+		}
+		expectHTTP(w, "POST /v1/locks/a?ttl=1m", `{"host":"web-1","pid":7,"ttl":"1m"}`, 200, "token", "If-None-Match", "*")
+		expectHTTP(w, "POST /v1/locks/b", strings.Repeat("job: 7 ", 20_000), 200, "token")
+		expectHTTP(w, "GET /partitions/key?key=a&key=b", "", 200, `"a"`)
+		expectHTTP(w, "PUT /metadata/k?actor=deploy", `{"value":"a","value":"b"}`, 204, "")
+		expectHTTP(w, "POST /moves/resume?dry_run=false", "ticket=OPS-1", 204, "", api.HeaderTTL, "5000", "If-Match", "*")
 	})
 }
 

@@ -17,6 +17,10 @@ groups:
         for: 15m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} has corrupted replicas that could not be repaired"}
+      - alert: LostWrites
+        expr: kvstore_quarantined_replicas > 0
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} has writes in quarantine that the cluster lacks"}
       - alert: WritesRefused
         expr: sum(rate(kvstore_requests_total{op!~"get|scan",code="unavailable"}[1m])) > 0
         for: 5m

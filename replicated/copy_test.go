@@ -18,7 +18,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -184,8 +183,11 @@ func TestPartitionReturnsEarly(t *testing.T) {
 		move(left, other)
 		c.WaitHealthy()
 		move(other, left)
-		c.Eventually("a copy that begins", func() bool { return received(s).Phase == migration.Copying })
+		c.Eventually("a migration that begins", func() bool { return received(s).Phase != "" })
 		time.Sleep(time.Second)
+		if s.node.Replica(0) != nil {
+			t.Error("the new replica exists beside the earlier data, whose digest it could report")
+		}
 		close(busy)
 		c.WaitHealthy()
 		if !has(s, want) {

@@ -308,6 +308,9 @@ func (s *Store[S]) Close() error {
 func (s *Store[S]) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
+	if s.ck.Err() == nil {
+		s.node.PlanShutdown()
+	}
 	led := s.led()
 	err := s.ck.PrepareStop(ctx)
 	if err == nil {

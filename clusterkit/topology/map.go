@@ -71,6 +71,12 @@ type Node struct {
 	Process string `json:"process"`
 	// Protocol is the latest protocol version that the program on the node knows.
 	Protocol int `json:"protocol"`
+	// TracksWrites is true if all writes of the node go through a DB with durable storage.
+	// Only such a primary maintains Partition.Eligible.
+	TracksWrites bool `json:"tracks_writes,omitempty"`
+	// RejoinedIn is the incarnation in which the node has entered the map with a used data directory, or 0.
+	// The cluster has then probably forgotten the node, because the others were restored from older disks.
+	RejoinedIn uint64 `json:"rejoined_in,omitempty"`
 	// Alive is true while the session is open.
 	Alive bool `json:"alive"`
 }
@@ -101,6 +107,15 @@ type Departure struct {
 	MapVersion uint64 `json:"map_version"`
 }
 
+// EligibleReplica is a replica that has left the in-sync set, and has missed no write since.
+type EligibleReplica struct {
+	Node  string `json:"node"`
+	Store string `json:"store"`
+	// Suspect is true while the node cannot find these writes in its storage. Such a replica
+	// is not elected.
+	Suspect bool `json:"suspect,omitempty"`
+}
+
 // Partition is a fixed share of the keys, and says which nodes hold it.
 type Partition struct {
 	// ID is a name such as "partition-5".
@@ -126,6 +141,12 @@ type Partition struct {
 	// without them: see ClusterKit.LeasedMap. All others ignore them. The list can get
 	// shorter while Version stays the same.
 	Departures []Departure `json:"departures,omitempty"`
+	// Eligible are the members outside InSync that can become the primary if no in-sync
+	// replica is up. The list can change while Version stays the same.
+	Eligible []EligibleReplica `json:"eligible,omitempty"`
+	// Branches are the last points at which a primary has continued without the logs of some
+	// replicas, oldest first. Only applications with ManagedReplication record any.
+	Branches []Branch `json:"branches,omitempty"`
 	// Began is the version in which the partition last started empty. It is 1, or
 	// higher if all copies were lost with volatile stores.
 	Began uint64 `json:"began"`
@@ -155,6 +176,8 @@ type Map struct {
 	// rises by one when all nodes are up and know the next version, and it never falls.
 	Protocol int    `json:"protocol"`
 	Config   Config `json:"config"`
+	// RaftTerm is the term of the Raft entry that has made this map, or 0 before protocol 6.
+	RaftTerm uint64 `json:"raft_term,omitempty"`
 	// Nodes are sorted by ID.
 	Nodes []Node `json:"nodes"`
 	// Removed are the nodes that were removed most recently.

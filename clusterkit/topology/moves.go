@@ -113,7 +113,7 @@ func (v moveView) copyWaits(id, source string) string {
 		return "no in-sync replica is available"
 	case assigned, v.isNext(placement.StepCopy, id):
 		return ""
-	case v.m.Paused:
+	case CopiesPaused(v.m, v.p):
 		return "moves are paused"
 	case v.making[id] >= maxCopiesPerNode:
 		return fmt.Sprintf("%s has reached the limit of %d concurrent migrations", id, v.making[id])
@@ -190,6 +190,9 @@ func progressOf(m *Map, p *Partition) placement.Progress {
 		return out
 	}
 	out.Wanted = p.Desired
+	if CopiesPaused(m, p) { // the replication factor may have fallen since the pause froze the plan
+		out.Wanted = p.Desired[:min(len(p.Desired), m.Config.ReplicationFactor)]
+	}
 	for i, c := range p.Members {
 		if c.Node == p.Primary && p.IsInSync(c) {
 			out.Primary = i

@@ -38,6 +38,11 @@ func staysPresent(m *clusterkit.Map, c clusterkit.Member) bool {
 // viewOf converts the state of a partition in the map to the protocol's type.
 func viewOf(m *clusterkit.Map, p *clusterkit.Partition) partition.View {
 	v := partition.View{Epoch: p.Epoch, Version: p.Version, MinInSync: commitCopies(m, p)}
+	v.Nodes = len(m.Nodes)
+	v.RecordsBranches = recordsBranches(m)
+	if len(p.Branches) > 0 {
+		v.BranchEpoch = p.Branches[len(p.Branches)-1].Epoch
+	}
 	for _, c := range p.Members {
 		if v.Members = append(v.Members, partition.Member(c)); !staysPresent(m, c) {
 			v.Absent = append(v.Absent, partition.Member(c))

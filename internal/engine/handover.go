@@ -83,7 +83,9 @@ func (n *Node) handOverAll(m *clusterkit.Map, except []string, start func(part u
 		if len(others) == 0 {
 			continue
 		}
-		unfit := func(c clusterkit.Member) bool { return !n.mayLead(uint32(i), c.Node) || slices.Contains(slow, c.Node) }
+		unfit := func(c clusterkit.Member) bool {
+			return !n.fitToLead(uint32(i), c.Node) || slices.Contains(slow, c.Node)
+		}
 		if fit := slices.DeleteFunc(slices.Clone(others), unfit); len(fit) > 0 {
 			others = fit
 		}
@@ -103,6 +105,9 @@ func (n *Node) neededBy(m *clusterkit.Map) (count int) {
 		primary := m.Node(p.Primary)
 		if primary == nil || !primary.Alive || primary.ID == n.self.Node || len(p.InSync) <= m.Config.MinInSync {
 			continue
+		}
+		if !slices.ContainsFunc(p.InSync, func(c clusterkit.Member) bool { return staysPresent(m, c) }) {
+			continue // all replicas are stopping, so the primary keeps them in sync
 		}
 		if slices.ContainsFunc(p.InSync, func(c clusterkit.Member) bool { return c.Node == n.self.Node }) {
 			count++

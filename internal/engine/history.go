@@ -73,6 +73,16 @@ func (r *Replica) Retained() iter.Seq2[[]partition.Entry, error] {
 	return r.Logged(r.node.commitLog.log.FirstLSN(r.id)-1, r.Head().LSN)
 }
 
+// EntriesFrom reads about maxBytes of entries from the disk, beginning at an LSN. They may be
+// uncommitted. There are none if the log cannot provide the first.
+func (r *Replica) EntriesFrom(lsn uint64, maxBytes int) (entries []partition.Entry) {
+	read, _ := r.node.commitLog.log.Read(r.id, lsn, maxBytes)
+	for _, e := range read {
+		entries = append(entries, partition.Entry(e))
+	}
+	return entries
+}
+
 // Uncommitted returns the entries at the end of the log that are not known to be committed.
 func (r *Replica) Uncommitted() []partition.Entry {
 	r.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/quarantine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 )
 
@@ -76,6 +77,8 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 			}
 			return 0
 		}),
+		gauge("quarantined_replicas", "Quarantined replicas on this node with acknowledged writes that the cluster has certainly or possibly lost.",
+			func() float64 { return float64(n.Quarantine().Count(quarantine.Certain, quarantine.Possible)) }),
 		gauge("log_write_seconds", "Typical latency of a WAL write, including fsync, over the last second; 0 if the WAL is idle.",
 			func() float64 { return n.disks.Latency().Seconds() }),
 		gauge("damaged_partitions", "Corrupted replicas on this node. They are repaired automatically if another complete replica is available.",

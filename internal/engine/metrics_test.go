@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/quarantine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
@@ -14,6 +15,7 @@ import (
 func TestMetrics(t *testing.T) {
 	n := &Node{metrics: newMetrics(), replicas: map[uint32]*Replica{}, storage: fakeStorage{}, disks: slowdisk.NewWatch(nil, nil)}
 	n.copies = newCopies(n, func(*clusterkit.Map) migration.Settings { return migration.Settings{BytesPerSecond: 1 << 20} })
+	n.preserver = &preserver{dir: new(quarantine.Dir)}
 	served := &Replica{id: 1}
 	served.serving.Store(4)
 	n.replicas[1], n.replicas[2] = served, &Replica{id: 2}

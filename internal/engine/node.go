@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/inflight"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/proposals"
+	"github.com/skshohagmiah/clusterkit/internal/engine/repair"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
@@ -62,6 +63,8 @@ type Options struct {
 	MayLead func(partition uint32, node string) bool
 	// FollowersRead is for an application whose followers answer reads: see [Replica.Current].
 	FollowersRead bool
+	// Quarantine configures [Node.Quarantine].
+	Quarantine QuarantineOptions
 	// Machine has the disk of the log. Default: the real one.
 	Machine machine.Machine
 }
@@ -103,17 +106,23 @@ type Node struct {
 	// comparisons compares the copies of learners with the copies of this node.
 	comparisons *compare.Comparer
 	receiver    *replication.Receiver
+	preserver   *preserver
+	shutdown    cleanShutdown
 
 	mu       sync.RWMutex
 	replicas map[uint32]*Replica
+	// dropping has the released partitions whose data still exist. They get no new replica yet, because it
+	// would report the digest of those data.
+	dropping map[uint32]bool
 	// released holds the promised epoch of each partition that this node gave
 	// up.
 	released map[uint32]uint64
 
 	warnings warnings
+	repairs  *repair.Manager
 	damaged  damagedCopies
 	// dropped is signalled when the data of a released partition have been
-	// deleted.
+	// deleted, or a diverged replica needs its next step. The node then follows the map again.
 	dropped chan struct{} // one slot
 
 	// changed is announced when a role or the map changes.
@@ -134,6 +143,7 @@ type Node struct {
 	// session is the incarnation of this process's first session that appeared
 	// in a map. Only the reconcile goroutine uses it.
 	session uint64
+	history mapHistory
 
 	failed   chan struct{}
 	failOnce sync.Once
@@ -175,6 +185,7 @@ func Open(opts Options) (*Node, error) {
 		storage:  opts.Storage,
 		clock:    opts.Clock,
 		replicas: map[uint32]*Replica{},
+		dropping: map[uint32]bool{},
 		released: map[uint32]uint64{},
 		damaged:  damagedCopies{lost: map[uint32]partition.State{}, kept: map[uint32]bool{}},
 		dropped:  make(chan struct{}, 1),
@@ -191,6 +202,7 @@ func Open(opts Options) (*Node, error) {
 	n.notices = time.AfterFunc(noticeDelay, n.peers.flushNotices)
 	n.proposals = proposals.NewQueue(n.cluster, n.self.Node, n.log)
 	n.comparisons = newComparisons(n)
+	n.repairs = newRepairs(n)
 	n.copies = newCopies(n, opts.Migration)
 	n.receiver = replication.NewReceiver(n.clusterUUID, n.self, n.deliver, n.metrics.reject, n.log)
 	if err := n.recover(opts); err != nil {
@@ -209,6 +221,7 @@ func Open(opts Options) (*Node, error) {
 	n.AddWarnings(n.space.Warnings)
 	n.AddWarnings(n.damageWarnings)
 	n.AddWarnings(n.SlowWarnings)
+	n.wg.Go(func() { n.preserver.run(ctx) })
 	n.wg.Go(func() { n.space.Run(ctx) })
 	n.wg.Go(func() { n.disks.Run(ctx) })
 	n.wg.Go(func() { n.stepAside(ctx) })
@@ -291,6 +304,7 @@ func (n *Node) release(r *Replica) {
 	n.mu.Lock()
 	delete(n.replicas, r.id)
 	n.released[r.id] = promise
+	n.dropping[r.id] = true
 	n.mu.Unlock()
 	n.commitLog.forget(r.id, r, partition.State{Promise: promise})
 }
@@ -303,6 +317,9 @@ func (n *Node) drop(id uint32, r *Replica) {
 		if err := n.storage.Drop(id); err != nil {
 			n.Fail(err)
 		}
+		n.mu.Lock()
+		delete(n.dropping, id)
+		n.mu.Unlock()
 		signal(n.dropped)
 	}
 	if r == nil {
@@ -310,6 +327,12 @@ func (n *Node) drop(id uint32, r *Replica) {
 		return
 	}
 	r.state.AfterApplied(drop)
+}
+
+func (n *Node) isDropping(id uint32) bool {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.dropping[id]
 }
 
 // releasedBefore returns the state that a new copy of a partition starts with.
@@ -397,6 +420,7 @@ func (n *Node) standDown(ctx context.Context) {
 // the storage afterwards.
 func (n *Node) Close() error {
 	n.halt.Do(n.endGoroutines)
+	n.writeShutdownRecord()
 	return n.commitLog.log.Close()
 }
 
@@ -416,6 +440,7 @@ func (n *Node) endGoroutines() {
 	n.notices.Stop()
 	n.peers.close()
 	n.copies.Close()
+	n.repairs.Close()
 	n.comparisons.Close()
 	n.client.Close()
 }
@@ -435,6 +460,7 @@ func (n *Node) Handler() http.Handler {
 	mux.Handle("POST "+slowdisk.Path, peer.SameCluster(n.clusterUUID, n.diskNodes().Handler(n.disks)))
 	mux.Handle(SnapshotPath, n.copies)
 	mux.Handle("POST "+CopiesPath, peer.SameCluster(n.clusterUUID, n.comparisons.Handler()))
+	mux.Handle("POST "+repair.Path, peer.SameCluster(n.clusterUUID, n.repairs.Handler()))
 	mux.Handle("GET "+clock.Path, n.timekeeper.Handler())
 	return mux
 }

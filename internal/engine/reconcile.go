@@ -83,30 +83,40 @@ func (n *Node) tick() {
 func (n *Node) follow(m *clusterkit.Map) {
 	n.inflight.Follow(m)
 	n.copies.Follow(m)
+	n.repairs.Follow(m)
 	if !n.present(m) {
 		return
 	}
 	n.commitLog.log.SetReplicated(logdir.IsReplicated(m, n.self.Node, n.self.Store)) // before a replica commits alone
 	n.peers.follow(m)
 	n.timekeeper.Follow(m)
+	n.followTerm(m)
 	for i := range m.Partitions {
 		if err := n.followPartition(m, &m.Partitions[i]); err != nil {
 			n.Fail(err)
 			return
 		}
 	}
+	n.finishRejoin()
 	n.changed.Announce()
 }
 
 func (n *Node) followPartition(m *clusterkit.Map, p *clusterkit.Partition) error {
 	id := uint32(p.Index)
+	if n.isDropping(id) {
+		return nil // the node follows the map again afterwards
+	}
 	self, assigned := m.CurrentMember(p, n.self.Node)
 	assigned = assigned && self.Store == n.self.Store
 	view := viewOf(m, p)
+	view.StoppedCleanly = n.shutdown.covers(id, n.session)
 	n.addReaders(&view, m, p)
-	n.discardLost(id, self, assigned)
+	n.discardLost(p, self, assigned)
 	r := n.Replica(id)
-	if assigned && n.unusable(r, id, self) {
+	if r != nil && n.suspendIfDiverged(r, p) {
+		return nil
+	}
+	if assigned && n.unusable(r, p, self) {
 		assigned = false
 		view.Members = slices.DeleteFunc(view.Members, func(c partition.Member) bool { return c == partition.Member(self) })
 	}
@@ -125,8 +135,9 @@ func (n *Node) followPartition(m *clusterkit.Map, p *clusterkit.Partition) error
 			r.lost.Store(false)
 		}
 		r.incarnation = self.Incarnation
+		n.repairs.CancelDeletion(id)
 		n.probes.deliver(r)
-	} else {
+	} else if n.repairs.MayDelete(id) {
 		n.release(r)
 	}
 	return nil
@@ -144,6 +155,7 @@ func (n *Node) present(m *clusterkit.Map) bool {
 	self := n.cluster.Self()
 	if n.session == 0 && node.Alive && node.Incarnation == self.Incarnation && node.Process == self.Process {
 		n.session = node.Incarnation
+		n.beginRejoin(node)
 	}
 	return n.session != 0 && node.Incarnation >= n.session
 }
@@ -165,7 +177,7 @@ func (n *Node) balance() {
 		if len(p.Desired) == 0 || p.Desired[0] == n.self.Node || p.Primary != n.self.Node || slices.Contains(slow, p.Desired[0]) {
 			continue
 		}
-		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) && n.mayLead(uint32(i), to.Node) {
+		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) && n.fitToLead(uint32(i), to.Node) {
 			n.handOverWhenReady(uint32(i), partition.Member(to))
 		}
 	}

@@ -19,6 +19,11 @@ func (n *Node) recover(opts Options) error {
 	if err := os.MkdirAll(opts.Dir, 0o750); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
+	preserver, err := newPreserver(n, opts.Quarantine)
+	if err != nil {
+		return err
+	}
+	n.preserver = preserver
 	log, rec, err := logdir.Open(opts.Dir, logdir.Options{
 		MustExist:    opts.Cluster.Returning(),
 		RetainBytes:  opts.LogRetainBytes,
@@ -36,6 +41,7 @@ func (n *Node) recover(opts Options) error {
 	if err := n.recoverReplicas(rec); err != nil {
 		return errors.Join(err, log.Close())
 	}
+	n.readShutdownRecord()
 	return nil
 }
 

@@ -1,26 +1,58 @@
 package engine
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/repair"
 )
 
-// A damaged copy is replaced in these steps. A crash may happen between any of
-// them.
+// Package repair repairs a corrupt replica in place. A replica whose data are [repair.Discarded] is
+// rebuilt instead, in these steps. A crash may happen between any of them.
 //
-//   - This node asks the control plane to replace the copy. One entry removes
-//     the copy from the in-sync set and gives it a new incarnation, so that its
+//   - This node asks the control plane to replace the replica. One entry removes
+//     it from the in-sync set and gives it a new incarnation, so that its
 //     old acknowledgements no longer count. A primary first hands over.
-//   - When the node sees the new incarnation in the map, it deletes the log and
-//     the data of the copy, and keeps the promised epoch.
-//   - After the deletion, the copy starts like any newly assigned one.
+//   - When the node sees the new incarnation in the map, it waits for [repair.Manager.MayDelete].
+//     It then deletes the log and the data, and keeps the promised epoch.
+//   - After the deletion, the replica starts like any newly assigned one.
 //
-// The last complete copy is not replaced. It stays damaged and serves the data
-// that can still be read.
+// The last in-sync replica is not replaced. It serves the data that can still be read.
+
+func newRepairs(n *Node) *repair.Manager {
+	inPlace, _ := n.storage.(repair.InPlace)
+	return repair.New(n.ctx, repair.Options{
+		Self:               n.self.Node,
+		Storage:            n.storage,
+		InPlace:            inPlace,
+		Client:             n.client,
+		Logger:             n.log,
+		Map:                n.cluster.Map,
+		Serving:            n.servingEpoch,
+		HandOver:           n.HandOverTo,
+		OnDeletable:        func() { signal(n.dropped) },
+		IsCorruptOnOldNode: n.comparisons.IsCorrupt,
+	})
+}
+
+// AcceptLoss gives up the corrupt data of a partition that this node leads: see [repair.Manager.AcceptLoss].
+func (n *Node) AcceptLoss(ctx context.Context, id uint32) error { return n.repairs.AcceptLoss(ctx, id) }
+
+func (n *Node) servingEpoch(id uint32) uint64 {
+	if r := n.Replica(id); r != nil {
+		return r.Serving()
+	}
+	return 0
+}
+
+// fitToLead reports whether a planned handover may choose a node.
+func (n *Node) fitToLead(id uint32, node string) bool {
+	return n.mayLead(id, node) && n.repairs.MayLead(id, node)
+}
 
 // damagedCopies holds what a node knows about its damaged copies, apart from
 // their replicas. After the recovery, only the reconcile goroutine uses it.
@@ -53,6 +85,12 @@ func (n *Node) markIfBehindLog(id uint32, base uint64) bool {
 
 const lossWarning = "the write-ahead log was lost or reset, and no other replica was more up to date: the last writes may be missing. Check the data or restore a backup; a restart clears this warning"
 
+var damageAdvice = map[repair.Health]string{
+	repair.LostValues: "no reachable replica has some of its values: start the nodes that are down, or overwrite or delete the keys that a verification names",
+	repair.Corrupt:    "is repaired automatically from the other replicas: if this warning stays, start the nodes that are down",
+	repair.Discarded:  "is replaced automatically once another in-sync replica is available: if there is none, restore a backup",
+}
+
 // damageWarnings names the damaged copies. The causes are only in the log, because they can
 // contain keys.
 func (n *Node) damageWarnings() (warnings []string) {
@@ -60,7 +98,13 @@ func (n *Node) damageWarnings() (warnings []string) {
 		warnings = append(warnings, lossWarning)
 	}
 	for _, id := range slices.Sorted(maps.Keys(n.storage.DamagedPartitions())) {
-		warnings = append(warnings, fmt.Sprintf("the replica of partition-%d is corrupted, and is replaced automatically once another in-sync replica is available: if there is none, restore a backup", id))
+		health := n.repairs.Health(id)
+		if advice, corrupt := damageAdvice[health]; corrupt {
+			if inPlace, ok := n.storage.(repair.InPlace); ok && health.Repairable() {
+				advice += "; " + inPlace.LossAdvice(id)
+			}
+			warnings = append(warnings, fmt.Sprintf("the replica of partition-%d is corrupted, and %s", id, advice))
+		}
 	}
 	return warnings
 }
@@ -85,8 +129,14 @@ func (n *Node) repair() {
 func (n *Node) repairCopy(m *clusterkit.Map, p *clusterkit.Partition, cause error) {
 	id := uint32(p.Index)
 	r := n.Replica(id)
+	if health := n.repairs.Health(id); health != repair.Discarded {
+		if health.Repairable() && r != nil && !n.repairs.Deleting(id) {
+			n.repairs.Start(id)
+		}
+		return
+	}
 	self, assigned := m.CurrentMember(p, n.self.Node)
-	if held, ok := n.incarnation(r, id); !assigned || !ok || held != self.Incarnation {
+	if !assigned || !n.belongsTo(r, p, self) {
 		return // the copy is about to be deleted
 	}
 	others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool { return c == self || !m.Present(c) })
@@ -105,30 +155,34 @@ func (n *Node) repairCopy(m *clusterkit.Map, p *clusterkit.Partition, cause erro
 	n.proposals.RebuildReplica(clusterkit.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: self})
 }
 
-// incarnation returns the assignment that the local data belong to. ok is false
-// if the data belong to no assignment and are about to be deleted.
-func (n *Node) incarnation(r *Replica, id uint32) (incarnation uint64, ok bool) {
+// belongsTo reports whether the local data belong to the assignment self. Data without a log are
+// assumed to belong to an assignment that is in sync.
+func (n *Node) belongsTo(r *Replica, p *clusterkit.Partition, self clusterkit.Member) bool {
+	held := n.damaged.lost[uint32(p.Index)].Incarnation
 	if r != nil {
-		return r.incarnation, true
+		held = r.incarnation
 	}
-	state, ok := n.damaged.lost[id]
-	return state.Incarnation, ok
+	return held == self.Incarnation || held == unknownIncarnation && p.IsInSync(self)
 }
 
-// unusable reports whether the local data are damaged so that no replica can
-// use them for the assignment self.
-func (n *Node) unusable(r *Replica, id uint32, self clusterkit.Member) bool {
-	if n.storage.Damaged(id) == nil {
-		return false
+// unusable reports whether the local data must be deleted before the assignment self gets a replica.
+func (n *Node) unusable(r *Replica, p *clusterkit.Partition, self clusterkit.Member) bool {
+	id := uint32(p.Index)
+	if r == nil {
+		return n.storage.Damaged(id) != nil
 	}
-	held, ok := n.incarnation(r, id)
-	return !ok || held != self.Incarnation || r == nil
+	if n.repairs.Health(id) == repair.Discarded {
+		return !n.belongsTo(r, p, self)
+	}
+	// A former replica is in sync again if an operator has chosen it, after all others were lost.
+	return n.repairs.Deleting(id) && !p.IsInSync(self)
 }
 
-// discardLost deletes a lost copy unless its assignment is unchanged.
-func (n *Node) discardLost(id uint32, self clusterkit.Member, assigned bool) {
+// discardLost deletes a lost copy whose assignment has changed, once no other replica needs it.
+func (n *Node) discardLost(p *clusterkit.Partition, self clusterkit.Member, assigned bool) {
+	id := uint32(p.Index)
 	state, lost := n.damaged.lost[id]
-	if !lost || assigned && self.Incarnation == state.Incarnation {
+	if !lost || assigned && n.belongsTo(nil, p, self) || !n.repairs.MayDelete(id) {
 		return
 	}
 	delete(n.damaged.lost, id)

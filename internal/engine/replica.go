@@ -56,6 +56,7 @@ type Replica struct {
 	serving atomic.Uint64
 	// completeIn is the result of [partition.Replica.CompleteIn].
 	completeIn atomic.Uint64
+	divergence divergence
 
 	mu sync.Mutex
 	sm *partition.Replica
@@ -298,7 +299,7 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 		r.reportLost()
 	}
 	if out.Fatal != nil {
-		r.markCorrupt(out.Fatal)
+		r.reportContradiction(out.Fatal)
 	}
 	r.sm.Recycle(&out)
 }

@@ -16,6 +16,8 @@ import (
 // Errors wrap [ErrNotFound], [ErrCorrupt], [ErrNoSpace] or [ErrFailed] where
 // these apply. Methods may be called concurrently, and with different
 // partitions independently.
+//
+// A storage that can repair parts of a replica also implements the interface InPlace of package repair.
 type Storage interface {
 	// Storage gives and takes snapshots, and reports checkpoints and free space.
 	copies.Storage

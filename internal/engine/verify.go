@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/compare"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/repair"
 )
 
 // CopiesPath is the HTTP path where a node answers questions of other nodes about its copies.
@@ -51,6 +52,8 @@ type comparedNode struct{ node *Node }
 
 func (c comparedNode) Map() *clusterkit.Map { return c.node.cluster.Map() }
 func (c comparedNode) Compared(id uint32)   { c.node.copies.Compared(id) }
+
+func (c comparedNode) Health(id uint32) repair.Health { return c.node.repairs.Health(id) }
 
 func (c comparedNode) Judged(verdict partition.Verdict) {
 	c.node.metrics.compared.WithLabelValues(outcomes[verdict]).Inc()

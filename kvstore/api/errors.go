@@ -73,6 +73,17 @@ const (
 	ReasonOverflow   = "overflow"
 )
 
+// ReasonValueLost is the value of the detail "reason" if a command needs a value that is corrupt on
+// all reachable replicas. The key can still be overwritten or deleted.
+const ReasonValueLost = "value_lost"
+
+// IsValueLost reports whether err has [ReasonValueLost]. Such an error also matches [ErrUnavailable],
+// but a retry succeeds only after a node with an intact copy has returned.
+func IsValueLost(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Details["reason"] == ReasonValueLost
+}
+
 // ReasonWrongType is the value of the detail "reason" if a key has another type than a command
 // needs. The detail "type" has the type of the key.
 const ReasonWrongType = "wrong_type"

@@ -7,6 +7,10 @@ const (
 	Verify         = "/verify"
 )
 
+// AcceptDataLoss follows [PathPartitions] and the ID of a partition. POST gives up the corrupt data that
+// no replica can repair. It is idempotent, and needs [RoleAdmin].
+const AcceptDataLoss = "/accept-data-loss"
+
 // Verification is the result of comparing all in-sync copies of a partition at one
 // position of its log.
 type Verification struct {

@@ -66,6 +66,9 @@ func (a attempt) judge() (verdict, error) {
 	if e := a.answer.apiErr; e != nil {
 		switch e.Code {
 		case api.CodeNotPrimary, api.CodeUnavailable:
+			if api.IsValueLost(e) {
+				return refused, e
+			}
 			return again, e
 		case api.CodeBadRequest, api.CodeNotFound, api.CodeConditionFailed, api.CodeTooLarge, api.CodeTimeout,
 			api.CodeUnauthenticated, api.CodeForbidden, api.CodeConflict, api.CodeSnapshotGone:

@@ -19,6 +19,9 @@ func (v Version) Compare(other Version) int {
 // After reports whether v is higher than other.
 func (v Version) After(other Version) bool { return v.Compare(other) > 0 }
 
+// IsAssigned reports whether a primary has assigned the version. It then belongs to only one value.
+func (v Version) IsAssigned() bool { return v.Epoch > 0 }
+
 // Item is clusterkit.Item, which documents the fields.
 type Item struct {
 	Key     string

@@ -37,6 +37,8 @@ type Node struct {
 	Peers     *peer.Client
 	// Progressed is called after each batch of a partition that this node receives.
 	Progressed func(partition int)
+	// SaveLost saves local items before other values with the same versions replace them.
+	SaveLost   func(partitionID string, items []appdata.Item) error
 	Tombstones Tombstones
 	Log        *slog.Logger
 }

@@ -37,9 +37,10 @@ type heldItems struct {
 	partitionID string
 	digester    digester
 
-	// keys and digests describe the items that were read and that the cursor has not passed.
-	keys    []string
-	digests []uint64
+	// keys, versions and digests describe the items that were read and that the cursor has not passed.
+	keys     []string
+	versions []appdata.Version
+	digests  []uint64
 	// lastRead is the last page, and exhausted is set when none follows.
 	lastRead  appdata.Extent
 	exhausted bool
@@ -57,6 +58,7 @@ func (h *heldItems) in(ctx context.Context, p appdata.Page) []uint64 {
 		passed++
 	}
 	h.keys = slices.Delete(h.keys, 0, passed)
+	h.versions = slices.Delete(h.versions, 0, passed)
 	h.digests = slices.Delete(h.digests, 0, passed)
 
 	for !h.exhausted && len(h.keys) < p.MaxItems {
@@ -64,6 +66,7 @@ func (h *heldItems) in(ctx context.Context, p appdata.Page) []uint64 {
 		own.After = max(own.After, p.After)
 		found, err := h.storage.Read(ctx, h.partitionID, own, func(item appdata.Item) {
 			h.keys = append(h.keys, item.Key)
+			h.versions = append(h.versions, item.Version)
 			h.digests = append(h.digests, h.digester.of(item))
 		})
 		h.lastRead = found
@@ -71,4 +74,11 @@ func (h *heldItems) in(ctx context.Context, p appdata.Page) []uint64 {
 		h.exhausted = err != nil || found.Items == 0
 	}
 	return h.digests
+}
+
+// conflictsWith reports whether the target holds the version of an item that the source has not left
+// out. One of their two values is then corrupt.
+func (h *heldItems) conflictsWith(item appdata.Item) bool {
+	i, isHeld := slices.BinarySearch(h.keys, item.Key)
+	return isHeld && item.Version.IsAssigned() && h.versions[i] == item.Version
 }

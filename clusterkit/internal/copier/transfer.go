@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -89,20 +90,11 @@ func (t *transfer) heldBack(m *topology.Map) string {
 	switch {
 	case topology.LiveInSync(m, p) == 0:
 		return "no in-sync replica is available"
-	case m.Paused && !replacesLostCopy(m, p, t.node.ID) && !state.Endangered(m, p):
+	case topology.CopiesPaused(m, p) && !state.Endangered(m, p):
 		return "moves are paused"
 	default:
 		return ""
 	}
-}
-
-// replacesLostCopy reports whether the partition has too few complete copies because a node is down,
-// or because the target was. A pause holds back all other copies, also those of a growing cluster.
-func replacesLostCopy(m *topology.Map, p *topology.Partition, target string) bool {
-	isDown := func(c topology.Member) bool { return !m.Present(c) }
-	self := m.Node(target)
-	wasDown := self != nil && self.Incarnation > 1
-	return topology.LiveInSync(m, p) < m.Config.ReplicationFactor && (wasDown || slices.ContainsFunc(p.Members, isDown))
 }
 
 // sources returns the complete copies on other nodes that are up, with the primary first.
@@ -190,6 +182,11 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 		if err != nil || b.page.Items == 0 {
 			return err
 		}
+		if a.node.Tombstones == DropsTombstones { // the comparison of the DB follows, and lets the majority decide
+			b.items = slices.DeleteFunc(b.items, held.conflictsWith)
+		} else if err := a.saveConflicts(ctx, held, b.items); err != nil {
+			return err
+		}
 		select {
 		case batches <- b:
 		case <-ctx.Done():
@@ -197,6 +194,27 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 		}
 		last = b.page
 	}
+}
+
+// saveConflicts saves the held values that differ from the source's in the same version. Either may be the intact one.
+func (a *attempt) saveConflicts(ctx context.Context, held *heldItems, items []appdata.Item) error {
+	var conflicts []appdata.Item
+	for _, item := range items {
+		if !held.conflictsWith(item) {
+			continue
+		}
+		own, err := a.storage.Get(ctx, a.partitionID, item.Key)
+		if err != nil {
+			return err
+		}
+		if own.Version == item.Version && own.Summary() != item.Summary() {
+			conflicts = append(conflicts, own)
+		}
+	}
+	if len(conflicts) == 0 {
+		return nil
+	}
+	return a.node.SaveLost(a.partitionID, conflicts)
 }
 
 // store moves the cursor after the application has stored the batch.

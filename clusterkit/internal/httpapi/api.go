@@ -128,11 +128,11 @@ func (a *API) routes() []route {
 		{post, "/moves/pause", change(a.operator.PauseMoves), nothing},
 		{post, "/moves/resume", change(a.operator.ResumeMoves), nothing},
 		{post, "/moves/cancel", a.cancelMoves, jsonBody},
-		{post, "/moves/plan", a.plan, jsonBody},
+		{post, "/moves/plan", a.plan, input{body: true, parameters: []string{"dry_run"}}}, // it is always one
 
 		{get, "/metadata", a.view(viewMetadata), poll},
 		{get, "/metadata/{key}", a.viewOf(viewEntry), poll},
-		{put, "/metadata/{key}", a.setMetadata, jsonBody},
+		{put, "/metadata/{key}", a.setMetadata, input{body: true, creates: true}},
 		{del, "/metadata/{key}", a.deleteMetadata, nothing},
 
 		{get, "/consensus/leader", a.consensusLeader, nothing},

@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/gorilla/mux"
 
@@ -35,8 +36,11 @@ func ReadJSON(w *Responder, r *http.Request, example string, into any) error {
 	if err = jsonlimit.Check(body); err == nil {
 		err = dec.Decode(into)
 	}
-	if err == nil {
-		err = checkLossless(body)
+	if err == nil && dec.More() {
+		err = errors.New("there is more data after the JSON value")
+	}
+	if err == nil && !utf8.Valid(body) { // the decoder has replaced the invalid bytes
+		err = errors.New("it is not valid UTF-8")
 	}
 	if err != nil {
 		return fmt.Errorf("%w: the body: %s: send %s", fault.ErrBadRequest, explain(err), example)

@@ -42,6 +42,8 @@ type Client struct {
 	DropCopies bool
 	// StaysOut reports whether the node should do without a session for now. It may be nil.
 	StaysOut func() bool
+	// Amend completes each registration before it is proposed. It may be nil.
+	Amend func(context.Context, *state.Register) error
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -165,7 +167,13 @@ func (s *Client) open(ctx context.Context, t *LocalSession) error {
 	}
 	s.Incarnation.Store(node.Incarnation)
 	known := s.Dir.Identity().Processes
-	verdict, err := s.Propose(ctx, state.Register{Node: node, DropCopies: s.DropCopies, Known: known, OldestProtocol: protocol.OldestPeer})
+	registration := state.Register{Node: node, DropCopies: s.DropCopies, Known: known, OldestProtocol: protocol.OldestPeer}
+	if s.Amend != nil {
+		if err := s.Amend(ctx, &registration); err != nil {
+			return err
+		}
+	}
+	verdict, err := s.Propose(ctx, registration)
 	if t.Registered(verdict, err); !t.Open {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/protocol0"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -105,7 +106,8 @@ func fork(dir *datadir.Dir, o ForkOptions, cluster string) (err error) {
 	}
 	history := state.Fork{ClusterUUID: cluster, Address: addresses.Erase}
 	err = store.Rewrite(raftnode.Edits{Command: history.Entry, Snapshot: history.Snapshot, Address: addresses.Erase})
-	if err = errors.Join(err, addresses.RemoveFile(dir.Path)); err != nil {
+	// The application's database may have been copied at another moment than the ledger.
+	if err = errors.Join(err, addresses.RemoveFile(dir.Path), ledger.Remove(dir.Path)); err != nil {
 		return fmt.Errorf("%w, after this is corrected: %w", errForkInterrupted(dir), err)
 	}
 	return dir.Update(func(id *datadir.Identity) { id.Forking = "" })

@@ -144,9 +144,11 @@ func newWorkload(s Situation) *workload {
 		for _, id := range p.Wanted {
 			w.room[id]++
 		}
+		// A paused copy takes no slot, or it would block repairs until the end of the pause.
+		isPaused := s.Paused && p.usable() >= len(p.Wanted)
 		for _, c := range p.Copies {
 			w.room[c.Node]--
-			if !c.Ready && c.Present {
+			if !c.Ready && c.Present && !isPaused {
 				w.making[c.Node]++
 			}
 		}
@@ -187,6 +189,17 @@ func (p Progress) present() int {
 	n := 0
 	for _, c := range p.Copies {
 		if c.Present {
+			n++
+		}
+	}
+	return n
+}
+
+// usable counts the replicas that are ready and up.
+func (p Progress) usable() int {
+	n := 0
+	for _, c := range p.Copies {
+		if c.Ready && c.Present {
 			n++
 		}
 	}
@@ -234,13 +247,7 @@ func (p Progress) needs(i int) bool {
 	if p.present() <= len(p.Wanted) {
 		return true // it substitutes for a planned replica
 	}
-	usable := 0
-	for _, c := range p.Copies {
-		if c.Ready && c.Present {
-			usable++
-		}
-	}
 	// The oldest replicas are those from before the move. After a brief fault, they catch up
 	// much sooner than a new replica is copied.
-	return i < len(p.Wanted) && usable < len(p.Wanted)
+	return i < len(p.Wanted) && p.usable() < len(p.Wanted)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -48,6 +49,8 @@ type Store struct {
 	stable    raft.StableStore
 	snapshots raft.SnapshotStore
 	writes    *writeWatch
+	// running is the Raft server that uses the store, once it has started.
+	running atomic.Pointer[raft.Raft]
 }
 
 // OpenStore refuses a store with damaged entries. If damage is found later, or a write
@@ -158,7 +161,9 @@ func (s *Store) StartRaft(id string, state raft.FSM, transport raft.Transport, n
 			err = fault.DataDir("Raft cannot start: %w: %s", err, advice(err))
 		}
 	}()
-	return raft.NewRaft(raftConfig(id, notify, log), state, s.logs, s.stable, s.snapshots, transport)
+	r, err := raft.NewRaft(raftConfig(id, notify, log), state, s.logs, s.stable, s.snapshots, transport)
+	s.running.Store(r)
+	return r, err
 }
 
 // Close closes the files.

@@ -25,6 +25,8 @@ func TestImpossibleTerms(t *testing.T) {
 		{8, 8 + maxTermLead, true},
 		{7 + maxTermLead, 7 + maxTermLead, true},
 		{8 + maxTermLead, 8, false},
+		{1_800_000_000_000, 8, true},
+		{1 << 43, 8, false},
 		{math.MaxUint64, 8, false},
 		{8, math.MaxUint64, false},
 	} {
@@ -45,5 +47,23 @@ func TestImpossibleTerms(t *testing.T) {
 		}
 		close(stop)
 		<-answered
+	}
+}
+
+func TestADeposedLeaderAdoptsTheTermOfItsFollower(t *testing.T) {
+	leader := NewTransport(newTestStreams(t, "a/1", "c"), &Store{writes: &writeWatch{}}, nil, &VoteGate{open: true}, nil, nil, hclog.NewNullLogger())
+	follower := raft.NewNetworkTransportWithLogger(raftStream{newTestStreams(t, "b/1", "c").raft}, 1, rpcTimeout, hclog.NewNullLogger())
+	defer follower.Close()
+	go func() {
+		rpc := <-follower.Consumer()
+		rpc.Respond(&raft.AppendEntriesResponse{Term: 500}, nil)
+	}()
+	if err := leader.AppendEntries("b/1", follower.LocalAddr(), &raft.AppendEntriesRequest{Term: 7}, new(raft.AppendEntriesResponse)); err != nil {
+		t.Fatal(err)
+	}
+	var resp raft.RequestPreVoteResponse
+	err := leader.RequestPreVote("c/1", "", &raft.RequestPreVoteRequest{Term: 8}, &resp)
+	if err != nil || resp.Granted || resp.Term != 500 {
+		t.Errorf("its next pre-vote returns %+v, %v", resp, err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,12 +21,16 @@ import (
 type Transport struct {
 	*raft.NetworkTransport
 	streams    *Streams
+	store      *Store
 	replicates func(id raft.ServerID, term uint64) bool
 	// term returns the current term of this server.
 	term func() uint64
+	// deposedBy is the term of the last follower that has rejected this server as an outdated leader.
+	deposedBy atomic.Uint64
 	// writes tells when this node's disk does not respond. The node then sends no
 	// heartbeats, so that the followers can elect another leader.
 	writes *writeWatch
+	pauses pauseWatch
 	// gate restricts this node's votes while its log may lack entries.
 	gate *VoteGate
 	// requests are the valid ones of other servers that the gate has let through.
@@ -50,6 +56,7 @@ func NewTransport(s *Streams, store *Store, addresses raft.ServerAddressProvider
 			MaxRPCsInFlight: 1,
 		}),
 		streams:    s,
+		store:      store,
 		replicates: replicates,
 		term:       term,
 		writes:     store.writes,
@@ -61,6 +68,9 @@ func NewTransport(s *Streams, store *Store, addresses raft.ServerAddressProvider
 
 // Serve forwards the requests of other servers until the streams are closed.
 func (t *Transport) Serve() {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { t.pauses.run(t.streams.ctx, t.term) })
 	for {
 		select {
 		case <-t.streams.ctx.Done():
@@ -72,6 +82,10 @@ func (t *Transport) Serve() {
 			}
 			if refusal := t.gate.refusal(rpc.Command); refusal != nil {
 				rpc.Respond(refusal, nil)
+				continue
+			}
+			if err := t.store.checkAppend(rpc.Command); err != nil {
+				rpc.Respond(nil, err)
 				continue
 			}
 			t.forward(rpc)
@@ -132,12 +146,24 @@ func (t *Transport) Stand(ctx context.Context) {
 }
 
 // RequestPreVote sends nothing while this node may not vote for itself. The vote then
-// counts as refused.
+// counts as refused. A granted pre-vote counts only for a term that the gate considers unused.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if !t.gate.supports(t.gate.self, LogEnd{Term: args.LastLogTerm, Index: args.LastLogIndex}) {
+		if skip := t.gate.skipTerms(args); skip != nil && t.gate.quorumRestarted() {
+			*resp = *skip // later, the skip would delay the election by a timeout
+		}
+		return nil
+	}
+	// Raft steps down for a follower's higher term, but does not adopt it. If that follower has skipped
+	// terms, the others would need one election for each of them.
+	if term := t.deposedBy.Load(); term > args.Term {
+		resp.Term = term
 		return nil
 	}
 	err := t.NetworkTransport.RequestPreVote(id, target, args, resp)
+	if skip := t.gate.skipTerms(args); skip != nil && resp.Granted {
+		*resp = *skip
+	}
 	return errors.Join(err, checkTerm(resp.Term, args.Term))
 }
 
@@ -184,12 +210,19 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 
 // appendOnce sends one request, and records its answer for [Transport.Confirm].
 func (t *Transport) appendOnce(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if t.pauses.observe(args.Term) {
+		return depose(args, resp)
+	}
 	round := t.answers.currentRound()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success && resp.Term == args.Term {
 		t.answers.record(id, args.Term, round)
 	}
-	return errors.Join(err, checkTerm(resp.Term, args.Term))
+	err = errors.Join(err, checkTerm(resp.Term, args.Term))
+	if err == nil && resp.Term > args.Term {
+		t.deposedBy.Store(resp.Term)
+	}
+	return err
 }
 
 // isHeartbeat recognizes heartbeats in the same way as Raft.

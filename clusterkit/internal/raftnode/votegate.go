@@ -2,12 +2,15 @@ package raftnode
 
 import (
 	"context"
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -16,23 +19,29 @@ import (
 // entries.
 //
 // The gate opens when a leader has brought the node up to date. Until then, the node
-// votes only for a candidate that was up to date since its own start. If all voters
-// have restarted, there is none. The node then asks where their logs end, and votes for
-// a candidate whose log reaches at least as far as all of them.
+// votes only for a candidate that was up to date since its own start, and whose log is not
+// known to be behind. If all voters have restarted, there is none. The node then asks where
+// their logs end, and votes for a candidate whose log reaches at least as far as all of them.
+//
+// After a timeout, the node votes without the missing responses. Those voters may have entries of
+// terms that this node has forgotten, so the election then skips some terms.
 type VoteGate struct {
 	self     raft.ServerID
 	voters   func() []raft.ServerID
 	upToDate func() bool
+	// clusterProtocol is the version that the data directory had recorded at the start.
+	clusterProtocol int
 
-	mu   sync.Mutex
-	open bool
-	ends map[raft.ServerID]LogEnd
+	mu sync.Mutex
+	// open is set once a leader has brought the node up to date, and expired after the timeout.
+	open, expired bool
+	ends          map[raft.ServerID]LogEnd
 }
 
 // NewVoteGate returns the gate of the server with this Raft ID. voters returns Raft's
 // voters, and upToDate reports whether a leader has registered this process.
-func NewVoteGate(self raft.ServerID, voters func() []raft.ServerID, upToDate func() bool) *VoteGate {
-	return &VoteGate{self: self, voters: voters, upToDate: upToDate, ends: make(map[raft.ServerID]LogEnd)}
+func NewVoteGate(self raft.ServerID, clusterProtocol int, voters func() []raft.ServerID, upToDate func() bool) *VoteGate {
+	return &VoteGate{self: self, clusterProtocol: clusterProtocol, voters: voters, upToDate: upToDate, ends: make(map[raft.ServerID]LogEnd)}
 }
 
 // voteGateTimeout is how long the gate waits for voters that do not answer.
@@ -83,15 +92,16 @@ func (g *VoteGate) Expire(ctx context.Context) {
 	_ = sleep.For(ctx, voteGateTimeout)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.open = true
+	g.open = g.open || g.upToDate()
+	g.expired = true
 }
 
-// isOpen reports whether this node votes without restrictions.
+// isOpen reports whether this node votes for a candidate regardless of the other voters' logs.
 func (g *VoteGate) isOpen() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.open = g.open || g.upToDate()
-	return g.open
+	return g.open || g.expired
 }
 
 // supports reports whether this node may vote for a server whose log ends at candidate.
@@ -101,16 +111,65 @@ func (g *VoteGate) supports(server raft.ServerID, candidate LogEnd) bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.ends[server].UpToDate {
-		return true
-	}
 	voters := g.voters() // none before Raft runs
+	if g.ends[server].UpToDate {
+		// The candidate may have been paused or isolated since.
+		return !slices.ContainsFunc(voters, func(id raft.ServerID) bool { return id != server && candidate.Before(g.ends[id]) })
+	}
 	for _, id := range voters {
 		if end, known := g.ends[id]; id != g.self && (!known || candidate.Before(end)) {
 			return false
 		}
 	}
 	return len(voters) > 0
+}
+
+// mayHaveForgotten reports whether this node is not up to date, and another voter may have entries that
+// the candidate's election would undo.
+func (g *VoteGate) mayHaveForgotten(request *raft.RequestPreVoteRequest) bool {
+	candidate := LogEnd{Term: request.LastLogTerm, Index: request.LastLogIndex}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.open {
+		return false
+	}
+	return slices.ContainsFunc(g.voters(), func(id raft.ServerID) bool {
+		end, known := g.ends[id]
+		isOverruled := g.expired && candidate.Before(end)
+		return id != g.self && (!known || end.Term >= request.Term || isOverruled)
+	})
+}
+
+// quorumRestarted reports whether this node and enough other voters for a quorum wait for their first
+// leader. A higher term then deposes no leader.
+func (g *VoteGate) quorumRestarted() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	voters := g.voters()
+	waiting := 0
+	for _, id := range voters {
+		if end, known := g.ends[id]; id == g.self || known && !end.UpToDate {
+			waiting++
+		}
+	}
+	return 2*waiting > len(voters)
+}
+
+// skipTerms returns a response that moves a candidate to a higher term, or nil if its term cannot
+// have had a leader. Raft would treat the different entries of two leaders of one term as equal.
+//
+// Forgotten elections may have skipped terms too. A server with their entries would then win the next
+// election, and undo all later changes. So the new term is the time, which an older disk cannot set back.
+// If that is too low, a random skip at least avoids equal terms.
+func (g *VoteGate) skipTerms(request *raft.RequestPreVoteRequest) *raft.RequestPreVoteResponse {
+	if request.Term > request.LastLogTerm+protocol.ForgottenTerms || !g.mayHaveForgotten(request) {
+		return nil
+	}
+	term := request.Term + protocol.ForgottenTerms + rand.Uint64N(protocol.ForgottenTerms)
+	if now := uint64(time.Now().UnixMilli()); g.clusterProtocol >= protocol.ClockTerms && isClockTerm(now) {
+		term = max(term, now)
+	}
+	return &raft.RequestPreVoteResponse{Term: term}
 }
 
 // refusal returns the answer to a vote request that this node does not support, and nil
@@ -120,6 +179,9 @@ func (g *VoteGate) refusal(request any) any {
 	case *raft.RequestPreVoteRequest:
 		if !g.supports(raft.ServerID(request.ID), LogEnd{Term: request.LastLogTerm, Index: request.LastLogIndex}) {
 			return &raft.RequestPreVoteResponse{}
+		}
+		if skip := g.skipTerms(request); skip != nil {
+			return skip
 		}
 	case *raft.RequestVoteRequest:
 		if !g.supports(raft.ServerID(request.ID), LogEnd{Term: request.LastLogTerm, Index: request.LastLogIndex}) {

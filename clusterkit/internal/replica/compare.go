@@ -16,6 +16,8 @@ import (
 type Listing struct {
 	Extent    appdata.Extent
 	Summaries []appdata.Summary
+	// HasLostWrites comes from the replica's ledger, if it has one.
+	HasLostWrites bool
 }
 
 // listRequest asks a replica for a listing. If that has the checksum, the response has no summaries.
@@ -58,15 +60,23 @@ func (h *Host) list(ctx context.Context, req listRequest) (Listing, error) {
 	}
 	req.Page.MaxItems = min(req.Page.MaxItems, appdata.MaxItems)
 	return Detached(ctx, h, func() (Listing, error) {
-		var summaries []appdata.Summary
-		extent, err := h.Storage.Read(ctx, p.ID, req.Page, func(item appdata.Item) {
-			summaries = append(summaries, item.Summary())
-		})
-		if Checksum(summaries) == req.Checksum {
-			summaries = nil
+		listing, err := h.ListLocal(ctx, p.ID, req.Page)
+		if Checksum(listing.Summaries) == req.Checksum {
+			listing.Summaries = nil
 		}
-		return Listing{Extent: extent, Summaries: summaries}, err
+		return listing, err
 	})
+}
+
+// ListLocal returns a page of the storage on this node, which need not be a member of the partition.
+func (h *Host) ListLocal(ctx context.Context, partitionID string, page appdata.Page) (listing Listing, err error) {
+	listing.Extent, err = h.Storage.Read(ctx, partitionID, page, func(item appdata.Item) {
+		listing.Summaries = append(listing.Summaries, item.Summary())
+	})
+	if h.Ledger != nil {
+		listing.HasLostWrites = h.Ledger.HasLostWrites(partitionID)
+	}
+	return listing, err
 }
 
 // Checksum returns the sum of the hashes of the summaries. So the checksums of all pages add up to

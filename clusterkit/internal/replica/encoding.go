@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"net/http"
+	"sync"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
@@ -21,6 +22,10 @@ const statusStorage = http.StatusInsufficientStorage
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 	msgpack    = newMsgpack()
+
+	// Creating an encoder or a decoder costs more than a small message.
+	encoders = sync.Pool{New: func() any { return codec.NewEncoderBytes(new([]byte), msgpack) }}
+	decoders = sync.Pool{New: func() any { return codec.NewDecoderBytes(nil, msgpack) }}
 )
 
 func newMsgpack() *codec.MsgpackHandle {
@@ -37,9 +42,12 @@ func Encoding[T any]() peer.Encoding[T] {
 
 func encode[T any](message T) ([]byte, error) {
 	var body []byte
-	if err := codec.NewEncoderBytes(&body, msgpack).Encode(&message); err != nil {
+	encoder := encoders.Get().(*codec.Encoder)
+	encoder.ResetBytes(&body)
+	if err := encoder.Encode(&message); err != nil {
 		return nil, err
 	}
+	encoders.Put(encoder)
 	return binary.LittleEndian.AppendUint32(body, crc32.Checksum(body, castagnoli)), nil
 }
 
@@ -49,8 +57,13 @@ func decode[T any](body []byte) (T, error) {
 	if end < 0 || crc32.Checksum(body[:end], castagnoli) != binary.LittleEndian.Uint32(body[end:]) {
 		return message, errors.New("the checksum of a message is wrong")
 	}
-	err := codec.NewDecoderBytes(body[:end], msgpack).Decode(&message)
-	return message, err
+	decoder := decoders.Get().(*codec.Decoder)
+	decoder.ResetBytes(body[:end])
+	if err := decoder.Decode(&message); err != nil {
+		return message, err
+	}
+	decoders.Put(decoder)
+	return message, nil
 }
 
 // newRoute returns a route of a host. Its errors keep their kind on the network.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -20,7 +21,7 @@ var sample = Request{
 // The order of the fields is a part of the protocol.
 func TestARequestKeepsItsFormatAndArrivesWholeOrNotAtAll(t *testing.T) {
 	encoded, err := encode(sample)
-	const want = "98010393a16ea17304920102c3c29194a1ffc40100920101c2c0"
+	const want = "9a010393a16ea17304920102c3c29194a1ffc40100920101c2c0c0c0"
 	if got := hex.EncodeToString(encoded[:len(encoded)-crc32.Size]); err != nil || got != want {
 		t.Fatalf("encoded as %s, %v", got, err)
 	}
@@ -36,4 +37,34 @@ func TestARequestKeepsItsFormatAndArrivesWholeOrNotAtAll(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestARequestIsCompatibleWithProtocol5(t *testing.T) {
+	type request5 struct {
+		Op                  Op
+		Partition           int
+		Member              topology.Member
+		Sequence            appdata.Version
+		Clean, Verification bool
+		Items               []appdata.Item
+		Keys                []string
+	}
+	extended := sample
+	extended.Replacing = &Replacing{Items: []Surplus{{}}, History: ledger.History{Deletions: map[uint64]appdata.Version{1: {}}}}
+	old := convert[request5](t, extended)
+	if got := convert[Request](t, old); !reflect.DeepEqual(got, sample) {
+		t.Errorf("decoded %+v", got)
+	}
+}
+
+func convert[To, From any](t *testing.T, message From) To {
+	encoded, err := encode(message)
+	if err != nil {
+		t.Fatal(err)
+	}
+	decoded, err := decode[To](encoded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return decoded
 }

@@ -18,6 +18,7 @@ const proposeTimeout = time.Second
 // Evict replaces a member with a new learner on the same node. It makes one attempt, and waits
 // until the map of this node shows the result.
 func (h *Host) Evict(ctx context.Context, p *topology.Partition, member topology.Member) error {
+	h.syncLedger(ctx)
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	req := state.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: member}
@@ -31,12 +32,14 @@ func (h *Host) Evict(ctx context.Context, p *topology.Partition, member topology
 }
 
 // StepDown evicts the primary's own replica, which makes another one the primary. It insists on a
-// new epoch, because this node never serves the old one again.
-func (h *Host) StepDown(p *topology.Partition) {
+// new epoch, because this node never serves the old one again. It reports whether the eviction is
+// known to have ended the epoch.
+func (h *Host) StepDown(p *topology.Partition) (evicted bool) {
 	self, _ := state.CopyOn(p, h.ID, h.Store)
 	h.GiveUp(p.Index, p.Epoch)
 	for h.Context.Err() == nil && h.Partition(p.Index).Epoch == p.Epoch {
 		err := h.Evict(h.Context, p, self)
+		evicted = evicted || err == nil
 		if errors.Is(err, fault.ErrStale) { // the other replicas have gone down meanwhile
 			req := state.TransferRequest{Partition: p.Index, Epoch: p.Epoch, From: h.ID, To: h.ID}
 			err = h.Propose(h.Context, state.Transfer{TransferRequest: req})
@@ -45,6 +48,7 @@ func (h *Host) StepDown(p *topology.Partition) {
 			_ = sleep.For(h.Context, wait.MaxRetry)
 		}
 	}
+	return evicted
 }
 
 // CanSpareOne reports whether a partition accepts writes with one in-sync replica less.

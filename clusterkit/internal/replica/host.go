@@ -5,7 +5,10 @@
 //   - request.go stores and reads single keys, in the order that the primary has chosen.
 //   - pending.go has that order, and the keys of the last write.
 //   - stall.go notices a storage that hangs, and evict.go takes a replica out of the in-sync set.
+//   - eligible.go has what a replica needs to stay electable outside that set.
 //   - compare.go finds the keys in which replicas differ, page by page.
+//   - surplus.go finds the items that another replica lacks, and history.go asks it why.
+//   - save.go saves such items before they are replaced or deleted.
 //   - sequencer.go assigns the versions on a primary.
 //   - encoding.go has the format of the messages, and shared.go chooses their connection.
 package replica
@@ -16,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -23,6 +27,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/latecommit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/salvage"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -51,6 +58,9 @@ type Node struct {
 	ExternalHTTP bool
 	// Handle adds a route that only other nodes may call, and HandleUpgrade one for a handshake.
 	Handle, HandleUpgrade func(pattern string, handler http.Handler)
+	// Ledger is nil without a DB, and for data in memory.
+	Ledger  *ledger.Ledger
+	Salvage *salvage.Files
 	// Calls counts the goroutines that use the storage. A stopping node waits for them.
 	Calls *wait.Group
 	Log   *slog.Logger
@@ -62,6 +72,11 @@ type Host struct {
 	Storage appdata.Storage
 	// GroupCommit, if set before the start, stores the items of requests in place of Storage.
 	GroupCommit *appdata.GroupCommit
+	// Guard knows the failed calls of Storage. It is nil without a DB.
+	Guard *latecommit.Guard
+	// BetweenBatches is nil without a DB. It runs a function on the primary while no batch is in flight.
+	// The function calls markDirty for each key before it changes it, so that reads wait for all replicas.
+	BetweenBatches func(ctx context.Context, partition int, change func(markDirty func(key string))) error
 
 	// replicates is set if the application writes through a DB.
 	replicates atomic.Bool
@@ -88,15 +103,21 @@ type replica struct {
 	// began is the value of Partition.Began to which the items in the storage belong, or 0 if
 	// this process has stored none.
 	began uint64
+	// syncedVersion is the version of the partition at the last [Host.syncAfterChange].
+	syncedVersion uint64
 	// condemned is set if the next copy must begin with an empty partition.
 	condemned bool
 }
 
+// hasLeftovers reports whether the partition has restarted empty since the items were stored. r.busy is held.
+func (r *replica) hasLeftovers(p *topology.Partition) bool { return r.began != 0 && r.began != p.Began }
+
 // NewHost adds the routes of a host to a node that is not started yet.
-func NewHost(node Node, storage appdata.Storage) *Host {
-	h := &Host{Node: node, Storage: storage, replicas: map[int]*replica{}}
+func NewHost(node Node, storage appdata.Storage, guard *latecommit.Guard) *Host {
+	h := &Host{Node: node, Storage: storage, Guard: guard, replicas: map[int]*replica{}}
 	h.Handle(requestRoute.Pattern(), requestRoute.Serve(h.serve))
 	h.Handle(listRoute.Pattern(), listRoute.Serve(h.list))
+	h.Handle(historyRoute.Pattern(), historyRoute.Serve(h.history))
 	return h
 }
 
@@ -137,8 +158,13 @@ func (h *Host) Copying(ctx context.Context, p *topology.Partition, copyItems fun
 	if err := r.busy.Acquire(ctx, 1); err != nil {
 		return err
 	}
+	if err := h.saveLeftovers(ctx, r, p); err != nil {
+		r.busy.Release(1)
+		return err
+	}
 	r.began = p.Began
-	err := h.deleteCondemned(ctx, r, p.ID)
+	r.condemned = r.condemned && !h.isEligible(p.Index) // its eviction has failed, and it can be elected
+	err := h.deleteCondemned(ctx, r, h.Partition(p.Index))
 	if err == nil {
 		err = r.copying.Acquire(ctx, 1)
 	}
@@ -150,12 +176,17 @@ func (h *Host) Copying(ctx context.Context, p *topology.Partition, copyItems fun
 	return copyItems()
 }
 
-// deleteCondemned empties a learner that a verification has found corrupt. r.busy is held.
-func (h *Host) deleteCondemned(ctx context.Context, r *replica, partitionID string) error {
+// deleteCondemned empties a learner that is corrupt, or ahead of its primary. r.busy is held.
+func (h *Host) deleteCondemned(ctx context.Context, r *replica, p *topology.Partition) error {
 	if !r.condemned {
 		return nil
 	}
-	if err := h.Storage.Delete(ctx, partitionID); err != nil {
+	// The replicas that passed the verification may have failed since.
+	isSource := func(member topology.Member) bool { return member.Node != h.ID && h.isReadable(ctx, p.Index, member) }
+	if !slices.ContainsFunc(p.InSync, isSource) {
+		return errors.New("the corrupt replica is kept until an in-sync replica is readable")
+	}
+	if err := h.Storage.Delete(ctx, p.ID); err != nil {
 		return err
 	}
 	r.condemned = false
@@ -164,8 +195,15 @@ func (h *Host) deleteCondemned(ctx context.Context, r *replica, partitionID stri
 	return nil
 }
 
+func (h *Host) isReadable(ctx context.Context, partition int, member topology.Member) bool {
+	ctx, cancel := context.WithTimeout(ctx, StallTime)
+	defer cancel()
+	_, err := h.List(ctx, partition, member, appdata.Extent{}.Next(appdata.BatchBytes), Listing{})
+	return err == nil
+}
+
 // Release deletes a partition that has moved away. It waits for a request that is still in the
-// storage, which could otherwise leave items behind.
+// storage, which could otherwise leave items behind. It first saves the last copies.
 func (h *Host) Release(ctx context.Context, partitionID string) error {
 	p, err := state.PartitionByID(h.Map(), partitionID)
 	if err != nil {
@@ -176,6 +214,10 @@ func (h *Host) Release(ctx context.Context, partitionID string) error {
 		return err
 	}
 	defer r.busy.Release(1)
+	// A corrupt replica may be unreadable, and its verification has already copied what it could.
+	if err := h.saveBeforeRelease(ctx, r, p); err != nil && !r.condemned {
+		return fmt.Errorf("check that other nodes have the items: %w", err)
+	}
 	r.sequence.clearPending()
 	r.condemned = false
 	return h.Storage.Delete(ctx, partitionID)
@@ -184,8 +226,10 @@ func (h *Host) Release(ctx context.Context, partitionID string) error {
 // discardLeftovers empties a replica that was assigned when its partition lost all data. Such a
 // replica is in sync at once, but may still hold a part of an unfinished copy. r.busy is held.
 func (h *Host) discardLeftovers(ctx context.Context, r *replica, p *topology.Partition, member topology.Member) error {
-	hasLeftovers := r.began != 0 && r.began != p.Began
-	if hasLeftovers && member.Incarnation == p.Began {
+	if err := h.saveLeftovers(ctx, r, p); err != nil {
+		return err
+	}
+	if r.hasLeftovers(p) && member.Incarnation == p.Began {
 		if err := r.copying.Acquire(ctx, 1); err != nil {
 			return err
 		}

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // Op is the operation of a [Request].
@@ -15,14 +17,18 @@ type Op uint8
 const (
 	// OpStore stores Items, and adds their keys to the pending ones.
 	OpStore Op = iota + 1
-	// OpPending adds Keys to the pending keys, and returns all of them.
+	// OpPending adds Keys to the pending keys, and returns all of them. They include the keys that a
+	// failed Store may still change.
 	OpPending
-	// OpSummarize returns a summary for each of Keys.
+	// OpSummarize returns a summary for each of Keys. It returns those as pending that need a new
+	// version because of a failed Store.
 	OpSummarize
 	// OpFetch returns the items of Keys. It stops when they fill a batch.
 	OpFetch
 	// OpCondemn makes the replica delete the partition before it next copies it.
 	OpCondemn
+	// OpSettle says that all in-sync and eligible replicas have the writes so far.
+	OpSettle
 )
 
 // Request is a message from the primary of a partition to one of its replicas, which may be its own.
@@ -40,6 +46,11 @@ type Request struct {
 
 	Items []appdata.Item
 	Keys  []string
+	// Replacing, if not nil, has items that the replica saves first. It is no operation of its own,
+	// because an older program would reject that.
+	Replacing *Replacing
+	// Rewrites describes the Items of a repair, for the history.
+	Rewrites []ledger.Rewrite
 }
 
 // Response has one field for each operation that returns something.
@@ -66,6 +77,9 @@ func (h *Host) Call(ctx context.Context, req Request) (Response, error) {
 	}
 	route := requestRoute
 	route.Lane = h.LaneFor(req.Items, route.Lane)
+	if req.Op == OpSettle && !h.ExternalHTTP { // at a low rate, one follows each write
+		route.Lane = peer.Shared
+	}
 	return route.Call(ctx, h.Peers, address, req)
 }
 
@@ -108,6 +122,7 @@ func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
 		if err != nil {
 			return Response{}, err
 		}
+		h.syncAfterChange(ctx, r, p)
 		return h.execute(ctx, r, p.ID, req)
 	})
 }
@@ -135,15 +150,23 @@ func (h *Host) admit(ctx context.Context, r *replica, req Request) (*topology.Pa
 }
 
 func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req Request) (Response, error) {
+	if req.Replacing != nil {
+		if err := h.Save(ctx, req.Partition, *req.Replacing); err != nil {
+			return Response{}, err
+		}
+	}
+	h.confirm(req)
 	switch req.Op {
 	case OpStore:
 		return Response{}, h.store(ctx, r, partitionID, req)
 	case OpPending:
-		return Response{Pending: r.sequence.pendingKeys()}, nil
+		return Response{Pending: append(r.sequence.pendingKeys(), h.Guard.OpenKeys(partitionID)...)}, nil
 	case OpSummarize:
-		return h.summarize(ctx, partitionID, req.Keys)
+		return h.summarize(ctx, partitionID, req)
 	case OpFetch:
 		return h.fetch(ctx, partitionID, req.Keys)
+	case OpSettle:
+		return Response{}, nil
 	case OpCondemn:
 		r.condemned = true
 		return Response{}, nil
@@ -157,6 +180,9 @@ func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Re
 	defer r.storing.Store(false)
 	h.stores.begin()
 	defer h.stores.end()
+	if h.Ledger != nil && len(req.Rewrites) > 0 {
+		h.Ledger.AddRewrites(partitionID, req.Rewrites)
+	}
 	store := h.Storage.Store
 	if h.GroupCommit != nil {
 		store = h.GroupCommit.Store
@@ -200,16 +226,18 @@ func (h *Host) get(ctx context.Context, partitionID, key string) (appdata.Item, 
 	return h.Storage.Get(ctx, partitionID, key)
 }
 
-func (h *Host) summarize(ctx context.Context, partitionID string, keys []string) (Response, error) {
-	var response Response
-	for _, key := range keys {
+func (h *Host) summarize(ctx context.Context, partitionID string, req Request) (response Response, err error) {
+	for _, key := range req.Keys {
 		item, err := h.get(ctx, partitionID, key)
 		if err != nil {
 			return Response{}, err
 		}
 		response.Summaries = append(response.Summaries, item.Summary())
 	}
-	return response, nil
+	if !req.Verification {
+		response.Pending, err = h.Guard.Report(ctx, partitionID, req.Keys, response.Summaries)
+	}
+	return response, err
 }
 
 func (h *Host) fetch(ctx context.Context, partitionID string, keys []string) (Response, error) {

@@ -6,25 +6,31 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 var (
 	seeds     = flag.Int("seeds", 12, "number of campaigns")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first campaign")
+	onlyFault = flag.String("fault", "", "draw only the scenarios whose names contain this text")
 )
 
 // TestADBSurvivesRandomFaults checks the full history of an application, and compares its replicas
-// after each fault.
+// after each fault. scenarios_test.go has the faults.
 //
 //suite:db-campaigns
 func TestADBSurvivesRandomFaults(t *testing.T) {
@@ -40,9 +46,11 @@ func TestADBSurvivesRandomFaults(t *testing.T) {
 				nodes: 3 + random.IntN(2), partitions: 2, replicas: 2 + random.IntN(2), minInSync: 1 + random.IntN(2),
 				volatile: random.IntN(3) == 0, dropsTombstones: random.IntN(2) == 0, groupCommit: random.IntN(2) == 0,
 			}
+			s.purges = !s.dropsTombstones && random.IntN(2) == 0
+			s.volatile = s.volatile && *onlyFault == ""
 			t.Logf("%+v", s)
 			inWorld(t, s, func(w *world) {
-				c := &campaign{world: w, random: random, began: time.Now()}
+				c := &campaign{world: w, random: random, began: time.Now(), calls: semaphore.NewWeighted(clients)}
 				c.history.byKey = map[string][]porcupine.Operation{}
 				c.run(seed)
 			})
@@ -50,15 +58,26 @@ func TestADBSurvivesRandomFaults(t *testing.T) {
 	}
 }
 
+const (
+	clients = 6
+	// coldKey is written once, and read only at the end.
+	coldKey = "cold"
+)
+
 type campaign struct {
 	*world
 	random  *rand.Rand
 	history history
 	began   time.Time
+	// calls has a slot for each client. A scenario takes all of them to make the cluster idle.
+	calls *semaphore.Weighted
+	// watched is a DB on which most calls wait for their result, or nil.
+	watched atomic.Pointer[clusterkit.DB]
 }
 
 func (c *campaign) run(seed uint64) {
-	const clients, faults = 6, 6
+	const faults = 6
+	c.must(c.put("node-1", coldKey, "intact"))
 	ctx, stop := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -66,16 +85,23 @@ func (c *campaign) run(seed uint64) {
 	for client := range uint64(clients) {
 		running.Go(func() { c.keepCalling(ctx, rand.New(rand.NewPCG(seed, client+1))) })
 	}
+	if c.purges {
+		running.Go(func() { c.keepPurging(ctx, rand.New(rand.NewPCG(seed, clients+1))) })
+	}
+	if c.random.IntN(2) == 0 { // not always, because it would hide differences between the replicas
+		running.Go(func() { c.keepVerifying(ctx, rand.New(rand.NewPCG(seed, clients+2))) })
+	}
 	for range faults {
 		c.repairDisks()
 		c.pause(time.Second)
 		if c.volatile {
 			c.awaitGoodLinks()
 		}
-		c.strike()
+		c.playScenario()
 		c.repairDisks()
 		c.WaitHealthy()
 		c.expectEqual(keyOf(c.newestKey()))
+		c.expectProgress("write", func(key string) error { return c.put("node-1", key, "value") })
 	}
 	stop()
 	running.Wait()
@@ -88,6 +114,59 @@ func (c *campaign) run(seed uint64) {
 		})
 	}
 	c.history.check(c.t)
+	c.expect("node-1", coldKey, "intact")
+	for _, id := range c.IDs() {
+		c.expectSaved(id) // no write was lost, so a report would be a false alarm
+	}
+}
+
+// expectProgress demands that a request succeeds in each partition within 20 seconds.
+func (c *campaign) expectProgress(kind string, request func(key string) error) {
+	keys := map[int]string{}
+	for i := 0; len(keys) < c.partitions; i++ {
+		key := fmt.Sprint("progress-", i)
+		keys[topology.PartitionOf(topology.HashXX64, key, c.partitions)] = key
+	}
+	for _, key := range keys {
+		if err := await.Poll(20*time.Second, func() error { return request(key) }); err != nil {
+			c.t.Errorf("no %s succeeds: %v\n%s", kind, err, c.Describe())
+		}
+	}
+}
+
+func (c *campaign) keepPurging(running context.Context, random *rand.Rand) {
+	for running.Err() == nil {
+		for _, d := range c.disks.Range {
+			d.(*disk).purge()
+			_ = sleep.For(running, time.Duration(random.IntN(300))*time.Millisecond)
+		}
+	}
+}
+
+func (c *campaign) keepVerifying(running context.Context, random *rand.Rand) {
+	ids := c.IDs()
+	for running.Err() == nil {
+		c.tryVerify(running, ids[random.IntN(len(ids))], random.IntN(c.partitions))
+		_ = sleep.For(running, time.Duration(random.IntN(1000))*time.Millisecond)
+	}
+}
+
+// tryVerify reports whether a verification has run to its end.
+func (c *campaign) tryVerify(ctx context.Context, nodeID string, partition int) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	url := fmt.Sprintf("http://%s:8080/clusterkit/verify?partition=partition-%d", nodeID, partition)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
+	if err != nil {
+		c.t.Error(err)
+		return false
+	}
+	resp, err := c.HTTPClient().Do(req)
+	if err != nil {
+		return false
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
 }
 
 // awaitGoodLinks keeps two faults apart, because data in memory survive only one. A node that has
@@ -103,13 +182,18 @@ func (c *campaign) newestKey() int { return int(time.Since(c.began) / (400 * tim
 
 func (c *campaign) keepCalling(running context.Context, random *rand.Rand) {
 	ids := c.IDs()
-	for running.Err() == nil {
+	for c.calls.Acquire(running, 1) == nil {
 		db := c.db(ids[random.IntN(len(ids))])
 		patience := []time.Duration{20 * time.Millisecond, 300 * time.Millisecond, time.Second, 5 * time.Second}[random.IntN(4)]
+		if watched := c.watched.Load(); watched != nil && random.IntN(4) > 0 {
+			db = watched
+			patience = 10 * time.Second
+		}
 		ctx, cancel := context.WithCancel(c.t.Context())
 		timer := time.AfterFunc(patience, cancel)
 		age := random.IntN([]int{2, 2, 30}[random.IntN(3)])
 		c.history.record(c.t, keyOf(max(0, c.newestKey()-age)), func(op *operation) error { return call(ctx, db, op, random) })
+		c.calls.Release(1)
 		timer.Stop()
 		cancel()
 		_ = sleep.For(running, time.Duration(random.IntN(200))*time.Millisecond)
@@ -117,7 +201,7 @@ func (c *campaign) keepCalling(running context.Context, random *rand.Rand) {
 }
 
 func call(ctx context.Context, db *clusterkit.DB, op *operation, random *rand.Rand) error {
-	if random.IntN(5) > 0 {
+	if random.IntN(3) > 0 {
 		op.written = fmt.Sprint(random.Uint32())
 	}
 	item := clusterkit.Item{Key: op.key, Value: []byte(op.written), Deleted: op.written == ""}
@@ -145,69 +229,7 @@ func (c *campaign) pause(limit time.Duration) { <-time.After(c.upTo(limit)) }
 
 // repairDisks gives each disk its own latency, so that most faults hit a write in flight.
 func (c *campaign) repairDisks() {
-	for _, id := range c.IDs() {
-		c.disk(id).set(diskFault{delay: c.upTo(80 * time.Millisecond), lag: c.upTo(20 * time.Millisecond)})
+	for _, ck := range c.Nodes() {
+		c.diskOf(ck.StoreID()).set(diskFault{delay: c.upTo(80 * time.Millisecond), lag: c.upTo(20 * time.Millisecond)})
 	}
-}
-
-// strike injects one fault, often together with a broken disk.
-func (c *campaign) strike() {
-	ids := c.IDs()
-	c.random.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	victim, other := ids[0], ids[1]
-	fault := []string{"kill", "kill", "kill two", "pause", "isolate", "cut", "rolling restart", "move", "disks", "stop"}[c.random.IntN(10)]
-	c.t.Log(time.Now().Format(time.TimeOnly), fault, victim, other)
-
-	// Data in memory survive only one failure at a time, but a planned stop is none.
-	if !c.volatile && fault != "rolling restart" && c.random.IntN(2) == 0 {
-		c.breakDisk(ids[c.random.IntN(len(ids))])
-		c.pause(400 * time.Millisecond)
-	}
-	switch fault {
-	case "kill", "kill two":
-		c.Kill(victim)
-		c.pause(3 * time.Second)
-		if fault == "kill two" && !c.volatile {
-			c.PowerOff(other)
-			c.Restart(other)
-		}
-		c.Restart(victim)
-	case "stop":
-		c.disk(ids[c.random.IntN(2)]).set([]diskFault{{full: true}, {torn: true}, {hangs: true}}[c.random.IntN(3)])
-		c.pause(4 * time.Second)
-		c.Stop(victim)
-		c.Restart(victim)
-	case "pause":
-		c.Pause(victim)
-		c.pause(4 * time.Second)
-		c.Resume(victim)
-	case "isolate":
-		c.Isolate(victim)
-	case "cut":
-		c.CutOneWay(victim, other)
-	case "rolling restart":
-		for _, id := range ids {
-			c.stopInTime(id)
-			c.Restart(id)
-			c.awaitReadyz(id)
-		}
-	case "move":
-		p := c.Map().Partitions[c.random.IntN(c.partitions)]
-		move := clusterkit.Relocation{Primary: victim}
-		if !slices.Contains(p.Desired, victim) {
-			move.From, move.To = p.Desired[0], victim
-		}
-		_, _ = c.Node(victim).Relocate(c.t.Context(), p.Index, move) // a rejected move is no fault
-	case "disks":
-		c.breakDisk(victim)
-		c.breakDisk(other)
-	}
-	c.pause(5 * time.Second)
-	c.Heal()
-}
-
-func (c *campaign) breakDisk(nodeID string) {
-	fault := []diskFault{{full: true}, {torn: true}, {hangs: true}, {readHangs: true}, {unreadable: true}, {delay: 2 * time.Second}}[c.random.IntN(6)]
-	c.t.Logf("the disk of %s: %+v", nodeID, fault)
-	c.disk(nodeID).set(fault)
 }

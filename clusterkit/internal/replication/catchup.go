@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -24,11 +26,23 @@ func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member
 		if err := l.insist(ctx, l.subscribe); err != nil {
 			return err
 		}
+		if db.host.Ledger != nil {
+			db.host.Ledger.Rebuild(p.ID)
+		}
+		if err := l.prepareCopy(ctx, p); err != nil {
+			return err
+		}
 		if err := copyItems(); err != nil {
 			return err
 		}
 		return l.compare(ctx)
 	})
+	if errors.Is(err, errAhead) {
+		err = cmp.Or(l.startOver(ctx), err)
+	}
+	if err == nil && !l.skipsComparison {
+		db.host.CaughtUp(p, l.synced.Latest, l.history)
+	}
 	if appdata.IsError(err) && ctx.Err() == nil {
 		db.cluster.Failures.Record(p, member, err)
 	}
@@ -43,6 +57,10 @@ type learner struct {
 
 	// compared is the last page that equals the primary's.
 	compared appdata.Extent
+	// synced is the primary's last response.
+	synced response
+	// history is that of the primary.
+	history ledger.History
 	// skipsComparison is set during an upgrade: see [learner.insist].
 	skipsComparison bool
 }
@@ -86,7 +104,14 @@ func (db *DB) Waiting(partition int) string {
 
 // subscribe returns when the primary has finished its writes in flight. All later ones include this learner.
 func (l *learner) subscribe(ctx context.Context, p *topology.Partition) error {
-	_, err := l.sync(ctx, p, nil)
+	return l.syncKeys(ctx, p, nil)
+}
+
+func (l *learner) syncKeys(ctx context.Context, p *topology.Partition, differing []string) error {
+	resp, err := l.requestSync(ctx, p, l.member, differing)
+	if err == nil {
+		l.synced = resp
+	}
 	return err
 }
 
@@ -97,6 +122,9 @@ func (l *learner) compare(ctx context.Context) error {
 	// the primary has executed it too, both would look equal.
 	if err := l.insist(ctx, l.subscribe); err != nil {
 		return fmt.Errorf("wait for the writes in flight: %w", err)
+	}
+	if err := l.repairDoubts(ctx); err != nil {
+		return err
 	}
 	l.skipsComparison = false
 	for {
@@ -118,18 +146,34 @@ func (l *learner) compareNextPage(ctx context.Context, p *topology.Partition) er
 		return err
 	}
 	common := replica.Common(local, remote)
-	latest, err := l.sync(ctx, p, replica.Differing(local.Within(common), remote.Within(common)))
-	if err != nil {
+	differing := replica.Differing(local.Within(common), remote.Within(common))
+	if len(differing) > 0 && l.host.PredatesHistory(p.Primary) { // its repair would save nothing
+		if err := l.host.SaveLastCopies(ctx, p.Index, page, local); err != nil {
+			return err
+		}
+	}
+	if err := l.syncKeys(ctx, p, differing); err != nil {
 		return err
 	}
-	if err := checkVersions(local, latest); err != nil {
+	if err := checkVersions(local, l.synced.Latest); err != nil {
 		return &appdata.Error{Cause: err}
 	}
 	if common.Items == 0 {
 		l.markChecked(p.Index)
+		if err := l.fetchHistory(ctx, p); err != nil {
+			return err
+		}
 	}
 	l.compared = common
 	return nil
+}
+
+func (l *learner) fetchHistory(ctx context.Context, p *topology.Partition) (err error) {
+	ctx, cancel := l.untilSilent(ctx, p.Primary, roundTimeout)
+	defer cancel()
+	primary, _ := p.MemberOf(p.Primary)
+	l.history, err = l.host.History(ctx, p.Index, primary, nil)
+	return err
 }
 
 func (l *learner) listPrimary(ctx context.Context, p *topology.Partition, page appdata.Page, local replica.Listing) (replica.Listing, error) {
@@ -143,15 +187,15 @@ func (l *learner) listPrimary(ctx context.Context, p *topology.Partition, page a
 	return remote, err
 }
 
-// sync calls [term.sync] on the primary of p's epoch.
-func (l *learner) sync(ctx context.Context, p *topology.Partition, differing []string) (latest appdata.Version, err error) {
-	req := request{Op: opSync, Partition: p.Index, Wait: retryTime, Learner: l.member, Epoch: p.Epoch, Keys: differing}
-	resp, err := l.sendOnce(ctx, req)
-	return resp.Latest, err
+// requestSync calls [term.sync] on the primary of p's epoch, for the replica on this node.
+func (db *DB) requestSync(ctx context.Context, p *topology.Partition, member topology.Member, differing []string) (response, error) {
+	req := request{Op: opSync, Partition: p.Index, Wait: retryTime, Learner: member, Epoch: p.Epoch, Keys: differing}
+	return db.sendOnce(ctx, req)
 }
 
 // sync is the primary's side. It runs between two batches, includes the learner in all later ones,
 // and repairs the keys that the learner has found. blocked is the error of the last repair, or nil.
+// An in-sync replica sends the same request for the keys of its late commits.
 func (t *term) sync(req request, blocked error) error {
 	_, p := t.current()
 	if req.Epoch != t.partition.Epoch || !t.host.IsPrimary(t.partition) || !p.IsMember(req.Learner) {
@@ -160,7 +204,8 @@ func (t *term) sync(req request, blocked error) error {
 	if err := t.resume(req.Learner); err != nil {
 		return err
 	}
-	if !t.opened {
+	t.settled = false
+	if !t.opened || blocked != nil && p.IsInSync(req.Learner) {
 		return blocked
 	}
 	if err := t.repair(slices.DeleteFunc(slices.Clone(req.Keys), t.dirty.has)); err != nil {
@@ -181,13 +226,49 @@ func (t *term) syncDirty(learner topology.Member, differing []string) error {
 	}
 	defer end()
 	toLearner := func(req replica.Request) error {
-		_, err := t.call(learner, req)
+		_, err := t.call(learner, req, roundTimeout)
 		return err
 	}
 	// Its own item may be older than the last acknowledged write, and would win if it became the primary.
-	if err := t.rewrite(t.self(), differing, toLearner); err != nil {
+	plan, err := t.availableSources(learner, differing)
+	if err != nil {
 		return err
+	}
+	if err := t.save(plan.losers[learner], toLearner); err != nil {
+		return err
+	}
+	for source, keys := range plan.differing {
+		if err := t.rewrite(source, keys, toLearner); err != nil {
+			return err
+		}
 	}
 	// It may have copied a dirty key, and may outlive all replicas that know it as pending.
 	return toLearner(replica.Request{Op: replica.OpPending, Keys: t.dirty.sorted()})
+}
+
+// availableSources groups keys by the replica that has the right item. Unlike [term.compare], it
+// leaves out the replicas that fail.
+func (t *term) availableSources(learner topology.Member, keys []string) (*repairPlan, error) {
+	plan := newRepairPlan()
+	if len(keys) == 0 {
+		return plan, nil
+	}
+	_, p := t.current()
+	summaries := map[topology.Member][]appdata.Summary{}
+	for _, member := range append(slices.Clone(p.InSync), learner) {
+		if response, err := t.call(member, replica.Request{Op: replica.OpSummarize, Keys: keys}, replica.StallTime); err == nil {
+			summaries[member] = response.Summaries
+		}
+	}
+	if summaries[learner] == nil { // its items could not be saved
+		return nil, errors.New("the learner has not reported its items")
+	}
+	for i, key := range keys {
+		held := map[topology.Member]appdata.Summary{}
+		for member := range summaries {
+			held[member] = summaries[member][i]
+		}
+		plan.add(key, held, t.sourceOf(held))
+	}
+	return plan, nil
 }

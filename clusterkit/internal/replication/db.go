@@ -11,7 +11,10 @@
 // A key is dirty while the replicas may disagree on it (dirty.go). read.go waits for such a key,
 // and repair.go makes it clean after a failure. catchup.go brings a new or returning replica in
 // sync. reservation.go lets the updates of a hot key take turns. probe.go finds a storage that
-// cannot read.
+// cannot read. eligible.go lets a replica that has missed no write take over after a full stop.
+// lostwrites.go has the replicas save the items that a repair replaces.
+// latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
+// the repairs of package verify with the batches.
 //
 // Two checks guard against a wrong deployment: versions.go finds a storage from another cluster, and
 // deletions.go keeps a node without a DB from bringing deleted keys back.
@@ -65,6 +68,9 @@ type DB struct {
 // queueBytes is the size of [DB.outgoing] and of [DB.incoming].
 const queueBytes = 64 << 20
 
+// workers is the number of goroutines that wait for calls of the replicas and of the storage.
+const workers = 16
+
 // NewDB adds a DB to a node that is not started yet. The node must call [DB.Lead] for each
 // partition that it leads, and [DB.CatchUp] for each one that it copies.
 func NewDB(host *replica.Host, cluster Cluster) *DB {
@@ -82,12 +88,18 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 	shared := host.AcceptWrites()
 	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(db.serve))
 	host.Handle(primaryRoute.Pattern(), db.limitIncoming(primaryRoute.Serve(db.serve)))
+	host.BetweenBatches = db.betweenBatches
+	host.Calls.Go(db.sweepLateCommits)
+	host.Calls.KeepWorkers(host.Context, workers)
 	return db
 }
 
 // Lead serves a partition as its primary. When the context ends, it completes the batch in flight
 // and returns. A handover waits for that, so it fails no write.
 func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
+	if db.host.Ledger != nil {
+		db.host.Ledger.Lead(p.ID, p.Epoch)
+	}
 	t := newTerm(ctx, db, p)
 	db.setTerm(p.Index, t)
 	defer db.setTerm(p.Index, nil)

@@ -22,7 +22,7 @@ import (
 // records its first deletion, and from then on no learner joins without that comparison.
 
 // deletionsKey is the metadata entry for that record.
-const deletionsKey = "clusterkit/db-deletions"
+const deletionsKey = replica.DeletionsKey
 
 var errNeedsDB = errors.New("a DB has deleted keys in this cluster, and CopyPartitions could bring them back: call NewDB on this node")
 

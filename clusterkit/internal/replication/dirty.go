@@ -5,11 +5,15 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // dirtyKeys are the keys on which the replicas of a partition may disagree: those of the batch in
 // flight, or of one that has failed. Until the term has opened, that can be any key.
 type dirtyKeys struct {
+	// repairs counts the finished repairs. It rises before their keys become clean.
+	repairs atomic.Uint64
+
 	mu   sync.Mutex
 	keys map[string]bool
 	// known is closed when keys includes what earlier terms have left.

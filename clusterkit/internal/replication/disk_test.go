@@ -25,6 +25,21 @@ type diskFault struct {
 	unreadable       bool
 	// delay passes before a Store takes effect, and lag afterwards.
 	delay, lag time.Duration
+	// late makes each Store time out, and commit that much later, as a remote database can.
+	late time.Duration
+	// pausesUntil makes each Store before that time return a [pausingError].
+	pausesUntil time.Time
+}
+
+// pausingError blocks the goroutine that inspects it. That pauses a round as SIGSTOP would,
+// whereas the pause of a test cluster only stops the network.
+type pausingError struct{ until time.Time }
+
+func (pausingError) Error() string { return "paused" }
+
+func (e pausingError) Is(error) bool {
+	<-time.After(time.Until(e.until))
+	return false
 }
 
 // disk has the items of one store. It outlasts the processes of its node.
@@ -87,6 +102,15 @@ func (d *disk) storeAll(ctx context.Context, byPartition map[string][]clusterkit
 		fault, _ = d.state()
 	}
 	_ = sleep.For(ctx, fault.delay)
+	if time.Now().Before(fault.pausesUntil) {
+		return pausingError{fault.pausesUntil}
+	}
+	if fault.late > 0 {
+		for partitionID, items := range byPartition {
+			time.AfterFunc(fault.late, func() { d.put(partitionID, items...) })
+		}
+		return context.DeadlineExceeded
+	}
 	if fault.full || ctx.Err() != nil {
 		return cmp.Or(ctx.Err(), errFull)
 	}
@@ -150,4 +174,43 @@ func (d *disk) items(partitionID string) []clusterkit.Item {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.partitions[partitionID])
+}
+
+// purge removes all tombstones.
+func (d *disk) purge() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for partitionID, held := range d.partitions {
+		d.partitions[partitionID] = slices.DeleteFunc(held, func(item clusterkit.Item) bool { return item.Deleted })
+	}
+}
+
+// corrupt changes the value of a key, but not its version.
+func (d *disk) corrupt(key string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, held := range d.partitions {
+		if i, found := slices.BinarySearchFunc(held, key, byKey); found {
+			held[i].Value = []byte("corrupt")
+		}
+	}
+}
+
+// databaseFile is the content of a disk, by partition ID.
+type databaseFile map[string][]clusterkit.Item
+
+func (d *disk) copyFile() databaseFile {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	file := databaseFile{}
+	for partitionID, held := range d.partitions {
+		file[partitionID] = slices.Clone(held)
+	}
+	return file
+}
+
+func (d *disk) replaceFile(file databaseFile) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.partitions = file
 }

@@ -78,9 +78,9 @@ func (t *term) resume(learner topology.Member) error {
 	return nil
 }
 
-// evictOverdue evicts one of the missing replicas, if its time is up. It returns an error if the
-// partition cannot do without that replica.
-func (r *round) evictOverdue(ctx context.Context, m *topology.Map, p *topology.Partition, missing []topology.Member) error {
+// evictOverdue evicts one of the missing replicas, if its time is up. It ends the round if the
+// partition cannot do without that replica, or if it is the one on this node.
+func (r *round) evictOverdue(ctx context.Context, m *topology.Map, p *topology.Partition, missing []topology.Member) (done bool, err error) {
 	for _, member := range missing {
 		isSelf := member.Node == r.host.ID
 		// This node goes last, because the other replicas reject its requests afterwards.
@@ -89,22 +89,25 @@ func (r *round) evictOverdue(ctx context.Context, m *topology.Map, p *topology.P
 		}
 		failure := r.report(member)
 		if p.IsInSync(member) && !replica.CanSpareOne(m, p) {
-			return fmt.Errorf("%w (MinInSync is %d, so %s needs that replica)", failure, m.Config.MinInSync, p.ID)
+			return true, fmt.Errorf("%w (MinInSync is %d, so %s needs that replica)", failure, m.Config.MinInSync, p.ID)
 		}
 		if state.IsLastToStay(m, p, member) {
-			return fmt.Errorf("%w (the other replicas of %s are stopping)", failure, p.ID)
+			return true, fmt.Errorf("%w (the other replicas of %s are stopping)", failure, p.ID)
 		}
 		if isSelf {
-			r.host.StepDown(r.partition)
-			return nil
+			// If this eviction is what ends the epoch, all remaining replicas have executed the request.
+			if !r.host.StepDown(r.partition) {
+				return true, failure
+			}
+			return true, nil
 		}
 		r.suspend(member, failure)
 		if err := r.host.Evict(ctx, r.partition, member); err != nil && r.ctx.Err() != nil && !errors.Is(err, fault.ErrStale) {
-			return failure // this node is probably the one that is cut off
+			return true, failure // this node is probably the one that is cut off
 		}
-		return nil
+		return false, nil
 	}
-	return nil
+	return false, nil
 }
 
 // patience returns how long the round waits for a replica after another one has succeeded.

@@ -3,6 +3,7 @@ package replication_test
 import (
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -78,11 +79,27 @@ func (h *history) check(t *testing.T) {
 		t.Error("too few operations have succeeded")
 	}
 	for key, operations := range h.byKey {
-		if !porcupine.CheckOperations(register, operations) {
+		if !porcupine.CheckOperations(register, withoutUnobserved(operations)) {
 			t.Errorf("the history of %s is not linearizable", key)
 			for _, op := range operations {
 				t.Logf("%d to %d: %+v", op.Call, op.Return, op.Input)
 			}
 		}
 	}
+}
+
+// withoutUnobserved drops the operations with an unknown outcome that cannot explain any read. That
+// does not change the verdict, but each of them would double the time of the search.
+func withoutUnobserved(operations []porcupine.Operation) []porcupine.Operation {
+	seen := map[string]bool{}
+	for _, recorded := range operations {
+		if op := recorded.Input.(operation); op.reads {
+			seen[op.seen] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(operations), func(recorded porcupine.Operation) bool {
+		op := recorded.Input.(operation)
+		changesNothing := op.reads && op.seen == op.written
+		return op.unknown && (!seen[op.written] || changesNothing)
+	})
 }

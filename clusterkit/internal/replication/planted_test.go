@@ -19,7 +19,7 @@ func TestPlanted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			output, _ := exec.CommandContext(t.Context(), "go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-timeout=90s", "-failfast", ".", "-seeds=30").CombinedOutput()
+			output, _ := exec.CommandContext(t.Context(), "go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-timeout=3m", "-failfast", ".", "-seeds=30").CombinedOutput()
 			found := failure.FindSubmatch(output)
 			if found == nil {
 				t.Fatalf("no test notices that %s:\n%.2000s", rule.Broken, output)

@@ -63,7 +63,7 @@ func (db *DB) isUnreadable(ctx context.Context, partition int, member topology.M
 func (t *term) probe(key string) {
 	if end, err := t.host.Sequencer.BeginWrite(t.ctx, t.partition.Index); err == nil {
 		defer end()
-		_, _ = t.compare([]string{key}) // the round reports its failures
+		_, _ = t.broadcast(replica.Request{Op: replica.OpSummarize, Keys: []string{key}}) // the round reports its failures
 	}
 }
 

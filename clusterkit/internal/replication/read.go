@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/latecommit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 )
 
@@ -13,8 +14,8 @@ import (
 const slowRead = time.Second
 
 // read returns the item of a key from the storage of this node. It runs in the goroutine of the
-// caller, and sends no message.
-func (t *term) read(ctx context.Context, req request) (item appdata.Item, err error) {
+// caller, and normally sends no message.
+func (t *term) read(ctx context.Context, req request) (appdata.Item, error) {
 	ctx, cancel := context.WithTimeout(ctx, req.Wait)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
@@ -23,7 +24,10 @@ func (t *term) read(ctx context.Context, req request) (item appdata.Item, err er
 			return appdata.Item{}, err
 		}
 	}
-	item, err = t.readClean(ctx, req.Key)
+	item, doubt, err := t.readClean(ctx, req.Key)
+	if err == nil && doubt.MayHaveCaused(item) {
+		item, err = t.readLateCommit(ctx, item)
+	}
 	if err != nil {
 		t.reservations.release(req.Key, req.Owner)
 		return appdata.Item{}, err
@@ -31,7 +35,20 @@ func (t *term) read(ctx context.Context, req request) (item appdata.Item, err er
 	return item, nil
 }
 
-func (t *term) readClean(ctx context.Context, key string) (appdata.Item, error) {
+// readClean returns the item of a key, and the failed writes that may have changed it. It reads again
+// after a repair, which may have replaced the item with that of another replica.
+func (t *term) readClean(ctx context.Context, key string) (appdata.Item, latecommit.Doubt, error) {
+	for {
+		repairs := t.dirty.repairs.Load()
+		doubt, _ := t.host.Guard.Lookup(t.partition.ID, key)
+		item, err := t.readOnce(ctx, key)
+		if err != nil || t.dirty.repairs.Load() == repairs {
+			return item, doubt, err
+		}
+	}
+}
+
+func (t *term) readOnce(ctx context.Context, key string) (appdata.Item, error) {
 	if err := t.awaitReplicas(ctx, t.dirty.known); err != nil {
 		return appdata.Item{}, err
 	}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
@@ -79,63 +81,98 @@ func (t *term) repairChunk(keys []string) error {
 		return errNotPrimary
 	}
 	defer end()
-	differing, err := t.compare(keys)
+	plan := newRepairPlan()
+	err = t.compare(keys, plan)
 	if errors.Is(err, errRejected) {
-		differing, err = t.compareEach(keys)
+		err = t.compareEach(keys, plan)
 	}
 	if err != nil {
+		return err
+	}
+	if err := t.saveLosers(plan.losers); err != nil {
 		return err
 	}
 	toAll := func(req replica.Request) error {
 		_, err := t.broadcast(req)
 		return err
 	}
-	for source, keys := range differing {
+	for source, keys := range plan.differing {
 		if err := t.rewrite(source, keys, toAll); err != nil {
 			return err
+		}
+	}
+	// If no replica can store these keys, they stay in doubt. That must not block the partition.
+	if err := t.rewrite(t.self(), plan.inDoubt, toAll); err != nil && !errors.Is(err, errRejected) {
+		return err
+	}
+	t.dirty.repairs.Add(1)
+	return nil
+}
+
+// repairPlan has the keys that a repair writes again.
+type repairPlan struct {
+	// differing has the keys in which replicas differ, by the replica that has the right item.
+	differing map[topology.Member][]string
+	// inDoubt has the keys that are equal, but need a version above that of a failed Store.
+	inDoubt []string
+	losers  losers
+}
+
+func newRepairPlan() *repairPlan {
+	return &repairPlan{differing: map[topology.Member][]string{}, losers: losers{}}
+}
+
+// add plans that the item of source replaces the others.
+func (p *repairPlan) add(key string, held map[topology.Member]appdata.Summary, source topology.Member) {
+	p.differing[source] = append(p.differing[source], key)
+	p.losers.add(held, held[source])
+}
+
+// compare adds those of the keys to the plan that need a repair.
+func (t *term) compare(keys []string, plan *repairPlan) error {
+	responses, err := t.broadcast(replica.Request{Op: replica.OpSummarize, Keys: keys})
+	if err != nil {
+		return err
+	}
+	for i, key := range keys {
+		held := map[topology.Member]appdata.Summary{}
+		differs, inDoubt := false, false
+		for member, response := range responses {
+			held[member] = response.Summaries[i]
+			differs = differs || held[member] != responses[t.self()].Summaries[i]
+			inDoubt = inDoubt || slices.Contains(response.Pending, key)
+		}
+		if differs {
+			plan.add(key, held, t.sourceOf(held))
+		} else if inDoubt {
+			plan.inDoubt = append(plan.inDoubt, key)
 		}
 	}
 	return nil
 }
 
-// differences has the keys in which replicas differ, by the replica that has the right item.
-type differences map[topology.Member][]string
-
-func (t *term) compare(keys []string) (differences, error) {
-	responses, err := t.broadcast(replica.Request{Op: replica.OpSummarize, Keys: keys})
-	if err != nil {
-		return nil, err
-	}
-	differing := differences{}
-	for i, key := range keys {
-		held := map[topology.Member]appdata.Summary{}
-		variants := map[appdata.Summary]bool{}
-		for member, response := range responses {
-			held[member] = response.Summaries[i]
-			variants[response.Summaries[i]] = true
-		}
-		if len(variants) > 1 {
-			source := t.sourceOf(key, held)
-			differing[source] = append(differing[source], key)
-		}
-	}
-	return differing, nil
-}
-
-// sourceOf returns the replica with the right item. For a dirty key, that is the primary: it has every
-// acknowledged write, and reads may be waiting to return its value.
+// sourceOf returns the replica with the right item: the highest version of an in-sync replica. The
+// primary has no preference, because its storage may have lost an acknowledged write. A failed write
+// may thus take effect, and a failed deletion whose tombstone was purged is undone.
 //
-// In a clean key, only a learner should differ. If an in-sync replica has a later item, the storage
-// of the primary has lost it, and a repair must not spread that loss.
-func (t *term) sourceOf(key string, held map[topology.Member]appdata.Summary) topology.Member {
-	source := t.self()
-	if t.dirty.has(key) {
-		return source
-	}
+// If the values of that version differ, one is corrupt, and the most frequent one wins.
+func (t *term) sourceOf(held map[topology.Member]appdata.Summary) topology.Member {
 	_, p := t.current()
 	latest := t.nextVersion() // a higher version is corrupt
+	source := t.self()
+	var highest appdata.Version
+	if latest.After(held[source].Version) {
+		highest = held[source].Version
+	}
 	for _, member := range p.InSync {
-		if version := held[member].Version; version.After(held[source].Version) && latest.After(version) {
+		if version := held[member].Version; version.After(highest) && latest.After(version) {
+			source = member
+			highest = version
+		}
+	}
+	votes := countVotes(held)
+	for member, summary := range held {
+		if highest.IsAssigned() && summary.Version == highest && votes[summary] > votes[held[source]] {
 			source = member
 		}
 	}
@@ -144,41 +181,47 @@ func (t *term) sourceOf(key string, held map[topology.Member]appdata.Summary) to
 
 // compareEach is like compare, but skips a key that no replica can read although the storage works.
 // For example, a text column rejects a key with a zero byte. Such a key must not block the partition.
-func (t *term) compareEach(keys []string) (differences, error) {
-	differing := differences{}
+func (t *term) compareEach(keys []string, plan *repairPlan) error {
 	for _, key := range keys {
 		for range readAttempts {
-			found, err := t.compare([]string{key})
+			err := t.compare([]string{key}, plan)
 			if err == nil {
-				for source := range found {
-					differing[source] = append(differing[source], key)
-				}
 				break
 			}
 			if !errors.Is(err, errRejected) {
-				return nil, err
+				return err
 			}
 			if _, err := t.pageAfter(appdata.Extent{}); err != nil {
-				return nil, err
+				return err
 			}
 		}
 	}
-	return differing, nil
+	return nil
 }
 
 // rewrite writes the items of one replica again. Their new versions replace whatever the others
 // have. A key that the source lacks gets a tombstone.
 func (t *term) rewrite(source topology.Member, keys []string, send func(replica.Request) error) error {
 	for len(keys) > 0 {
-		fetched, err := t.call(source, replica.Request{Op: replica.OpFetch, Keys: keys})
+		history, err := t.host.History(t.ctx, t.partition.Index, t.self(), keys)
+		if err != nil {
+			return err
+		}
+		fetched, err := t.call(source, replica.Request{Op: replica.OpFetch, Keys: keys}, roundTimeout)
 		if err != nil {
 			return err
 		}
 		keys = keys[len(fetched.Items):]
-		for i := range fetched.Items {
+		var rewrites []ledger.Rewrite
+		for i, original := range fetched.Items {
 			fetched.Items[i].Version = t.nextVersion()
+			if original.Exists() || !history.HasDeleted(original.Summary()) { // purged keys would flood the history
+				rewrites = append(rewrites, ledger.Rewrite{Key: original.Key, From: original.Version, To: fetched.Items[i].Version})
+			}
 		}
-		if err := send(t.beginStore(fetched.Items)); err != nil {
+		req := t.beginStore(fetched.Items)
+		req.Rewrites = rewrites
+		if err := send(req); err != nil {
 			return err
 		}
 	}
@@ -186,8 +229,8 @@ func (t *term) rewrite(source topology.Member, keys []string, send func(replica.
 }
 
 // call sends a request to one replica, once.
-func (t *term) call(member topology.Member, req replica.Request) (replica.Response, error) {
-	ctx, cancel := context.WithTimeout(t.ctx, roundTimeout)
+func (t *term) call(member topology.Member, req replica.Request, timeout time.Duration) (replica.Response, error) {
+	ctx, cancel := t.untilSilent(t.ctx, member.Node, timeout)
 	defer cancel()
 	req.Partition = t.partition.Index
 	req.Member = member

@@ -116,6 +116,7 @@ func TestAPartitionThatRestartsEmptyKeepsNoHalfCopy(t *testing.T) {
 		if held := w.disk(second).items(only); slices.ContainsFunc(held, func(i clusterkit.Item) bool { return !i.Deleted }) {
 			w.t.Errorf("%d items are left", len(held))
 		}
+		w.expectSaved(third, "early")
 	})
 }
 

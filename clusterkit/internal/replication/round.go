@@ -27,7 +27,7 @@ const (
 var errRejected = errors.New("the storage has failed on every in-sync replica")
 
 // round is one request to all replicas of a partition, including the one on this node. It succeeds
-// when each has responded, or the map no longer has it.
+// when each has responded, or a map of the same epoch no longer has it.
 type round struct {
 	*term
 	req replica.Request
@@ -38,6 +38,8 @@ type round struct {
 	before  *topology.Partition
 	began   time.Time
 	targets []topology.Member
+	// latest is the partition in the last map of the term's epoch that the round has seen.
+	latest *topology.Partition
 	// processes has the process of each target's node at that time.
 	processes map[string]string
 	// responses has the replicas that have succeeded, and errs the last error of the others.
@@ -68,6 +70,7 @@ func (t *term) broadcast(req replica.Request) (map[topology.Member]replica.Respo
 
 func (t *term) newRound(req replica.Request) *round {
 	m, p := t.current()
+	t.settled = false
 	req.Partition = p.Index
 	req.Sequence = t.nextVersion()
 	r := &round{
@@ -76,6 +79,7 @@ func (t *term) newRound(req replica.Request) *round {
 		onLocalResult: func() {},
 		processes:     map[string]string{},
 		before:        p,
+		latest:        p,
 		began:         time.Now(),
 		responses:     map[topology.Member]replica.Response{},
 		errs:          map[topology.Member]error{},
@@ -154,8 +158,15 @@ func (r *round) record(res result) {
 // step decides whether the round is done. Otherwise it evicts a replica that is overdue.
 func (r *round) step(ctx context.Context) (done bool, err error) {
 	m, p := r.current()
-	missing := r.missing(p)
-	if len(missing) == 0 {
+	if p.Epoch == r.partition.Epoch {
+		r.latest = p
+	}
+	if r.bypassesEligible(r.latest) {
+		err := r.RevokeEligible(ctx, r.partition)
+		return err != nil, err
+	}
+	missing := r.missing(r.latest)
+	if len(missing) == 0 && r.latest.Epoch == r.partition.Epoch {
 		return true, nil
 	}
 	switch unsupported := slices.IndexFunc(missing, r.isUnsupported); {
@@ -176,13 +187,12 @@ func (r *round) step(ctx context.Context) (done bool, err error) {
 		}
 		return true, fmt.Errorf("%w: %w", errRejected, r.errs[r.self()])
 	default:
-		err := r.evictOverdue(ctx, m, p, missing)
-		return err != nil, err
+		return r.evictOverdue(ctx, m, p, missing)
 	}
 }
 
-// missing returns the members for which the round still waits. p may already have another primary.
-// That does no harm: if the new primary has stored a write, it has done so before its term.
+// missing returns the members for which the round still waits. p must be of the term's epoch. In a
+// later one, a replica without the write may have been elected, undone the write, and left again.
 func (r *round) missing(p *topology.Partition) (missing []topology.Member) {
 	for _, member := range p.Members {
 		required := p.IsInSync(member) || slices.Contains(r.targets, member)
@@ -233,10 +243,10 @@ func (r *round) report(failed ...topology.Member) (err error) {
 
 // checkMinInSync returns an error if the round has succeeded only because too many replicas have gone down.
 func (r *round) checkMinInSync() error {
-	m, p := r.current()
+	m := r.host.Map()
 	stored := 0
 	for member := range r.responses {
-		if r.before.IsInSync(member) || p.IsInSync(member) {
+		if r.before.IsInSync(member) || r.latest.IsInSync(member) {
 			stored++
 		}
 	}

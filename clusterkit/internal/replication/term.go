@@ -22,6 +22,7 @@ type term struct {
 
 	// The queues have no buffer, so a caller that gives up in the queue has done nothing.
 	writes, syncs, probes chan *job
+	verifications         chan func()
 	// unreadable takes a key for which the storage of this node has failed.
 	unreadable   chan string
 	dirty        *dirtyKeys
@@ -31,6 +32,8 @@ type term struct {
 
 	// opened is set when all replicas have reported their pending keys.
 	opened bool
+	// settled is set from [term.settle] until the next round or catch-up.
+	settled bool
 	// evictions has the last eviction of each node in this term.
 	evictions map[string]eviction
 	// withDB has the last process of each node whose response has shown that it has a DB.
@@ -48,16 +51,17 @@ const repairInterval = 500 * time.Millisecond
 
 func newTerm(ctx context.Context, db *DB, p *topology.Partition) *term {
 	return &term{
-		DB:         db,
-		ctx:        ctx,
-		partition:  p,
-		writes:     make(chan *job),
-		syncs:      make(chan *job),
-		probes:     make(chan *job),
-		unreadable: make(chan string, 1),
-		dirty:      newDirtyKeys(),
-		evictions:  map[string]eviction{},
-		withDB:     map[string]string{},
+		DB:            db,
+		ctx:           ctx,
+		partition:     p,
+		writes:        make(chan *job),
+		syncs:         make(chan *job),
+		probes:        make(chan *job),
+		verifications: make(chan func()),
+		unreadable:    make(chan string, 1),
+		dirty:         newDirtyKeys(),
+		evictions:     map[string]eviction{},
+		withDB:        map[string]string{},
 	}
 }
 
@@ -77,6 +81,7 @@ func (t *term) run() {
 		}
 	}
 	overflow.reject(errNotPrimary)
+	t.settle()
 }
 
 // nextWrite returns the first write of the next batch: overflow, if there is one. It returns nil
@@ -95,8 +100,12 @@ func (t *term) nextWrite(overflow *job) *job {
 	case j := <-t.probes:
 		t.probe(probeKey)
 		j.done <- nil
+	case run := <-t.verifications:
+		run()
 	case key := <-t.unreadable:
 		t.probe(key)
+	case <-t.whenIdle():
+		t.settle()
 	case <-t.ctx.Done():
 	}
 	return nil
@@ -113,6 +122,8 @@ func (t *term) rejectWrites(reason error) {
 			j.reject(reason)
 		case j := <-t.syncs:
 			j.done <- t.sync(j.request, reason)
+		case run := <-t.verifications:
+			run()
 		case <-due:
 			return
 		case <-t.ctx.Done():

@@ -29,6 +29,8 @@ type setup struct {
 	nodes, partitions, replicas, minInSync int
 	volatile, dropsTombstones, groupCommit bool
 	token                                  string
+	// purges is set if the test purges tombstones, so that replicas may differ in them.
+	purges bool
 	// prepare runs before each node starts, and may change its storage. If it returns false, the
 	// node calls CopyPartitions in place of NewDB.
 	prepare func(w *world, ck *clusterkit.ClusterKit, s *clusterkit.Storage) bool
@@ -211,7 +213,8 @@ func (w *world) difference(end string) string {
 		holders := map[string][]string{}
 		for _, member := range p.InSync {
 			for _, item := range w.diskOf(member.Store).items(p.ID) {
-				if item.Key < end {
+				mayBePurged := item.Deleted && w.purges
+				if item.Key < end && !mayBePurged {
 					text := fmt.Sprintf("%s=%.40q at %v, deleted: %t", item.Key, item.Value, item.Version, item.Deleted)
 					holders[text] = append(holders[text], member.Node)
 				}

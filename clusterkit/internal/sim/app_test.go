@@ -101,6 +101,9 @@ func (n *simNode) write(i int) {
 				return
 			}
 		}
+		if n.mustRevoke(i) {
+			return
+		}
 		w.result.acked++
 		w.writes[i].acked.add(id)
 	}

@@ -137,8 +137,8 @@ func (w *simWorld) complete(p *topology.Partition, m *topology.Map) {
 	}
 }
 
-// elected checks that a new primary is present. It must have been in sync
-// before, or have become so with this entry.
+// elected checks that a new primary is present. It must have been in sync or
+// eligible before, or have become so with this entry.
 func (w *simWorld) elected(was, is *topology.Partition, m *topology.Map, c state.Command) {
 	w.result.epochs++
 	added := false
@@ -147,6 +147,10 @@ func (w *simWorld) elected(was, is *topology.Partition, m *topology.Map, c state
 		added = true
 	}
 	copied, ok := m.CurrentMember(is, is.Primary)
+	if state.IsEligible(was, copied) {
+		w.result.eligibleElections++
+		added = true
+	}
 	if !ok || !m.Present(copied) || !is.IsInSync(copied) || !was.IsInSync(copied) && !added {
 		w.violate("%T: %s is elected for %s in epoch %d, in sync were %s", c, is.Primary, is.ID, is.Epoch, simMembers(was.InSync))
 	}

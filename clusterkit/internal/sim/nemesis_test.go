@@ -16,6 +16,9 @@ func (w *simWorld) nemesis() {
 	}
 	w.after(w.between(0, 800*time.Millisecond), w.nemesis)
 	n := w.victim()
+	if w.opt.db && w.chance(0.05) {
+		w.loseDatabase(n)
+	}
 	faults := 16
 	if w.opt.rollbacks {
 		faults = 20

@@ -33,6 +33,8 @@ type simNode struct {
 	disks       int
 	snapshot    int
 	known       []string // processes, as identity.Processes
+	// suspect has the IDs of the partitions whose data was lost since the last session.
+	suspect []string
 	// backup is an earlier state of the disk.
 	backup simBackup
 
@@ -42,6 +44,7 @@ type simNode struct {
 	up       bool
 	paused   time.Duration // until
 	stopping bool
+	hasDB    bool
 	lag      time.Duration // the node applies no entries until then
 	ruling   *simTerm
 	term     uint64
@@ -198,6 +201,7 @@ func (n *simNode) start() {
 	}
 	w := n.w
 	w.say("%s starts", n.name)
+	n.chooseProgram()
 	n.process++
 	n.up, n.paused, n.stopping, n.lag = true, 0, false, 0
 	n.ruling, n.term, n.leader, n.control = nil, 0, nil, nil

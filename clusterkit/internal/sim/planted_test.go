@@ -18,6 +18,7 @@ func TestPlanted(t *testing.T) {
 		breakConfirm: primaries, breakDeath: primaries, breakProof: primaries,
 		breakMap: primaries, breakTerm: primaries, breakGiveUp: primaries, breakIncarnation: primaries,
 		breakInSync: "is elected", breakKeep: writes, breakRollback: writes, breakAssignment: writes,
+		breakRevoke: writes, breakSuspect: writes,
 		breakSelf: drained, breakOrder: drained,
 		breakReadWait: reads, breakReadMap: reads, breakReadTime: reads, breakDeparture: reads,
 	} {

@@ -36,6 +36,8 @@ const (
 	breakReadWait    simRule = "a departure ends before the read leases have expired"
 	breakReadMap     simRule = "a read lease counts in a map that is older than the leader's"
 	breakReadTime    simRule = "a read lease lasts as long as the lease"
+	breakRevoke      simRule = "a replica that misses a write stays eligible"
+	breakSuspect     simRule = "a node does not report its lost database"
 	breakDeparture   simRule = "a confirmation ends later departures too"
 )
 

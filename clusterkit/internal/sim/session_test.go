@@ -45,12 +45,13 @@ func (n *simNode) open() {
 		known := n.known
 		n.step(func() {
 			n.session = incarnation
-			n.propose(state.Register{Node: n.self(incarnation), DropCopies: !n.w.opt.managed, Known: known}, func(verdict state.Result, err error) {
+			n.propose(state.Register{Node: n.self(incarnation), DropCopies: !n.w.opt.managed, Known: known, Storage: n.storageReport()}, func(verdict state.Result, err error) {
 				n.localSession.Registered(verdict, err)
 				switch {
 				case n.localSession.Open:
 					n.w.say("%s has opened session %d", n.name, incarnation)
 					n.known = []string{n.processID()}
+					n.suspect = nil
 					n.keep()
 				case errors.Is(err, fault.ErrStaleIncarnation):
 					n.open()

@@ -164,5 +164,7 @@ func (c *simCounts) add(o simCounts) {
 	c.lost += o.lost
 	c.rises += o.rises
 	c.falls += o.falls
+	c.eligibleElections += o.eligibleElections
+	c.lostDatabases += o.lostDatabases
 	c.expiredDepartures += o.expiredDepartures
 }

@@ -33,6 +33,8 @@ type simOptions struct {
 	removals bool
 	// rollbacks restores disks to an earlier state.
 	rollbacks bool
+	// db gives the application a DB, and lets nodes lose their databases.
+	db bool
 	// companions report the ends of processes.
 	companions bool
 	// grows is Options.Grow. It also lets operators change MinInSync.
@@ -63,6 +65,7 @@ func simOptionsOf(seed uint64) simOptions {
 		grows:      seed%3 == 0,
 		faults:     8 * time.Second,
 	}
+	o.db = !o.managed && !o.volatile && seed/8%2 == 0
 	if o.nodes > 3 {
 		o.joiners = rng.IntN(2)
 	}
@@ -94,6 +97,8 @@ type simCounts struct {
 	expiredDepartures int
 	// rises and falls are those of MinInSync.
 	rises, falls int
+	// eligibleElections counts the primaries that were elected from outside the in-sync set.
+	eligibleElections, lostDatabases int
 }
 
 // simEvent is a scheduled function. serial identifies it in the trace.

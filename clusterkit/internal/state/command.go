@@ -40,6 +40,8 @@ type Result struct {
 	// RolledBack reports that the disk of the registered node was reset to an earlier
 	// state.
 	RolledBack bool `json:"rolled_back,omitempty"`
+	// Changes has the result of each change of an [InSyncBatch].
+	Changes []Result `json:"changes,omitempty"`
 }
 
 // Err returns the error that the outcome stands for, or nil.
@@ -80,6 +82,9 @@ const (
 	kindRaiseEpochs
 	kindSkipToProtocol
 	kindConfirmDepartures
+	kindRevokeEligible
+	kindReportStorage
+	kindInSyncBatch
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -154,6 +159,12 @@ func Decode(data []byte) (Command, error) {
 		return decodeBody[SkipToProtocol](data[2:])
 	case kindConfirmDepartures:
 		return decodeBody[ConfirmDepartures](data[2:])
+	case kindRevokeEligible:
+		return decodeBody[RevokeEligible](data[2:])
+	case kindReportStorage:
+		return decodeBody[ReportStorage](data[2:])
+	case kindInSyncBatch:
+		return decodeBody[InSyncBatch](data[2:])
 	default:
 		return nil, fmt.Errorf("decode command: unknown kind %d: upgrade this node", kind)
 	}
@@ -192,55 +203,6 @@ func (c Bootstrap) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 		}
 	}
 	return m, Result{}
-}
-
-// InSyncChange is clusterkit.InSyncChange.
-type InSyncChange struct {
-	Partition int               `json:"partition"`
-	Epoch     uint64            `json:"epoch"`
-	Version   uint64            `json:"version"`
-	InSync    []topology.Member `json:"in_sync"`
-}
-
-// ChangeInSync changes the in-sync set of a partition.
-type ChangeInSync struct {
-	InSyncChange
-	// Proposer is the node that sent the command. Only the primary may add copies; ""
-	// can only remove them.
-	Proposer string `json:"proposer,omitempty"`
-}
-
-func (ChangeInSync) kind() commandKind { return kindInSync }
-
-func (c ChangeInSync) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
-	p, bad := partitionAt(m, c.Partition)
-	if p == nil {
-		return m, bad
-	}
-	if p.Epoch != c.Epoch || p.Version != c.Version {
-		return m, refuse(fault.CodeStale, "%s is at epoch %d and version %d, not at epoch %d and version %d", p.ID, p.Epoch, p.Version, c.Epoch, c.Version)
-	}
-	keepsPrimary := false
-	for i, member := range c.InSync {
-		if !p.IsMember(member) || slices.Contains(c.InSync[:i], member) {
-			return m, refuse(fault.CodeStale, "%s has no copy on %s with this store and incarnation, or the request lists it twice", p.ID, member.Node)
-		}
-		if c.Proposer != p.Primary && !p.IsInSync(member) {
-			return m, refuse(fault.CodeStale, "only the primary of %s can add copies to its in-sync set", p.ID)
-		}
-		keepsPrimary = keepsPrimary || member.Node == p.Primary
-	}
-	if !keepsPrimary {
-		return m, refuse(fault.CodeStale, "the in-sync set of %s must include its primary", p.ID)
-	}
-	e := newEdit(m)
-	changed := e.partition(c.Partition)
-	touch(changed, "in-sync set changed by the primary")
-	changed.InSync = slices.Clone(c.InSync)
-	// The primary may be down by now, and an added member may be the first in-sync copy
-	// that is up.
-	e.electMissing("the primary is gone")
-	return e.result(), Result{}
 }
 
 // TransferRequest is clusterkit.TransferRequest.
@@ -313,6 +275,7 @@ func (c RebuildReplica) apply(m *topology.Map, _ uint64) (*topology.Map, Result)
 	reason := "the copy on " + c.Member.Node + " is damaged"
 	e := newEdit(m)
 	e.rebuildReplica(c.Partition, c.Member, reason)
+	e.removeEligible(c.Partition, onStore(c.Member.Store))
 	if p.Primary == c.Member.Node {
 		e.elect(c.Partition, topology.PlannedPrimary(p), reason)
 	}

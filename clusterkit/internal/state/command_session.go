@@ -51,6 +51,9 @@ type Register struct {
 	// OldestProtocol is the oldest protocol version that the program knows. Node has the
 	// latest.
 	OldestProtocol int `json:"oldest_protocol,omitempty"`
+	// Storage is nil unless the node has a DB with durable storage. It has no effect before
+	// protocol.EligibleReplicas.
+	Storage *StorageReport `json:"storage,omitempty"`
 }
 
 func (Register) kind() commandKind { return kindRegister }
@@ -99,6 +102,12 @@ func (c Register) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	if rolledBack {
 		e.rollBack(node)
 	}
+	hasReports := m.Protocol >= protocol.EligibleReplicas
+	if hasReports && old != nil && old.Process != node.Process {
+		e.admitStorage(node, c.Storage)
+	}
+	node.TracksWrites = hasReports && c.Storage != nil && c.Storage.TracksWrites
+	node.RejoinedIn = c.rejoinedIn(m)
 	node.Alive = true
 	e.putNode(node)
 	for i := range e.partitions {
@@ -112,6 +121,18 @@ func (c Register) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	}
 	e.assignLost()
 	return e.result(), Result{Incarnation: node.Incarnation, RolledBack: rolledBack}
+}
+
+// rejoinedIn returns [topology.Node.RejoinedIn], given the map before the command.
+func (c Register) rejoinedIn(m *topology.Map) uint64 {
+	if known := m.Node(c.Node.ID); known != nil {
+		return known.RejoinedIn
+	}
+	isEarlier := func(process string) bool { return process != c.Node.Process }
+	if m.Protocol >= protocol.Branches && slices.ContainsFunc(c.Known, isEarlier) {
+		return c.Node.Incarnation
+	}
+	return 0
 }
 
 // rolledBack reports whether the disk of the node was reset to a state before its last

@@ -70,78 +70,6 @@ func isPlanned(m *topology.Map, nodeID string) bool {
 	return slices.ContainsFunc(m.Partitions, func(p topology.Partition) bool { return slices.Contains(p.Desired, nodeID) })
 }
 
-// Replan returns the partitions whose plan changes when copies may be placed on the
-// given nodes. While moves are paused, it returns only partitions that have lost a node
-// or were never planned.
-func Replan(m *topology.Map, nodes []placement.Node) ([]PlannedNodes, error) {
-	if len(nodes) == 0 {
-		return nil, nil
-	}
-	req := placement.Request{
-		Partitions:        len(m.Partitions),
-		ReplicationFactor: m.Config.ReplicationFactor,
-		Nodes:             nodes,
-		Current:           make([][]string, len(m.Partitions)),
-	}
-	ids := make([]string, len(nodes))
-	for i, n := range nodes {
-		ids[i] = n.ID
-	}
-	for i := range m.Partitions {
-		req.Current[i] = standing(&m.Partitions[i], ids)
-	}
-	plan, err := placement.Plan(req)
-	if err != nil {
-		return nil, err
-	}
-	var out []PlannedNodes
-	for i, wanted := range plan {
-		before := m.Partitions[i].Desired
-		if slices.Equal(wanted, before) || m.Paused && len(before) > 0 && !lacksNode(m, before, ids) {
-			continue
-		}
-		out = append(out, PlannedNodes{Partition: i, Nodes: wanted})
-	}
-	return out, nil
-}
-
-// lacksNode reports whether one of the planned nodes can no longer have a copy, for a
-// reason other than a drain.
-func lacksNode(m *topology.Map, wanted, placeable []string) bool {
-	return slices.ContainsFunc(wanted, func(id string) bool {
-		n := m.Node(id)
-		return !slices.Contains(placeable, id) && (n == nil || !n.Alive || !n.Draining)
-	})
-}
-
-// standing returns the nodes that a new plan of the partition starts from. This is the
-// previous plan, so that running moves continue. If that plan has lost a node, the
-// other in-sync copies are added, and then the remaining members, such as substitutes.
-func standing(p *topology.Partition, nodes []string) []string {
-	var out []string
-	add := func(id string) {
-		if slices.Contains(nodes, id) && !slices.Contains(out, id) {
-			out = append(out, id)
-		}
-	}
-	complete := len(p.Desired) > 0
-	for _, id := range p.Desired {
-		complete = complete && slices.Contains(nodes, id)
-	}
-	if !complete {
-		add(p.Primary)
-	}
-	for _, id := range p.Desired {
-		add(id)
-	}
-	if !complete {
-		for _, c := range slices.Concat(p.InSync, p.Members) {
-			add(c.Node)
-		}
-	}
-	return out
-}
-
 // NextMoves returns the steps that the controller can take now. It makes and releases
 // copies, while each primary hands itself over. Nothing is released if no complete copy
 // would be up. The awaited nodes are down, and keep each replica until it has a successor.
@@ -185,9 +113,11 @@ type PlanBasis struct {
 	Nodes    []placement.Node
 	Replicas int
 	Paused   bool
+	// Requests is [Machine.PlanRequests].
+	Requests uint64
 }
 
 // Equal reports whether both lead to the same plan.
 func (b PlanBasis) Equal(other PlanBasis) bool {
-	return slices.Equal(b.Nodes, other.Nodes) && b.Replicas == other.Replicas && b.Paused == other.Paused
+	return slices.Equal(b.Nodes, other.Nodes) && b.Replicas == other.Replicas && b.Paused == other.Paused && b.Requests == other.Requests
 }

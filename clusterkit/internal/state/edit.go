@@ -28,6 +28,7 @@ func (e *edit) result() *topology.Map {
 	if !e.changedNodes() && !e.changedPartitions() && len(e.rest) == 0 {
 		return e.base
 	}
+	e.settleEligible()
 	next := *e.base
 	for _, change := range e.rest {
 		change(&next)
@@ -188,7 +189,7 @@ func (e *edit) primaries() map[string]int {
 }
 
 // electMissing elects a primary for each partition without a running one, if an in-sync
-// copy is up.
+// or eligible copy is up.
 func (e *edit) electMissing(reason string) {
 	for i := range e.partitions {
 		p := &e.partitions[i]
@@ -198,7 +199,9 @@ func (e *edit) electMissing(reason string) {
 		if n := e.node(p.Primary); n != nil && n.Alive {
 			continue
 		}
-		e.elect(i, topology.PlannedPrimary(p), reason)
+		if !e.elect(i, topology.PlannedPrimary(p), reason) {
+			e.electEligible(i, reason)
+		}
 	}
 }
 
@@ -220,7 +223,7 @@ func (e *edit) endSessions(nodes []topology.Node, dropCopies bool, reason string
 			if !ok || p.IsInSync(copied) && !slices.ContainsFunc(p.InSync, e.present) {
 				continue
 			}
-			e.rebuildReplica(i, copied, reason)
+			e.dropAbsent(i, copied, reason)
 		}
 	}
 }
@@ -245,7 +248,7 @@ func (e *edit) dropAbsentFromNewEpochs() {
 		}
 		for _, c := range e.partitions[i].InSync {
 			if !e.present(c) {
-				e.rebuildReplica(i, c, c.Node+" was down when a new primary was elected")
+				e.dropAbsent(i, c, c.Node+" was down when a new primary was elected")
 			}
 		}
 	}
@@ -283,21 +286,25 @@ func (e *edit) loseStore(node topology.Node) {
 func (e *edit) rollBack(n topology.Node) {
 	reason := "the disk of " + n.ID + " is in an earlier state"
 	for i := range e.partitions {
-		copied, ok := CopyOn(&e.partitions[i], n.ID, n.Store)
-		if !ok {
-			continue
+		if copied, ok := CopyOn(&e.partitions[i], n.ID, n.Store); ok {
+			e.rollBackReplica(i, copied, reason)
 		}
-		last := len(e.partitions[i].InSync) == 1 && e.partitions[i].IsInSync(copied)
-		e.rebuildReplica(i, copied, reason)
-		p := e.partition(i)
-		if last {
-			copied.Store += " before it was rolled back"
-			p.Members = append(p.Members, copied)
-			p.InSync = []topology.Member{copied}
-		}
-		if p.Primary == n.ID {
-			e.setPrimary(p, "", reason)
-		}
+	}
+}
+
+// rollBackReplica does what [edit.rollBack] does, for one replica.
+func (e *edit) rollBackReplica(i int, copied topology.Member, reason string) {
+	last := len(e.partitions[i].InSync) == 1 && e.partitions[i].IsInSync(copied)
+	e.rebuildReplica(i, copied, reason)
+	e.removeEligible(i, onStore(copied.Store))
+	p := e.partition(i)
+	if last {
+		copied.Store += rolledBackSuffix
+		p.Members = append(p.Members, copied)
+		p.InSync = []topology.Member{copied}
+	}
+	if p.Primary == copied.Node {
+		e.setPrimary(p, "", reason)
 	}
 }
 

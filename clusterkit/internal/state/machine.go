@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
-// Machine is the Raft state machine. Its only state is the current map. Raft calls Apply,
+// Machine is the Raft state machine. Its replicated state is the current map. Raft calls Apply,
 // Restore and Snapshot one at a time, and the map may be read at any time.
 type Machine struct {
 	current atomic.Pointer[topology.Map]
@@ -25,10 +25,16 @@ type Machine struct {
 	// does not change afterwards, because it would differ from those of the other nodes.
 	Failed func(error)
 	broken bool
+	// planRequests is not replicated, because a new leader plans anyway.
+	planRequests atomic.Uint64
 }
 
 // Map returns the current map, or nil before the first.
 func (f *Machine) Map() *topology.Map { return f.current.Load() }
+
+// PlanRequests counts the commands that have paused, cancelled or resumed moves. Each needs a new plan, and
+// the map does not always show that: a resume without a pause changes nothing in it.
+func (f *Machine) PlanRequests() uint64 { return f.planRequests.Load() }
 
 // Apply returns a [Result].
 func (f *Machine) Apply(entry *raft.Log) any {
@@ -48,7 +54,14 @@ func (f *Machine) Apply(entry *raft.Log) any {
 		f.Failed(err)
 		return refuse(fault.CodeUnknown, "%v", err)
 	}
+	if next != prev && next.Protocol >= protocol.Branches {
+		next.RaftTerm = entry.Term
+	}
 	f.Set(next)
+	switch c.(type) {
+	case Pause, CancelMoves:
+		f.planRequests.Add(1)
+	}
 	return verdict
 }
 

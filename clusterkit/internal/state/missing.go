@@ -18,7 +18,7 @@ func MissingReplicas(m *topology.Map, nodeID, store string) (copyable, blocked i
 		}
 		_, isLearner := CopyOn(p, nodeID, store)
 		isBlocked := !canCopy(m, p, isLearner)
-		if isLearner && isBlocked {
+		if isLearner && isBlocked && !topology.CopiesPaused(m, p) {
 			blockedLearners++
 		}
 		switch {
@@ -39,14 +39,11 @@ func MissingReplicas(m *topology.Map, nodeID, store string) (copyable, blocked i
 
 // canCopy reports whether a partition has a source, and no pause holds a node's copy back.
 func canCopy(m *topology.Map, p *topology.Partition, isLearner bool) bool {
-	inSync := topology.LiveInSync(m, p)
 	switch {
-	case inSync == 0:
+	case topology.LiveInSync(m, p) == 0, topology.CopiesPaused(m, p):
 		return false
-	case !m.Paused:
+	case !m.Paused, isLearner:
 		return true
-	case isLearner:
-		return inSync < len(p.Desired)
 	default:
 		running := len(ReplicasOf(m, p)) + 1 // with the primary
 		return running < len(p.Desired)

@@ -32,8 +32,8 @@ func HighestEpoch(m *topology.Map) (epoch uint64) {
 }
 
 // Surviving returns the copies from which a partition continues. These are the in-sync copies
-// of the survivors. Without one, it is the survivors' oldest copy, because a newer one is more
-// likely to be half made. complete is true in the first case.
+// of the survivors. Without one, it is an eligible copy, or else the oldest, because a newer
+// one is more likely to be half made. complete is true in the first case.
 func (r Recovery) Surviving(m *topology.Map, p *topology.Partition) (copies []topology.Member, complete bool) {
 	if copies = r.held(m, p.InSync); len(copies) > 0 {
 		return copies, true
@@ -42,7 +42,7 @@ func (r Recovery) Surviving(m *topology.Map, p *topology.Partition) (copies []to
 		return nil, false
 	}
 	return []topology.Member{slices.MinFunc(copies, func(a, b topology.Member) int {
-		return cmp.Or(cmp.Compare(a.Incarnation, b.Incarnation), compareBool(m.Present(b), m.Present(a)))
+		return cmp.Or(compareBool(IsEligible(p, b), IsEligible(p, a)), cmp.Compare(a.Incarnation, b.Incarnation), compareBool(m.Present(b), m.Present(a)))
 	})}, false
 }
 
@@ -94,6 +94,7 @@ func (r Recovery) partition(last *topology.Map, p *topology.Partition) {
 	}
 	p.Epoch, p.Primary, p.InSync = r.Epoch, "", copies
 	p.Departures = nil
+	p.Eligible = nil
 	p.Recovered = len(copies) < last.Config.MinInSync
 	p.Desired = nil
 	for _, c := range copies {

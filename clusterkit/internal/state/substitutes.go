@@ -95,6 +95,8 @@ type hosts struct {
 	nodes []topology.Node
 	// replicas counts all replicas of each node, and learners those that are not in sync.
 	replicas, learners map[string]int
+	// paused counts the learners that a pause holds back. They do not count towards maxLearners.
+	paused map[string]int
 	// maxLearners limits the concurrent copies to one node.
 	maxLearners int
 }
@@ -104,14 +106,19 @@ func newHosts(m *topology.Map) *hosts {
 		nodes:       m.Nodes,
 		replicas:    make(map[string]int),
 		learners:    make(map[string]int),
+		paused:      make(map[string]int),
 		maxLearners: topology.Situation(m).CopiesPerNode,
 	}
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		for _, member := range p.Members {
 			h.replicas[member.Node]++
-			if !p.IsInSync(member) {
-				h.learners[member.Node]++
+			if p.IsInSync(member) {
+				continue
+			}
+			h.learners[member.Node]++
+			if topology.CopiesPaused(m, p) {
+				h.paused[member.Node]++
 			}
 		}
 	}
@@ -124,7 +131,7 @@ func (h *hosts) assign(running []*topology.Node) *topology.Node {
 	var candidates []*topology.Node
 	for i := range h.nodes {
 		n := &h.nodes[i]
-		hasSlot := h.learners[n.ID] < h.maxLearners
+		hasSlot := h.learners[n.ID]-h.paused[n.ID] < h.maxLearners
 		if n.Alive && !n.Stopping && hasSlot && !slices.Contains(running, n) {
 			candidates = append(candidates, n)
 		}

@@ -15,8 +15,19 @@ import (
 const repairKeys = 50
 
 // repair compares keys again while no write is in flight, and copies the best item of each to the
-// replicas that lack it. Unlike after a failed write, the primary may be the one that is wrong.
+// replicas that lack it. The primary may be the one that is wrong.
 func (v *verification) repair(ctx context.Context, keys []string) error {
+	if v.host.BetweenBatches == nil {
+		return v.repairNow(ctx, keys, func(string) {})
+	}
+	var repairErr error
+	err := v.host.BetweenBatches(ctx, v.partition.Index, func(markDirty func(key string)) {
+		repairErr = v.repairNow(ctx, keys, markDirty)
+	})
+	return cmp.Or(err, repairErr)
+}
+
+func (v *verification) repairNow(ctx context.Context, keys []string, markDirty func(key string)) error {
 	end, err := v.host.Sequencer.BeginRepair(ctx, v.partition.Index)
 	if err != nil {
 		return err
@@ -26,7 +37,13 @@ func (v *verification) repair(ctx context.Context, keys []string) error {
 		return err
 	}
 	for route, wanted := range plan(v.summarize(ctx, keys)) {
-		v.copyItems(ctx, route, wanted)
+		if len(wanted.outvoted) > 0 {
+			v.call(ctx, route.to, replica.Request{Op: replica.OpSummarize, Replacing: &replica.Replacing{Items: wanted.outvoted}})
+		}
+		for _, key := range wanted.keys {
+			markDirty(key)
+		}
+		v.copyItems(ctx, route, wanted.keys)
 	}
 	return nil
 }
@@ -42,11 +59,11 @@ func (v *verification) summarize(ctx context.Context, keys []string) [][]holding
 	holdings := make([][]holding, len(keys))
 	for _, r := range v.working() {
 		summaries := v.call(ctx, r, replica.Request{Op: replica.OpSummarize, Keys: keys}).Summaries
-		if err := v.checkVersions(summaries); err != nil {
-			r.err = err
-			continue
-		}
 		for i, summary := range summaries {
+			if err := v.checkVersion(summary); err != nil {
+				r.damage = err
+				continue
+			}
 			holdings[i] = append(holdings[i], holding{r, summary})
 		}
 	}
@@ -55,9 +72,16 @@ func (v *verification) summarize(ctx context.Context, keys []string) [][]holding
 
 type transfer struct{ from, to *Replica }
 
+// need is what a replica gets from a transfer.
+type need struct {
+	keys []string
+	// outvoted has the values that it saves first. A corrupt value has the majority once it was copied.
+	outvoted []replica.Surplus
+}
+
 // plan counts the differences, and returns the keys that each replica needs from another one.
-func plan(byKey [][]holding) map[transfer][]string {
-	transfers := map[transfer][]string{}
+func plan(byKey [][]holding) map[transfer]need {
+	transfers := map[transfer]need{}
 	for _, holdings := range byKey {
 		winner, decided := best(holdings)
 		for _, h := range holdings {
@@ -71,7 +95,12 @@ func plan(byKey [][]holding) map[transfer][]string {
 				continue
 			}
 			t := transfer{from: winner.replica, to: h.replica}
-			transfers[t] = append(transfers[t], h.Key)
+			wanted := transfers[t]
+			wanted.keys = append(wanted.keys, h.Key)
+			if h.Version == winner.Version {
+				wanted.outvoted = append(wanted.outvoted, replica.Surplus{Summary: h.Summary, Other: winner.Version, Outvoted: true})
+			}
+			transfers[t] = wanted
 		}
 	}
 	return transfers
@@ -98,14 +127,19 @@ func best(holdings []holding) (winner holding, decided bool) {
 
 // copyItems copies the items of sorted keys with their versions, and reads them back.
 func (v *verification) copyItems(ctx context.Context, t transfer, keys []string) {
-	for len(keys) > 0 && t.to.err == nil {
+	for len(keys) > 0 && t.to.failure() == nil {
 		items := v.call(ctx, t.from, replica.Request{Op: replica.OpFetch, Keys: keys}).Items
 		isDropped := func(item appdata.Item) bool { return !item.Exists() }
 		if len(items) == 0 || slices.ContainsFunc(items, isDropped) {
 			t.to.obstacle = t.from.Node + " has not returned the items: verify again"
 			return
 		}
-		v.call(ctx, t.to, replica.Request{Op: replica.OpStore, Items: items})
+		_, err := v.send(ctx, t.to.member, replica.Request{Op: replica.OpStore, Items: items})
+		if appdata.IsError(err) {
+			t.to.damage = err
+			return
+		}
+		t.to.err = err
 		for i, held := range v.call(ctx, t.to, replica.Request{Op: replica.OpSummarize, Keys: keys[:len(items)]}).Summaries {
 			if held == items[i].Summary() || held.Deleted && items[i].Deleted {
 				t.to.repaired++

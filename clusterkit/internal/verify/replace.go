@@ -9,23 +9,32 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 )
 
-// checkVersions returns an error for a version that the primary has not assigned yet. No repair
+// checkVersion returns an error for a version that the primary has not assigned yet. No repair
 // can overwrite such an item, and copying it would make all replicas ignore the writes of its key.
-func (v *verification) checkVersions(summaries []appdata.Summary) error {
+func (v *verification) checkVersion(s appdata.Summary) error {
 	latest := v.host.Sequencer.Next(v.partition.Epoch)
-	for _, s := range summaries {
-		if s.Version.After(latest) {
-			return &appdata.Error{Cause: fmt.Errorf("the key %.100q has the impossible version %v", s.Key, s.Version)}
-		}
+	if s.Version.After(latest) {
+		return &appdata.Error{Cause: fmt.Errorf("the key %.100q has the impossible version %v", s.Key, s.Version)}
 	}
 	return nil
 }
 
+// hasIntactMajority reports whether most replicas have passed the whole comparison, and now have the
+// best item of every key. That includes the readable items of a damaged replica.
+func (v *verification) hasIntactMajority() bool {
+	intact := 0
+	for _, r := range v.replicas {
+		if r.failure() == nil && r.repaired == r.differing {
+			intact++
+		}
+	}
+	return 2*intact > len(v.replicas)
+}
+
 // replaceDamaged lets one replica whose storage has failed delete the partition, and copy it again.
-// Most replicas must have passed the whole comparison.
 func (v *verification) replaceDamaged(ctx context.Context) {
-	i := slices.IndexFunc(v.replicas, func(r *Replica) bool { return appdata.IsError(r.err) })
-	if i < 0 || 2*len(v.working()) <= len(v.replicas) || !replica.CanSpareOne(v.host.Map(), v.partition) {
+	i := slices.IndexFunc(v.replicas, func(r *Replica) bool { return appdata.IsError(r.failure()) })
+	if i < 0 || !v.hasIntactMajority() || !replica.CanSpareOne(v.host.Map(), v.partition) {
 		return
 	}
 	end, err := v.host.Sequencer.BeginRepair(ctx, v.partition.Index)

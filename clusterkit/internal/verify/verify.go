@@ -54,7 +54,12 @@ type Replica struct {
 	obstacle string
 	// err is set if the replica has failed, and is no longer compared.
 	err error
+	// damage is set if the replica cannot be repaired, but can still be read. It stays in the
+	// comparison, because it may have the only intact item of another key.
+	damage error
 }
+
+func (r *Replica) failure() error { return cmp.Or(r.err, r.damage) }
 
 // State summarizes a [Replica].
 type State string
@@ -185,7 +190,7 @@ func (v *verification) comparePage(ctx context.Context, page appdata.Page) (comp
 	return compared, replica.Differing(lists...)
 }
 
-// working returns the replicas that have not failed.
+// working returns the replicas that can still be read.
 func (v *verification) working() []*Replica {
 	return slices.DeleteFunc(slices.Clone(v.replicas), func(r *Replica) bool { return r.err != nil })
 }
@@ -194,7 +199,7 @@ func (v *verification) report() Report {
 	report := Report{Partition: v.partition.ID, OK: true, Replicas: v.replicas}
 	for _, r := range v.replicas {
 		r.State, r.Detail = r.verdict()
-		if r.err == nil {
+		if r.failure() == nil {
 			r.Digest = fmt.Sprintf("%016x", r.checksum)
 		}
 		if r.State != stateOK {
@@ -207,8 +212,8 @@ func (v *verification) report() Report {
 
 func (r *Replica) verdict() (state State, detail string) {
 	switch {
-	case appdata.IsError(r.err):
-		return stateDamaged, failures.Describe(r.err)
+	case appdata.IsError(r.failure()):
+		return stateDamaged, failures.Describe(r.failure())
 	case r.err != nil:
 		return stateUnreachable, failures.Describe(r.err)
 	case r.differing == 0:

@@ -13,6 +13,8 @@ type Group struct {
 	running int
 	// idle is closed when no goroutine runs. It is nil before the first.
 	idle chan struct{}
+	// tasks leads to the idle workers. It is nil without [Group.KeepWorkers].
+	tasks chan func()
 }
 
 // Go runs f in a goroutine of the group.
@@ -23,10 +25,40 @@ func (g *Group) Go(f func()) {
 		g.idle = make(chan struct{})
 	}
 	g.running++
-	go func() {
-		defer g.ended()
-		f()
-	}()
+	select {
+	case g.tasks <- f:
+	default:
+		go g.run(f)
+	}
+}
+
+// KeepWorkers lets [Group.Go] reuse some goroutines until the context ends. A new goroutine has to
+// grow its stack, which takes a tenth of the CPU time of a DB's write. Call it at most once.
+func (g *Group) KeepWorkers(ctx context.Context, count int) {
+	tasks := make(chan func())
+	for range count {
+		g.Go(func() {
+			for f := range tasks {
+				g.run(f)
+			}
+		})
+	}
+	g.setTasks(tasks)
+	context.AfterFunc(ctx, func() {
+		g.setTasks(nil)
+		close(tasks)
+	})
+}
+
+func (g *Group) setTasks(tasks chan func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.tasks = tasks
+}
+
+func (g *Group) run(f func()) {
+	defer g.ended()
+	f()
 }
 
 func (g *Group) ended() {

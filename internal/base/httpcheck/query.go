@@ -4,51 +4,48 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// harmlessName matches the parameters that are meant for a cache, a proxy or a log, and not for the handler.
-var harmlessName = regexp.MustCompile(`(?i)^(` +
-	`_|[\d.]*|_*(t|ts|time|timestamp|v|r|rnd|rand|random|nonce|cb|dc|bust|.*cache.*)` + // cache busters
-	`|auth|.*token|api[-_]?key|sig|signature|x-amz-.*` + // credentials for a proxy
-	`|utm_.*|pretty|verbose|` + annotations +
-	`)$`)
-
-// annotations are the names of values that describe a request for a log, and do not change it.
-const annotations = `trace.*|(req|request|correlation)[-_]?id|source|reason|comment|note|description|owner|holder|by`
-
-var annotationName = regexp.MustCompile(`(?i)^(` + annotations + `)$`)
-
 // LenientQuery checks the query of a route that has always accepted unknown parameters. A known
-// parameter must be well formed and have one value. A read may have any others. A write may have only
-// those that cannot be meant for it, so a cache buster passes and dry_run=true does not.
-func LenientQuery(r *http.Request, known ...string) error {
+// parameter must be well formed, and its first value counts. Others pass unless they ask for another effect
+// of a write, as dry_run=true does.
+func LenientQuery(r *http.Request, traits Traits, known ...string) error {
 	if r.URL.RawQuery == "" {
 		return nil
 	}
-	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
 	parsed := r.URL.Query() // it drops malformed pairs
-	isSeparator := func(c rune) bool { return c == '&' || c == ';' }
-	for pair := range strings.FieldsFuncSeq(r.URL.RawQuery, isSeparator) {
-		name, encoded, _ := strings.Cut(pair, "=")
-		if decoded, err := url.QueryUnescape(name); err == nil {
-			name = decoded
-		}
-		if !slices.Contains(known, name) {
-			if isRead || harmlessName.MatchString(name) {
-				continue
-			}
-			return fmt.Errorf("query %.40q: this request has no such parameter, and was not executed: leave it out", name)
-		}
-		value, err := url.QueryUnescape(encoded)
-		if err != nil || !parsed.Has(name) {
+	for name, value := range formFields(r.URL.RawQuery) {
+		isKnown := slices.Contains(known, name)
+		switch {
+		case isKnown && !parsed.Has(name):
 			return fmt.Errorf("query %s is malformed: percent-encode it, and separate parameters with &", name)
-		}
-		if value != parsed.Get(name) {
-			return fmt.Errorf("query %s: use it only once", name)
+		case !isKnown && isWrite(r, traits) && changesEffect(r, name, value):
+			return fmt.Errorf("query %.40q: this request has no such parameter, and was not executed: leave it out", name)
 		}
 	}
 	return nil
+}
+
+// formFields returns the last value of each name in a query or a form. Unlike [url.ParseQuery], it
+// keeps malformed pairs. A name alone has the value "true".
+func formFields(text string) map[string]string {
+	fields := map[string]string{}
+	isSeparator := func(c rune) bool { return c == '&' || c == ';' }
+	for pair := range strings.FieldsFuncSeq(text, isSeparator) {
+		name, value, hasValue := strings.Cut(pair, "=")
+		if !hasValue {
+			value = "true"
+		}
+		fields[unescape(name)] = unescape(value)
+	}
+	return fields
+}
+
+func unescape(text string) string {
+	if decoded, err := url.QueryUnescape(text); err == nil {
+		return decoded
+	}
+	return text
 }

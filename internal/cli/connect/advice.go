@@ -34,6 +34,8 @@ func (e Environment) Advice(err error, endpoints []string) string {
 		return e.tokenAdvice() + e.rotationAdvice(err)
 	case !errors.Is(err, api.ErrUnavailable) && !errors.Is(err, api.ErrOutcomeUnknown):
 		return ""
+	case api.IsValueLost(err):
+		return "" // the node has responded, and a retry would fail too
 	case stall.NotConnected(err):
 		return fmt.Sprintf("No node listens at %s. Start one with kvnode or docker compose up, or specify other nodes with --endpoints or %s.", at, EndpointsVar) + e.ignoredVariableAdvice()
 	default:

@@ -16,6 +16,9 @@ var (
 	variable = regexp.MustCompile(`^\$[A-Za-z_]|\$[{(][A-Za-z_]`)
 )
 
+// ErrRemote is returned for a path that seems to name a file on another machine.
+var ErrRemote = errors.New("it looks like a URL or a remote path: use a local path, with ./ before it if this is its name")
+
 // CheckPath returns an error if a path was probably not meant as the name of a local file.
 func CheckPath(path string) error {
 	switch path = strings.TrimSpace(path); {
@@ -24,7 +27,7 @@ func CheckPath(path string) error {
 	case variable.MatchString(path):
 		return errors.New("only a shell expands variables: write the full path")
 	case remote.MatchString(path) && filepath.VolumeName(path) == "":
-		return errors.New("it looks like a URL or a remote path: use a local path, with ./ before it if this is its name")
+		return ErrRemote
 	}
 	return nil
 }

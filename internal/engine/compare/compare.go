@@ -72,6 +72,8 @@ type digestAnswer struct {
 	// wrong with them, if anything.
 	Scanned uint64 `json:"scanned,omitempty"`
 	Damage  string `json:"damage,omitempty"`
+	// LostValues is set if no reachable replica can repair the damage.
+	LostValues bool `json:"lost_values,omitempty"`
 }
 
 // refutation tells a node that its copy is wrong and must be replaced.
@@ -138,7 +140,7 @@ func (c *Comparer) Begin(r Replica, v partition.Verify) {
 }
 
 func (c *Comparer) compare(r Replica, v partition.Verify) (partition.Verdict, error) {
-	if err := c.opts.Storage.Damaged(r.ID()); err != nil {
+	if !c.opts.Node.Health(r.ID()).HasValidDigest() {
 		// A damaged copy proves nothing against another one. The other one may
 		// have to take over.
 		c.opts.Logger.Warn("a copy is accepted without comparison, because the copy of the primary is damaged", "partition", r.ID(), "node", v.Member.Node)

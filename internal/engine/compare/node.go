@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/repair"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
@@ -31,6 +32,8 @@ type Node interface {
 	Map() *clusterkit.Map
 	// Replica returns this node's replica of a partition, or nil.
 	Replica(id uint32) Replica
+	// Health returns the health of this node's data of a partition.
+	Health(id uint32) repair.Health
 	// Judged is called with the result of each comparison of a learner.
 	Judged(partition.Verdict)
 	// Compared is called when a primary asks for the digest of this node's copy.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/repair"
 )
 
 // Verification is the result of [Comparer.Verify].
@@ -28,7 +29,7 @@ type VerifiedCopy struct {
 	// Sum is the sum of the data at the position. Bytes were read from the disk.
 	Sum   copies.Sum
 	Bytes uint64
-	// Replaced is true if the copy is being replaced from the others.
+	// Replaced is true if the copy is being repaired or replaced from the others.
 	Replaced bool
 	Detail   string
 }
@@ -53,7 +54,7 @@ const (
 // against the digest in its checkpoint. So each node proves that its digest
 // matches its data, and the comparison proves that the nodes have the same data.
 //
-// A damaged copy is replaced. A copy that differs from the primary's is
+// A damaged copy is repaired. A copy that differs from the primary's is
 // replaced only if most in-sync copies agree with the primary. If the primary
 // differs from the rest, Verify only reports that, and an operator must decide.
 // Clients have already read the primary's data, and the other copies may share
@@ -126,7 +127,7 @@ func judge(seen []sighting, primary int) (verdicts []VerifiedCopy, ok bool) {
 		case s.answer.Damage != "":
 			c.State = CopyDamaged
 			c.Detail = s.answer.Damage
-			c.Replaced = len(seen) > 1
+			c.Replaced = len(seen) > 1 && !s.answer.LostValues
 		case sound(seen[primary]) && s.sum() != seen[primary].sum():
 			c.State = CopyDiffers
 			c.Replaced = 2*agreeing > len(seen)
@@ -166,9 +167,10 @@ func (c *Comparer) replace(ctx context.Context, part uint32, s sighting, verdict
 
 // digest answers a question about a copy on this node.
 func (c *Comparer) digest(ctx context.Context, r Replica, q digestRequest) (digestAnswer, error) {
+	health := c.opts.Node.Health(r.ID())
 	if err := c.opts.Storage.Damaged(r.ID()); err != nil && q.Scan {
-		return digestAnswer{Damage: err.Error()}, nil
-	} else if err != nil {
+		return digestAnswer{Damage: err.Error(), LostValues: health == repair.LostValues}, nil
+	} else if err != nil && health != repair.LostValues {
 		return digestAnswer{}, err
 	}
 	wait, cancel := context.WithTimeout(ctx, compareTimeout)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
@@ -199,7 +200,7 @@ func (c *copying) standing() migration.Applicant {
 	m := c.manager.node.Map()
 	p := &m.Partitions[c.partition]
 	urgent := Complete(m, p) < m.Config.MinInSync
-	return migration.Applicant{Urgent: urgent, Paused: m.Paused && !urgent}
+	return migration.Applicant{Urgent: urgent, Paused: topology.CopiesPaused(m, p) && !urgent}
 }
 
 func (c *copying) note(f func(*migration.Facts)) {

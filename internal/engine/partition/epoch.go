@@ -16,9 +16,12 @@ func (r *Replica) tickEpoch() {
 }
 
 // needsEpoch reports whether this replica should lead, but members have promised a later
-// epoch.
+// epoch, or its own promise has kept it from beginning this one.
 func (r *Replica) needsEpoch() bool {
-	return !r.dead && r.role == Follower && r.self != (Member{}) && r.view.Primary == r.self && r.promised() > r.view.Epoch
+	if r.dead || r.role != Follower || r.self == (Member{}) || r.view.Primary != r.self {
+		return false
+	}
+	return r.promised() > r.view.Epoch || r.activated < r.view.Epoch
 }
 
 // promised returns the highest epoch that a member is known to have promised.

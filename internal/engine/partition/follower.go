@@ -67,7 +67,7 @@ func (r *Replica) stepAppend(m Message) {
 	if len(entries) > 0 {
 		if at := entries[0].LSN; at <= r.log.last {
 			if at <= r.commit {
-				r.fail("primary of epoch %d replaces the committed entry %v by %v", m.Epoch, r.log.position(at), entries[0].Position())
+				r.fail(&ContradictionError{Common: r.log.position(at - 1), Own: r.log.position(at), Primary: entries[0].Position()})
 				return
 			}
 			r.truncate(at)

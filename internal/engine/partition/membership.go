@@ -51,6 +51,10 @@ func (r *Replica) removeSilent() {
 	if r.proposal != nil || len(r.view.InSync) <= r.view.MinInSync {
 		return
 	}
+	stays := func(m Member) bool { return !slices.Contains(r.view.Absent, m) }
+	if !slices.ContainsFunc(r.view.InSync, stays) {
+		return // all members are stopping, and each should be able to lead after the restart
+	}
 	suspect := r.suspect(r.cfg.SilentAfter)
 	for _, m := range r.view.InSync {
 		if suspect && !slices.Contains(r.view.Absent, m) {

@@ -8,43 +8,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition/reuse"
 )
 
-// Config holds the settings of a replica.
-type Config struct {
-	// Node and Store identify this node and its disk.
-	Node, Store string
-	// Heartbeat is the interval at which a primary sends its commit LSN to a peer
-	// that has no entries to receive. It also detects silent peers.
-	Heartbeat time.Duration
-	// IdleHeartbeat is the interval for peers that have every entry and know that all
-	// are committed.
-	IdleHeartbeat time.Duration
-	// SilentAfter is how long an in-sync peer may leave messages unanswered before
-	// the primary proposes to remove it from the in-sync set.
-	SilentAfter time.Duration
-	// MaxBatchBytes limits the entries of one message. MaxInflightBytes limits the
-	// unacknowledged entries sent to one peer.
-	MaxBatchBytes, MaxInflightBytes int
-	// SurveyTimeout is how long a new primary that has just started waits for the
-	// logs of absent in-sync members that MinInSync does not allow to remove. After
-	// that the partition is served without them.
-	SurveyTimeout time.Duration
-	// TailBytes is how much of the applied log stays in memory for slow peers.
-	TailBytes int
-}
-
-// DefaultConfig returns the default settings, which kvnode uses.
-func DefaultConfig(node, store string) Config {
-	return Config{
-		Node: node, Store: store,
-		Heartbeat:     80 * time.Millisecond, // one for each tick of the engine
-		IdleHeartbeat: time.Second,
-		SilentAfter:   time.Second,
-		MaxBatchBytes: 1 << 20, MaxInflightBytes: 8 << 20,
-		SurveyTimeout: 30 * time.Second,
-		TailBytes:     1 << 20,
-	}
-}
-
 // Recovered is the state that a replica reads from its disk at the start.
 type Recovered struct {
 	State State
@@ -126,7 +89,8 @@ type Replica struct {
 	// wantsEarlyAcks is the argument of WantEarlyAcks.
 	wantsEarlyAcks uint64
 	// proven: the log is known to contain every committed entry. See survey.go.
-	proven                 bool
+	// wasProven: it was, until [Replica.RequireSurvey].
+	proven, wasProven      bool
 	surveyEnd, surveyAsked time.Duration
 	// lost: the disk lacks entries that this replica has acknowledged.
 	lost         bool
@@ -136,6 +100,8 @@ type Replica struct {
 	// primary's. blockedSince is when tickEpoch last did not have to act.
 	overtaken    uint64
 	blockedSince time.Duration
+	// activated is the last epoch that this process has begun to lead.
+	activated uint64
 
 	// mayAbdicate is the earliest time of the next abdication.
 	mayAbdicate time.Duration
@@ -248,6 +214,7 @@ func (r *Replica) Configure(v View) {
 		r.view.Absent = v.Absent
 		r.view.FollowersRead = v.FollowersRead
 		r.view.Departing = v.Departing
+		r.view.RecordsBranches = v.RecordsBranches
 		r.tryCommit()
 		return
 	}
@@ -303,6 +270,7 @@ func (r *Replica) join() {
 // two logs of the same epoch.
 func (r *Replica) activate() {
 	r.setRole(Activating, r.view.Epoch)
+	r.activated = r.epoch
 	r.matched, r.leaderCommit = 0, 0
 	r.noop = 0
 	r.wantsEarlyAcks = 0
@@ -490,8 +458,8 @@ func (r *Replica) advance(to uint64) {
 }
 
 // fail stops the replica for good, because the disk contradicts the protocol.
-func (r *Replica) fail(format string, args ...any) {
+func (r *Replica) fail(cause *ContradictionError) {
 	r.stepDown()
 	r.dead = true
-	r.out.Fatal = fmt.Errorf(format, args...)
+	r.out.Fatal = cause
 }

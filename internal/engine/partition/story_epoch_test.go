@@ -32,3 +32,16 @@ func TestForgedEpochBlocksNothing(t *testing.T) {
 		s.wantCommitted("A", "x", "z")
 	}
 }
+
+// A control plane on older disks can elect a replica for the very epoch that an earlier process has promised.
+func TestReusedEpochBlocksNothing(t *testing.T) {
+	s := serving(t, "A", "B")
+	s.restart("A")
+	s.tell("A")
+	s.pass(2 * time.Second)
+	s.wantRole("A", Follower)
+	got := s.node("A").transfers
+	if len(got) == 0 || got[0] != (Transfer{Epoch: 1, To: storyMember("A"), After: 1}) {
+		t.Fatalf("A has requested %+v", got)
+	}
+}

@@ -17,9 +17,30 @@ import "slices"
 func (r *Replica) startSurvey() {
 	r.setRole(Surveying, r.epoch)
 	r.surveyEnd = r.now + r.cfg.SurveyTimeout
+	if r.trustsDisk() {
+		r.surveyEnd = r.now + r.cfg.SilentAfter // for nodes that start at about the same time
+	}
 	r.askSurvey()
 	r.finishSurvey()
 }
+
+// trustsDisk reports whether the log was proven earlier, in this process or before a clean shutdown.
+func (r *Replica) trustsDisk() bool { return (r.wasProven || r.view.StoppedCleanly) && !r.lost }
+
+// RequireSurvey reports that the control plane may have forgotten the removal of this replica from the
+// in-sync set. The log is then no longer proven, and a primary continues only in a new epoch.
+func (r *Replica) RequireSurvey() {
+	r.wasProven = r.wasProven || r.proven
+	r.proven = false
+	if r.role != Follower {
+		r.stepDown()
+		r.activated = 0
+		r.blockedSince = r.now - proposeAgain // the next tick requests the epoch
+	}
+}
+
+// DurableEnd returns the LSN through which the log is on disk, and whether the log is proven.
+func (r *Replica) DurableEnd() (lsn uint64, proven bool) { return r.synced, r.proven }
 
 // askSurvey asks all members, not only the in-sync ones. The answers also show
 // which members are reachable.
@@ -40,35 +61,13 @@ func (r *Replica) tickSurvey() {
 	r.finishSurvey()
 }
 
-// removeUnsurveyed proposes to remove silent members from the in-sync set. It waits
-// until all others have answered. A member that returns later may have the only
-// complete log, and answers from members outside of the set do not count.
-func (r *Replica) removeUnsurveyed() {
-	var answered []Member
-	for _, m := range r.view.InSync {
-		switch p := r.peer(m); {
-		case p != nil && r.silent(p):
-		case p == nil || p.surveyed:
-			answered = append(answered, m)
-		default:
-			return
-		}
-	}
-	if len(answered) < len(r.view.InSync) && len(answered) >= r.view.MinInSync {
-		r.proposeInSync(answered)
-	}
-}
-
 // finishSurvey ends the survey once every in-sync member has answered. It opens the
 // epoch, or transfers the role to the member with the most complete log.
-//
-// If min-in-sync forbids the removal of silent members, the survey waits for them
-// until its timeout. After that it waits until a learner can replace one of them.
 func (r *Replica) finishSurvey() {
 	if r.role != Surveying {
 		return
 	}
-	goesOnWithout := r.now >= r.surveyEnd && r.hasLearner()
+	goesOnWithout := r.maySkipSilent()
 	var furthest *progress
 	end := r.log.lastPosition()
 	if r.lost {
@@ -79,7 +78,7 @@ func (r *Replica) finishSurvey() {
 		if p == nil || r.silent(p) && goesOnWithout {
 			continue
 		}
-		further := end.before(p.end) || r.lost && furthest == nil
+		further := end.Before(p.end) || r.lost && furthest == nil
 		switch {
 		case !p.surveyed:
 			return
@@ -93,8 +92,28 @@ func (r *Replica) finishSurvey() {
 		r.relinquishTo(furthest.member)
 		return
 	}
+	if r.needsBranch() {
+		r.proposeBranch()
+		return
+	}
 	r.open()
 	r.startRecovery()
+}
+
+// maySkipSilent reports whether the survey may end without the silent in-sync members. If min-in-sync
+// forbids their removal, it waits for them until its timeout. After that it waits until a learner can
+// replace one of them.
+func (r *Replica) maySkipSilent() bool {
+	responding := 0
+	for _, m := range r.view.InSync {
+		if p := r.peer(m); p == nil || p.surveyed && !r.silent(p) {
+			responding++
+		}
+	}
+	if r.view.RecordsBranches && responding >= r.view.MinInSync {
+		return true
+	}
+	return r.now >= r.surveyEnd && r.hasLearner()
 }
 
 // hasLearner reports whether a member outside of the in-sync set is reachable.
@@ -104,7 +123,8 @@ func (r *Replica) hasLearner() bool {
 	})
 }
 
-func (p Position) before(o Position) bool {
+// Before reports whether a log that ends at p is less up to date than one that ends at o.
+func (p Position) Before(o Position) bool {
 	return p.Epoch < o.Epoch || p.Epoch == o.Epoch && p.LSN < o.LSN
 }
 

@@ -52,6 +52,14 @@ type View struct {
 	// MinInSync is the minimum number of in-sync members. With fewer, nothing is
 	// committed.
 	MinInSync int
+	// RecordsBranches is set if the control plane accepts a [Branch]. BranchEpoch is the epoch of the last one.
+	RecordsBranches bool
+	BranchEpoch     uint64
+	// Nodes is the size of the cluster.
+	Nodes int
+	// StoppedCleanly is set if the last process of this node was shut down cleanly, with a proven log that
+	// has lost nothing since.
+	StoppedCleanly bool
 }
 
 // State is what a replica must remember across a restart, in addition to its log.
@@ -88,6 +96,8 @@ type Write struct {
 type InSyncChange struct {
 	Epoch, Version uint64
 	InSync         []Member
+	// Branch, if set, is recorded together with the change.
+	Branch *Branch
 }
 
 // Transfer asks the control plane to begin the next epoch with another member as
@@ -145,7 +155,7 @@ type Output struct {
 	Snapshot *Member
 	// RoleChanged is true when Role or Epoch may have changed.
 	RoleChanged bool
-	// Fatal, if set, is an error that shows that the disk contradicts the protocol.
+	// Fatal, if set, is a [ContradictionError].
 	// The replica stops, and its store must not be trusted.
 	Fatal error
 }

@@ -50,6 +50,12 @@ func (p *Queue) InSync(part uint32, c partition.InSyncChange) {
 	for _, m := range c.InSync {
 		change.InSync = append(change.InSync, clusterkit.Member(m))
 	}
+	if b := c.Branch; b != nil {
+		change.Branch = &clusterkit.Branch{LastEpoch: b.Last.Epoch, LastLSN: b.Last.LSN, Unconfirmed: b.Unconfirmed}
+		for _, m := range b.Compared {
+			change.Branch.Compared = append(change.Branch.Compared, clusterkit.Member(m))
+		}
+	}
 	p.add(part, func(ctx context.Context) error { return p.cluster.ProposeInSync(ctx, change) })
 }
 

@@ -2,6 +2,7 @@ package mutation
 
 const (
 	replicationDir = "clusterkit/internal/replication/"
+	lateCommitDir  = "clusterkit/internal/latecommit/"
 	replicaDir     = "clusterkit/internal/replica/"
 )
 
@@ -78,7 +79,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-learner-skips-dirty", Broken: "a learner keeps its old item for a dirty key",
-		Edits: []Edit{{replicationDir + "catchup.go", "t.self(), differing, toLearner", "t.self(), nil, toLearner"}},
+		Edits: []Edit{{replicationDir + "catchup.go", "availableSources(learner, differing)", "availableSources(learner, nil)"}},
 	},
 	{
 		Name: "db-blind-update", Broken: "an update ignores a write since its read",
@@ -114,7 +115,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-keep-leftovers", Broken: "a partition that restarts empty keeps a part of its items",
-		Edits: []Edit{{replicaDir + "host.go", "if hasLeftovers && ", "if false && hasLeftovers && "}},
+		Edits: []Edit{{replicaDir + "host.go", "if r.hasLeftovers(p) && ", "if false && "}},
 	},
 	{
 		Name: "repair-during-write", Broken: "a repair does not wait for the writes in flight",
@@ -154,11 +155,59 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-spread-corruption", Broken: "a catch-up deletes the items that the primary has lost",
-		Edits: []Edit{{replicationDir + "repair.go", "if t.dirty.has(key) {", "if true {"}},
+		Edits: []Edit{{replicationDir + "repair.go", "version.After(highest) && ", "false && "}},
 	},
 	{
 		Name: "verify-any-version", Broken: "a verification spreads a corrupt version",
 		Edits: []Edit{{"clusterkit/internal/verify/replace.go", "if s.Version.After(latest) {", "if s.Version.After(latest) && false {"}},
+	},
+	{
+		Name: "db-ack-across-epochs", Broken: "a round succeeds by the map of a later epoch",
+		Edits: []Edit{{replicationDir + "round.go", "missing := r.missing(r.latest)", "missing := r.missing(p)"}},
+	},
+	{
+		Name: "db-read-across-repair", Broken: "a read returns an item that a repair has replaced",
+		Edits: []Edit{{replicationDir + "read.go", "Load() == repairs", "Load() >= repairs"}},
+	},
+	{
+		Name: "db-show-late-commit", Broken: "a late commit brings a deleted key back",
+		Edits: []Edit{{lateCommitDir + "doubt.go", "&& d.Floor.After(held.Version)", "&& false"}},
+	},
+	{
+		Name: "db-restart-forgets-doubts", Broken: "a restart forgets the failed calls of Store",
+		Edits: []Edit{{lateCommitDir + "guard.go", "g.replay(journal.load())", "g.replay(nil)"}},
+	},
+	{
+		Name: "db-learner-keeps-doubts", Broken: "a learner joins although its failed writes may still commit",
+		Edits: []Edit{{replicationDir + "catchup.go", "err := l.repairDoubts(ctx);", "err := ctx.Err();"}},
+	},
+	{
+		Name: "db-read-late-commit", Broken: "a read returns a late commit that only the primary has",
+		Edits: []Edit{{replicationDir + "read.go", "if err == nil && doubt.", "if false && doubt."}},
+	},
+	{
+		Name: "db-no-sweep", Broken: "a late commit stays on one replica",
+		Edits: []Edit{{replicationDir + "latecommits.go", "if p.IsInSync(member) {", "if false {"}},
+	},
+	{
+		Name: "db-keep-version-in-doubt", Broken: "a repair leaves a value below the version of a failed write",
+		Edits: []Edit{{replicationDir + "repair.go", "t.self(), plan.inDoubt, toAll", "t.self(), nil, toAll"}},
+	},
+	{
+		Name: "db-copy-corrupt-value", Broken: "a copy overwrites an intact value with a corrupt one",
+		Edits: []Edit{{"clusterkit/internal/copier/held.go", "return isHeld && ", "return false && isHeld && "}},
+	},
+	{
+		Name: "verify-drops-damaged", Broken: "a verification ignores the intact items of a damaged replica",
+		Edits: []Edit{{"clusterkit/internal/verify/repair.go", "r.damage = err", "r.err = err"}},
+	},
+	{
+		Name: "verify-skips-learners", Broken: "a learner joins without the items that a verification has restored",
+		Edits: []Edit{{replicationDir + "verification.go", "change(t.dirty.add)", "change(func(string) {})"}},
+	},
+	{
+		Name: "empty-without-source", Broken: "a corrupt replica is emptied although no other one is readable",
+		Edits: []Edit{{replicaDir + "host.go", "if !slices.ContainsFunc(p.InSync, isSource) {", "if !slices.ContainsFunc(p.InSync, isSource) && false {"}},
 	},
 	{
 		Name: "db-skip-comparison", Broken: "a learner joins without its comparison after a deletion",
@@ -215,6 +264,38 @@ var LibraryRules = []Rule{
 	{
 		Name: "db-forget-deletions", Broken: "the record of deletions is deleted while a node is behind",
 		Edits: []Edit{{replicationDir + "deletions.go", "if key != deletionsKey ||", "if true ||"}},
+	},
+	{
+		Name: "db-stay-eligible", Broken: "a replica that misses a write stays eligible",
+		Edits: []Edit{{replicationDir + "eligible.go", "r.req.Op == replica.OpStore || cleansKeys &&", "!r.opened && cleansKeys &&"}},
+	},
+	{
+		Name: "db-reveal-unsettled", Broken: "a new primary reveals a write that an eligible replica lacks",
+		Edits: []Edit{{replicationDir + "eligible.go", "!r.host.IsSettled(p)", "false"}},
+	},
+	{
+		Name: "db-trust-storage", Broken: "a replica whose storage has lost writes is elected",
+		Edits: []Edit{{"clusterkit/internal/state/storage.go", "case slices.Contains(report.Suspect,", "case false && slices.Contains(report.Suspect,"}},
+	},
+	{
+		Name: "db-trust-ledger", Broken: "a restored machine is elected although another node has later writes",
+		Edits: []Edit{{"clusterkit/internal/state/storage.go", "&& !isRecovered:", "&& !isRecovered && false:"}},
+	},
+	{
+		Name: "db-ignore-gaps", Broken: "a learner does not report the writes that its partition has skipped",
+		Edits: []Edit{{replicaDir + "save.go", "return gap.HasLost(", "return false && gap.HasLost("}},
+	},
+	{
+		Name: "release-unchecked", Broken: "a release deletes the last copy of an item",
+		Edits: []Edit{{replicaDir + "save.go", "if h.isVolatile() {", "if true {"}},
+	},
+	{
+		Name: "db-repair-unsaved", Broken: "a repair replaces the last copy of an item",
+		Edits: []Edit{{replicationDir + "repair.go", "t.saveLosers(plan.losers)", "t.saveLosers(nil)"}},
+	},
+	{
+		Name: "db-ignore-late-delete", Broken: "a replica stays in sync after a late Delete has emptied it",
+		Edits: []Edit{{lateCommitDir + "delete.go", "|| held.Exists() {", "|| held.Exists() || true {"}},
 	},
 	{
 		Name: "silent-loss", Broken: "a partition restarts empty without a report",

@@ -23,7 +23,7 @@ func (r Release) edits() []mutation.Edit {
 		edits = append(edits, r.stallingCoordinator()...)
 	}
 	if r.Protocol >= protocol.Groups {
-		edits = append(edits, leavingSender)
+		edits = append(edits, r.leavingSender())
 	}
 	if r.Protocol >= protocol.LargeRequests {
 		edits = append(edits, stallAfterStaging)
@@ -78,8 +78,14 @@ var stallAfterStaging = mutation.Edit{
 
 // leavingSender lets a coordinator move to a goroutine of its own before it hangs. The coordinators
 // of a node share one, so the others would hang too.
-var leavingSender = mutation.Edit{
-	File: "kvstore/internal/core/route/steps.go",
-	Old:  "func (s *stepSender) Do(",
-	New:  "func (s *stepSender) Leave() { s.uncancelled.Task.Leave() }\n\nfunc (s *stepSender) Do(",
+func (r Release) leavingSender() mutation.Edit {
+	file := "kvstore/internal/core/route/sender.go"
+	if r.Protocol <= protocol.LargeRequests {
+		file = "kvstore/internal/core/route/steps.go"
+	}
+	return mutation.Edit{
+		File: file,
+		Old:  "func (s *stepSender) Do(",
+		New:  "func (s *stepSender) Leave() { s.uncancelled.Task.Leave() }\n\nfunc (s *stepSender) Do(",
+	}
 }

@@ -25,6 +25,7 @@ const (
 	Protocol2 = "a5935e3"
 	Protocol3 = "955e230"
 	Protocol4 = "f0b6657"
+	Protocol5 = "8106e75"
 )
 
 // Release is a commit whose data and whose users' programs must keep working.
@@ -41,6 +42,7 @@ var All = []Release{
 	{"0.2.0", Protocol2, 2},
 	{"0.3.0", Protocol3, 3},
 	{"0.4.0", Protocol4, 4},
+	{"0.5.0", Protocol5, 5},
 }
 
 // Since returns the releases with the given protocol version or a later one.

@@ -53,3 +53,25 @@ func (w Write) Change(at partition.Position) api.Change {
 		Version:  command.Version(w.Effect.VersionIn(at)),
 	}
 }
+
+// StoredChange is [Write.Change] with the value as it is stored: a collection comes as an [api.Piece]. A
+// value that has expired at this time of the cluster clock counts as deleted.
+func (w Write) StoredChange(at partition.Position, clock uint64) api.Change {
+	e := w.Effect
+	change := w.Change(at)
+	if e.Expires != 0 && e.Expires <= clock {
+		change.Deleted = true
+	}
+	change.TTL = int64(e.Expires - min(e.Expires, clock))
+	switch {
+	case w.IsPage:
+		change.Piece = &api.Piece{Generation: w.Page.Generation, Number: w.Page.Number, Data: e.Value}
+	case change.Deleted:
+	case e.Type.IsCollection():
+		change.Type = e.Type.String()
+		change.Piece = &api.Piece{Data: e.Value}
+	default:
+		change.Value = e.Value
+	}
+	return change
+}

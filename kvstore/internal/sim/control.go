@@ -64,6 +64,8 @@ func (c *control) bootstrap() {
 	c.view.Epoch, c.view.Version, c.view.MinInSync = 1, 1, c.w.opt.MinInSync
 	c.view.Primary = c.view.Members[0]
 	c.view.FollowersRead = true
+	c.view.RecordsBranches = true
+	c.view.Nodes = min(3, len(c.view.Members))
 	c.wereInSync = c.view.InSync
 	c.elected = 1
 	c.w.after(0, c.watch)
@@ -192,9 +194,24 @@ func (c *control) changeInSync(p partition.InSyncChange) {
 		}
 	}
 	c.view.InSync = slices.Clone(p.InSync)
+	if p.Branch != nil {
+		c.recordBranch(*p.Branch)
+	}
 	c.w.count(inSyncChanges)
 	c.changed()
 	c.w.ambush(changing, c.w.nodes[nodeOf(c.view.Primary)])
+}
+
+// recordBranch assigns the members again that the primary has not compared with its log.
+func (c *control) recordBranch(b partition.Branch) {
+	c.view.BranchEpoch = c.view.Epoch
+	c.view.Members = slices.Clone(c.view.Members)
+	for i, m := range c.view.Members {
+		if !slices.Contains(b.Compared, m) {
+			c.incarnation++
+			c.view.Members[i].Incarnation = c.incarnation
+		}
+	}
 }
 
 func (c *control) transfer(t partition.Transfer) {

@@ -271,8 +271,24 @@ func (h *Handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange
 			return errLost
 		}
 		p.InSync, p.Version = change.InSync, p.Version+1
+		if change.Branch != nil {
+			recordBranch(p, *change.Branch)
+		}
 		return nil
 	})
+}
+
+// recordBranch adds a branch, and assigns the members again that were not compared.
+func recordBranch(p *clusterkit.Partition, branch clusterkit.Branch) {
+	branch.Epoch = p.Epoch
+	branch.Version = p.Version
+	p.Branches = append(slices.Clone(p.Branches), branch)
+	p.Members = slices.Clone(p.Members)
+	for i, member := range p.Members {
+		if !slices.Contains(branch.Compared, member) {
+			p.Members[i].Incarnation = p.Version
+		}
+	}
 }
 
 // Transfer makes another in-sync member the primary.

@@ -124,37 +124,58 @@ func numbers(all ...uint64) (b []byte) {
 	return b
 }
 
+// FilledHeader returns the start of the value header that Fill writes for "old i", after its format.
+func FilledHeader(i int) []byte { return numbers(1, uint64(i)+1) }
+
 // These are bytes that Fill writes to the disk, for [Node.Damage].
 var (
 	// FilledValue is part of the value header of "old 250".
-	FilledValue = numbers(1, 251)
+	FilledValue = FilledHeader(250)
 	// FilledCheckpoint is part of the checkpoint.
 	FilledCheckpoint = numbers(1, Filled, Filled)
 )
 
-// Damage changes these bytes on the disk of a node that is down.
+// Damage changes these bytes in the tables of a node.
 func (p *Node) Damage(what []byte) {
 	p.T.Helper()
-	tables, err := filepath.Glob(filepath.Join(p.Dir, "data", "*.sst"))
+	p.Flip("*.sst", what, len(what)-1, 0x40)
+}
+
+// Flip inverts bits in the files of the storage that match a pattern, at an offset from each
+// occurrence of some bytes. The node may be running.
+func (p *Node) Flip(pattern string, anchor []byte, offset int, bits byte) {
+	p.T.Helper()
+	files, err := filepath.Glob(filepath.Join(p.Dir, "data", pattern))
 	if err != nil {
 		p.T.Fatal(err)
 	}
 	found := false
-	for _, name := range tables {
-		b, err := os.ReadFile(name)
+	for _, name := range files {
+		content, err := os.ReadFile(name)
 		if err != nil {
 			p.T.Fatal(err)
 		}
-		for at := bytes.Index(b, what); at >= 0; at = bytes.Index(b, what) {
-			b[at+len(what)-1] ^= 0x40
-			found = true
-		}
-		if err := os.WriteFile(name, b, 0o600); err != nil {
-			p.T.Fatal(err)
+		for at := range content {
+			if bytes.HasPrefix(content[at:], anchor) {
+				p.writeByte(name, at+offset, content[at+offset]^bits)
+				found = true
+			}
 		}
 	}
 	if !found {
-		p.T.Fatalf("%x is in none of %d tables", what, len(tables))
+		p.T.Fatalf("%x is in none of %d files", anchor, len(files))
+	}
+}
+
+func (p *Node) writeByte(name string, offset int, b byte) {
+	p.T.Helper()
+	file, err := os.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	_, err = file.WriteAt([]byte{b}, int64(offset))
+	if err := errors.Join(err, file.Close()); err != nil {
+		p.T.Fatal(err)
 	}
 }
 

@@ -51,3 +51,11 @@ func (c *Control) WaitRebuilt(t *testing.T, id string) {
 		return ok && member.Incarnation > 1 && m.Partitions[0].IsInSync(member)
 	})
 }
+
+// WaitRepaired waits until the node has scrubbed its data, and knows of no corruption.
+func (p *Node) WaitRepaired() {
+	p.T.Helper()
+	await.True(p.T, "the replicas on "+p.ID+" are intact", func() bool {
+		return p.Scrubbed() && len(p.Core.Replicas.Storage().DamagedPartitions()) == 0
+	})
+}

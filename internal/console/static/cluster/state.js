@@ -69,6 +69,8 @@ export function summary({ cluster, nodes, few, total, stuck }, events, warnings)
   if (few) parts.push(`${plural(few, 'partition is', 'partitions are')} under-replicated`)
   const low = nodes.filter((n) => isLow(n.resources?.disk))
   if (low.length) parts.push(`low disk space on ${names(low, nodes)}`)
+  const losses = warnings.filter((w) => w.message.startsWith('acknowledged writes were lost'))
+  if (losses.length) parts.push(`lost writes are in quarantine on ${losses.map((w) => w.node).join(', ')}`)
   if (parts.length) return { bad: true, text: parts.join('; ') }
   return { bad: false, text: `Healthy: ${plural(total, 'partition')} available and fully replicated` }
 }

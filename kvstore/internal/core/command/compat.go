@@ -15,13 +15,16 @@ type Compat struct {
 	BeforeLarge bool
 	// BeforePrefetch is set while the cluster uses a protocol before 5, in which other nodes may reject a [PageBatch].
 	BeforePrefetch bool
+	// BeforePlaceholders is set before protocol 6, in which other nodes take a [State] without its lost value for empty.
+	BeforePlaceholders bool
 }
 
 // CompatWith returns the restrictions of a cluster that uses a protocol version.
 func CompatWith(version int) Compat {
 	return Compat{
-		BeforeCollections: version < protocol.Collections,
-		BeforeLarge:       version < protocol.LargeRequests,
-		BeforePrefetch:    version < protocol.Prefetch,
+		BeforeCollections:  version < protocol.Collections,
+		BeforeLarge:        version < protocol.LargeRequests,
+		BeforePrefetch:     version < protocol.Prefetch,
+		BeforePlaceholders: version < protocol.Placeholders,
 	}
 }

@@ -101,7 +101,7 @@ func (tx *Tx) fetchAll(f *Fetch) {
 		entryIsFull := f.Large && tx.written >= limits.Large.Piece
 		tx.keepsExpired = f.KeepsExpired || entryIsFull
 		// Each key is read once, so tx need not keep an entry for it.
-		s.Item = tx.read(&entry{key: s.Key}, withValue)
+		s.Item = tx.fetchItem(s.Key, withValue)
 		if entryIsFull && s.Expired(tx.now.Clock) {
 			s.Expires = longAgo
 		}

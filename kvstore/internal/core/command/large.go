@@ -96,6 +96,8 @@ func CutPieces(effects []effect.Effect, pieceBytes int) (pieces [][]effect.Effec
 type Piece struct {
 	// Key is the stored key of the piece. If it is nil, there is nothing to read.
 	Key []byte
+	// MayBeLost makes a piece that is absent count as empty.
+	MayBeLost bool
 	// Effects receives the writes in the piece.
 	Effects []effect.Effect
 }
@@ -111,6 +113,9 @@ func (p *Piece) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	item, err := tx.source.Item(p.Key, Want{Value: true, Latest: true})
 	if err != nil {
 		return Outcome{}, err
+	}
+	if !item.Found && p.MayBeLost {
+		return tx.outcome(nil), nil
 	}
 	// The piece is absent if a retry of the same step has just applied it.
 	entry, err := effect.Decode(item.Data)

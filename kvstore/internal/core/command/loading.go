@@ -57,8 +57,21 @@ func (k loadKey) Describe() (result api.Result, data []byte) {
 	if item.Type.IsCollection() {
 		result.Type = item.Type.String()
 		data = k.tx.read(k.entry, true).Data
+		if k.tx.ignoreLostValue() {
+			k.entry.Item = item
+		}
 	}
 	return result, data
+}
+
+// Page returns a lost page as a missing one, so that an import replaces its collection.
+func (k loadKey) Page(id collection.PageID, hint *collection.Hint) ([]byte, error) {
+	failedBefore := k.tx.failure != nil
+	data, err := k.pagesOf.Page(id, hint)
+	if !failedBefore && k.tx.ignoreLostValue() {
+		return nil, nil
+	}
+	return data, err
 }
 
 func (k loadKey) Marker(generation uint64) ([]byte, error) {

@@ -87,6 +87,8 @@ func (tx *Tx) loadInTransaction(e *entry, withValue bool) (Item, error) {
 	case s.Skipped && withValue:
 		tx.rejection = tx.errLoaded()
 		return Item{}, nil
+	case s.Unread > 0 && withValue:
+		return Item{}, errValueLost(e.key)
 	default:
 		return s.Item, nil
 	}

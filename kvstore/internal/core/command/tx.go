@@ -196,7 +196,10 @@ func (tx *Tx) loadLocal(e *entry, withValue bool) (Item, error) {
 		return Item{}, err
 	}
 	if err == nil && item.Unread > 0 && isSmallHead(item) && tx.outer == nil {
-		return tx.source.Item(e.key, Want{Value: true, Latest: tx.latest})
+		head, err := tx.source.Item(e.key, Want{Value: true, Latest: tx.latest})
+		if withValue || !api.IsValueLost(err) {
+			return head, err
+		}
 	}
 	return item, err
 }

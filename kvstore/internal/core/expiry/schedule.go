@@ -350,3 +350,11 @@ func (s *Schedule) next(primary bool) uint64 {
 	}
 	return min(s.timerAlarm, s.spanAlarm)
 }
+
+// Rescan makes the schedule search the storage again, because a repair has added keys to it.
+func (s *Schedule) Rescan() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.spans = newSpans()
+	s.signal()
+}

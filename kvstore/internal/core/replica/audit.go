@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
@@ -62,7 +63,7 @@ func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 		*a = audit{epoch: epoch, due: now.Add(firstAuditAfter), needed: true}
 	}
 	mayHaveOrphans := a.needed || m.exist.Load() && m.written.Load()
-	if a.next == nil && mayHaveOrphans && !now.Before(a.due) {
+	if a.next == nil && mayHaveOrphans && r.isAuditDue(now) {
 		*a = audit{epoch: a.epoch, next: []byte{pagekey.MarkerSpace}, began: now}
 		m.exist.Store(false)
 		m.written.Store(false)
@@ -88,6 +89,16 @@ func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 		a.due = time.Now().Add(max(auditRest, restFactor*time.Since(a.began)))
 	}
 	return read
+}
+
+// isAuditDue reports whether the pause after the last [audit] is over. It is short while values are
+// lost, because the replica counts as corrupt until the lost pages of a replaced collection are purged.
+func (r *Replica) isAuditDue(now time.Time) bool {
+	due := r.markers.audit.due
+	if r.node.storage.Condition(r.ID()) == storage.LostValues {
+		due = due.Add(firstAuditAfter - auditRest)
+	}
+	return !now.Before(due)
 }
 
 // auditMarkers checks up to budget [markers], from where the running [audit] has stopped, and notes
@@ -142,6 +153,9 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 
 	key, id, _ := pagekey.Split(marker)
 	head, err := r.uncachedItem(key)
+	if api.IsValueLost(err) {
+		return nil // the pages stay, because a repair may still restore the head
+	}
 	if err != nil {
 		return err
 	}

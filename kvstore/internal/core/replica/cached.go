@@ -42,6 +42,14 @@ func (o *overlay) keep(key []byte, item command.Item, before uint64) {
 	}
 }
 
+// dropCache makes all cached states of the replica unreachable.
+func (o *overlay) dropCache() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.prunes++
+	o.owner = o.cache.NewOwner()
+}
+
 // noteRead records that a client reads from this replica.
 func (o *overlay) noteRead() {
 	if !o.wasRead.Load() {

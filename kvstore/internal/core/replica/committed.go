@@ -204,8 +204,9 @@ func (s *itemSlot) Close() {}
 // a new primary loads the records of its transactions with it. So it cannot use a [View], which
 // would wait for those very transactions.
 //
-// If a damaged disk has lost keys of the partition, Each passes the remaining ones and reports no
-// error. The last copy of a partition can then still serve.
+// If a damaged disk has lost keys of the partition, Each fails until a repair has tried to restore them.
+// A missing record would otherwise abort a committed transaction. After that, it passes the remaining
+// keys, so that a backup can save the partition.
 func (r *Replica) Each(space byte, f func(key, value []byte, version partition.Position) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), CommitTimeout)
 	defer cancel()
@@ -215,7 +216,7 @@ func (r *Replica) Each(space byte, f func(key, value []byte, version partition.P
 		return err
 	}
 	defer snapshot.Close()
-	snapshot.acceptsLoss = true
+	snapshot.acceptsLoss = !r.awaitsRepair()
 
 	var failures error
 	for item, err := range snapshot.Items(context.Background(), prefix, prefix, storage.AllValues) {
@@ -224,5 +225,5 @@ func (r *Replica) Each(space byte, f func(key, value []byte, version partition.P
 		}
 		failures = errors.Join(failures, err)
 	}
-	return failures
+	return r.withLossAdvice(failures)
 }

@@ -41,6 +41,13 @@ func (d *digests) changed(marks []*storage.Checkpoint) {
 	}
 }
 
+// forgetMarks drops the recorded digests, because a repair may have corrected them.
+func (d *digests) forgetMarks() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.marks = nil
+}
+
 // DigestAt implements [engine.State].
 func (r *Replica) DigestAt(ctx context.Context, lsn uint64) (engine.Checkpoint, error) {
 	for {

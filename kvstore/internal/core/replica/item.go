@@ -89,8 +89,12 @@ func (r *Replica) storedItem(key []byte, want command.Want) (command.Item, error
 func (r *Replica) errUnreadable(key []byte, err error) error {
 	name := command.NameOf(key)
 	if name == nil || !errors.Is(err, storage.ErrCorrupt) || storage.Incomplete(err) {
-		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
+		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), r.withLossAdvice(err))
 	}
-	return api.Errorf(api.CodeUnavailable, "partition-%d: the key %.100q is damaged on this copy; "+
-		"if there is no other copy, delete the key or replace it with SET: %v", r.ID(), name, err)
+	failure := api.Errorf(api.CodeUnavailable, "partition-%d: the key %.100q is damaged on this copy; "+
+		"if no other replica can repair it, delete the key or replace it with SET: %v", r.ID(), name, withClientKeys(err))
+	if r.node.storage.Condition(r.ID()) == storage.LostValues {
+		return failure.With("reason", api.ReasonValueLost)
+	}
+	return failure
 }

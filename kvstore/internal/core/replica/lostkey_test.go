@@ -1,7 +1,6 @@
 package replica_test
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -17,34 +16,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
-// loseKey turns the entry of "old 250" into a deletion, also on a node that runs.
-func loseKey(p *storetest.Node) {
-	p.T.Helper()
-	tables, _ := filepath.Glob(filepath.Join(p.Dir, "data", "*.sst"))
-	for _, name := range tables {
-		b, _ := os.ReadFile(name)
-		if at := bytes.Index(b, storetest.FilledValue); at >= 0 {
-			f, err := os.OpenFile(name, os.O_WRONLY, 0)
-			if err == nil {
-				_, err = f.WriteAt([]byte{1}, int64(at-4)) // Badger's flags
-			}
-			if err := errors.Join(err, f.Close()); err != nil {
-				p.T.Fatal(err)
-			}
-			return
-		}
-	}
-	p.T.Fatal("no table has the key")
-}
-
-func TestPrimaryThatLostAKeyIsRebuilt(t *testing.T) {
+func TestPrimaryThatLostAKeyIsRepaired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, nodes := storetest.Replicated(t)
-		loseKey(nodes["a"])
+		hideKey(nodes["a"], 250)
 		for _, p := range nodes {
 			p.Start()
 		}
-		c.WaitRebuilt(t, "a")
+		nodes["a"].WaitRepaired()
 		c.Elect(t, "a")
 		if _, err := nodes["a"].Insist("GET", "old 250", ""); err != nil {
 			t.Errorf("the lost key: %v", err)
@@ -60,7 +39,7 @@ func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
 		storetest.Fill(t, a)
 		a.Start()
 		await.True(t, "the first scrub is over", a.Scrubbed)
-		loseKey(a)
+		hideKey(a, 250)
 		for range 2 { // the cache learns that the key is absent
 			if _, err := a.Batches.Get(storetest.Context(t), route.Client{}, []byte("old 250")); !errors.Is(err, api.ErrNotFound) {
 				t.Fatalf("before the loss is noticed: %v", err)

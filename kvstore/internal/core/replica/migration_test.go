@@ -221,7 +221,7 @@ func TestDamagedSourcesAreRefused(t *testing.T) {
 		for _, id := range []string{"a", "b", "c"} {
 			nodes[id].Start()
 		}
-		c.WaitRebuilt(t, "a")
+		nodes["a"].WaitRepaired()
 		c.WaitInSync(t, 3)
 		c.Elect(t, "c")
 		storetest.WantFilled(t, nodes["c"])

@@ -26,7 +26,7 @@ import (
 // Options configures a [Node].
 type Options struct {
 	// Engine configures the log and the replication. Its Dir, Cluster, Dial, Logger and Registerer
-	// are required. [Open] sets Storage, Clock and FollowersRead.
+	// are required. [Open] sets Storage, Clock, FollowersRead and Quarantine.
 	Engine engine.Options
 	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, WriteReserveBytes, Logger,
 	// CountBelow and OwnerOf.
@@ -80,6 +80,8 @@ type Node struct {
 	// committed wakes its waiters whenever a replica of this node has committed entries.
 	committed engine.Changes
 
+	// opened is closed once engine is set. The engine may start a repair before that.
+	opened chan struct{}
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 }
@@ -101,6 +103,7 @@ func Open(opts Options) (*Node, error) {
 		clock:   clock.New(opts.Engine.Machine),
 		storage: store,
 		cache:   values,
+		opened:  make(chan struct{}),
 	}
 	n.outbox.node = n
 	n.applier = newApplier(n, cmp.Or(opts.StoreAfter, defaultStoreAfter), cmp.Or(opts.OverlayBytes, defaultOverlayBytes))
@@ -109,6 +112,7 @@ func Open(opts Options) (*Node, error) {
 	opts.Engine.Storage = engineStorage{store, n}
 	opts.Engine.Clock = n.clock
 	opts.Engine.FollowersRead = true
+	opts.Engine.Quarantine = n.quarantineOptions()
 	n.engine, err = engine.Open(opts.Engine)
 	if err != nil {
 		return nil, errors.Join(err, n.closeData())
@@ -116,6 +120,7 @@ func Open(opts Options) (*Node, error) {
 	if err := n.registerMetrics(opts.Engine.Registerer); err != nil {
 		return nil, errors.Join(err, n.engine.Close(), n.closeData())
 	}
+	close(n.opened)
 	n.engine.AddWarnings(store.Warnings)
 
 	ctx, cancel := context.WithCancel(context.Background())

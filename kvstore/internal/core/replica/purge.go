@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
@@ -199,6 +200,10 @@ func (b *purgeBatch) addSubtree(ctx context.Context, head []byte, root collectio
 	}
 	read := func(number uint64) ([]byte, error) {
 		page, err := b.replica.uncachedItem(keyOf(number))
+		if api.IsValueLost(err) {
+			// Any pages below it are deleted with the collection.
+			return nil, b.add(ctx, keyOf(number))
+		}
 		return page.Data, err
 	}
 	return collection.WalkSubtree(root.Number, read, func(number uint64) error { return b.add(ctx, keyOf(number)) })

@@ -29,7 +29,10 @@ func TestDamagedCopiesAreMadeAnew(t *testing.T) {
 						p.Start()
 					}
 					nodes["c"].Set("new", "1")
-					c.WaitRebuilt(t, victim)
+					if name == "checkpoint" {
+						c.WaitRebuilt(t, victim)
+					}
+					nodes[victim].WaitRepaired()
 					nodes["c"].Set("newer", "2")
 					wantKept(t, c, nodes[victim])
 					m, _ := c.Current()
@@ -48,7 +51,7 @@ func TestTheLastCopyIsKept(t *testing.T) {
 		_, nodes := storetest.SecondEpoch(t, "a")
 		a := nodes["a"]
 		storetest.Fill(t, a)
-		a.Damage(storetest.FilledValue)
+		corruptSmallValue(a, 250)
 		a.Start()
 		a.Set("new", "1")
 		await.True(t, "the damage is known", func() bool {
@@ -70,7 +73,7 @@ func TestMakingACopyAnewSurvivesCrashes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, nodes := storetest.Replicated(t)
 		b := nodes["b"]
-		b.Damage(storetest.FilledValue)
+		b.Damage(storetest.FilledCheckpoint)
 		const step = 20 * time.Millisecond
 		b.Disk.SetDelay(step)
 		for _, p := range nodes {

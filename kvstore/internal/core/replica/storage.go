@@ -57,14 +57,19 @@ func (s engineStorage) Checkpoint(partition uint32) (engine.Checkpoint, bool) {
 	return checkpointOf(c), ok
 }
 
-func (s engineStorage) Damaged(partition uint32) error { return forEngine(s.Store.Damaged(partition)) }
+func (s engineStorage) Damaged(partition uint32) error {
+	return forEngine(withClientKeys(s.Store.Damaged(partition)))
+}
 
 func (s engineStorage) Verify(ctx context.Context, partition uint32) (uint64, error) {
 	n, err := s.Store.Verify(ctx, partition, func() int64 { return s.node.engine.CopyLimits().BytesPerSecond })
-	return n, forEngine(err)
+	return n, forEngine(withClientKeys(err))
 }
 
 func (s engineStorage) Snapshot(partition uint32) (engine.Snapshot, error) {
+	if err := s.Damaged(partition); err != nil && !s.node.sendsPlaceholders() {
+		return nil, err
+	}
 	snap, err := s.Store.Snapshot(partition)
 	if err != nil {
 		return nil, forEngine(err)

@@ -55,7 +55,7 @@ func errNoResponse(addr string, writes bool) error {
 // remoteError converts the error in the response of another node. If that node was not the primary or was
 // unavailable, it has executed nothing. The result is then [peer.NotExecuted], so the call retries.
 func remoteError(err error) error {
-	if txn.IsBehindLarge(err) {
+	if txn.IsBehindLarge(err) || api.IsValueLost(err) {
 		return err // it must reach the client's node as it is
 	}
 	if errors.Is(err, api.ErrNotPrimary) || errors.Is(err, api.ErrUnavailable) {

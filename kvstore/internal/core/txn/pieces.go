@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -29,14 +30,21 @@ func pieceKey(slot, index int) []byte {
 	return binary.BigEndian.AppendUint32(recordKey(PieceSpace, uint32(slot)), uint32(index))
 }
 
+// SplitPieceKey returns the two numbers of a key in [PieceSpace].
+func SplitPieceKey(key []byte) (slot, index int, err error) {
+	if len(key) != pieceKeyBytes {
+		return 0, 0, errors.New("it is no piece")
+	}
+	return int(binary.BigEndian.Uint32(key[1:])), int(binary.BigEndian.Uint32(key[5:])), nil
+}
+
 // loadPiece records a stored piece in its intent, which has been loaded before. The pieces may come in any
 // order.
 func (t *Table) loadPiece(key []byte) error {
-	if len(key) != pieceKeyBytes {
-		return errors.New("it is no piece")
+	slot, index, err := SplitPieceKey(key)
+	if err != nil {
+		return err
 	}
-	slot := int(binary.BigEndian.Uint32(key[1:]))
-	index := int(binary.BigEndian.Uint32(key[5:]))
 	if slot >= len(t.intents) || t.intents[slot] == nil {
 		return nil // only a damaged disk loses an intent, and its last copy should still serve
 	}
@@ -83,13 +91,32 @@ func (i *intent) appliesPieces(finish *Step) bool {
 	return i.applied < i.staged && (finish.Large || i.applied > 0)
 }
 
-// nextPiece returns the key of the piece that a [Finish] must read before it can apply it, or nil.
-func (t *Table) nextPiece(finish *Step) []byte {
+// nextPiece returns the piece that a [Finish] must read before it can apply it, or the zero value.
+func (t *Table) nextPiece(finish *Step) command.Piece {
 	slot := t.slotAt(finish.position)
 	if slot < 0 || !t.intents[slot].appliesPieces(finish) {
-		return nil
+		return command.Piece{}
 	}
-	return pieceKey(slot, t.intents[slot].applied)
+	held := t.intents[slot]
+	return command.Piece{Key: pieceKey(slot, held.applied), MayBeLost: held.skipsLostPieces}
+}
+
+// SkipLostPieces lets the large requests that now have staged writes finish without the pieces that are
+// absent. It returns a function that reports whether they have finished.
+//
+// Only an operator may cause this. A corrupt table can hide a piece that other replicas still have, so a
+// [Finish] normally waits for its repair.
+func (t *Table) SkipLostPieces() (finished func() bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	requests := &Barrier{table: t}
+	for _, i := range t.intents {
+		if i != nil && i.applied < i.staged {
+			i.skipsLostPieces = true
+			requests.intents = append(requests.intents, i)
+		}
+	}
+	return requests.Passed
 }
 
 // pieceEffects returns the effects of a [Finish] for the intent in a slot, without the deletion of that

@@ -73,7 +73,7 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	}
 	switch {
 	case kind == Finish:
-		w.Step.piece.Key = t.nextPiece(w.Step)
+		w.Step.piece = t.nextPiece(w.Step)
 	case kind == Pause:
 		t.pause(owner)
 	case kind == Reserve:

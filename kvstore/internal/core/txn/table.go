@@ -89,6 +89,8 @@ type intent struct {
 	// staged is the number of pieces that a large request has stored beside the intent. The first applied
 	// of them have been applied, and deleted.
 	staged, applied int
+	// skipsLostPieces is set by [Table.SkipLostPieces].
+	skipsLostPieces bool
 }
 
 // decision is the record with which a [Home] commits a transaction. It has the writes to all locked

@@ -110,7 +110,7 @@ type packer struct {
 	usage map[layout.Generation]Usages
 	// added are the large values that the transaction uses, and replaced the ones
 	// that it no longer uses.
-	added, replaced []valuelog.Location
+	added, replaced []valuelog.Ref
 	hasher          layout.Hasher
 	// writer takes the values of the current run. writers are those of all runs.
 	writer  *valuelog.Writer
@@ -218,6 +218,7 @@ func (p *packer) addBatch(b *Batch) (added bool, err error) {
 			return false, err
 		}
 	}
+	p.store.written[b.Partition].add(b.Writes)
 	bounds := p.store.boundsFor(b.Partition)
 	for i := range b.Writes {
 		if err := p.write(g, bounds, &c.Sum, &b.Writes[i]); err != nil {
@@ -299,7 +300,7 @@ func (p *packer) write(g layout.Generation, bounds *keyBounds, sum *Sum, w *Writ
 		return fmt.Errorf("storage: unknown operation %v", w.Effect.Kind)
 	}
 	if old.at.Length > 0 {
-		p.replaced = append(p.replaced, old.at)
+		p.replaced = append(p.replaced, old.at.RefFrom(key))
 	}
 	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Effect.Key)), -1, old.shape(w.Effect.Key))
 	if left.found {
@@ -320,7 +321,7 @@ func (p *packer) encode(g layout.Generation, badgerKey []byte, v Value) (layout.
 		return nil, p.store.valueError(err)
 	}
 	if at := layout.Stored(b).Location(); at.Length > 0 {
-		p.added = append(p.added, at)
+		p.added = append(p.added, at.RefFrom(badgerKey))
 	}
 	return b, nil
 }

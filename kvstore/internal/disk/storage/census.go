@@ -33,7 +33,7 @@ func (s *Store) compare(g layout.Generation, found, written Sum) error {
 	if found.Count != written.Count || s.unchecked {
 		damage = errLostWrites
 	}
-	return fmt.Errorf("%w: the %d items of partition %d are not the %d that were written: its data must be copied again",
+	return fmt.Errorf("%w: the %d items of partition %d are not the %d that were written",
 		damage, found.Count, g.Partition, written.Count)
 }
 
@@ -152,7 +152,7 @@ func (s *Store) count(ctx context.Context, it *badger.Iterator, g layout.Generat
 		if item.at.Length == 0 {
 			return // a small value
 		}
-		exists := s.values.Use(item.at)
+		exists := s.values.Use(item.at.RefFrom(it.Item().Key()))
 		if !exists && damage == nil {
 			damage = fmt.Errorf("%w: partition %d has values in file %x, which is missing or too short", ErrCorrupt, g.Partition, item.at.File)
 		}
@@ -191,10 +191,10 @@ func (s *Store) judgeDigest(it *badger.Iterator, g layout.Generation, found, wri
 	if explained && err == nil {
 		return damage
 	}
-	return fmt.Errorf("%w: the digest of partition %d differs: its data must be copied again", errLostWrites, g.Partition)
+	return fmt.Errorf("%w: the digest of partition %d differs", errLostWrites, g.Partition)
 }
 
-// flippedBitExplains reports whether the digest lacks this difference because of one bit in the
+// flippedBitExplains reports whether the digest lacks this difference because of one byte in the
 // header of a small value.
 func flippedBitExplains(g layout.Generation, it *badger.Iterator, difference uint64) (explained bool, err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
@@ -202,7 +202,7 @@ func flippedBitExplains(g layout.Generation, it *badger.Iterator, difference uin
 	for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
 		key := it.Item().Key()[layout.ItemPrefix:]
 		err = it.Item().Value(func(b []byte) error {
-			explained = g.FailsChecksum(key, b) && layout.FlipChangesHashBy(key, b, difference)
+			explained = g.FailsChecksum(key, b) && len(layout.CorrectedHeaders(key, b, difference)) > 0
 			return nil
 		})
 		if explained || err != nil {

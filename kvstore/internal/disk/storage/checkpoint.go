@@ -26,6 +26,9 @@ type Sum struct {
 func (s *Sum) add(item uint64)    { s.Count++; s.Digest += item }
 func (s *Sum) remove(item uint64) { s.Count--; s.Digest -= item }
 
+func (s Sum) plus(t Sum) Sum  { return Sum{Count: s.Count + t.Count, Digest: s.Digest + t.Digest} }
+func (s Sum) minus(t Sum) Sum { return Sum{Count: s.Count - t.Count, Digest: s.Digest - t.Digest} }
+
 // Checkpoint describes the data of a partition: which entries they contain, and
 // their sum. It is written in the same transaction as the data.
 type Checkpoint struct {

@@ -176,7 +176,7 @@ func (s *Store) deleteKeys(ctx context.Context, g layout.Generation, again bool)
 // keysFrom returns keys with the prefix for one transaction, starting at from, their
 // large values, and the approximate size of the keys and values in Badger. With all
 // set, it includes deleted keys that still take space.
-func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []valuelog.Location, size int64, err error) {
+func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []valuelog.Ref, size int64, err error) {
 	txn, it, err := s.iterate(badger.IteratorOptions{Prefix: prefix, AllVersions: all})
 	if err != nil {
 		return nil, nil, 0, err
@@ -205,7 +205,7 @@ func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []
 		}
 		_ = it.Item().Value(func(b []byte) error { // an unreadable value is counted at the next start
 			if layout.Stored(b).Check() == nil && layout.Stored(b).Location().Length > 0 {
-				large = append(large, layout.Stored(b).Location())
+				large = append(large, layout.Stored(b).Location().RefFrom(it.Item().Key()))
 			}
 			return nil
 		})

@@ -23,14 +23,21 @@ type damage struct {
 	marked bool
 	// incomplete is set, and wraps errIncomplete, if not only single values are damaged.
 	incomplete error
+	// values has the keys of corrupt values, up to maxCorruptValues.
+	values map[string]valueState
+	// scanned is set if a repair has searched all data, so that values lacks no known corruption.
+	scanned bool
+	// isolated is set in the condition [LostValues], and discarded in [Discarded].
+	isolated, discarded bool
+	// keysLost is set if the last repair could not restore the keys.
+	keysLost bool
 }
 
 // Damaged returns the reason why the data of a partition must not be trusted, or
 // nil if no damage is known. The error wraps [ErrCorrupt].
 //
-// Snapshots are refused. Undamaged values can still be read, unless writes were lost. The
-// damage stays recorded across restarts, until a [Loader] replaces the data or
-// [Store.Drop] deletes them.
+// Undamaged values can still be read, unless writes were lost. The damage stays recorded across
+// restarts, until [Store.Repair] succeeds, a [Loader] replaces the data or [Store.Drop] deletes them.
 // It takes no lock in a store without damage.
 func (s *Store) Damaged(partition uint32) error {
 	if !s.hadDamage.Load() {
@@ -67,9 +74,7 @@ func (s *Store) notice(g layout.Generation, err error) error {
 	d := s.damaged[g.Partition]
 	d.cause = cmp.Or(d.cause, err)
 	s.hadDamage.Store(true)
-	if errors.Is(err, errIncomplete) && !errors.Is(d.incomplete, errLostWrites) {
-		d.incomplete = err
-	}
+	d.record(err)
 	s.damaged[g.Partition] = d
 	if !d.marked {
 		signal(s.noticed)
@@ -91,10 +96,10 @@ func (s *Store) incomplete(partition uint32) error {
 // reads have returned may then be wrong. It takes no lock in a store without damage.
 func (s *Store) MayLackKeys(partition uint32) bool { return s.incomplete(partition) != nil }
 
-// MarkCorrupt marks a generation of the partition's data as damaged, because they
+// MarkCorrupt marks a generation of the partition's data as [Discarded], for example because they
 // differ from the other replicas. It has no effect if the data have been replaced.
 func (s *Store) MarkCorrupt(partition uint32, number uint64, why string) {
-	_ = s.notice(layout.Generation{Partition: partition, Number: number}, fmt.Errorf("%w: %s", ErrCorrupt, why))
+	_ = s.notice(layout.Generation{Partition: partition, Number: number}, fmt.Errorf("%w: %w: %s", ErrCorrupt, errDiscarded, why))
 }
 
 // recordDamage writes newly noticed damage to disk, and then calls OnDamage for it.
@@ -109,7 +114,7 @@ func (s *Store) recordDamage() error {
 		if cause == nil {
 			continue
 		}
-		s.opts.Logger.Error("the data of a partition is damaged and must be copied again", "dir", s.opts.Dir, "partition", partition, "error", cause)
+		s.opts.Logger.Error("the data of a partition is damaged and must be repaired", "dir", s.opts.Dir, "partition", partition, "error", cause)
 		if s.opts.OnDamage != nil {
 			s.opts.OnDamage(partition, cause)
 		}
@@ -135,8 +140,9 @@ func (s *Store) mark(partition uint32) (cause error, err error) {
 		return nil, s.fail("mark damaged data", err)
 	}
 	s.mu.Lock()
+	wasDiscarded := d.discarded
 	d = s.damaged[partition]
-	d.marked = true
+	d.marked = d.discarded == wasDiscarded // otherwise the mark is already outdated
 	s.damaged[partition] = d
 	s.mu.Unlock()
 	return d.cause, nil
@@ -183,7 +189,11 @@ func (s *Store) surveyDamage(it *badger.Iterator) error {
 				return nil
 			}
 			s.hadDamage.Store(true)
-			s.damaged[binary.BigEndian.Uint32(key)] = damage{cause: fmt.Errorf("%w: found before the start: %s", ErrCorrupt, why), marked: true}
+			s.damaged[binary.BigEndian.Uint32(key)] = damage{
+				cause:     fmt.Errorf("%w: found before the start: %s", ErrCorrupt, why),
+				marked:    true,
+				discarded: discardedMark.Match(why),
+			}
 			return nil
 		})
 		if err != nil {
@@ -201,14 +211,18 @@ func (s *Store) lose(partition uint32, cause error, generations ...uint64) {
 	if !known {
 		d.cause = cause
 	}
+	d.discarded = true
 	d.lost = append(d.lost, generations...)
 	s.damaged[partition] = d
 	signal(s.noticed)
 }
 
 func mismatch(g layout.Generation, key []byte) error {
-	return fmt.Errorf("%w: the checksum of key %q of partition %d does not match", ErrCorrupt, key, g.Partition)
+	return corruptItem(key, fmt.Errorf("%w: the checksum of key %q of partition %d does not match", ErrCorrupt, key, g.Partition))
 }
+
+// corruptItem adds the key to an error that concerns only its value.
+func corruptItem(key []byte, err error) error { return &ItemError{Key: bytes.Clone(key), Err: err} }
 
 // recovered turns a panic into ErrCorrupt. Badger does not validate the content of
 // a block, so damage can make it panic. It also reads from mapped files, where an

@@ -29,7 +29,7 @@ func (s *Store) recordsByKeys(ctx context.Context, file uint32, pace *pacer, f f
 	}
 	for _, partition := range slices.Sorted(maps.Keys(s.Checkpoints())) {
 		err := w.slide(partition, search)
-		// A partition may be dropped meanwhile. A corrupt one is reported, and will be replaced.
+		// A partition may be dropped meanwhile. A corrupt one is reported, and will be repaired.
 		if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrCorrupt) {
 			return err
 		}

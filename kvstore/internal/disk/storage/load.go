@@ -38,6 +38,8 @@ type Loader struct {
 	usage  Usages
 	hasher layout.Hasher
 	ended  bool
+	// hasPlaceholders is set if the new data lack values, and so need a repair.
+	hasPlaceholders bool
 
 	// The uncommitted transaction, its size, and the memory of its keys and values.
 	txn         *badger.Txn
@@ -45,7 +47,7 @@ type Loader struct {
 	memory      []byte
 	// Large values go to the value log. added are those of the transaction.
 	writer *valuelog.Writer
-	added  []valuelog.Location
+	added  []valuelog.Ref
 
 	// A few transactions are committed while the next one is filled. Badger writes
 	// them in order. free has the buffers of finished transactions.
@@ -128,7 +130,9 @@ func (s *Store) Resume(partition uint32) (*Loader, error) {
 		s.users.Done()
 		return nil, err
 	}
-	return s.newLoader(partition, l), nil
+	loader := s.newLoader(partition, l)
+	loader.findPlaceholders()
+	return loader, nil
 }
 
 func (s *Store) newLoader(partition uint32, l *load) *Loader {
@@ -164,7 +168,13 @@ func (l *Loader) Add(items []Item) error {
 	}
 	for i := range items {
 		item := &items[i]
-		if err := l.add(item, layout.ValueCRC(l.generation.Partition, item.Key, item.Value)); err != nil {
+		if item.Placeholder != nil {
+			var err error
+			if item, err = l.fillPlaceholder(item); err != nil {
+				return err
+			}
+		}
+		if err := l.add(item, item.CRC(l.generation.Partition)); err != nil {
 			return err
 		}
 	}
@@ -177,7 +187,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 	if len(item.Key) == 0 || bytes.Compare(item.Key, l.loaded.Last) <= 0 {
 		return fmt.Errorf("%w: key %q after %q", ErrOrder, item.Key, l.loaded.Last)
 	}
-	cost := int64(layout.ItemPrefix + 2*len(item.Key) + entryOverhead + s.opts.LargeValue.StoredSize(len(item.Data)))
+	cost := int64(layout.ItemPrefix + 2*len(item.Key) + entryOverhead + s.opts.LargeValue.StoredSize(item.DataBytes()))
 	limit := s.db.MaxBatchSize()*9/10 - loadRecordCost
 	if cost >= limit {
 		return fmt.Errorf("%w: key %q with %d bytes, the limit is %d: raise Options.MemTableBytes",
@@ -194,7 +204,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 		return fmt.Errorf("storage: load key %q: %w", item.Key, err)
 	}
 	l.size, l.count = l.size+size, l.count+1
-	l.usage = s.counting(l.usage, 1, Shape{Key: item.Key, ValueBytes: len(item.Data), Exists: true, Expires: item.Expires != 0})
+	l.usage = s.counting(l.usage, 1, Shape{Key: item.Key, ValueBytes: item.DataBytes(), Exists: true, Expires: item.Expires != 0})
 	l.loaded.Bytes += uint64(len(item.Key) + len(item.Data))
 	l.loaded.Last = append(l.loaded.Last[:0], item.Key...)
 	return nil
@@ -234,17 +244,25 @@ func (l *Loader) set(item *Item, crc uint32) error {
 	start := len(l.memory)
 	l.memory = append(l.generation.AppendPrefix(l.memory), item.Key...)
 	key := slices.Clip(l.memory[start:])
-	memory, err := l.store.opts.LargeValue.AppendValue(l.memory, l.writer, key, item.Value, crc)
+	memory, err := l.appendValue(key, item, crc)
 	if err != nil {
 		return l.lose(err)
 	}
 	value := layout.Stored(slices.Clip(memory[len(l.memory):]))
 	if at := value.Location(); at.Length > 0 {
-		l.added = append(l.added, at)
+		l.added = append(l.added, at.RefFrom(key))
 	}
 	l.memory = memory
 	l.loaded.Sum.add(l.hasher.Hash(value, item.Key))
 	return l.txn.Set(key, value)
+}
+
+// appendValue returns l.memory with the stored form of the item appended.
+func (l *Loader) appendValue(badgerKey []byte, item *Item, crc uint32) ([]byte, error) {
+	if item.Placeholder != nil {
+		return layout.AppendPlaceholder(l.memory, *item), nil
+	}
+	return l.store.opts.LargeValue.AppendValue(l.memory, l.writer, badgerKey, item.Value, crc)
 }
 
 // commit starts to commit the transaction, together with the record of the
@@ -339,7 +357,11 @@ func (l *Loader) Commit() error {
 		return err
 	}
 	defer l.end()
-	return l.store.replace(l.generation.Partition, &Checkpoint{l.generation.Number, l.load.origin.Base, l.loaded.Sum}, l.load)
+	err = l.store.replace(l.generation.Partition, &Checkpoint{l.generation.Number, l.load.origin.Base, l.loaded.Sum}, l.load)
+	if err == nil && l.hasPlaceholders {
+		_ = l.store.notice(l.generation, errPlaceholders) // it returns its argument
+	}
+	return err
 }
 
 // Suspend makes the added items durable and ends this loader, so that

@@ -37,7 +37,7 @@ func mendBeforeOpen(o Options, compactions *guard.Guard) (complete bool) {
 		blocks, _ := mend.Find(name) // the census reports what cannot be read
 		damaged = append(damaged, blocks...)
 	}
-	if slices.ContainsFunc(damaged, mayHaveOwnKeys) {
+	if slices.ContainsFunc(damaged, mayLoseOwnKeys) {
 		return false
 	}
 	for _, b := range damaged {
@@ -46,9 +46,9 @@ func mendBeforeOpen(o Options, compactions *guard.Guard) (complete bool) {
 	return true
 }
 
-func mayHaveOwnKeys(b mend.Block) bool {
+func mayLoseOwnKeys(b mend.Block) bool {
 	_, isItem := layout.ParseGeneration(b.Last)
-	return !isItem
+	return !isItem && !b.Lossless
 }
 
 // mendAgain is the goroutine that mends the tables whenever they may be damaged.
@@ -144,6 +144,8 @@ func mendBlock(b mend.Block, log *slog.Logger) {
 	case errors.Is(err, fs.ErrNotExist): // a compaction has deleted the table
 	case err != nil:
 		log.Error("cannot rewrite a damaged block; a compaction of its table can end the process. Check the disk", "table", b.Table, "error", err)
+	case b.Lossless:
+		log.Warn("corrected a corrupt byte by the checksum of its block. Check the disk", "table", b.Table)
 	default:
 		log.Warn("rewrote a damaged block with the entries that could be read", "table", b.Table)
 	}

@@ -25,6 +25,8 @@ type ReadSnapshot struct {
 	view       *view
 	generation layout.Generation
 	empty      bool
+	// incomplete is set if the partition lacked keys at the start. A repair does not reach the snapshot.
+	incomplete error
 	// bulk is set by ReadAhead.
 	bulk bool
 	// paused is where the last call of Items has stopped, or nil. A call takes it out while it runs.
@@ -48,7 +50,7 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 	if err := s.begin(); err != nil {
 		return nil, err
 	}
-	r := &ReadSnapshot{store: s}
+	r := &ReadSnapshot{store: s, incomplete: s.incomplete(partition)}
 	defer s.opening(r)()
 	r.view = s.acquire() // not nil: the store waits for Done before it closes
 	number, ok := r.view.generations[partition]
@@ -117,7 +119,7 @@ func (r *ReadSnapshot) Items(prefix, from []byte, maxValue int, f func(Item) boo
 			}
 		}
 		if w.next == nil {
-			err = cmp.Or(w.err, r.store.incomplete(r.generation.Partition))
+			err = cmp.Or(w.err, r.store.incomplete(r.generation.Partition), r.incomplete)
 			break
 		}
 		first = 0

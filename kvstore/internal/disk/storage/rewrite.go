@@ -58,7 +58,7 @@ func (v movedValue) generation() layout.Generation {
 
 // rewriteFile empties a file of the value log, and removes it unless a snapshot shows it. It does
 // nothing if the disk has no room for the values. A corrupt record stays, and marks its partition
-// as corrupt. The file then goes when that replica is replaced, or the key is written.
+// as corrupt. The file then goes when the value is repaired, or the key is written.
 func (s *Store) rewriteFile(ctx context.Context, file uint32, rest restFactor) error {
 	select {
 	case s.rewriteLock <- struct{}{}:
@@ -152,7 +152,8 @@ func (r *rewrite) moveBatch(ctx context.Context, records []record) error {
 		data, err := r.values.Value(i, key)
 		if errors.Is(err, valuelog.ErrCorrupt) {
 			g, _ := layout.ParseGeneration(key)
-			_ = r.store.notice(g, fmt.Errorf("%w: key %q: %w", ErrCorrupt, key[layout.ItemPrefix:], err))
+			name := key[layout.ItemPrefix:]
+			_ = r.store.notice(g, corruptItem(name, fmt.Errorf("%w: key %q: %w", ErrCorrupt, name, err)))
 			continue
 		}
 		if err != nil {
@@ -251,8 +252,8 @@ func (p *packer) move(v movedValue) error {
 	if err != nil {
 		return p.store.valueError(err)
 	}
-	p.added = append(p.added, at)
-	p.replaced = append(p.replaced, v.from)
+	p.added = append(p.added, at.RefFrom(v.key))
+	p.replaced = append(p.replaced, v.from.RefFrom(v.key))
 	b = layout.AppendLocation(b[:layout.ValueHeader], at)
 
 	// A move must not displace the keys that clients write from the cache.

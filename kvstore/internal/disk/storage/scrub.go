@@ -88,20 +88,30 @@ func (s *Store) scrubPartition(ctx context.Context, partition uint32) error {
 // Verify returns [ErrCorrupt] if the data are damaged, and [ErrNotFound] if there
 // are none.
 func (s *Store) Verify(ctx context.Context, partition uint32, bytesPerSecond func() int64) (bytes uint64, err error) {
-	return s.verify(ctx, partition, shortRest, func() *rate.Limiter {
+	return s.verify(ctx, partition, shortRest, s.limitOf(bytesPerSecond))
+}
+
+// limitOf returns a function that returns the shared limiter of verifications, with the current rate.
+func (s *Store) limitOf(bytesPerSecond func() int64) func() *rate.Limiter {
+	return func() *rate.Limiter {
 		s.verifyLimit.SetLimit(cmp.Or(rate.Limit(bytesPerSecond()), rate.Inf))
 		return s.verifyLimit
-	})
+	}
 }
 
-// VerifyKeys is like [Store.Verify], and reads no values. It also returns damage that was found earlier.
+// VerifyKeys is like [Store.Verify], and reads no values. It also returns damage that was found
+// earlier, except for [LostValues].
 func (s *Store) VerifyKeys(ctx context.Context, partition uint32) error {
-	return s.verifyKeys(ctx, partition, noRest)
+	err := s.checkKeys(ctx, partition, noRest)
+	if s.Condition(partition) == LostValues {
+		return err
+	}
+	return cmp.Or(s.Damaged(partition), err)
 }
 
-func (s *Store) verifyKeys(ctx context.Context, partition uint32, rest restFactor) error {
-	err := s.withSnapshot(partition, func(r *ReadSnapshot) error { return r.checkKeys(ctx, nil, newPacer(rest)) })
-	return cmp.Or(s.Damaged(partition), err)
+// checkKeys compares the keys of a partition with its checkpoint.
+func (s *Store) checkKeys(ctx context.Context, partition uint32, rest restFactor) error {
+	return s.withSnapshot(partition, func(r *ReadSnapshot) error { return r.checkKeys(ctx, nil, newPacer(rest)) })
 }
 
 // verification reads all values of a partition at a limited rate.
@@ -110,6 +120,8 @@ type verification struct {
 	// limit returns the limiter, with the rate that applies now.
 	limit  func() *rate.Limiter
 	window *window
+	// onCorrupt receives the key of each corrupt value. If it is nil, the first one ends the verification.
+	onCorrupt func(key []byte) error
 	// bytes have been read. The limiter has not been charged for the last unpaid of them.
 	bytes  uint64
 	unpaid int
@@ -120,23 +132,35 @@ func (s *Store) verify(ctx context.Context, partition uint32, rest restFactor, l
 	if limit().Limit() == rate.Inf {
 		rest = noRest
 	}
-	if err := s.verifyKeys(ctx, partition, rest); err != nil {
+	err = s.checkKeys(ctx, partition, rest)
+	if known := s.Damaged(partition); known != nil {
+		// The next repair reads the values instead, because it continues after corrupt ones.
+		c, _ := s.Checkpoint(partition)
+		s.updateDamage(layout.Generation{Partition: partition, Number: c.Generation}, func(d *damage) { d.scanned = false })
+		return 0, known
+	}
+	if err != nil {
 		return 0, err
 	}
+	v := verification{store: s, limit: limit}
+	err = v.run(ctx, partition, rest)
+	return v.bytes, err
+}
 
-	w := s.newWindow(layout.Generation{}, true)
+func (v *verification) run(ctx context.Context, partition uint32, rest restFactor) error {
+	w := v.store.newWindow(layout.Generation{}, true)
 	defer w.close()
 	pace := newPacer(rest)
 	w.step = func() { pace.step(ctx) }
-	v := verification{store: s, limit: limit, window: w}
-	err = w.slide(partition, func() error {
+	v.window = w
+	err := w.slide(partition, func() error {
 		defer pace.restart() // the limiter has paced the values
 		return v.checkWindow(ctx)
 	})
-	if err == nil {
-		err = limit().WaitN(ctx, v.unpaid)
+	if err != nil {
+		return err
 	}
-	return v.bytes, err
+	return v.limit().WaitN(ctx, v.unpaid)
 }
 
 func (v *verification) checkWindow(ctx context.Context) error {
@@ -164,6 +188,9 @@ func (v *verification) checkItem(i int) error {
 	w := v.window
 	readsBefore := w.values.Reads()
 	value, err := w.value(i)
+	if err != nil && v.onCorrupt != nil {
+		return v.onCorrupt(w.key(i))
+	}
 	if errors.Is(err, valuelog.ErrRemoved) {
 		// No snapshot has kept the file. Get shows whether the value has moved or is lost.
 		value, err = v.store.Get(w.generation.Partition, w.key(i))

@@ -32,6 +32,10 @@ type Snapshot struct {
 	txn        *badger.Txn
 	it         *badger.Iterator
 	hasher     layout.Hasher
+	// placeholders is set if the partition had lost values when the snapshot was taken.
+	placeholders bool
+	// salvages is set by [Store.Salvage].
+	salvages bool
 	// window has the items before it, and index is the first one that no chunk has yet.
 	window *window
 	index  int
@@ -53,15 +57,20 @@ type progress struct {
 
 // Snapshot returns a snapshot of the partition after the last applied transaction.
 // It returns [ErrNotFound] if the partition has no data, and [ErrCorrupt] if they
-// are known to be damaged. The caller must close the snapshot.
+// are known to be damaged. [LostValues] are no obstacle: they become placeholders.
+// The caller must close the snapshot.
 func (s *Store) Snapshot(partition uint32) (_ *Snapshot, err error) {
-	if err := s.Damaged(partition); err != nil {
+	placeholders := s.Condition(partition) == LostValues
+	if err := s.Damaged(partition); err != nil && !placeholders {
 		return nil, err
 	}
+	return s.openSnapshot(partition, &Snapshot{store: s, placeholders: placeholders})
+}
+
+func (s *Store) openSnapshot(partition uint32, snap *Snapshot) (_ *Snapshot, err error) {
 	if err := s.begin(); err != nil {
 		return nil, err
 	}
-	snap := &Snapshot{store: s}
 	taken := s.opening(snap)
 	for err = ErrOutdated; errors.Is(err, ErrOutdated); {
 		err = snap.take(partition)
@@ -155,6 +164,9 @@ func (s *Snapshot) fillChunk(c *chunk.Writer, maxBytes int) error {
 	for ; s.hasItem(); s.index++ {
 		key := w.key(s.index)
 		stored, err := w.stored(s.index)
+		if err != nil && s.salvages {
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -162,12 +174,19 @@ func (s *Snapshot) fillChunk(c *chunk.Writer, maxBytes int) error {
 			return nil
 		}
 		value, err := w.value(s.index)
-		if err != nil {
+		switch {
+		case err == nil:
+			c.Add(key, value)
+		case s.salvages && errors.Is(err, ErrCorrupt), s.placeholders && s.store.isLost(s.generation, key):
+			c.AddPlaceholder(stored.PlaceholderItem(key))
+		default:
 			return err
 		}
-		c.Add(key, value)
 		s.last = append(s.last[:0], key...)
 		s.sum.add(s.hasher.Hash(stored, key))
+	}
+	if s.salvages && c.Count() > 0 {
+		return nil // the next call returns the error of the window
 	}
 	return w.err
 }

@@ -15,8 +15,8 @@
 // Therefore every value has a checksum that covers its key. Every checkpoint has
 // the number of keys and a digest of all items, which a [Snapshot] verifies at its
 // end. A background goroutine verifies all data in this way, at a low rate.
-// [Store.Damaged] reports damaged partitions. The other partitions are not
-// affected.
+// [Store.Damaged] reports damaged partitions, and [Store.Repair] repairs them. The other
+// partitions are not affected.
 //
 // The packages below have the parts that need no open store: layout has the keys and values
 // in Badger, chunk the format of snapshots, recent a cache for writes, and shrink the rules
@@ -56,7 +56,7 @@ var (
 	// data.
 	ErrNotFound = errors.New("storage: not found")
 	// ErrCorrupt is returned when data on disk are damaged. The partition must be
-	// copied from another replica.
+	// repaired from other replicas.
 	ErrCorrupt = layout.ErrCorrupt
 	// ErrNoSpace is returned when free space is below [Options.ReserveBytes].
 	// Nothing was written, and the call may be repeated.
@@ -103,6 +103,8 @@ type Store struct {
 	recent *recent.Cache[current]
 	// bounds has the bounds of the current generations that have some. Its user holds writeLock.
 	bounds map[uint32]*keyBounds
+	// written has a set for each partition that a [keyRepair] works on. Its user holds writeLock.
+	written map[uint32]writtenKeys
 
 	// hadDamage is set before the first partition is found to be damaged.
 	hadDamage atomic.Bool
@@ -225,6 +227,7 @@ func Open(opts Options) (_ *Store, err error) {
 		writeLock: make(chan struct{}, 1),
 		recent:    recentItems,
 		bounds:    make(map[uint32]*keyBounds),
+		written:   make(map[uint32]writtenKeys),
 		damaged:   make(map[uint32]damage),
 		loads:     make(map[uint32]*load),
 		tallies:   make(map[layout.Generation]tally),

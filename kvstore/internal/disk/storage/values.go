@@ -35,7 +35,7 @@ func (s *Store) valueError(err error) error {
 
 // unuse records that no current data contain these values any more. Open snapshots
 // may still show them.
-func (s *Store) unuse(values []valuelog.Location) {
+func (s *Store) unuse(values []valuelog.Ref) {
 	if len(values) == 0 {
 		return
 	}
@@ -130,6 +130,9 @@ func (s *Store) endFile(file uint32) error {
 
 // removeUnused removes the files without used values that no open snapshot shows.
 func (s *Store) removeUnused(ctx context.Context) error {
+	if s.awaitsKeys() {
+		return nil
+	}
 	pace := newPacer(shortRest)
 	for _, file := range s.notShown(s.values.Unused()) {
 		if err := s.values.Remove(file); err != nil {
@@ -140,6 +143,19 @@ func (s *Store) removeUnused(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitsKeys reports whether a partition lacks keys that no repair has tried to restore. The census
+// has not counted their values, so a file that has them may look unused.
+func (s *Store) awaitsKeys() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.damaged {
+		if d.incomplete != nil && !d.keysLost && !d.discarded {
+			return true
+		}
+	}
+	return false
 }
 
 // notShown returns those of the unused files that no open snapshot shows.

@@ -171,7 +171,13 @@ func (s *Store) readItemUpTo(item *badger.Item, g layout.Generation, maxSize int
 			return layout.Stored(b).WithoutData(), size, nil
 		}
 	}
-	value, err := s.read(g, item.Key()[layout.ItemPrefix:], b)
+	key := item.Key()[layout.ItemPrefix:]
+	value, err := s.read(g, key, b)
+	if err != nil && maxSize == 0 && layout.Stored(b).Intact() && s.isLost(g, key) {
+		// A command such as DEL needs only the header. A size of 0 would claim that the value is empty.
+		lost := layout.Stored(b).PlaceholderItem(key)
+		return lost.Value, max(1, lost.Placeholder.Size), nil
+	}
 	return value, len(value.Data), err
 }
 
@@ -180,7 +186,7 @@ func (s *Store) readItemUpTo(item *badger.Item, g layout.Generation, maxSize int
 // value was moved after the caller had read b.
 func (s *Store) read(g layout.Generation, key []byte, b layout.Stored) (Value, error) {
 	if err := b.Check(); err != nil {
-		return Value{}, fmt.Errorf("key %q of partition %d: %w", key, g.Partition, err)
+		return Value{}, corruptItem(key, fmt.Errorf("key %q of partition %d: %w", key, g.Partition, err))
 	}
 	return verified(g, key, b, func() ([]byte, error) { return s.values.Read(g.Key(key), b.Location()) })
 }
@@ -193,7 +199,7 @@ func verified(g layout.Generation, key []byte, b layout.Stored, readLarge func()
 	if b.Format() == layout.FormatLarge {
 		data, err := readLarge()
 		if err != nil {
-			return Value{}, fmt.Errorf("%w: key %q of partition %d: %w", ErrCorrupt, key, g.Partition, err)
+			return Value{}, corruptItem(key, fmt.Errorf("%w: key %q of partition %d: %w", ErrCorrupt, key, g.Partition, err))
 		}
 		v.Data = data
 	}

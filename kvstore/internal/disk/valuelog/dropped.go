@@ -9,7 +9,7 @@ import "math"
 const droppedShare = 32
 
 // Drop is like [Log.Unuse], and also asks for the space of the values back.
-func (l *Log) Drop(values []Location) {
+func (l *Log) Drop(values []Ref) {
 	for _, at := range values {
 		l.Unuse(at)
 	}
@@ -18,9 +18,9 @@ func (l *Log) Drop(values []Location) {
 
 // DropUncounted is Drop for values from before [Open] that were never passed to [Log.Use]. Their
 // files may have been removed, and newer files may have the same numbers.
-func (l *Log) DropUncounted(values []Location) { l.markDropped(values, l.lastAtOpen) }
+func (l *Log) DropUncounted(values []Ref) { l.markDropped(values, l.lastAtOpen) }
 
-func (l *Log) markDropped(values []Location, newestFile uint32) {
+func (l *Log) markDropped(values []Ref, newestFile uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, at := range values {

@@ -3,18 +3,39 @@ package valuelog
 import (
 	"errors"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 )
+
+// Ref is the reference from a key to its record.
+type Ref struct {
+	Location
+	keyHash uint32
+}
+
+// RefFrom returns the reference from a key to the location.
+func (at Location) RefFrom(key []byte) Ref {
+	return Ref{Location: at, keyHash: uint32(xxhash.Sum64(key))}
+}
 
 // Use records that the value at the location is in use. The log knows that already for
 // values that were added since it was opened. Use reports whether the location exists.
-func (l *Log) Use(at Location) (exists bool) { return l.change(at, true) }
+func (l *Log) Use(at Ref) (exists bool) { return l.change(at, true) }
 
 // Unuse records that the value at the location is not in use any more. Both calls can
 // come in any order, while the values are being counted. Afterwards, Unuse ignores a value
 // that is not in use, so that damaged keys cannot release the values of others.
-func (l *Log) Unuse(at Location) { l.change(at, false) }
+func (l *Log) Unuse(at Ref) { l.change(at, false) }
 
-func (l *Log) change(at Location, use bool) (exists bool) {
+// IsFree reports whether the location is in a file, and known to be unused.
+func (l *Log) IsFree(at Location) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f := l.files[at.File]
+	return !l.counting && f != nil && !f.uses(at)
+}
+
+func (l *Log) change(at Ref, use bool) (exists bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f := l.files[at.File]
@@ -22,14 +43,16 @@ func (l *Log) change(at Location, use bool) (exists bool) {
 		l.missing[at.File] = true
 		return false
 	}
-	word, bit := f.start(at)
+	word, bit := f.start(at.Location)
 	// The bit is flipped, so that Use and Unuse cancel each other in either order.
 	switch {
 	case use:
 		f.used += int64(at.Length)
+		f.keySum += at.keyHash
 		*word ^= bit
 	case l.counting || *word&bit != 0:
 		f.used -= int64(at.Length)
+		f.keySum -= at.keyHash
 		*word ^= bit
 	}
 	return at.end() <= f.size
@@ -52,7 +75,7 @@ func (f *file) start(at Location) (word *uint64, bit uint64) {
 // unused reports whether the file is complete, and has no value in use.
 func (f *file) unused() bool {
 	set := func(word uint64) bool { return word != 0 }
-	return f.written && f.used <= 0 && !slices.ContainsFunc(f.short, set) && !slices.ContainsFunc(f.long, set)
+	return f.written && f.used <= 0 && f.keySum == 0 && !slices.ContainsFunc(f.short, set) && !slices.ContainsFunc(f.long, set)
 }
 
 // uses reports whether the record at the location is in use.

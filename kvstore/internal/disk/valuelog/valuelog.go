@@ -47,6 +47,9 @@ type Location struct{ File, Offset, Length uint32 }
 // ValueBytes returns the size of the record's value, given the size of its key.
 func (at Location) ValueBytes(keyBytes int) int { return int(at.Length) - recordHeader - keyBytes }
 
+// RecordBytes returns the length of a record with a key and a value of these sizes.
+func RecordBytes(keyBytes, valueBytes int) int { return recordHeader + keyBytes + valueBytes }
+
 func (at Location) end() int64 { return int64(at.Offset) + int64(at.Length) }
 
 // Options configure a [Log].
@@ -89,6 +92,9 @@ type file struct {
 	durable.File
 	// size is the size of the file, and used that of the records in use.
 	size, used int64
+	// keySum adds up the hashes of the keys that use the file. If a corrupt pointer releases the record
+	// of another key, it does not return to 0, and the file stays until the next process counts again.
+	keySum uint32
 	// written: no Writer adds to the file any more.
 	written bool
 	// kept is the value of used after the last attempt to move all values.

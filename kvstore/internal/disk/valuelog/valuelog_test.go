@@ -95,7 +95,7 @@ func TestRecordsOfAnySize(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, r := range want {
-				l.Use(r.At)
+				l.Use(r.At.RefFrom(r.Key))
 			}
 		}
 	})
@@ -122,11 +122,11 @@ func TestUnusedRecordsAreSkipped(t *testing.T) {
 	for i, at := range all {
 		switch i % 3 {
 		case 0:
-			l.Use(at)
+			l.Use(at.RefFrom([]byte("k")))
 			want = append(want, at)
 		case 1: // replaced while the values are being counted
-			l.Unuse(at)
-			l.Use(at)
+			l.Unuse(at.RefFrom([]byte("k")))
+			l.Use(at.RefFrom([]byte("k")))
 		}
 	}
 	var got []Location
@@ -164,7 +164,7 @@ func TestDamagedRecords(t *testing.T) {
 	}
 	l = mustOpen(t, opts)
 	for _, used := range at {
-		l.Use(used)
+		l.Use(used.RefFrom([]byte("key")))
 	}
 	if _, err := l.Read([]byte("key"), at[0]); err != nil {
 		t.Error(err)
@@ -194,7 +194,7 @@ func TestUnusedAndSparseFiles(t *testing.T) {
 		}
 		all = append(all, at)
 	}
-	release := func(i int) { l.Unuse(all[i]) }
+	release := func(i int) { l.Unuse(all[i].RefFrom([]byte("key"))) }
 	if _, ok := l.Sparse(Ample, 1<<30); ok || len(l.Unused()) > 0 {
 		t.Error("a file counts as sparse or unused while all values are used")
 	}

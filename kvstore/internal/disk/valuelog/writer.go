@@ -82,7 +82,7 @@ func (w *Writer) Add(key, value []byte) (Location, error) {
 	if err := w.write(value); err != nil {
 		return Location{}, err
 	}
-	w.log.Use(at)
+	w.log.Use(at.RefFrom(key))
 	return at, nil
 }
 

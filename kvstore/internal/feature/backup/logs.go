@@ -139,23 +139,7 @@ func readLog(log history, want api.LogRange, clock uint64, room *int) (api.LogCh
 func appendChanges(changes []api.Change, entry partition.Entry, clock uint64) ([]api.Change, error) {
 	decoded, err := effect.Decode(entry.Data)
 	for write := range feature.ClientWrites(decoded) {
-		e := write.Effect
-		change := write.Change(entry.Position())
-		if e.Expires != 0 && e.Expires <= clock {
-			change.Deleted = true
-		}
-		change.TTL = int64(e.Expires - min(e.Expires, clock))
-		switch {
-		case write.IsPage:
-			change.Piece = &api.Piece{Generation: write.Page.Generation, Number: write.Page.Number, Data: e.Value}
-		case change.Deleted:
-		case e.Type.IsCollection():
-			change.Type = e.Type.String()
-			change.Piece = &api.Piece{Data: e.Value}
-		default:
-			change.Value = e.Value
-		}
-		changes = append(changes, change)
+		changes = append(changes, write.StoredChange(entry.Position(), clock))
 	}
 	return changes, err
 }

@@ -23,9 +23,9 @@ func (l *Locks) Routes() []rest.Route {
 		Subtree: true,
 		Methods: []rest.Method{
 			rest.Get(withName(h.get)),
-			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket).With(lease),
-			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken).With(lease),
-			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket).With(httpcheck.Idempotent),
+			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket).With(lease | httpcheck.OnlyCreates),
+			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken).With(lease | httpcheck.NeverCreates),
+			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket).With(httpcheck.Idempotent | httpcheck.NeverCreates),
 		},
 		Role:    api.RoleReadOnly,
 		Lasts:   func(r *http.Request) bool { return r.URL.Query().Has(api.QueryWait) },

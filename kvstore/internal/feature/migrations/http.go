@@ -36,7 +36,7 @@ func (m migrationRoutes) routes() []rest.Route {
 		},
 		{
 			Path:    api.PathThrottle,
-			Methods: []rest.Method{rest.Put(m.throttle).With(httpcheck.Idempotent), rest.Delete(m.reset).With(httpcheck.Idempotent)},
+			Methods: []rest.Method{rest.Put(m.throttle).With(httpcheck.Action), rest.Delete(m.reset).With(httpcheck.Action)},
 			Timeout: rest.NodeTimeout,
 		},
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
-// A scan fails at damaged data, because another copy of the partition will replace them. The last copy
-// has no such help. A backup then salvages it: its scan returns all that can be read, and an item
-// with [api.TypeDamaged] for the rest.
+// A scan fails at damaged data, because another replica will repair them. If there is none, or
+// none has the data, a backup salvages the partition: its scan returns all that can be read, and an
+// item with [api.TypeDamaged] for the rest.
 
 // isLastCopy reports whether a partition has no second copy with all its writes.
 func (sc *Scanner) isLastCopy(partition uint32) bool {
@@ -19,7 +19,7 @@ func (sc *Scanner) isLastCopy(partition uint32) bool {
 
 // salvages reports whether the scan goes on after an error of the storage.
 func (s *scan) salvages(err error) bool {
-	return s.pieces && s.lastCopy && errors.Is(err, storage.ErrCorrupt)
+	return s.pieces && errors.Is(err, storage.ErrCorrupt) && (s.lastCopy || s.view.Unrepairable())
 }
 
 // damagedItem returns the item for a damaged value of a stored key. It returns false for a page, whose

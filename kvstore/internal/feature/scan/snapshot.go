@@ -259,7 +259,7 @@ func (s *scan) readError(err error) error {
 	case errors.Is(err, storage.ErrOutdated):
 		return engine.ErrNotServing
 	case errors.Is(err, storage.ErrCorrupt) && s.pieces && !s.lastCopy:
-		// Another replica takes over, and the backup reads the partition again from there.
+		// The backup reads the partition again, after the repair or from another primary.
 		return fmt.Errorf("partition-%d: %w: %w", s.view.Partition(), err, engine.ErrNotServing)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return api.Errorf(api.CodeUnavailable, "partition-%d: the page was not read in time", s.view.Partition())

@@ -30,6 +30,7 @@ func (s *Service) Routes() []rest.Route {
 			WhileStarting: true,
 		},
 		verifyRoute(s),
+		s.acceptLossRoute(),
 	}
 }
 
@@ -82,7 +83,7 @@ func verifyRoute(v verifier) rest.Route {
 	}
 	return rest.Route{
 		Path:    api.PathPartitions + "{id}" + api.Verify,
-		Methods: []rest.Method{rest.Post(verify).With(httpcheck.Idempotent | httpcheck.Bodyless)},
+		Methods: []rest.Method{rest.Post(verify).With(httpcheck.Action | httpcheck.Bodyless)},
 		Timeout: rest.NoTimeout,
 		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },
 	}

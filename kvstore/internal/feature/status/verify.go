@@ -26,24 +26,35 @@ var copyStates = [...]api.CopyState{
 // Other nodes than the primary forward the request, or refuse it if noForward is
 // set. Errors are those of package api.
 func (s *Service) Verify(ctx context.Context, id string, noForward bool) (api.Verification, error) {
+	partition, primary, err := s.primaryOf(id, noForward)
+	if err != nil {
+		return api.Verification{}, err
+	}
+	if primary.ID == s.core.ID {
+		return s.verifyHere(ctx, id, partition)
+	}
+	v, err := verifyEndpoint.Call(ctx, s.core.Engine.Peers(), primary.IP, id)
+	return v, forwardingError(id, err)
+}
+
+// primaryOf returns the number and the primary of a partition. With noForward, that must be this node.
+func (s *Service) primaryOf(id string, noForward bool) (uint32, *clusterkit.Node, error) {
 	m := s.core.Cluster.Map()
 	if m == nil {
-		return api.Verification{}, route.ErrNoMap(s.core.Cluster)
+		return 0, nil, route.ErrNoMap(s.core.Cluster)
 	}
 	i := slices.IndexFunc(m.Partitions, func(p clusterkit.Partition) bool { return p.ID == id })
 	if i < 0 {
-		return api.Verification{}, api.Errorf(api.CodeNotFound, "there is no partition %q: use partition-0 to partition-%d", id, len(m.Partitions)-1)
+		return 0, nil, api.Errorf(api.CodeNotFound, "there is no partition %q: use partition-0 to partition-%d", id, len(m.Partitions)-1)
 	}
 	primary := m.Node(m.Partitions[i].Primary)
 	switch {
 	case primary == nil:
-		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s has no primary", id)
-	case primary.ID == s.core.ID:
-		return s.verifyHere(ctx, id, uint32(i))
-	case noForward:
-		return api.Verification{}, route.ErrNotPrimary(primary)
+		return 0, nil, api.Errorf(api.CodeUnavailable, "%s has no primary", id)
+	case primary.ID != s.core.ID && noForward:
+		return 0, nil, route.ErrNotPrimary(primary)
 	default:
-		return s.verifyThere(ctx, primary.IP, id)
+		return uint32(i), primary, nil
 	}
 }
 
@@ -111,14 +122,13 @@ func errorOfPrimary(r *peer.Refusal) error {
 	return body.Error
 }
 
-// verifyThere sends the request to the primary, and passes on its errors unchanged.
-func (s *Service) verifyThere(ctx context.Context, addr, id string) (api.Verification, error) {
-	v, err := verifyEndpoint.Call(ctx, s.core.Engine.Peers(), addr, id)
+// forwardingError converts the error of a request to the primary, and passes on the primary's own unchanged.
+func forwardingError(id string, err error) error {
 	if err == nil {
-		return v, nil
+		return nil
 	}
 	if refused, ok := errors.AsType[*api.Error](err); ok {
-		return v, refused
+		return refused
 	}
-	return v, api.Errorf(api.CodeUnavailable, "%s: its primary is not responding: %v", id, err)
+	return api.Errorf(api.CodeUnavailable, "%s: its primary is not responding: %v", id, err)
 }

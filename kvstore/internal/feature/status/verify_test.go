@@ -88,27 +88,19 @@ func TestVerifyRefuses(t *testing.T) {
 	})
 }
 
-// Damage on the disk of a replica is found, and the copy is rebuilt.
+// Damage on the disk of a replica is found, and repaired.
 func TestVerifyFindsDamage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, nodes := storetest.Replicated(t)
 		c.KeepInSync.Store(true)
-		nodes["b"].Damage(storetest.FilledValue)
 		for _, p := range nodes {
 			p.Start()
 		}
 		nodes["c"].Set("new", "1")
-		v := verify(nodes["a"])
-		m, _ := c.Current()
-		anew, _ := m.Partitions[0].MemberOf("b")
-		for _, copied := range v.Copies {
-			// The scrub may find the damage first. Then the copy may be rebuilt
-			// before it is compared.
-			if copied.Node == "b" && copied.State != api.CopyDamaged && anew.Incarnation == 1 {
-				t.Errorf("the damaged copy is %+v", copied)
-			}
-		}
-		c.WaitRebuilt(t, "b")
+		nodes["b"].WaitRepaired() // so that the scrub does not find the damage first
+		nodes["b"].Damage(storetest.FilledValue)
+		wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDamaged, "c": api.CopyOK})
+		nodes["b"].WaitRepaired()
 		wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
 		c.Elect(t, "b")
 		storetest.WantFilled(t, nodes["b"])

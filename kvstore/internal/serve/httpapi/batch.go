@@ -21,6 +21,9 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		b.ID, err = rest.RequestIDWith(r.Header, b.ID)
 	}
+	if err == nil {
+		err = checkTTLHeader(r.Header, b)
+	}
 	if err != nil {
 		s.store.Refused(req, "batch", nil, err)
 		rest.Fail(w, err)
@@ -28,6 +31,19 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 	}
 	results, err := s.executeBatch(r, req, b)
 	rest.Respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
+}
+
+// checkTTLHeader returns an error if a batch would store a key forever, although a header asks for an expiry.
+func checkTTLHeader(h http.Header, b api.Batch) error {
+	if ttl := h.Get(api.HeaderTTL); ttl == "" || ttl == "0" {
+		return nil
+	}
+	for _, c := range b.Commands {
+		if (c.Op == api.OpSet || c.Op == api.OpExpire) && c.TTL == 0 {
+			return api.Errorf(api.CodeBadRequest, "header %s: a batch does not apply it: use ttl_ms in each command", api.HeaderTTL)
+		}
+	}
+	return nil
 }
 
 func (s server) mget(w http.ResponseWriter, r *http.Request) {

@@ -48,7 +48,7 @@ func KeyRoutes(store Store) []rest.Route {
 		},
 		{
 			Path:     api.PathBatch,
-			Methods:  []rest.Method{laxInLegacy(rest.Post(s.batch, api.QueryDatabase).With(httpcheck.Idempotent))},
+			Methods:  []rest.Method{laxInLegacy(rest.Post(s.batch, api.QueryDatabase).With(httpcheck.Expiring | httpcheck.Idempotent))},
 			Role:     api.RoleReadOnly,
 			InLegacy: batchInLegacy,
 		},

@@ -31,10 +31,10 @@ func UserRoutes(users Users) []rest.Route {
 		forAdmins(api.PathUsers, rest.Get(u.list), rest.Head(u.list)),
 		forAdmins(api.PathUsers+"{name}",
 			rest.Put(u.put).With(httpcheck.Idempotent),
-			rest.Patch(u.change).With(httpcheck.Idempotent),
-			rest.Delete(u.delete).With(httpcheck.Idempotent),
+			rest.Patch(u.change).With(httpcheck.Action),
+			rest.Delete(u.delete).With(httpcheck.Action),
 		),
-		forAdmins(api.PathUsers+"{name}/token", rest.Post(u.rotate).With(httpcheck.Bodyless)),
+		forAdmins(api.PathUsers+"{name}/token", rest.Post(u.rotate).With(httpcheck.Action|httpcheck.Bodyless)),
 	}
 }
 

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -89,6 +90,9 @@ func (s server) execute(w http.ResponseWriter, r *http.Request, c api.Command) (
 		c.Value, err = rest.ReadValue(w, r)
 		s.store.Refused(req, string(c.Op), key, err)
 	}
+	if err == nil && c.Op == api.OpSet {
+		err = checkWholeValue(r.Header, len(c.Value))
+	}
 	b := api.Batch{Commands: []api.Command{c}}
 	if err == nil {
 		b.ID, err = rest.RequestID(r.Header)
@@ -102,6 +106,23 @@ func (s server) execute(w http.ResponseWriter, r *http.Request, c api.Command) (
 		return api.Result{}, false
 	}
 	return results[0], true
+}
+
+// checkWholeValue returns an error if a header says that the body is only a part of the value.
+func checkWholeValue(h http.Header, length int) error {
+	for _, name := range []string{"Content-Range", "Range"} {
+		value := h.Get(name)
+		if value == "" {
+			continue
+		}
+		span, total, _ := strings.Cut(strings.TrimLeft(strings.TrimPrefix(value, "bytes"), " ="), "/")
+		coversBody := span == "0-" || span == fmt.Sprintf("0-%d", length-1) || span == "*" && total == "0"
+		nothingFollows := total == "" || total == "*" || total == strconv.Itoa(length)
+		if !coversBody || !nothingFollows {
+			return api.Errorf(api.CodeBadRequest, "header %s: partial writes are not supported: send the whole value, or use the Redis command SETRANGE", name)
+		}
+	}
+	return nil
 }
 
 // conditions reads the conditions of the request from its headers.
@@ -129,7 +150,7 @@ func conditions(h http.Header, c *api.Command) error {
 // checkIfMatch evaluates the header If-Match of a read, which may list several versions.
 func checkIfMatch(h http.Header, version string) error {
 	lists := h["If-Match"]
-	if len(lists) == 0 {
+	if len(lists) == 0 || lists[0] == "" {
 		return nil
 	}
 	for tag := range strings.SplitSeq(strings.Join(lists, ","), ",") {

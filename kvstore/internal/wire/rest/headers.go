@@ -30,16 +30,12 @@ func RequestID(h http.Header) (*api.RequestID, error) {
 	return &api.RequestID{Client: client, Seq: n}, nil
 }
 
-// RequestIDWith is like [RequestID], for a request whose body may have an ID too.
+// RequestIDWith is like [RequestID], for a request whose body may have an ID too. That one takes precedence.
 func RequestIDWith(h http.Header, inBody *api.RequestID) (*api.RequestID, error) {
-	id, err := RequestID(h)
-	if err != nil || inBody == nil {
-		return id, err
+	if inBody != nil {
+		return inBody, nil
 	}
-	if id != nil && *id != *inBody {
-		return nil, api.Errorf(api.CodeBadRequest, "id differs from the headers %s and %s: send only one request ID", api.HeaderClient, api.HeaderSeq)
-	}
-	return inBody, nil
+	return RequestID(h)
 }
 
 // Milliseconds returns the positive number in a header, or 0 if the header is not

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// serve calls the handler, unless the request has a part that the handler would ignore.
+// serve calls the handler, unless the request has a part that the handler must not ignore.
 func (m Method) serve(w http.ResponseWriter, r *http.Request) {
 	if err := m.check(r); err != nil {
 		Fail(w, err)
@@ -24,17 +25,31 @@ func (m Method) check(r *http.Request) error {
 	if err := httpcheck.Request(r, m.Traits); err != nil {
 		return badRequest(err)
 	}
-	if large := r.Header.Get(api.HeaderLarge); large != "" && large != api.LargeAsk && !strings.EqualFold(large, api.LargeAllow) {
-		return api.Errorf(api.CodeBadRequest, "header %s: %.40q is neither %s nor %s", api.HeaderLarge, large, api.LargeAsk, api.LargeAllow)
+	if err := m.checkDatabaseHeader(r); err != nil {
+		return err
 	}
 	if m.LaxInLegacy && IsLegacy(r) {
-		return badRequest(httpcheck.LenientQuery(r, m.Parameters...))
+		return badRequest(httpcheck.LenientQuery(r, m.Traits, m.Parameters...))
 	}
 	if err := checkQuery(r.URL.RawQuery, m.Parameters); err != nil {
 		return err
 	}
 	if r.ContentLength != 0 && r.Method != http.MethodPut && r.Method != http.MethodPatch && r.Method != http.MethodPost {
 		return api.Errorf(api.CodeBadRequest, "body: a %s request must not have one", r.Method)
+	}
+	return nil
+}
+
+// checkDatabaseHeader returns an error if a header names another database than the one that the handler uses.
+func (m Method) checkDatabaseHeader(r *http.Request) error {
+	for _, name := range []string{"Clusterkit-Db", "Clusterkit-Database"} {
+		named := r.Header.Get(name)
+		if named == "" || !slices.Contains(m.Parameters, api.QueryDatabase) {
+			continue
+		}
+		if named != cmp.Or(r.URL.Query().Get(api.QueryDatabase), "0") {
+			return api.Errorf(api.CodeBadRequest, "header %s: it is not supported: select a database with the query parameter db", name)
+		}
 	}
 	return nil
 }

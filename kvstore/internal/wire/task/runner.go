@@ -1,5 +1,7 @@
 package task
 
+import "sync"
+
 // Runner runs the rounds of a [Scheduler] on a goroutine of its own. It suits tasks that may outlast the
 // connection for which they work.
 type Runner struct {
@@ -7,6 +9,10 @@ type Runner struct {
 	// due has a token while a round is needed.
 	due             chan struct{}
 	closing, closed chan struct{}
+
+	mu sync.Mutex
+	// ended is set after the last round.
+	ended bool
 }
 
 // NewRunner starts a runner. The caller must close it.
@@ -21,8 +27,18 @@ func NewRunner() *Runner {
 	return r
 }
 
-// Go starts a task, and does not block. Once Close was called, only a task may call it.
+// Go starts a task, and does not block. After Close, the task gets a goroutine of its own.
 func (r *Runner) Go(run func(*Task)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ended {
+		go func() {
+			t := New()
+			defer t.Close()
+			run(t)
+		}()
+		return
+	}
 	r.scheduler.Go(run)
 	r.alert()
 }
@@ -47,17 +63,20 @@ func (r *Runner) run() {
 	var round Round
 	for range r.due {
 		r.scheduler.Run(&round)
-		if r.isDone() {
+		if r.tryEnd() {
 			return
 		}
 	}
 }
 
-func (r *Runner) isDone() bool {
+func (r *Runner) tryEnd() bool {
 	select {
 	case <-r.closing:
+		r.mu.Lock()
+		defer r.mu.Unlock()
 		live, _ := r.scheduler.Len()
-		return live == 0
+		r.ended = live == 0
+		return r.ended
 	default:
 		return false
 	}

@@ -31,7 +31,7 @@ func Digest(key Key, argument []byte) ([]byte, error) {
 	result, head := key.Describe()
 	answer := api.Digest{Head: result}
 	kind, _ := valuetype.Parse(result.Type)
-	if !kind.IsCollection() || result.Type != query.Type {
+	if !kind.IsCollection() || result.Type != query.Type || head == nil {
 		return json.Marshal(answer)
 	}
 	c, err := collection.Open(kind, head, key)

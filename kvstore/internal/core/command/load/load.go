@@ -40,7 +40,7 @@ type Key interface {
 	// Clock returns the cluster's clock.
 	Clock() uint64
 	// Describe returns whether the key exists, with its type, version and expiry. If the key holds a
-	// collection, data is its value, the collection's head. Otherwise data is nil.
+	// collection, data is its value, the collection's head. Otherwise, or if the head is lost, data is nil.
 	Describe() (result api.Result, data collection.Head)
 	// Marker returns the value of the key's [pagekey.Marker] for a generation, or nil if there is
 	// none. Only an import in several steps needs it, and each step must be a request of its own.

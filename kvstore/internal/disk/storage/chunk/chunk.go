@@ -16,7 +16,8 @@ import (
 //	version (1) | number of items (4) | item ... | CRC32C (4)
 //	item = key length (2) | value length (4) | epoch (8) | LSN (8) | expiry (8) | key | value
 //
-// Since protocol 3, the highest four bits of the value length have the type.
+// Since protocol 3, the highest four bits of the value length have the type. Since protocol 6, the
+// next bit marks a [layout.Placeholder], which has the checksum of the value (4) instead of the value.
 // Numbers are little-endian. The CRC covers all bytes before it. Package protocol says how
 // to change the format.
 const (
@@ -25,6 +26,9 @@ const (
 	chunkTrailer = 4
 	itemHeader   = 2 + 4 + 8 + 8 + 8
 	lengthBits   = 28
+
+	placeholderFlag = 1 << (lengthBits - 1)
+	maxLength       = placeholderFlag - 1
 )
 
 // ErrInvalid is returned by [Decode] if the bytes are not a valid chunk.
@@ -37,7 +41,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func Append(dst []byte, items []layout.Item) []byte {
 	w := Begin(dst)
 	for i := range items {
-		w.Add(items[i].Key, items[i].Value)
+		if items[i].Placeholder != nil {
+			w.AddPlaceholder(items[i])
+		} else {
+			w.Add(items[i].Key, items[i].Value)
+		}
 	}
 	return w.End()
 }
@@ -55,9 +63,17 @@ func Begin(dst []byte) Writer {
 }
 
 // Add appends an item.
-func (w *Writer) Add(key []byte, v layout.Value) {
+func (w *Writer) Add(key []byte, v layout.Value) { w.add(key, v, uint32(len(v.Data))) }
+
+// AddPlaceholder appends an item that has a placeholder.
+func (w *Writer) AddPlaceholder(item layout.Item) {
+	item.Data = binary.LittleEndian.AppendUint32(nil, item.Placeholder.CRC)
+	w.add(item.Key, item.Value, placeholderFlag|uint32(min(item.Placeholder.Size, maxLength)))
+}
+
+func (w *Writer) add(key []byte, v layout.Value, length uint32) {
 	b := binary.LittleEndian.AppendUint16(w.buf, uint16(len(key)))
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(v.Data))|uint32(v.Type)<<lengthBits)
+	b = binary.LittleEndian.AppendUint32(b, length|uint32(v.Type)<<lengthBits)
 	b = binary.LittleEndian.AppendUint64(b, v.Epoch)
 	b = binary.LittleEndian.AppendUint64(b, v.LSN)
 	b = binary.LittleEndian.AppendUint64(b, v.Expires)
@@ -116,11 +132,15 @@ func cutItem(b []byte) (item layout.Item, rest []byte, ok bool) {
 	keyEnd := itemHeader + uint64(binary.LittleEndian.Uint16(b))
 	length := binary.LittleEndian.Uint32(b[2:])
 	kind := valuetype.Type(length >> lengthBits)
-	end := keyEnd + uint64(length&(1<<lengthBits-1))
+	end := keyEnd + uint64(length&maxLength)
+	isPlaceholder := length&placeholderFlag != 0
+	if isPlaceholder {
+		end = keyEnd + crc32.Size
+	}
 	if end > uint64(len(b)) || !kind.Valid() {
 		return layout.Item{}, nil, false
 	}
-	return layout.Item{
+	item = layout.Item{
 		Key: b[itemHeader:keyEnd:keyEnd],
 		Value: layout.Value{
 			Data:    b[keyEnd:end:end],
@@ -129,5 +149,10 @@ func cutItem(b []byte) (item layout.Item, rest []byte, ok bool) {
 			Expires: binary.LittleEndian.Uint64(b[22:]),
 			Type:    kind,
 		},
-	}, b[end:], true
+	}
+	if isPlaceholder {
+		item.Placeholder = &layout.Placeholder{Size: int(length & maxLength), CRC: binary.LittleEndian.Uint32(item.Data)}
+		item.Data = nil
+	}
+	return item, b[end:], true
 }

@@ -69,8 +69,11 @@ func (g *Guard) CheckManifest() (err error) {
 			changes.Changes = append(changes.Changes, &pb.ManifestChange{Id: id, Op: pb.ManifestChange_DELETE})
 		}
 	}
+	if err := g.checkUnlisted(files, manifest, newest); err != nil {
+		return err
+	}
 	if len(changes.Changes) == 0 {
-		return g.checkUnlisted(files, manifest, newest)
+		return nil
 	}
 	return appendChanges(file, end, &changes)
 }

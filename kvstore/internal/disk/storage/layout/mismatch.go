@@ -12,24 +12,26 @@ func (g Generation) FailsChecksum(key []byte, b Stored) bool {
 	return b.Format() == FormatSmall && ValueCRC(g.Partition, key, v) != b.CRC()
 }
 
-// FlipChangesHashBy reports whether flipping one bit in the header of b adds the difference to
-// the hash of the item.
-func FlipChangesHashBy(key []byte, b Stored, difference uint64) bool {
+// CorrectedHeaders returns the copies of b in which one byte of the header is changed, so that the
+// hash of the item grows by the difference. There can be two, because the hash omits the format.
+func CorrectedHeaders(key []byte, b Stored, difference uint64) (all []Stored) {
 	if len(b) < ValueHeader {
-		return false
+		return nil
 	}
 	var h Hasher
 	var counted uint64 // the census adds nothing for what is no value
 	if b.Intact() {
 		counted = h.Hash(b, key)
 	}
-	header := bytes.Clone(b[:ValueHeader])
-	for bit := range 8 * ValueHeader {
-		header[bit/8] ^= 1 << (bit % 8)
-		if h.Hash(header, key)-counted == difference {
-			return true
+	corrected := Stored(bytes.Clone(b))
+	for i := range ValueHeader {
+		for candidate := range 256 {
+			corrected[i] = byte(candidate)
+			if h.Hash(corrected, key)-counted == difference && corrected.Intact() {
+				all = append(all, bytes.Clone(corrected))
+			}
 		}
-		header[bit/8] = b[bit/8]
+		corrected[i] = b[i]
 	}
-	return false
+	return all
 }

@@ -23,6 +23,8 @@ type Item struct {
 	Value
 	// Unread is the size of the data if a read has left them out because they are too long.
 	Unread int
+	// Placeholder is set instead of the data, in snapshots and repairs.
+	Placeholder *Placeholder
 }
 
 // Value is the value of a key. Its version is the position of the entry that set
@@ -89,11 +91,7 @@ func (t Threshold) AppendValue(dst []byte, w *valuelog.Writer, badgerKey []byte,
 	if large {
 		format = FormatLarge
 	}
-	dst = append(dst, format|byte(v.Type)<<formatBits)
-	dst = binary.LittleEndian.AppendUint64(dst, v.Epoch)
-	dst = binary.LittleEndian.AppendUint64(dst, v.LSN)
-	dst = binary.LittleEndian.AppendUint64(dst, v.Expires)
-	dst = binary.LittleEndian.AppendUint32(dst, crc)
+	dst = appendHeader(dst, format, v, crc)
 	if !large {
 		return append(dst, v.Data...), nil
 	}
@@ -102,6 +100,14 @@ func (t Threshold) AppendValue(dst []byte, w *valuelog.Writer, badgerKey []byte,
 		return nil, err
 	}
 	return AppendLocation(dst, at), nil
+}
+
+func appendHeader(dst []byte, format byte, v Value, crc uint32) []byte {
+	dst = append(dst, format|byte(v.Type)<<formatBits)
+	dst = binary.LittleEndian.AppendUint64(dst, v.Epoch)
+	dst = binary.LittleEndian.AppendUint64(dst, v.LSN)
+	dst = binary.LittleEndian.AppendUint64(dst, v.Expires)
+	return binary.LittleEndian.AppendUint32(dst, crc)
 }
 
 // AppendLocation appends the place of a large value to its header.

@@ -31,12 +31,14 @@ type blockKeys struct {
 	// limit is the first key of the next block, or nil.
 	first, limit []byte
 	filter       y.Filter
+	// maxVersion is the highest version in the table. An entry above it would hide later writes.
+	maxVersion uint64
 }
 
 func keysOf(index *fb.TableIndex, block int) blockKeys {
 	var place fb.BlockOffset
 	index.Offsets(&place, block)
-	keys := blockKeys{first: place.KeyBytes(), filter: index.BloomFilterBytes()}
+	keys := blockKeys{first: place.KeyBytes(), filter: index.BloomFilterBytes(), maxVersion: index.MaxVersion()}
 	if block+1 < index.OffsetsLength() {
 		index.Offsets(&place, block+1)
 		keys.limit = place.KeyBytes()
@@ -46,7 +48,7 @@ func keysOf(index *fb.TableIndex, block int) blockKeys {
 
 // mayFollowFirst reports whether the block can have had this key after its first one.
 func (k blockKeys) mayFollowFirst(key []byte) bool {
-	if len(key) <= versionSize || y.CompareKeys(key, k.first) <= 0 {
+	if len(key) <= versionSize || y.CompareKeys(key, k.first) <= 0 || y.ParseTs(key) > k.maxVersion {
 		return false
 	}
 	if k.limit != nil && y.CompareKeys(key, k.limit) >= 0 {
@@ -58,6 +60,16 @@ func (k blockKeys) mayFollowFirst(key []byte) bool {
 type entry struct {
 	key     []byte
 	encoded []byte
+}
+
+// flags returns the flags and the first byte of the expiry. Both can make Badger hide the entry.
+func (e entry) flags() []byte {
+	keyEnd := headerSize + int(binary.NativeEndian.Uint16(e.encoded[2:]))
+	return e.encoded[keyEnd : keyEnd+emptyValueSize]
+}
+
+func sameKeyAndFlags(a, b entry) bool {
+	return bytes.Equal(a.key, b.key) && bytes.Equal(a.flags(), b.flags())
 }
 
 // rebuild returns a well-formed block of the same length. Its checksum is not valid, and takes up

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/dgraph-io/badger/v4/fb"
 	"github.com/dgraph-io/badger/v4/pb"
@@ -20,12 +21,14 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Block is a block whose structure is damaged.
+// Block is a block whose structure is damaged, or in which one wrong byte alters or hides a key.
 type Block struct {
 	// Table is the name of the file.
 	Table string
 	// First and Last enclose the keys that the block had. Last is nil in the last block of a table.
 	First, Last []byte
+	// Lossless is set if mending restores the original block, because only one byte is wrong.
+	Lossless bool
 
 	offset int64
 	mended []byte
@@ -55,15 +58,23 @@ func Find(table string) (found []Block, err error) {
 			continue
 		}
 		keys := keysOf(index, i)
-		if mended := rebuild(content, keys); !bytes.Equal(mended, content) {
-			found = append(found, Block{
-				Table:  table,
-				First:  y.ParseKey(keys.first),
-				Last:   y.ParseKey(keys.limit),
-				offset: int64(place.Offset()),
-				mended: mended,
-			})
+		mended := rebuild(content, keys)
+		original := correct(content, keys)
+		altersKeys := original != nil && !slices.EqualFunc(salvage(original, keys), salvage(content, keys), sameKeyAndFlags)
+		if bytes.Equal(mended, content) && !altersKeys {
+			continue
 		}
+		if original != nil {
+			mended = original
+		}
+		found = append(found, Block{
+			Table:    table,
+			First:    y.ParseKey(keys.first),
+			Last:     y.ParseKey(keys.limit),
+			Lossless: original != nil,
+			offset:   int64(place.Offset()),
+			mended:   mended,
+		})
 	}
 	return found, nil
 }

@@ -99,6 +99,23 @@ func TestBadgerReadsPastMendedBlocks(t *testing.T) {
 	}
 }
 
+func TestOneWrongByteInAKeyOrItsFlagsLosesNoEntry(t *testing.T) {
+	original := buildTable()
+	keyEnd := bytes.Index(original, []byte("value of 300")) - emptyValueSize
+	for at := keyEnd - versionSize - 1; at < keyEnd+emptyValueSize; at++ {
+		for _, bits := range []byte{1, 0x55} {
+			content := bytes.Clone(original)
+			content[at] ^= bits
+			for _, b := range find(t, filepath.Join(t.TempDir(), "table"), content) {
+				copy(content[b.offset:], b.mended)
+			}
+			if !bytes.Equal(content, original) {
+				t.Errorf("the bits %#x at offset %d from the end of the key were not restored", bits, at-keyEnd)
+			}
+		}
+	}
+}
+
 func TestADamagedValueNeedsNoMending(t *testing.T) {
 	content := buildTable()
 	content[bytes.Index(content, []byte("value of 300"))] ^= 1

@@ -1,0 +1,151 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// Replan returns the partitions whose plan changes when replicas may be placed on the given nodes.
+// While moves are paused, it returns only partitions that have lost a node or were never planned.
+func Replan(m *topology.Map, nodes []placement.Node) ([]PlannedNodes, error) {
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	r := replanner{m: m, nodes: nodes}
+	plan, err := r.cheapestPlan()
+	if err != nil {
+		return nil, err
+	}
+	var changes []PlannedNodes
+	for i, wanted := range plan {
+		before := m.Partitions[i].Desired
+		if slices.Equal(wanted, before) || m.Paused && !r.isRepair(before, wanted) {
+			continue
+		}
+		changes = append(changes, PlannedNodes{Partition: i, Nodes: wanted})
+	}
+	return changes, nil
+}
+
+// replanner has the arguments of [Replan].
+type replanner struct {
+	m     *topology.Map
+	nodes []placement.Node
+}
+
+// layout lists some nodes for each partition, with the primary first.
+type layout = [][]string
+
+// cheapestPlan returns a balanced plan that leaves the least data to copy.
+//
+// The planner stays as close as it can to the layout that it starts from. Normally that is the previous
+// plan, so that migrations continue. But after an undrain, for example, the previous plan omits replicas
+// that the node still has. A plan that starts from the existing replicas is then cheaper.
+func (r replanner) cheapestPlan() (layout, error) {
+	previous := r.layoutOf(r.previousNodes)
+	best, err := r.planFrom(previous)
+	if err != nil || sameReplicas(best, r.layoutOf(desiredNodes)) {
+		return best, err // a plan that is still balanced stays, because it may include manual moves
+	}
+	assigned := r.layoutOf(assignedNodes)
+	filled := r.layoutOf(r.filledNodes)
+	for _, start := range []layout{assigned, filled} {
+		if sameReplicas(start, previous) {
+			continue
+		}
+		plan, err := r.planFrom(start)
+		if err != nil {
+			return nil, err
+		}
+		moreToFinish := placement.Moves(filled, plan) - placement.Moves(filled, best)
+		moreToStart := placement.Moves(assigned, plan) - placement.Moves(assigned, best)
+		if cmp.Or(moreToFinish, moreToStart) < 0 {
+			best = plan
+		}
+	}
+	return best, nil
+}
+
+func (r replanner) planFrom(start layout) (layout, error) {
+	return placement.Plan(placement.Request{
+		Partitions:        len(r.m.Partitions),
+		ReplicationFactor: r.m.Config.ReplicationFactor,
+		Nodes:             r.nodes,
+		Current:           start,
+	})
+}
+
+// layoutOf returns the nodes of each partition, without duplicates and nodes that can have no replicas.
+func (r replanner) layoutOf(nodesOf func(*topology.Partition) []string) layout {
+	all := make(layout, len(r.m.Partitions))
+	for i := range all {
+		for _, id := range nodesOf(&r.m.Partitions[i]) {
+			if !r.isExcluded(id) && !slices.Contains(all[i], id) {
+				all[i] = append(all[i], id)
+			}
+		}
+	}
+	return all
+}
+
+func (r replanner) isExcluded(id string) bool {
+	return !slices.ContainsFunc(r.nodes, func(n placement.Node) bool { return n.ID == id })
+}
+
+func desiredNodes(p *topology.Partition) []string { return p.Desired }
+
+// previousNodes returns the previous plan. If that plan has lost a node, it adds the other in-sync
+// replicas, and then the remaining members, such as substitutes.
+func (r replanner) previousNodes(p *topology.Partition) []string {
+	if len(p.Desired) > 0 && !slices.ContainsFunc(p.Desired, r.isExcluded) {
+		return p.Desired
+	}
+	return slices.Concat([]string{p.Primary}, p.Desired, assignedNodes(p))
+}
+
+// assignedNodes returns the nodes that have a replica or are receiving one.
+func assignedNodes(p *topology.Partition) []string {
+	return primaryAnd(p, slices.Concat(p.InSync, p.Members))
+}
+
+// filledNodes returns the nodes that presumably have the data. The oldest members count even if they are
+// out of sync: they date from before any move, and after a restart they only have to catch up.
+func (r replanner) filledNodes(p *topology.Partition) []string {
+	oldest := p.Members[:min(len(p.Members), r.m.Config.ReplicationFactor)]
+	return primaryAnd(p, slices.Concat(p.InSync, oldest))
+}
+
+func primaryAnd(p *topology.Partition, members []topology.Member) []string {
+	ids := []string{p.Primary}
+	for _, member := range members {
+		ids = append(ids, member.Node)
+	}
+	return ids
+}
+
+// sameReplicas reports whether two layouts differ at most in the order of the nodes.
+func sameReplicas(a, b layout) bool {
+	return slices.EqualFunc(a, b, func(x, y []string) bool {
+		isMissing := func(id string) bool { return !slices.Contains(y, id) }
+		return len(x) == len(y) && !slices.ContainsFunc(x, isMissing)
+	})
+}
+
+// isRepair reports whether the plan of a partition must change even during a pause.
+func (r replanner) isRepair(before, wanted []string) bool {
+	if len(before) == 0 || slices.ContainsFunc(before, r.isLost) {
+		return true
+	}
+	// The plan is short if a node was removed before its replacement joined.
+	isNew := func(id string) bool { return !isPlanned(r.m, id) }
+	return len(before) < len(wanted) && len(r.m.Removed) > 0 && slices.ContainsFunc(wanted, isNew)
+}
+
+// isLost reports whether a node can no longer have replicas, for a reason other than a drain.
+func (r replanner) isLost(id string) bool {
+	n := r.m.Node(id)
+	return r.isExcluded(id) && (n == nil || !n.Alive || !n.Draining)
+}

@@ -1,0 +1,113 @@
+package state_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+func joinOf(node int) state.Register {
+	return statetest.Register(fmt.Sprint("n", node), fmt.Sprint("s", node), 1)
+}
+
+// balancedMap returns a settled cluster with three replicas of each partition.
+func balancedMap(t *testing.T, nodes, partitions int) *topology.Map {
+	m := statetest.NewMap(partitions, 3)
+	for i := range nodes {
+		m = statetest.Apply(t, m, joinOf(i+1))
+	}
+	return statetest.Settle(t, m)
+}
+
+// startMoves applies commands, plans, and assigns the first new replicas.
+func startMoves(t *testing.T, m *topology.Map, commands ...state.Command) *topology.Map {
+	t.Helper()
+	m = statetest.Apply(t, m, commands...)
+	changes, err := state.Replan(m, state.Placeable(m, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m = statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: changes})
+	return statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m)})
+}
+
+// finishCopies completes up to limit copies that no pause holds back.
+func finishCopies(t *testing.T, m *topology.Map, limit int) *topology.Map {
+	for _, p := range m.Partitions {
+		for _, member := range p.Members {
+			if limit > 0 && m.Present(member) && !p.IsInSync(member) && !topology.CopiesPaused(m, &p) {
+				m = statetest.Apply(t, m, state.Acknowledge{Partition: p.Index, Member: member})
+				limit--
+			}
+		}
+	}
+	return m
+}
+
+func copiesBetween(before, after *topology.Map) (count int) {
+	for i, p := range after.Partitions {
+		for _, member := range p.InSync {
+			if !before.Partitions[i].IsInSync(member) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+func TestAnUndoMovesBackOnlyWhatHasMoved(t *testing.T) {
+	for name, change := range map[string]struct{ do, undo state.Command }{
+		"drain":  {state.Drain{Node: "n4", Drain: true}, state.Drain{Node: "n4"}},
+		"weight": {state.SetWeight{Node: "n4", Weight: 5}, state.SetWeight{Node: "n4", Weight: 1}},
+		"factor": {state.SetReplicationFactor{ReplicationFactor: 4}, state.SetReplicationFactor{ReplicationFactor: 3}},
+		"join":   {joinOf(9), state.Drain{Node: "n9", Drain: true}},
+	} {
+		for nodes := 4; nodes <= 8; nodes++ {
+			for _, partitions := range []int{7, 16, 64} {
+				for finished := range 4 {
+					m := startMoves(t, balancedMap(t, nodes, partitions), change.do)
+					m = startMoves(t, finishCopies(t, m, finished))
+					undone := statetest.Settle(t, statetest.Apply(t, m, change.undo))
+					if copies := copiesBetween(m, undone); copies > finished {
+						t.Errorf("%s on %d nodes with %d partitions: %d copies undo %d", name, nodes, partitions, copies, finished)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestAPauseHoldsBackNoRepair(t *testing.T) {
+	lose := state.EndSession{Term: statetest.Term, Sessions: []state.Session{{Node: "n1", Incarnation: 1}}}
+	pause := state.Pause{Paused: true}
+	for name, story := range map[string]struct {
+		nodes    int
+		commands []state.Command
+	}{
+		"a dead node":                  {4, []state.Command{pause, lose}},
+		"a new disk":                   {3, []state.Command{pause, lose, statetest.Register("n1", "new", 2)}},
+		"a join after a death":         {3, []state.Command{pause, lose, joinOf(4)}},
+		"a join after a removal":       {3, []state.Command{pause, lose, state.Remove{Node: "n1"}, joinOf(4)}},
+		"a cancel during the repair":   {4, []state.Command{lose, state.CancelMoves{}}},
+		"paused copies fill all slots": {6, []state.Command{joinOf(7), pause, lose}},
+		"a death during a drain":       {6, []state.Command{state.Drain{Node: "n2", Drain: true}, pause, lose}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const partitions = 128
+			m := balancedMap(t, story.nodes, partitions)
+			for _, command := range story.commands {
+				m = startMoves(t, m, command)
+			}
+			for before := (*topology.Map)(nil); m != before; {
+				before = m
+				m = startMoves(t, finishCopies(t, m, partitions))
+			}
+			if health := m.Health(); health.UnderReplicated+health.Unavailable > 0 {
+				t.Errorf("%+v", health)
+			}
+		})
+	}
+}

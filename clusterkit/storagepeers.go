@@ -1,0 +1,103 @@
+package clusterkit
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+)
+
+// This file exchanges witnesses between the ledgers of the nodes, before they have sessions.
+
+const (
+	pathEvidence = "/evidence"
+	// evidenceTimeout is how long a node that does not respond delays a registration.
+	evidenceTimeout = 500 * time.Millisecond
+)
+
+// serveEvidence responds once this node has checked its own witnesses.
+func (ck *ClusterKit) serveEvidence(w http.ResponseWriter, r *http.Request) {
+	l := ck.ledger.Load()
+	if l == nil {
+		http.NotFound(w, r)
+		return
+	}
+	var positions ledger.Positions
+	if !readControl(w, r, &positions) {
+		return
+	}
+	select {
+	case <-l.Attempted():
+	case <-r.Context().Done():
+		return
+	}
+	evidence, err := replica.Detached(r.Context(), ck.host.Load(), func() (ledger.Evidence, error) {
+		return l.EvidenceAfter(r.Context(), positions), nil
+	})
+	if err == nil { // otherwise the caller has given up
+		writeControl(w, evidence)
+	}
+}
+
+// behindPeers returns the IDs of the partitions in which another node has a confirmed write that this
+// one lacks. It first waits for a Raft leader, so that a quorum can respond.
+func (c *storageCheck) behindPeers(ctx context.Context, positions ledger.Positions) []string {
+	if len(positions) == 0 || !c.awaitLeader(ctx) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
+	defer cancel()
+
+	var mu sync.Mutex
+	behind := map[string]bool{}
+	report := func(partitionID string) {
+		mu.Lock()
+		defer mu.Unlock()
+		behind[partitionID] = true
+	}
+	var checks wait.Group
+	for _, server := range c.ck.addressBook.Servers() {
+		if string(server.ID) != c.ck.serverID() {
+			checks.Go(func() { c.ledger.Behind(ctx, c.fetchEvidence(ctx, server.ID, positions), report) })
+		}
+	}
+	c.ck.storageCalls.Go(func() { _ = checks.Wait(context.Background()) })
+	_ = checks.Wait(ctx) // a read that hangs may outlast it
+
+	mu.Lock()
+	defer mu.Unlock()
+	return slices.Sorted(maps.Keys(behind))
+}
+
+// awaitLeader returns false if the context ends first.
+func (c *storageCheck) awaitLeader(ctx context.Context) bool {
+	for {
+		if id, _ := c.ck.leaderNode(); id != "" {
+			return true
+		}
+		if sleep.For(ctx, wait.MinRetry) != nil {
+			return false
+		}
+	}
+}
+
+// fetchEvidence returns nil if the node is down or has no ledger.
+func (c *storageCheck) fetchEvidence(ctx context.Context, server raft.ServerID, positions ledger.Positions) ledger.Evidence {
+	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
+	defer cancel()
+	address, err := c.ck.addressBook.ServerAddr(server)
+	var evidence ledger.Evidence
+	if err != nil || c.ck.net.client.Call(ctx, string(address), pathEvidence, positions, &evidence) != nil {
+		return nil
+	}
+	return evidence
+}
