@@ -65,7 +65,7 @@ func TestMigrationCommandsWithTheCopier(t *testing.T) {
 		var reached atomic.Int32
 		c := clustertest.New(t, clustertest.Config{
 			Nodes:   1,
-			Cluster: clusterkit.Config{PartitionCount: 2},
+			Cluster: clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1},
 			Prepare: func(ck *clusterkit.ClusterKit) {
 				ck.CopyPartitions(fixedItems(map[string]int{"node-1": 4000}[ck.GetMyNodeID()]))
 				ck.HandleFunc("/", func(http.ResponseWriter, *http.Request) { reached.Add(1) })

@@ -122,6 +122,8 @@ func containers(t *testing.T) http.HandlerFunc {
 			io.WriteString(w, `{"replies":[null]}`)
 		case strings.HasSuffix(path, api.Verify):
 			io.WriteString(w, `{"ok":true,"copies":[{"node":"n2","state":"ok"}]}`)
+		case path == api.PathQuarantine:
+			io.WriteString(w, `{"replicas":[{"id":"partition-0-1.2@n2","loss":"certain"}]}`)
 		case path == api.PathWatch:
 			refuse(w, api.ErrHistoryGone)
 		case strings.HasPrefix(path, api.PathLocks) && r.Method == http.MethodGet:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -39,6 +40,25 @@ func TestALoopFromScanToDelReachesEveryKey(t *testing.T) {
 		if left := o.run("scan"); left != "" {
 			t.Errorf("the loop has skipped %s", left)
 		}
+	})
+}
+
+func TestAWrapperScriptCanPassDefaultsAndEmptyVariables(t *testing.T) {
+	t.Chdir(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		o := operatorOf(t, kvtest.New(t, singleNode(1)))
+		o.run("set", "--ttl", "1s", "--ttl", "2h", "--db", "1", "--db", "0", "--if-version", "", "--if-absent", "--", "-ok", "v")
+		<-time.After(2 * time.Second)
+		for _, line := range [][]string{{"scan", "--prefix", "-o"}, {"scan", "--sorted=false", "--reverse"}, {"export", ""}} {
+			if got := o.try(t.Context(), "", line...); got.code != 0 || !strings.Contains(got.stdout, "-ok") {
+				t.Errorf("%q: %+v", line, got)
+			}
+		}
+		o.says("export dump.rdb", "JSON Lines")
+		o.says("import dump.rdb --key-column= --value-column= --type-column= --lease-ttl=", "")
+		o.says("backup saved", "")
+		must(t, "rename", os.Rename("saved", "-"))
+		o.says("backup verify -", "on this machine")
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 
 // eachCommand calls visit for all commands that do something, with the words of a valid command line.
 func eachCommand(visit func(cmd *cobra.Command, name, arguments []string)) {
-	required := map[string]string{"cluster set": "--min-in-sync=1", "partition move": "1 --primary=1", "partition verify": "1", "lock": "1 1"}
+	required := map[string]string{"quarantine dismiss": "--all --yes", "cluster set": "--min-in-sync=1", "partition move": "1 --primary=1", "partition verify": "1", "lock": "1 1"}
 	k := &kvctl{session.New(noEnv, loopback.DialContext, nil, io.Discard, io.Discard)}
 	for pending := k.rootCommand().Commands(); len(pending) > 0; {
 		cmd := pending[0]
@@ -40,36 +40,38 @@ func wantUsageError(t *testing.T, text string, args ...string) {
 	}
 }
 
-func TestNoFlagIsIgnored(t *testing.T) {
-	mayBeEmpty := map[string]string{
-		"scan": "prefix start end", "count": "prefix start end", "largest": "prefix", "watch": "prefix cursor",
-		"export": "prefix format", "import": "format encoding separator blanks expiring-fields",
-	}
+func TestNoFlagIsTakenForAValue(t *testing.T) {
 	eachCommand(func(cmd *cobra.Command, name, arguments []string) {
 		cmd.InitDefaultHelpFlag() // it also adds the flags of the root
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			flag := "--" + f.Name
-			rejects := func(text string, flags ...string) { wantUsageError(t, text, slices.Concat(name, flags, arguments)...) }
-			if !slices.Contains(strings.Fields(mayBeEmpty[cmd.Name()]), f.Name) {
-				rejects(flag, flag+"=")
-			}
 			if f.NoOptDefVal == "" {
-				rejects(flag, flag, "--timeout=1s")
-			}
-			switch kind := f.Value.Type(); {
-			case slices.Contains([]string{"stringSlice", "stringArray", "stringToInt"}, kind):
-			case slices.Contains([]string{"timeout", "output", "verbose", "rate"}, f.Name):
-			case kind == "bool":
-				rejects(flag, flag, flag+"=false")
-			case kind == "duration":
-				rejects("only once", flag+"=1s", flag+"=2s")
-			case cmd.Name() == "del" && f.Name != "if-version": // it takes no KEY with a range
-				wantUsageError(t, "only once", "del", "--prefix=1", flag+"=1", flag+"=2")
-			default:
-				rejects(flag, flag+"=1", flag+"=2")
+				flag := "--" + f.Name
+				wantUsageError(t, flag, slices.Concat(name, []string{flag, "--timeout=1s"}, arguments)...)
 			}
 		})
 	})
+}
+
+func TestOnlyFlagsThatSelectKeysCannotBeOverridden(t *testing.T) {
+	eachCommand(func(cmd *cobra.Command, name, arguments []string) {
+		cmd.InitDefaultHelpFlag()
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			line := slices.Concat(name, []string{"--" + f.Name + "=1", "--" + f.Name + "=0"}, arguments)
+			selectsKeys := slices.Contains([]string{"prefix", "start", "end"}, f.Name) && name[0] != "user"
+			if err := session.CheckFlags(cmd, line); (err != nil) != selectsKeys {
+				t.Errorf("%q: %v", line, err)
+			}
+		})
+	})
+}
+
+func TestAnEmptyFlagLiftsNoRestriction(t *testing.T) {
+	for _, line := range []string{
+		"set k v --if-version=", "del k --if-version=", "set k v --if-version=1.1 --if-version=",
+		"user create ann --role=", "user create ann --prefix=a --prefix=",
+	} {
+		wantUsageError(t, "is empty", strings.Fields(line)...)
+	}
 }
 
 func TestNoArgumentIsIgnored(t *testing.T) {
@@ -90,10 +92,13 @@ func TestStreamsAndRemotePlacesAreNotTakenForLocalPaths(t *testing.T) {
 		wantUsageError(t, "names a stream", "backup", "verify", path)
 		wantUsageError(t, "names a stream", "restore", path)
 	}
-	for _, command := range []string{"backup", "restore", "export"} {
+	for _, command := range []string{"backup", "restore"} {
 		for path, text := range map[string]string{"": "empty", " ": "empty", "gs://b/x": "URL", "s3:b": "URL", "me@host:x": "URL", "$OUT": "shell"} {
 			wantUsageError(t, text, command, path)
 		}
+	}
+	for _, path := range []string{"gs://b/x", "s3:b", "me@host:x"} {
+		wantUsageError(t, "URL", "export", path)
 	}
 	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
 		t.Errorf("the commands have created %v, %v", files, err)

@@ -31,7 +31,7 @@ func commandLines(t *testing.T) (lines [][]string) {
 		"run": {"LPOP", "k"}, "lock": {"l", "true"}, "backup": {t.TempDir()}, "restore": {saved}, "import": {"-"}, "cluster set": {"--replication-factor=1", "--yes"},
 		"node describe": {"n2"}, "node drain": {"n2"}, "node undrain": {"n2"}, "node decommission": {"n2"}, "node remove": {"n2"}, "node weight": {"n2", "2"},
 		"partition describe": {"partition-0"}, "partition move": {"partition-0", "--primary", "n2"}, "partition verify": {"--all"},
-		"user create": {"app"}, "user rotate": {"app"}, "user delete": {"app"},
+		"user create": {"app"}, "user rotate": {"app"}, "user delete": {"app"}, "quarantine dismiss": {"--all", "--yes"},
 	}
 	for todo := (&kvctl{&session.Session{Getenv: noEnv}}).rootCommand().Commands(); len(todo) > 0; todo = append(todo[1:], todo[0].Commands()...) {
 		if name := strings.TrimPrefix(todo[0].CommandPath(), "kvctl "); todo[0].RunE != nil && !slices.Contains(local, name) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -35,6 +36,41 @@ func flipInFiles(t *testing.T, dir, text string) {
 	}
 }
 
+func TestKeysThatAreCorruptEverywhereCanBeReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, singleNode(4))
+		kv := c.Client()
+		long := strings.Repeat("rotten ", 20)
+		for _, way := range []string{"delete", "rename", "import"} {
+			runCommands(t, kv, []string{"SET", way + ":string", long}, []string{"HSET", way + ":head", "field", long})
+			runCommands(t, kv, withElements("RPUSH "+way+":page", 100, "job-#"), []string{"LSET", way + ":page", "40", "rotten"})
+		}
+		o := operatorOf(t, c)
+		exported := filepath.Join(t.TempDir(), "import.jsonl")
+		o.run("export", "--prefix", "import:", exported)
+
+		<-time.After(time.Minute) // the writes reach the storage
+		c.Stop("node-1")
+		c.Restart("node-1")
+		c.WaitPrimary("delete:string")
+		flipInFiles(t, filepath.Join(c.Dir("node-1"), "kv", "log"), "rotten")
+		flipInFiles(t, filepath.Join(c.Dir("node-1"), "kv", "data", "values"), "rotten")
+		if _, err := kv.MGet(t.Context(), "a", "b", "c", "rename:string"); !api.IsValueLost(err) {
+			t.Fatalf("the read returns %v", err)
+		}
+		o.failsWith(session.ExitUnhealthy, "status", " corrupted\n")
+		o.failsWith(session.ExitUnequal, "partition verify --all", `key "rename:string"`)
+
+		for _, kind := range []string{"string", "head", "page"} {
+			runCommands(t, kv, []string{"DEL", "delete:" + kind})
+			runCommands(t, kv, []string{"SET", "source", "new"}, []string{"RENAME", "source", "rename:" + kind})
+		}
+		o.run("import", "--overwrite", exported)
+		<-time.After(15 * time.Second) // the pages are purged
+		o.run("partition", "verify", "--all")
+	})
+}
+
 // The only copy has a damaged string, and a list with a damaged page.
 func TestDamagedKeysCostABackupAndAnExportNoOtherKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -52,9 +88,10 @@ func TestDamagedKeysCostABackupAndAnExportNoOtherKey(t *testing.T) {
 
 		<-time.After(time.Minute) // the writes reach the storage
 		from.Stop("node-1")
-		flipInFiles(t, filepath.Join(from.Dir("node-1"), "kv", "data", "values"), "rotten")
 		from.Restart("node-1")
 		from.WaitPrimary("broken")
+		flipInFiles(t, filepath.Join(from.Dir("node-1"), "kv", "log"), "rotten") // or it would repair the values
+		flipInFiles(t, filepath.Join(from.Dir("node-1"), "kv", "data", "values"), "rotten")
 
 		wantNamed := func(code int, args ...string) {
 			t.Helper()

@@ -12,7 +12,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
+// On the real clock, an import that a busy machine delays for a second would connect in the background.
 func TestImportAndExportRefuseBeforeTheyAskTheCluster(t *testing.T) {
+	runInBubble(t, "on virtual time", expectRefusalsWithoutRequests)
+}
+
+func expectRefusalsWithoutRequests(t *testing.T) {
 	addr := serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("request for %s", r.URL) })
 	for _, tc := range []struct {
 		args string

@@ -28,12 +28,31 @@ type copyRules struct {
 // goal returns the min-in-sync that applies when all copies are made.
 func (r copyRules) goal() int { return cmp.Or(r.Pending, r.MinInSync) }
 
-// copyChange is a change of the rules, with the answers of GET /cluster and GET /moves.
-type copyChange struct {
-	From     copyRules `json:"config"`
+// placementState has parts of the responses to GET /cluster and GET /moves.
+type placementState struct {
+	Rules    copyRules `json:"config"`
 	Protocol int       `json:"protocol"`
 	Nodes    []node    `json:"nodes"`
 	Paused   bool      `json:"paused"`
+}
+
+func (s *placementState) read(ctx context.Context, a *admin) error {
+	for _, path := range []string{"/moves", "/cluster"} {
+		if _, err := a.Call(ctx, http.MethodGet, path, nil, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// usableNodes counts the nodes that are up and not drained.
+func (s *placementState) usableNodes() int {
+	return len(slices.DeleteFunc(slices.Clone(s.Nodes), func(n node) bool { return !n.Alive || n.Draining }))
+}
+
+// copyChange is a change of the rules, with the state before it.
+type copyChange struct {
+	placementState
 	// wanted has the numbers on the command line, and to has both.
 	wanted, to copyRules
 }
@@ -106,15 +125,13 @@ func (k *kvctl) confirm(ctx context.Context) bool {
 // plan reads the state of the cluster. It refuses what the cluster would refuse, so that
 // no change is made by half.
 func (c *copyChange) plan(ctx context.Context, a *admin) error {
-	for _, path := range []string{"/moves", "/cluster"} {
-		if _, err := a.Call(ctx, http.MethodGet, path, nil, c); err != nil {
-			return err
-		}
+	if err := c.read(ctx, a); err != nil {
+		return err
 	}
-	from, wanted, to := c.From, c.wanted, &c.to
+	from, wanted, to := c.Rules, c.wanted, &c.to
 	to.Factor = cmp.Or(wanted.Factor, from.Factor)
 	to.MinInSync = cmp.Or(wanted.MinInSync, max(from.MinInSync, min(from.Pending, to.Factor)))
-	usable := len(slices.DeleteFunc(slices.Clone(c.Nodes), func(n node) bool { return !n.Alive || n.Draining }))
+	usable := c.usableNodes()
 	const tooFew = "--%s %d needs as many nodes that are up and not drained, and the cluster has %d: add or start nodes first"
 	switch {
 	case to.MinInSync > to.Factor && wanted.MinInSync == 0:
@@ -134,12 +151,12 @@ func (c *copyChange) plan(ctx context.Context, a *admin) error {
 
 // weakens reports whether the change makes a loss of data more likely.
 func (c *copyChange) weakens() bool {
-	return c.to.Factor < c.From.Factor || c.to.MinInSync < c.From.goal()
+	return c.to.Factor < c.Rules.Factor || c.to.MinInSync < c.Rules.goal()
 }
 
 // describe says what changes and what that risks.
 func (c *copyChange) describe(w io.Writer) {
-	from, to := c.From, c.to
+	from, to := c.Rules, c.to
 	fmt.Fprintf(w, "Replication factor: %d -> %d\nMin in sync: %d -> %d\n", from.Factor, to.Factor, from.MinInSync, to.MinInSync)
 	for _, line := range []struct {
 		applies bool
@@ -176,7 +193,7 @@ func (c *copyChange) apply(ctx context.Context, a *admin) error {
 	if c.wanted.MinInSync > 0 && c.Protocol >= protocol.MinInSyncChanges {
 		requests = append(requests, request{"min-in-sync", copyRules{MinInSync: c.to.MinInSync}})
 	}
-	if c.to.Factor < c.From.Factor {
+	if c.to.Factor < c.Rules.Factor {
 		slices.Reverse(requests)
 	}
 	for i, r := range requests {

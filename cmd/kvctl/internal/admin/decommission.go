@@ -6,12 +6,16 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 func (k *kvctl) decommissionCommand() *cobra.Command {
@@ -19,7 +23,11 @@ func (k *kvctl) decommissionCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "decommission NODE",
 		Short: "Drain a node, then remove it from the cluster",
-		Args:  session.Named("NODE"),
+		Long: `Drain a node, then remove it from the cluster.
+
+To cancel, run kvctl node undrain NODE. This command then fails, and the node stays.
+Interrupting this command does not end the drain. While rebalancing is paused, the drain waits.`,
+		Args: session.Named("NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
 			defer cancel()
@@ -30,8 +38,10 @@ func (k *kvctl) decommissionCommand() *cobra.Command {
 	return cmd
 }
 
-// decommission repeats the decommission request until the node is removed, and
-// reports the number of remaining copies. Each request waits for a few seconds.
+// drainPoll is the interval at which a decommission checks the drain.
+const drainPoll = time.Second
+
+// decommission drains a node, reports the progress, and removes the node.
 // The requests use the Raft ID, so that they cannot affect a new node that joins
 // with the same ID.
 func (a *admin) decommission(ctx context.Context, progress io.Writer, id string) error {
@@ -44,34 +54,146 @@ func (a *admin) decommission(ctx context.Context, progress io.Writer, id string)
 	case err != nil:
 		return err
 	}
-	told, toldAt := -1, time.Now()
+	if err := a.checkQuarantine(ctx, progress, meant); err != nil {
+		return err
+	}
+	d := decommissioning{admin: a, id: id, raftID: meant.RaftID, progress: progress}
+	err := d.run(ctx)
+	switch {
+	case d.reportedAt.IsZero():
+		return err
+	case err == nil:
+		fmt.Fprintln(progress, id+" is removed, and can be switched off")
+		return nil
+	case ctx.Err() == nil:
+		return err
+	case d.replicas == 0:
+		return api.Errorf(api.CodeUnavailable, "%s holds no replicas, but is still needed as a Raft voter: keep it running, and rerun the command", id)
+	default:
+		return api.Errorf(api.CodeUnavailable, "%s still holds %d replicas and continues to drain: rerun the command, or see kvctl migration ls", id, d.replicas)
+	}
+}
+
+// checkQuarantine fails if a node has the last copy of acknowledged writes, because a drain does not move
+// its quarantine. If their loss is not certain, it only repeats the node's warning.
+func (a *admin) checkQuarantine(ctx context.Context, progress io.Writer, n node) error {
+	if a.LibraryOnly() || !n.Alive {
+		return nil
+	}
+	for _, w := range a.states(ctx).Warnings {
+		switch {
+		case w.Node != n.ID:
+		case reportsLostWrites(w):
+			return api.Errorf(api.CodeConflict, "%s has the last copy of lost writes: run kvctl quarantine export and kvctl quarantine dismiss first", n.ID)
+		case strings.Contains(w.Message, "kvctl quarantine"):
+			fmt.Fprintf(progress, "warning: the quarantine stays in the data directory of %s: %s\n", n.ID, w.Message)
+		}
+	}
+	return nil
+}
+
+// decommissioning is one run of kvctl node decommission.
+type decommissioning struct {
+	*admin
+	id, raftID string
+	progress   io.Writer
+	// replicas is the number on the node at the last report, which was at reportedAt.
+	replicas   int
+	reportedAt time.Time
+}
+
+// run sends decommission requests until the node is removed. Each request drains the node, and so would
+// override an undrain from another terminal. So run only reads while the replicas move.
+func (d *decommissioning) run(ctx context.Context) error {
 	for {
 		var left struct {
 			Copies int `json:"copies"`
 		}
-		status, err := a.Call(ctx, http.MethodPost, nodePath(meant.RaftID)+"/decommission?timeout=5s", nil, &left)
-		if err != nil && ctx.Err() != nil && told == 0 {
-			return api.Errorf(api.CodeUnavailable, "%s holds no replicas, but is still needed as a Raft voter: keep it running, and rerun the command", id)
-		}
-		if err != nil && ctx.Err() != nil && told >= 0 {
-			return api.Errorf(api.CodeUnavailable, "%s still holds %d replicas and continues to drain: rerun the command, or see kvctl migration ls", id, told)
-		}
-		if err == nil && status == http.StatusNoContent && told >= 0 {
-			fmt.Fprintln(progress, id+" is removed, and can be switched off")
-		}
+		status, err := d.Call(ctx, http.MethodPost, nodePath(d.raftID)+"/decommission?timeout=5s", nil, &left)
 		if err != nil || status != http.StatusAccepted {
 			return confirmed(status, err)
 		}
-		if left.Copies != told || time.Since(toldAt) >= session.NoticeEvery {
-			told, toldAt = left.Copies, time.Now()
-			fmt.Fprintln(progress, decommissionProgress(id, left.Copies))
+		d.report(ctx, left.Copies)
+		if err := d.awaitEmpty(ctx); err != nil {
+			return err
 		}
 	}
 }
 
-func decommissionProgress(id string, copies int) string {
-	if copies == 0 {
-		return id + " holds no replicas, but is still needed as a Raft voter: keep it running"
+// awaitEmpty waits until the node has no replicas or is gone. It fails if the drain is cancelled.
+func (d *decommissioning) awaitEmpty(ctx context.Context) error {
+	for {
+		if err := d.awaitLeader(ctx); err != nil {
+			return err
+		}
+		nodes, loads, err := d.nodes(ctx)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(nodes, func(n node) bool { return n.RaftID == d.raftID })
+		replicas := loads[d.id].copies()
+		switch {
+		case i < 0, nodes[i].Draining && replicas == 0:
+			return nil
+		case !nodes[i].Draining:
+			return api.Errorf(api.CodeConflict, "%s was undrained, and stays in the cluster", d.id)
+		}
+		d.report(ctx, replicas)
+		if err := sleep.For(ctx, drainPoll); err != nil {
+			return err
+		}
 	}
-	return fmt.Sprintf("%s still holds %d replicas", id, copies)
+}
+
+// awaitLeader finds an endpoint that knows a Raft leader. The map of any other endpoint may be stale.
+func (d *decommissioning) awaitLeader(ctx context.Context) error {
+	noLeader := api.Errorf(api.CodeUnavailable, "the cluster has no Raft leader: keep %s running, and rerun the command", d.id)
+	start := time.Now()
+	for {
+		var cluster struct {
+			Leader string `json:"leader"`
+		}
+		if _, err := d.Call(ctx, http.MethodGet, "/cluster", nil, &cluster); err != nil || cluster.Leader != "" {
+			return err
+		}
+		if !d.ShouldRetry(client.Retry{Stalled: time.Since(start), Cause: noLeader}) {
+			return noLeader
+		}
+		d.NextEndpoint()
+		if err := sleep.For(ctx, lookEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// report prints the progress if it has changed, and otherwise from time to time.
+func (d *decommissioning) report(ctx context.Context, replicas int) {
+	if replicas == d.replicas && time.Since(d.reportedAt) < session.NoticeEvery {
+		return
+	}
+	d.replicas = replicas
+	d.reportedAt = time.Now()
+	if replicas == 0 {
+		fmt.Fprintln(d.progress, d.id+" holds no replicas, but is still needed as a Raft voter: keep it running")
+		return
+	}
+	fmt.Fprintf(d.progress, "%s still holds %d replicas\n", d.id, replicas)
+	if obstacle := d.obstacle(ctx); obstacle != "" {
+		fmt.Fprintln(d.progress, obstacle)
+	}
+}
+
+// obstacle returns why the drain cannot finish without an operator, or "" if no reason is known.
+func (d *decommissioning) obstacle(ctx context.Context) string {
+	var cluster placementState
+	switch err := cluster.read(ctx, d.admin); {
+	case err != nil:
+		return ""
+	case cluster.Paused:
+		return "rebalancing is paused: the drain continues after kvctl migration resume"
+	case cluster.usableNodes() < cluster.Rules.Factor:
+		return "too few other nodes are up and not drained: add or start nodes, or reduce the replication factor"
+	default:
+		return ""
+	}
 }

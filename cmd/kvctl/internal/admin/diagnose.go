@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -56,4 +57,19 @@ func badNetwork(s *client.Status, words string) error {
 		}
 	}
 	return nil
+}
+
+// lostWrites returns ErrUnhealthy if a node has acknowledged writes in its quarantine. It is no part of
+// [diagnose], because only an operator can end this state, and kvctl cluster wait would never return.
+func lostWrites(s *client.Status) error {
+	for _, w := range s.Warnings {
+		if reportsLostWrites(w) {
+			return fmt.Errorf("%w: %s has acknowledged writes that the cluster has lost: see kvctl quarantine ls", session.ErrUnhealthy, w.Node)
+		}
+	}
+	return nil
+}
+
+func reportsLostWrites(w api.Warning) bool {
+	return strings.HasPrefix(w.Message, "acknowledged writes were lost")
 }

@@ -28,10 +28,16 @@ func (k *kvctl) migrationCommand() *cobra.Command {
 			},
 		}
 	}
+	pause := post("pause", "Pause rebalancing; under-replicated partitions are still re-replicated", "/moves/pause")
+	pause.Long = `Pause rebalancing until kvctl migration resume. kvctl status shows a warning meanwhile.
+
+Under-replicated partitions are exempt: their migrations continue, and replicas that are lost
+with a disk or a node are replaced. If you add or drain a node during the pause, or change
+a weight or the replication factor, the replicas move after the resume.`
 	cmd.AddCommand(
 		k.migrationListCommand(),
 		k.migrationWatchCommand(),
-		post("pause", "Pause rebalancing; under-replicated partitions are still re-replicated", "/moves/pause"),
+		pause,
 		post("resume", "Resume rebalancing", "/moves/resume"),
 		post("cancel", "Pause rebalancing and discard unfinished migrations", "/moves/cancel"),
 		k.throttleCommand(),

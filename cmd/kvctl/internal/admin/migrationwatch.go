@@ -31,33 +31,38 @@ func (k *kvctl) migrationWatchCommand() *cobra.Command {
 				} else {
 					defer k.Notices.During(ctx, "waiting for pending moves to finish; see kvctl migration ls for details")()
 				}
-				return a.watchMigrations(ctx, show)
+				last, err := a.watchMigrations(ctx, show)
+				if err == nil && last.Paused {
+					k.Environment().Warn("rebalancing is paused, so more moves may follow after kvctl migration resume")
+				}
+				return err
 			})
 		},
 	}
 }
 
-// watchMigrations shows the moves periodically until none is pending.
-func (a *admin) watchMigrations(ctx context.Context, show func(*migrations) error) error {
+// watchMigrations shows the moves periodically until none is pending, and returns the last list. It checks
+// at least twice, because the leader may not yet have planned the moves of the preceding command.
+func (a *admin) watchMigrations(ctx context.Context, show func(*migrations) error) (*migrations, error) {
 	lastMove := time.Now()
-	for {
+	for checks := 1; ; checks++ {
 		l, err := a.migrations(ctx)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := show(l); err != nil {
-			return err
+			return nil, err
 		}
 		switch err := l.incomplete(); {
 		case len(l.rows()) > 0:
 			lastMove = time.Now()
-		case err == nil:
-			return nil
-		case !a.ShouldRetry(client.Retry{Stalled: time.Since(lastMove), Cause: err}):
-			return err // a node that does not answer may still be copying
+		case err == nil && checks > 1:
+			return l, nil
+		case err != nil && !a.ShouldRetry(client.Retry{Stalled: time.Since(lastMove), Cause: err}):
+			return nil, err // a node that does not answer may still be copying
 		}
 		if err := sleep.For(ctx, watchEvery); err != nil {
-			return err
+			return nil, err
 		}
 	}
 }

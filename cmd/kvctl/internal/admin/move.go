@@ -50,6 +50,7 @@ to follow its progress. The cluster rejects unsafe changes and reports the reaso
 				fmt.Fprintf(k.Stdout, "%s will be on %s\n", args[0], strings.Join(moved.Desired, ", "))
 				if moved.UntilNextPlan {
 					fmt.Fprintln(k.Stdout, "This leaves the nodes unbalanced: the next rebalance, when a node joins or leaves, will undo it.")
+					fmt.Fprintln(k.Stdout, "So will kvctl migration resume, kvctl partition rebalance, and a Raft leader election.")
 				}
 				return nil
 			})

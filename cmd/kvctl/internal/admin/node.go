@@ -59,7 +59,7 @@ func (k *kvctl) nodeCommand() *cobra.Command {
 		k.nodeListCommand(),
 		k.nodeDescribeCommand(),
 		k.onNodeCommand("drain", "Move all replicas and the Raft voter role off a node, and assign it no new ones", http.MethodPost, "/drain"),
-		k.onNodeCommand("undrain", "Cancel a drain", http.MethodPost, "/undrain"),
+		k.onNodeCommand("undrain", "Cancel a drain or a running decommission", http.MethodPost, "/undrain"),
 		k.decommissionCommand(),
 		k.onNodeCommand("remove", "Remove a node permanently; it must be empty or down", http.MethodDelete, ""),
 		k.weightCommand(),

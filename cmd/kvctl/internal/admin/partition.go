@@ -64,7 +64,7 @@ func printPartitions(w io.Writer, s *client.Status) error {
 				replicas = append(replicas, m.Node)
 			}
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%d\t%s\t%s\t%s%s\n", p.ID, s.Health(p), p.Epoch, orDash(p.Primary), orDash(strings.Join(replicas, ",")), orDash(strings.Join(learners, ",")), storeColumns(s.LibraryOnly, usageCells(p.Usage)))
+		fmt.Fprintf(tw, "%s\t%s\t%d\t%s\t%s\t%s%s\n", p.ID, healthOf(s, p), p.Epoch, orDash(p.Primary), orDash(strings.Join(replicas, ",")), orDash(strings.Join(learners, ",")), storeColumns(s.LibraryOnly, usageCells(p.Usage)))
 	}
 	return tw.Flush()
 }

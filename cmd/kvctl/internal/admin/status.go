@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,7 +27,8 @@ func (k *kvctl) statusCommand() *cobra.Command {
 		Long: `Show cluster health, nodes, partitions and capacity.
 
 The exit code is 5 if there is no Raft leader, a node is down, a network link has failed,
-a disk is slow, or a partition is unavailable or under-replicated.`,
+a disk is slow, a partition is unavailable, under-replicated or corrupted, or acknowledged
+writes were lost.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if print[output] == nil {
 				return fmt.Errorf("--output is %q: use table or json", output)
@@ -42,7 +44,7 @@ a disk is slow, or a partition is unavailable or under-replicated.`,
 				if err := print[output](k.Stdout, status); err != nil {
 					return err
 				}
-				return diagnose(status)
+				return cmp.Or(lostWrites(status), diagnose(status), corruption(status))
 			})
 		},
 	}
@@ -69,7 +71,7 @@ func count(s *client.Status) tally {
 				t.replicas[m.Node]++
 			}
 		}
-		t.health[s.Health(p)]++
+		t.health[healthOf(s, p)]++
 	}
 	return t
 }
@@ -116,8 +118,12 @@ func printTable(w io.Writer, s *client.Status) error {
 	if nodes := notUpgraded(s); len(nodes) > 0 {
 		fmt.Fprintf(w, "\nAn upgrade is not complete: %s must run the new version\n", strings.Join(nodes, ", "))
 	}
-	_, err := fmt.Fprintf(w, "\nPartitions: %d healthy, %d under-replicated, %d unavailable\n",
+	summary := fmt.Sprintf("%d healthy, %d under-replicated, %d unavailable",
 		t.health[client.Healthy], t.health[client.UnderReplicated], t.health[client.Unavailable])
+	if n := t.health[corrupted]; n > 0 {
+		summary += fmt.Sprintf(", %d corrupted", n)
+	}
+	_, err := fmt.Fprintf(w, "\nPartitions: %s\n", summary)
 	for _, note := range blockedNotes(s.Partitions) {
 		fmt.Fprintf(w, "  %s\n", note)
 	}
@@ -199,7 +205,7 @@ func printJSON(w io.Writer, s *client.Status) error {
 		out.Warning = noLeader
 	}
 	for _, p := range s.Partitions {
-		out.Partitions = append(out.Partitions, partition{p, s.Health(p)})
+		out.Partitions = append(out.Partitions, partition{p, healthOf(s, p)})
 	}
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")

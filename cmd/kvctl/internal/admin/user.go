@@ -114,6 +114,11 @@ By default, a new user can read and write all keys. An existing user keeps its t
 any permissions that you do not specify. The resulting permissions are printed to standard error.`,
 		Args: session.Named("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			for _, name := range []string{"role", "prefix"} {
+				if err := session.NotEmpty(cmd.Flags(), name); err != nil {
+					return err
+				}
+			}
 			switch {
 			case allKeys && change.Prefixes != nil:
 				return session.Usage(errors.New("--all-keys, --prefix: use only one of them"))

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -24,7 +26,7 @@ import (
 const verifyTimeout = 24 * time.Hour
 
 func (k *kvctl) partitionVerifyCommand() *cobra.Command {
-	var all bool
+	var all, acceptLoss bool
 	cmd := &cobra.Command{
 		Use:   "verify PARTITION | --all",
 		Short: "Check replicas for inconsistency and disk corruption",
@@ -35,18 +37,25 @@ The partition stays available. Verification reads each replica at the migration 
 --timeout applies to each partition. Without it, the command waits 10 seconds for a
 node or partition that is down.
 
-A corrupted replica is rebuilt from the others. So is a replica that differs from the
-primary, provided that most replicas agree with the primary. If the primary is the one
+Corrupted keys are repaired from the other replicas. A replica that differs from the primary
+is rebuilt, provided that most replicas agree with the primary. If the primary is the one
 that differs, promote a correct replica with kvctl partition move and verify again.
 
 The primary also reads every hash, list, set, sorted set and stream, and reports any
 with missing pages.
+
+If no replica can repair a partition, --accept-data-loss makes it continue with what its
+replicas can still read. Lost keys are then absent or have an earlier value, and deleted keys
+may return. This cannot be undone. It needs the admin role, and all nodes must be up.
 
 In a library-only application, the command compares the items returned by Storage.Read
 and repairs each inconsistent key using its highest version. Verify again to confirm.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if all == (len(args) == 1) || len(args) > 1 || slices.Contains(args, "") {
 				return errors.New("use one partition, like partition-5, or --all")
+			}
+			if all && acceptLoss {
+				return errors.New("--accept-data-loss needs one partition, like partition-5, instead of --all")
 			}
 			return nil
 		},
@@ -72,6 +81,11 @@ and repairs each inconsistent key using its highest version. Verify again to con
 					args = append(args, p.ID)
 				}
 			}
+			if acceptLoss {
+				if err := k.acceptDataLoss(cmd.Context(), args[0], each); err != nil {
+					return err
+				}
+			}
 			v := verifier{k: k, client: c, once: c.Verify, down: map[string]bool{}, outages: map[string]error{}}
 			if k.LacksStore(cmd.Context()) {
 				if v.once, err = k.libraryVerifier(cmd.Context(), c, each); err != nil {
@@ -82,7 +96,24 @@ and repairs each inconsistent key using its highest version. Verify again to con
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "verify all partitions, one at a time")
+	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "first give up the corrupted data that no replica can repair")
 	return cmd
+}
+
+func (k *kvctl) acceptDataLoss(ctx context.Context, id string, timeout time.Duration) error {
+	if k.LacksStore(ctx) {
+		return errors.New("--accept-data-loss needs the store, and this cluster runs a library-only application")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	err := k.AsAdmin(ctx, func(ctx context.Context, a *session.Admin) error {
+		return a.CallSlow(ctx, http.MethodPost, api.PathPartitions+url.PathEscape(id)+api.AcceptDataLoss, nil)
+	})
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(k.Stdout, "%s continues with the data that its replicas can read\n", id)
+	return err
 }
 
 // uncheckedWarning is for a partition whose primary has compared the copies and nothing more.
@@ -217,13 +248,16 @@ func printDamaged(w io.Writer, result api.Verification) {
 }
 
 // remark returns the last column of the table: the role, the detail, and whether
-// the copy is being replaced.
+// the copy is being repaired or replaced.
 func remark(c api.VerifiedCopy) string {
 	said := c.Detail
 	if c.Primary {
 		said = "primary " + said
 	}
-	if c.Remade {
+	switch {
+	case c.Remade && c.State == api.CopyDamaged:
+		said += " (being repaired)"
+	case c.Remade:
 		said += " (being replaced)"
 	}
 	return said

@@ -9,11 +9,14 @@ import (
 	"os"
 	"reflect"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -159,5 +162,35 @@ func TestWriteSplitsBatchesForAClusterWithAnotherHash(t *testing.T) {
 	})
 	if counts, err := c.Write(t.Context(), numbered(7, 1, new(int)), WriteOptions{}); err != nil || counts != (Counts{Created: 7}) {
 		t.Errorf("%v, %v", counts, err)
+	}
+}
+
+func TestOneRejectedKeyDoesNotStopTheOthers(t *testing.T) {
+	for _, code := range []api.Code{api.CodeTooLarge, api.CodeBadRequest, api.CodeConditionFailed} {
+		c := fakeCluster(t, func(r *http.Request) (json.Marshaler, api.Code) {
+			var b api.Batch
+			if r.URL.Path == api.PathLoad || json.NewDecoder(r.Body).Decode(&b) != nil {
+				return nil, api.CodeConflict
+			}
+			for _, command := range b.Commands {
+				if command.Op == api.OpSet && string(command.Key) == "3" {
+					return nil, code
+				}
+			}
+			return api.BatchAnswer{Results: make([]api.Result, len(b.Commands))}, ""
+		})
+		records := func(yield func(Record, error) bool) {
+			for offset := range 2 {
+				part := &Part{Type: valuetype.List, Elements: []collection.Element{{[]byte("a")}}, Offset: offset, Length: 2}
+				if !yield(Record{Key: "list", Part: part}, nil) {
+					return
+				}
+			}
+			numbered(7, 1, new(int))(yield)
+		}
+		counts, err := c.Write(t.Context(), records, WriteOptions{})
+		if err == nil || !strings.Contains(err.Error(), "2 failed") || counts != (Counts{Created: 6}) {
+			t.Errorf("%s: %v, %v", code, counts, err)
+		}
 	}
 }

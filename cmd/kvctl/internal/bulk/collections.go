@@ -85,7 +85,7 @@ func (w *writer) decideCollection(ctx context.Context, r Record, want collection
 	state := first.Head
 	if state.Found && state.Type == "" && r.hasKeyOfLock() {
 		lock, err := database.Get(ctx, r.Key)
-		if err != nil && !errors.Is(err, api.ErrNotFound) {
+		if err != nil && !errors.Is(err, api.ErrNotFound) && !api.IsWrongType(err) {
 			return Kept, err
 		}
 		state.Value = lock.Data

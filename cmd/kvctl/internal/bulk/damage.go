@@ -12,8 +12,8 @@ import (
 var ErrDamagedKeys = errors.New("the cluster has corrupted data")
 
 // DamageAdvice tells the operator what to do about damaged keys.
-const DamageAdvice = "if a node still runs release 0.3.0, upgrade it first, which may recover corrupted collections; " +
-	"then delete the keys that stay corrupted, and write them again"
+const DamageAdvice = "start the nodes that are down and finish any upgrade, which may repair them; " +
+	"then overwrite or delete the keys that stay corrupted"
 
 // Note returns the text of a note, or "" if the record is none.
 func (r Record) Note() string {

@@ -20,6 +20,8 @@ type stager struct {
 	// existed is set if the key had a value at the first part. wanted is set if the elements are sent.
 	// Otherwise they are only compared.
 	existed, wanted bool
+	// abandoned is set after a failure. The remaining parts of the collection are then skipped.
+	abandoned bool
 	// generation is 0 until the first step is done.
 	generation uint64
 	// stepElements is the most elements of a step. It falls if they change too many pages.
@@ -49,6 +51,9 @@ func (s *stager) add(ctx context.Context, r Record) (err error) {
 	if r.Part.Offset == 0 {
 		err = s.begin(ctx, r)
 	}
+	if s.abandoned {
+		return nil
+	}
 	if err == nil {
 		err = s.take(ctx, r)
 	}
@@ -56,7 +61,8 @@ func (s *stager) add(ctx context.Context, r Record) (err error) {
 		err = s.end(ctx, r)
 	}
 	if err != nil {
-		return fmt.Errorf("key %v: %w", r, err)
+		s.abandoned = true
+		return s.failed.add(r, err)
 	}
 	return nil
 }
@@ -126,20 +132,21 @@ func (s *stager) end(ctx context.Context, r Record) (err error) {
 		return err
 	}
 	outcome := Created
-	if s.existed {
-		outcome, err = s.compare(ctx, r)
-	}
-	for err == nil {
-		if err = s.finish(ctx, r, &outcome); !errors.Is(err, api.ErrConditionFailed) {
-			break
+	for attempt := range maxConflicts {
+		if attempt > 0 || s.existed {
+			if outcome, err = s.compare(ctx, r); err != nil {
+				return err
+			}
 		}
-		outcome, err = s.compare(ctx, r)
+		err = s.finish(ctx, r, &outcome)
+		if err == nil {
+			s.count([]Record{r}, []Outcome{outcome})
+		}
+		if !errors.Is(err, api.ErrConditionFailed) {
+			return err
+		}
 	}
-	if err != nil {
-		return err
-	}
-	s.count([]Record{r}, []Outcome{outcome})
-	return nil
+	return errContended
 }
 
 func (s *stager) compare(ctx context.Context, r Record) (Outcome, error) {
@@ -150,7 +157,7 @@ func (s *stager) compare(ctx context.Context, r Record) (Outcome, error) {
 	return s.decideCollection(ctx, r, s.digest, answers[0])
 }
 
-// finish sends the last step for an outcome, which it may change to [Expired].
+// finish sends the last step for an outcome, which it may change to [Expired] or [Kept].
 func (s *stager) finish(ctx context.Context, r Record, outcome *Outcome) error {
 	part, writes := finalPart(r, outcome, s.Now())
 	part.Generation = s.generation
@@ -160,7 +167,10 @@ func (s *stager) finish(ctx context.Context, r Record, outcome *Outcome) error {
 	case !writes:
 		part = api.LoadPart{Key: part.Key, Type: part.Type, Step: api.LoadDiscard, Generation: s.generation}
 	case s.generation == 0:
-		return errors.New("it was deleted or has expired while it was compared: rerun the command")
+		// The key existed at the first part, so nothing was sent. The write takes effect at that moment:
+		// it has kept the key, and a client has deleted the key afterwards.
+		*outcome = Kept
+		return nil
 	default:
 		part.Step = api.LoadEnd
 	}

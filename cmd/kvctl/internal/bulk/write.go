@@ -55,6 +55,7 @@ type WriteOptions struct {
 
 // Write stores records, whose keys must be distinct in each database, except in the parts of a collection.
 // It is safe to repeat after an error. The counts then lack the batches that were in flight.
+// If the cluster rejects a key, Write stores the other keys before it returns that error.
 func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
 	timers := timerGuard{client: c.client, dryRun: o.DryRun}
 	counts, err := c.write(ctx, timers.filter(ctx, records), o)
@@ -79,7 +80,7 @@ func (c *Cluster) write(ctx context.Context, records Records, o WriteOptions) (C
 		})
 		return nil
 	})
-	err = cmp.Or(group.Wait(), err)
+	err = cmp.Or(group.Wait(), err, w.failed.err())
 	return w.counts, err
 }
 
@@ -139,45 +140,57 @@ type writer struct {
 	// reading admits one read at a time. Its answer may have api.MaxLargeAnswerBytes, however small
 	// the records are. It is no mutex, because its holder waits for the network.
 	reading chan struct{}
+	failed  failedKeys
 	mu      sync.Mutex
 	counts  Counts
 }
 
-// write stores one batch. It first assumes that all keys are new, which saves a read. Whenever the
-// cluster refuses that plan, write reads the keys and makes a new one.
-func (w *writer) write(ctx context.Context, records []Record) (err error) {
-	plan := make([]Outcome, len(records)) // all Created
-	if w.DryRun {
-		err = w.compare(ctx, records, plan)
-	}
-	for err == nil {
-		if err = w.apply(ctx, records, plan); !errors.Is(err, api.ErrConditionFailed) {
-			break
-		}
-		err = w.compare(ctx, records, plan)
-	}
-	// A program that embeds the store may have chosen another hash. The keys of a batch are then
-	// not in one partition, which a cluster with a node of release 0.1.0 refuses. And the pages of
-	// collections may take much more room than their elements.
-	tooLarge := errors.Is(err, api.ErrTooLarge)
-	if tooLarge && len(records) == 1 {
-		if records[0].Part == nil {
-			return fmt.Errorf("key %v: %w", records[0], err)
-		}
-		s := stager{writer: w}
-		return s.add(ctx, records[0])
-	}
-	if half := len(records) / 2; half > 0 && (tooLarge || errors.Is(err, api.ErrBadRequest)) {
+// write stores one batch. A batch is atomic, so one key can fail it. write then halves it, until that key is alone.
+//
+// Halving also helps in two other cases. The pages of collections may take much more space than their
+// elements. And if a program embeds the store with another hash, the keys of a batch are not in one
+// partition, which a cluster with a node of release 0.1.0 rejects.
+func (w *writer) write(ctx context.Context, records []Record) error {
+	plan, err := w.tryBatch(ctx, records)
+	half := len(records) / 2
+	switch {
+	case err == nil:
+		w.count(records, plan)
+		return nil
+	case !isKeyError(err):
+		return err
+	case half > 0:
 		if err := w.write(ctx, records[:half]); err != nil {
 			return err
 		}
 		return w.write(ctx, records[half:])
+	case errors.Is(err, api.ErrTooLarge) && records[0].Part != nil:
+		s := stager{writer: w}
+		return s.add(ctx, records[0])
+	default:
+		return w.failed.add(records[0], err)
 	}
-	if err != nil {
-		return err
+}
+
+// tryBatch stores a batch atomically, and returns the outcomes. It first assumes that all keys are new, which
+// saves a read. Whenever the cluster rejects that plan, tryBatch reads the keys and makes a new one.
+func (w *writer) tryBatch(ctx context.Context, records []Record) ([]Outcome, error) {
+	plan := make([]Outcome, len(records)) // all Created
+	attempts := maxConflicts
+	if len(records) > 1 {
+		attempts = 2 // a smaller batch is more likely to succeed than a third attempt
 	}
-	w.count(records, plan)
-	return nil
+	for attempt := range attempts {
+		if attempt > 0 || w.DryRun {
+			if err := w.compare(ctx, records, plan); err != nil {
+				return nil, err
+			}
+		}
+		if err := w.apply(ctx, records, plan); !errors.Is(err, api.ErrConditionFailed) {
+			return plan, err
+		}
+	}
+	return nil, errContended
 }
 
 // count records the outcomes of some keys.
@@ -228,7 +241,7 @@ func setFor(r Record, outcome *Outcome, now time.Time) (set api.Command, writes 
 }
 
 // compare reads the keys of the records and fills in the plan. It halves a read that the cluster
-// refuses, until the answer fits, or the key is found that is forbidden or has a collection.
+// refuses, until the answer fits, or the key is found that is forbidden, corrupt or has a collection.
 func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) (err error) {
 	if records[0].Part != nil {
 		err = w.compareCollections(ctx, records, plan)
@@ -236,10 +249,11 @@ func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) 
 		err = w.compareStrings(ctx, records, plan)
 	}
 	half := len(records) / 2
+	differs := api.IsWrongType(err) || api.IsValueLost(err)
 	switch {
-	case !errors.Is(err, api.ErrTooLarge) && !errors.Is(err, api.ErrForbidden) && !api.IsWrongType(err):
+	case !errors.Is(err, api.ErrTooLarge) && !errors.Is(err, api.ErrForbidden) && !differs:
 		return err
-	case half == 0 && api.IsWrongType(err):
+	case half == 0 && differs:
 		plan[0] = decideAfterComparing(records[0], api.Result{Found: true}, false, w.Now(), w.Overwrite)
 		return nil
 	case half == 0:

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +63,6 @@ type rangeDeletion struct {
 
 func (d *rangeDeletion) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&d.keys.Prefix, "prefix", "", "delete all keys with this prefix")
-	session.AllowEmpty(cmd.Flags(), "prefix") // check rejects it, with an error about the range
 	boundFlags(cmd, &d.keys.Start, &d.keys.End)
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "count the matching keys without deleting them")
 }
@@ -85,7 +85,7 @@ func (d *rangeDeletion) check(cmd *cobra.Command, args []string) error {
 	case !many && flags.Changed("dry-run"):
 		return errors.New("--dry-run needs --prefix, or --start and --end")
 	case !many:
-		return session.Named("KEY")(cmd, args)
+		return cmp.Or(session.Named("KEY")(cmd, args), session.NotEmpty(flags, "if-version"))
 	case len(args) > 0:
 		return fmt.Errorf("unexpected argument %q: give either KEY or a range (quote values that contain spaces)", args[0])
 	case flags.Changed("if-version"):

@@ -34,9 +34,6 @@ kvctl stops the command and all its child processes before releasing the lock. I
 SIGTERM when it receives a signal, when the lock is lost or about to expire, or one second after
 the command exits. SIGKILL follows 5 seconds later, or sooner if the lock would expire.`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if wait < 0 {
-				return fmt.Errorf("--wait is %v: use a positive duration, or 0 for no limit", wait)
-			}
 			return session.Named("NAME", "COMMAND")(cmd, args[:min(len(args), 2)])
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -13,7 +13,6 @@ import (
 func boundFlags(cmd *cobra.Command, start, end *string) {
 	cmd.Flags().StringVar(start, "start", "", "start of the key range (inclusive)")
 	cmd.Flags().StringVar(end, "end", "", "end of the key range (exclusive)")
-	session.AllowEmpty(cmd.Flags(), "start", "end")
 }
 
 // rangeError makes a bound that is too long a usage error.

@@ -30,8 +30,6 @@ With --sorted, --start, --end or --reverse, it merges all partitions in byte ord
 			switch {
 			case output != "keys" && output != "types" && output != "json":
 				return fmt.Errorf("--output is %q: use keys, types or json", output)
-			case cmd.Flags().Changed("sorted") && !o.Sorted && o.Reverse:
-				return errors.New("--sorted=false contradicts --reverse: use only one of them")
 			case o.Limit < 0:
 				return fmt.Errorf("--limit is %d: use 1 or more, or 0 for all keys", o.Limit)
 			}

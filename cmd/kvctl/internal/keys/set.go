@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -52,10 +53,12 @@ func (k *kvctl) setCommand() *cobra.Command {
 type condition struct {
 	version         string
 	absent, present bool
+	flags           *pflag.FlagSet
 }
 
 func (w *condition) register(cmd *cobra.Command) {
 	f := cmd.Flags()
+	w.flags = f
 	f.StringVar(&w.version, "if-version", "", "compare-and-swap: write only if the key is at this version (see get --output json)")
 	f.BoolVar(&w.absent, "if-absent", false, "write only if the key does not exist")
 	f.BoolVar(&w.present, "if-present", false, "write only if the key exists")
@@ -71,6 +74,8 @@ func (w *condition) options() (o client.SetOptions, err error) {
 		o.If = api.IfAbsent
 	case w.present:
 		o.If = api.IfPresent
+	default:
+		return o, session.NotEmpty(w.flags, "if-version")
 	}
 	return o, nil
 }

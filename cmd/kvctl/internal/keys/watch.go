@@ -82,7 +82,6 @@ func (k *kvctl) watchCommand() *cobra.Command {
 	session.TakePrefix(cmd, &prefix)
 	cmd.Flags().StringVar(&cursor, "cursor", "", "resume after the event with this cursor")
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "output format: text, or json (one event per line, with its cursor)")
-	session.AllowEmpty(cmd.Flags(), "cursor")
 	return cmd
 }
 

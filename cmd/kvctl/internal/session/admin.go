@@ -178,6 +178,11 @@ func (u unavailable) Unwrap() []error { return []error{u.error, api.ErrUnavailab
 // errAskAgain marks failures after which another attempt may succeed.
 var errAskAgain = errors.New("no node responded in time")
 
+// retryable makes the error of a node that has responded match [errAskAgain], without its text.
+type retryable struct{ error }
+
+func (r retryable) Unwrap() []error { return []error{r.error, errAskAgain} }
+
 // Ask is like [Admin.Call], but makes one attempt at the node at addr. The body is already encoded.
 func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte, to any) (status int, err error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, bytes.NewReader(body))
@@ -237,7 +242,7 @@ func refusal(addr string, resp *http.Response, body []byte) error {
 	}
 	switch resp.StatusCode {
 	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return fmt.Errorf("%w: %s: %w", errAskAgain, addr, e.Error)
+		return retryable{fmt.Errorf("%s responded: %w", addr, e.Error)}
 	case http.StatusNotFound:
 		return &Absent{e.Error}
 	default:

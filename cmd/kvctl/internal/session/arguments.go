@@ -28,10 +28,10 @@ func Named(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// Optional allows one argument or none.
+// Optional allows one argument, which may be empty, or none.
 func Optional(name string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
+		if len(args) <= 1 {
 			return nil
 		}
 		return Named(name)(cmd, args)

@@ -4,31 +4,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
-// emptyAllowed is the annotation that [AllowEmpty] sets.
-const emptyAllowed = "kvctl_empty_allowed"
+// keySelectors are the flags for which a second value could mean a second range. For all other flags the
+// last value wins, so that a wrapper script can set defaults.
+var keySelectors = []string{"prefix", "start", "end"}
 
-// overridable are the flags whose last value counts, so that a shell alias can set a default. They do not
-// change what a command does to the cluster.
-var overridable = []string{"timeout", "output", "verbose", "rate"}
-
-// AllowEmpty marks the flags for which an empty value is harmless, such as the prefix of a scan.
-func AllowEmpty(flags *pflag.FlagSet, names ...string) {
-	for _, name := range names {
-		flags.Lookup(name).Annotations = map[string][]string{emptyAllowed: nil}
-	}
-}
-
-// CheckFlags returns an error if cmd would ignore a flag of the command line. That happens in three ways:
+// CheckFlags returns an error if cmd would misread a flag of the command line. That happens in two ways:
 //
-//	--if-version "$V"           an empty variable looks like no flag at all
-//	--prefix $P --dry-run       without quotes, it turns the next flag into a value
-//	--db 1 --db 2               the second value replaces the first
+//	--prefix $P --dry-run       an empty variable turns the next flag into a value
+//	--prefix a --prefix b       the keys of the first prefix are left out
 func CheckFlags(cmd *cobra.Command, commandLine []string) error {
 	if cmd.DisableFlagParsing {
 		return nil
@@ -40,15 +28,13 @@ func CheckFlags(cmd *cobra.Command, commandLine []string) error {
 	seen := map[string]string{}
 	// A parsed flag has only its last value, so this parses the words again. It sets no flag.
 	return cmd.Flags().ParseAll(words, func(f *pflag.Flag, value string) error {
-		_, mayBeEmpty := f.Annotations[emptyAllowed]
+		_, isList := f.Value.(pflag.SliceValue)
 		earlier, repeated := seen[f.Name]
 		seen[f.Name] = value
 		switch {
-		case value == "" && !mayBeEmpty:
-			return fmt.Errorf("--%s is empty: give it a value, or omit it", f.Name)
 		case namesFlag(cmd, value) && !slices.Contains(words, "--"+f.Name+"="+value):
 			return fmt.Errorf("--%s is followed by the flag %s: give it a value, or write --%[1]s=%[2]s if that is the value", f.Name, value)
-		case repeated && !sameValue(f, value, earlier) && !mayRepeat(f):
+		case repeated && value != earlier && !isList && slices.Contains(keySelectors, f.Name):
 			return fmt.Errorf("--%s is both %q and %q: use it only once", f.Name, earlier, value)
 		default:
 			return nil
@@ -56,28 +42,24 @@ func CheckFlags(cmd *cobra.Command, commandLine []string) error {
 	})
 }
 
-// sameValue reports whether two values of a flag mean the same, such as 60s and 1m.
-func sameValue(f *pflag.Flag, a, b string) bool {
-	first, errFirst := time.ParseDuration(a)
-	second, errSecond := time.ParseDuration(b)
-	if f.Value.Type() == "duration" && errFirst == nil && errSecond == nil {
-		return first == second
-	}
-	return a == b
-}
-
-// namesFlag reports whether a word is a flag of cmd, as in --dry-run, --db=1 or -o.
+// namesFlag reports whether a word is a long flag of cmd, as in --dry-run or --db=1. A short one such as
+// -o may well be the prefix of a key.
 func namesFlag(cmd *cobra.Command, word string) bool {
 	word, _, _ = strings.Cut(word, "=")
-	if name, isLong := strings.CutPrefix(word, "--"); isLong {
-		return cmd.Flags().Lookup(name) != nil
-	}
-	return len(word) == 2 && word[0] == '-' && cmd.Flags().ShorthandLookup(word[1:]) != nil
+	name, isLong := strings.CutPrefix(word, "--")
+	return isLong && cmd.Flags().Lookup(name) != nil
 }
 
-// mayRepeat reports whether a flag collects its values, or is [overridable].
-func mayRepeat(f *pflag.Flag) bool {
-	_, isList := f.Value.(pflag.SliceValue)
-	isMap := f.Value.Type() == "stringToInt"
-	return isList || isMap || slices.Contains(overridable, f.Name)
+// NotEmpty returns a usage error if a flag is given with an empty value. It is for the flags that restrict
+// a command, where an unset variable in a script must not lift the restriction.
+func NotEmpty(flags *pflag.FlagSet, name string) error {
+	f := flags.Lookup(name)
+	values := []string{f.Value.String()}
+	if list, isList := f.Value.(pflag.SliceValue); isList {
+		values = list.GetSlice()
+	}
+	if f.Changed && slices.Contains(values, "") {
+		return Usage(fmt.Errorf("--%s is empty: give it a value, or omit it", name))
+	}
+	return nil
 }

@@ -11,7 +11,6 @@ import (
 // The command's own Args, if it has any, then check only its other flags.
 func TakePrefix(cmd *cobra.Command, prefix *string) {
 	cmd.Flags().StringVar(prefix, "prefix", "", "key prefix to match; equivalent to the PREFIX argument")
-	AllowEmpty(cmd.Flags(), "prefix")
 	checkFlags := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if err := Optional("PREFIX")(cmd, args); err != nil {

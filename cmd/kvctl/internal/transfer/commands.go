@@ -1,5 +1,5 @@
 // Package transfer has the commands of kvctl that copy many keys into or out of a cluster: import,
-// export, backup and restore.
+// export, backup, restore and quarantine.
 //
 // It reads their flags and reports their progress. Package exchange knows the formats of import and
 // export, package backup the files of a backup, and package bulk reads and writes the keys.
@@ -13,11 +13,11 @@ const noBackups = "The application stores its own data, so use the tools for its
 // kvctl is the session, with the commands of this package as its methods.
 type kvctl struct{ *session.Session }
 
-// Commands returns import, export, backup and restore.
+// Commands returns import, export, backup, restore and quarantine.
 func Commands(s *session.Session) session.Commands {
 	k := &kvctl{s}
 	return session.Commands{
 		Keys:    k.NeedStore(session.NoKeys, k.WithDatabase(k.importCommand(), k.exportCommand())...),
-		Cluster: k.NeedStore(noBackups, k.backupCommand(), k.restoreCommand()),
+		Cluster: k.NeedStore(noBackups, k.backupCommand(), k.restoreCommand(), k.quarantineCommand()),
 	}
 }

@@ -25,6 +25,7 @@ import (
 
 func (k *kvctl) exportCommand() *cobra.Command {
 	ex := &exporter{kvctl: k, report: keyReport{to: k.Stderr}}
+	ex.open = ex.openSource
 	cmd := &cobra.Command{
 		Use:   "export [FILE]",
 		Short: "Export keys, values and expiration times as JSON Lines or CSV",
@@ -45,30 +46,41 @@ Each row has a db field, unless all keys are in database 0 or you select one dat
 Users and held locks are not exported. --timeout applies to each request.`,
 		Example: "  kvctl export > all.jsonl\n  kvctl export --prefix user/ users.csv",
 		Args:    session.NotACommand(session.Optional("FILE")),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return ex.run(cmd.Context(), "-")
-			}
-			return ex.run(cmd.Context(), args[0])
-		},
+		RunE:    ex.runCommand,
 	}
-	cmd.Flags().StringVar(&ex.prefix, "prefix", "", "export only the keys with this prefix")
-	cmd.Flags().StringVar(&ex.format, "format", "", "output format: jsonl or csv (default: csv if FILE ends with .csv, otherwise jsonl)")
 	cmd.Flags().BoolVar(&ex.split, "split-transactions", false, "stream keys without buffering them in TMPDIR; the export may contain partial transactions")
-	cmd.Flags().BoolVar(&ex.report.verbose, "verbose", false, "list every skipped lock instead of truncating the list")
-	session.AllowEmpty(cmd.Flags(), "prefix", "format")
+	ex.addFileFlags(cmd)
 	return cmd
 }
 
-// exporter is one run of kvctl export.
+// exporter is one run of kvctl export or kvctl quarantine export.
 type exporter struct {
 	*kvctl
+	// open returns the keys to export.
+	open           func(context.Context, backup.Cluster) (exportSource, error)
 	prefix, format string
 	split          bool
 	report         keyReport
 	keys           int
 	// notes counts the warnings of damaged data.
 	notes int
+}
+
+// addFileFlags adds the flags that apply to every source.
+func (ex *exporter) addFileFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&ex.prefix, "prefix", "", "export only the keys with this prefix")
+	cmd.Flags().StringVar(&ex.format, "format", "", "output format: jsonl or csv (default: csv if FILE ends with .csv, otherwise jsonl)")
+	cmd.Flags().BoolVar(&ex.report.verbose, "verbose", false, "list every skipped lock instead of truncating the list")
+}
+
+func (ex *exporter) runCommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return ex.run(cmd.Context(), "-")
+	}
+	if args[0] == "" {
+		ex.report.say("FILE is empty, so the export goes to standard output")
+	}
+	return ex.run(cmd.Context(), cmp.Or(args[0], "-"))
 }
 
 func (ex *exporter) run(ctx context.Context, file string) error {
@@ -104,12 +116,13 @@ func (ex *exporter) formatFor(file string) (exchange.Format, error) {
 	format := fileFormats[cmp.Or(strings.ToLower(ex.format), ending)]
 	info, err := os.Stat(file)
 	notLocal := notation.CheckPath(file)
+	if notLocal != nil && !errors.Is(notLocal, notation.ErrRemote) {
+		ex.report.say(fmt.Sprintf("FILE is taken literally as %q, because %v", file, notLocal))
+	}
 	switch {
-	case strings.TrimSpace(file) == "":
-		return "", errors.New("FILE is empty: specify a file, or use - for standard output")
 	case urlStart.MatchString(file):
 		return "", errors.New("FILE is a URL: export to a file or a pipe")
-	case notLocal != nil:
+	case errors.Is(notLocal, notation.ErrRemote):
 		return "", fmt.Errorf("FILE is %q: %w", file, notLocal)
 	case strings.HasSuffix(file, "/"), err == nil && info.IsDir():
 		return "", fmt.Errorf("FILE is the directory %q: specify a file; --prefix chooses the keys", file)
@@ -117,8 +130,10 @@ func (ex *exporter) formatFor(file string) (exchange.Format, error) {
 		return format, nil
 	case ex.format != "":
 		return "", fmt.Errorf("--format is %q: use jsonl or csv", ex.format)
-	case slices.Contains([]string{"xlsx", "xls", "ods", "tsv", "gz", "zst", "xz", "bz2", "zip", "tar", "tgz", "rdb", "parquet", "xml"}, ending):
+	case slices.Contains([]string{"xlsx", "xls", "ods", "tsv", "gz", "zst", "xz", "bz2", "zip"}, ending):
 		return "", fmt.Errorf("FILE ends with .%s: use .jsonl or .csv, or pipe the output into another program", ending)
+	case slices.Contains([]string{"tar", "tgz", "rdb", "parquet", "xml"}, ending):
+		ex.report.say("the export is JSON Lines, although FILE ends with ." + ending)
 	}
 	return exchange.JSONLines, nil
 }
@@ -160,7 +175,7 @@ func (ex *exporter) write(ctx context.Context, c backup.Cluster, w io.Writer, fo
 	fail := func(err error) error {
 		return exchange.Write(w, format, exchange.Columns{}, func(func(bulk.Record) error) error { return err })
 	}
-	source, err := ex.openSource(ctx, c)
+	source, err := ex.open(ctx, c)
 	if err != nil {
 		return fail(err)
 	}

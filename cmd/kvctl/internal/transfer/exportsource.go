@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// exportSource has the keys of an export. It is a [backup.Copy] or a [directScan].
+// exportSource has the keys of an export. It is a [backup.Copy], a [directScan] or a [quarantineSource].
 type exportSource interface {
 	// HasDatabases reports whether some keys may be outside database 0.
 	HasDatabases() bool

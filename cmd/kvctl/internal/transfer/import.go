@@ -74,7 +74,6 @@ fields have a TTL, kvctl lists those keys, stops, and asks for --expiring-fields
 	cmd.Flags().BoolVar(&im.dryRun, "dry-run", false, "validate the input and compare it with the cluster, without writing")
 	cmd.Flags().BoolVar(&im.report.verbose, "verbose", false, "list every skipped or kept key instead of truncating the list")
 	cmd.Flags().StringVar(&im.expiringFields, "expiring-fields", "", "Redis: keep (without the TTL) or drop hash fields that have a TTL (default: stop with an error)")
-	session.AllowEmpty(cmd.Flags(), "expiring-fields")
 	im.file.register(cmd.Flags())
 	return cmd
 }

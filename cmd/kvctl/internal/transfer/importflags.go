@@ -10,7 +10,6 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
@@ -40,7 +39,6 @@ func (f *fileFlags) register(set *pflag.FlagSet) {
 	set.StringVar(&f.blanks, "blanks", "", "CSV: keep or trim whitespace around cells (default: keep, but stop if the header also has it)")
 	set.StringVar(&f.leaseTTL, "lease-ttl", "", "etcd: TTL for keys with a lease, such as 1h, or 0 for no expiration (default: skip those keys)")
 	set.StringVar(&f.base64, "base64", "", "decode base64 values, or keep them unchanged (default: decode Consul, etcd and Cloudflare KV dumps)")
-	session.AllowEmpty(set, "format", "encoding", "separator", "blanks") // the content decides
 }
 
 func (f *fileFlags) options() (exchange.Options, error) {

@@ -21,7 +21,9 @@ of the original cluster. Add --users to restore users too.
 
 Use --prefix to undo kvctl del --prefix in a live cluster. This restores only the keys with that
 prefix, in database 0 or the one selected by --db. It never overwrites a key, and it skips locks
-and object timers.`,
+and object timers. A key that exists when the restore reaches it is left to the application.
+
+If the cluster rejects a key, the other keys are still restored. The command then fails and names it.`,
 		Example: "  kvctl restore /backups/monday --users\n  kvctl restore /backups/monday --prefix user/",
 		Args:    session.NotACommand(session.Named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,7 +61,6 @@ and object timers.`,
 	cmd.Flags().BoolVar(&o.Users, "users", false, "restore users from a backup made with --users (requires the admin role)")
 	cmd.Flags().Uint64Var(&o.TokensAbove, "tokens-above", 0, "highest fencing token that other systems have seen, if it is newer than the backup")
 	cmd.Flags().StringVar(&o.Keys.Prefix, "prefix", "", "restore only missing keys with this prefix; the cluster can be in use")
-	session.AllowEmpty(cmd.Flags(), "prefix") // checkPrefixFlags rejects it
 	cmd.Flags().Var(&k.Database, "db", "database to restore with --prefix")
 	return cmd
 }

@@ -155,15 +155,12 @@ func (r *run) add(l api.LogChanges) (err error) {
 		r.pending[p] = map[string]change{}
 	}
 	for _, c := range l.Changes {
-		record := bulk.Record{Database: c.Database, Key: string(c.Key), Value: c.Value}
+		record, err := bulk.RecordOf(c, now)
 		if !r.keys.Has(record) {
 			continue
 		}
-		if record.Piece, err = bulk.NewPiece(c.Piece, c.Type); err != nil {
+		if err != nil {
 			return err
-		}
-		if c.TTL != 0 {
-			record.Expires = now.Add(time.Duration(c.TTL) * time.Millisecond).Truncate(time.Millisecond)
 		}
 		id := identity(record)
 		if old, ok := r.pending[p][id]; ok {

@@ -44,7 +44,10 @@ func PlaceAt(name string, getenv func(string) string, dial s3.DialFunc) (Place, 
 // Misplaced returns the local directory with this name, if it has a backup. Earlier releases
 // wrote to such a directory when the name was one that [PlaceAt] refuses, such as gs://bucket.
 func Misplaced(name string) (Place, bool) {
-	if _, err := os.Stat(filepath.Join(name, manifestName)); err != nil || notation.CheckPath(name) == nil || strings.HasPrefix(name, "s3://") {
+	if _, err := directoryAt(name); err == nil || name == "" || strings.HasPrefix(name, "s3://") {
+		return nil, false
+	}
+	if _, err := os.Stat(filepath.Join(name, manifestName)); err != nil {
 		return nil, false
 	}
 	full, err := filepath.Abs(name)

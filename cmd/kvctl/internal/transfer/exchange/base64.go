@@ -89,9 +89,9 @@ func (o Options) surveysBase64() bool {
 	return o.Base64 == "" && (o.ValueColumn == "" || strings.EqualFold(o.ValueColumn, "value"))
 }
 
-// decideBase64 reports whether the rows with an origin are encoded. It returns an error if that is unclear.
+// decideBase64 reports whether the rows with an origin are encoded. If that is unclear, the file may be the
+// user's own, so its values stay as they are. Only a file that is certainly a dump is rejected instead.
 func (r *reader) decideBase64() (encoded bool, err error) {
-	const choices = "use --base64 decode to decode the values, or --base64 keep to store them as they are written"
 	s := &r.encodings
 	switch {
 	case s.line == 0, s.plain > s.encoded:
@@ -100,16 +100,38 @@ func (r *reader) decideBase64() (encoded bool, err error) {
 		return false, errKeysOnly
 	case !s.hasValues:
 		return false, nil
-	case s.plain > 0:
-		return false, fmt.Errorf("this looks like %s, which has base64, but line %d has other text: correct that line, or %s", s.origin, s.firstPlainLine, choices)
 	case s.encoded+s.unclear == 0:
 		return s.words == 0, nil // with only empty values, decoding turns Consul's null into ""
-	case s.encoded == 0, s.origin == fromUnknownStore, s.origin == fromConsul && r.ignoredOtherThan("namespace", "partition", "session"):
-		return false, atLine(s.line, fmt.Errorf("this may be %s, whose values are base64: %s", s.origin, choices))
-	case s.firstStrayLine != 0:
-		return false, fmt.Errorf("this looks like %s, which has base64, but line %d lacks its fields: import such rows separately, or %s", s.origin, s.firstStrayLine, choices)
-	default:
+	}
+	doubt := r.base64Doubt()
+	hasOwnFields := s.origin == fromEtcd || s.origin == fromConsulAPI
+	switch {
+	case doubt == "":
 		r.note("this is %s, so its base64 is decoded; --base64 keep stores the text instead", s.origin)
 		return true, nil
+	case hasOwnFields && s.plain < s.encoded+s.unclear:
+		return false, fmt.Errorf("this looks like %s, which has base64, but %s: "+
+			"use --base64 decode to decode the values, or --base64 keep to store them as they are written", s.origin, doubt)
+	default:
+		r.note("values that look like base64 are stored as they are written, because %s; if this is %s, use --base64 decode", doubt, s.origin)
+		return false, nil
+	}
+}
+
+// base64Doubt says why the file may not be an encoded dump, or returns "".
+func (r *reader) base64Doubt() string {
+	switch s := &r.encodings; {
+	case s.origin == fromUnknownStore:
+		return "the file has no known layout"
+	case s.plain > 0:
+		return fmt.Sprintf("line %d has other text", s.firstPlainLine)
+	case s.encoded == 0:
+		return "no value decodes to text"
+	case s.origin != fromEtcd && r.ignoredOtherThan("namespace", "partition", "session"):
+		return "the file has fields that Consul does not write"
+	case s.firstStrayLine != 0:
+		return fmt.Sprintf("line %d lacks the fields of a dump", s.firstStrayLine)
+	default:
+		return ""
 	}
 }

@@ -38,7 +38,11 @@ func (r *reader) readObject(d jsonDecoder) error {
 		case len(raw.extras) == maxCells:
 			bad = fmt.Errorf("the object has more than %d fields: put each key into its own object", maxCells)
 		case f == ignored && r.extraNamed(name) != ignored:
-			raw.extras = append(raw.extras, extra{name: name, field: r.extraNamed(name), value: value})
+			meaning := r.extraNamed(name)
+			if meaning == anyFlags && kind == '0' && raw.lacksValue() {
+				meaning = consulFlags
+			}
+			raw.extras = append(raw.extras, extra{name: name, field: meaning, value: value})
 		case f == ignored:
 			r.noteIgnored(name)
 		case fields[f] != nil:

@@ -18,6 +18,7 @@ type origin string
 const (
 	noOrigin         origin = ""
 	fromConsul       origin = "a Consul dump"
+	fromConsulAPI    origin = "a response of Consul's API"
 	fromEtcd         origin = "an etcd dump"
 	fromUnknownStore origin = "a dump of another store"
 )
@@ -29,18 +30,23 @@ func (raw *rawRow) origin() origin {
 		return noOrigin
 	case raw.has(etcdRevision):
 		return fromEtcd
-	case slices.ContainsFunc(raw.extras, extra.isConsulNumber):
+	case raw.hasNumber(consulIndex):
+		return fromConsulAPI
+	case raw.hasNumber(consulFlags):
 		return fromConsul
-	case plainName(raw.extraWord(dataEncoding)) == "base64":
+	case plainName(raw.extraWord(dataEncoding)) == "base64", raw.hasNumber(anyFlags):
 		return fromUnknownStore
 	default:
 		return noOrigin
 	}
 }
 
-// isConsulNumber also accepts what a spreadsheet makes of such a number, like 0.0 or an empty cell.
-func (e extra) isConsulNumber() bool {
-	return e.field == consulNumber && (e.word() == "" || numberOrDate.MatchString(e.word()))
+// hasNumber reports whether an extra with this meaning is a number. It also accepts what a spreadsheet makes
+// of one, like 0.0 or an empty cell.
+func (raw *rawRow) hasNumber(meaning field) bool {
+	return slices.ContainsFunc(raw.extras, func(e extra) bool {
+		return e.field == meaning && (e.word() == "" || numberOrDate.MatchString(e.word()))
+	})
 }
 
 func (o origin) encodedFields() []field {
@@ -77,7 +83,7 @@ func (r *reader) ignoredOtherThan(names ...string) bool {
 
 // translateOtherStores rewrites the row of another store as an export would have it.
 func (r *reader) translateOtherStores(raw *rawRow) error {
-	if raw.has(overridingTTL) {
+	if numberOrDate.MatchString(raw.extraWord(overridingTTL)) { // otherwise the column is ordinary data
 		raw.fields[ttlSeconds] = []byte(raw.extraWord(overridingTTL))
 		raw.fields[expires] = nil
 		raw.dropExtra(overridingTTL)

@@ -21,7 +21,9 @@ func TestDumpsOfOtherStoresAreDecoded(t *testing.T) {
 	}{
 		{"consul kv export", "[" + consulRow + `,{"key":"dir/","flags":42,"value":""}]`, Options{}, "a=hello dir/="},
 		{"Consul in lines", unclearRow + "\n" + consulRow, Options{Format: JSONLines}, "a=hello b=\xd7m\xf8"},
-		{"Consul in CSV", "key,flags,value\na,0.0,YWJj\nb,,aGk=\n", Options{}, "a=abc b=hi"},
+		{"Consul in CSV", "key,flags,value\na,0.0,YWJj\nb,,aGk=\n", Options{Base64: DecodeBase64}, "a=abc b=hi"},
+		{"Consul's API in CSV", "Key,Value,ModifyIndex\na,aGk=,7\n", Options{}, "a=hi"},
+		{"Consul, sorted by jq", `{"flags":0,"key":"a","value":"aGk="}`, Options{}, "a=hi"},
 		{"numbers with flags", unclearRow, Options{}, "b=1234"},
 		{"Consul's API", `[{"LockIndex":0,"Key":"a","Flags":0,"Value":"aGk=","Session":"s"},{"Key":"b","Flags":0,"Value":null}]`,
 			Options{KeyColumn: "Key", ValueColumn: "Value"}, "a=hi b="},
@@ -42,17 +44,42 @@ func TestDumpsOfOtherStoresAreDecoded(t *testing.T) {
 	}
 }
 
+func TestAUsersOwnFileIsStoredAsWrittenWithANote(t *testing.T) {
+	for _, tc := range []struct {
+		file       string
+		options    Options
+		want, note string
+	}{
+		{"key,value,flags\na,aGk=,0\n", Options{}, "a=aGk=", "--base64 decode"},
+		{"key,flags,value\na,N/A,aGk=\nb,0,aGk=\n", Options{}, "a=aGk= b=aGk=", "--base64 decode"},
+		{`[{"key":"a","value":"aGk=","flags":0}]`, Options{}, "a=aGk=", "--base64 decode"},
+		{`{"key":"a","flags":"0","value":"aGk="}`, Options{}, "a=aGk=", "--base64 decode"},
+		{`{"key":"a","flags":0,"value":"AP8A"}`, Options{}, "a=AP8A", "no value decodes"},
+		{consulRow + "\n" + `{"key":"b","flags":0,"value":"hello"}`, Options{}, "a=aGVsbG8= b=hello", "line 2 has other text"},
+		{`{"key":"a","flags":0,"value":"aGk=","owner":"ann"}`, Options{}, "a=aGk=", "Consul does not write"},
+		{`{"key":"a","value":"aGk=","encoding":"base64"}`, Options{}, "a=aGk=", "--base64 decode"},
+		{"key,value,create_index\na,aGk=,3\n", Options{}, "a=aGk=", "--base64 decode"},
+		{"key,value,mod_revision\na,aGk=,3\n", Options{}, "a=aGk=", "line 2 has other text"},
+		{"key,value,expiration_ttl\na,1,never\n", Options{}, "a=1", "is not imported"},
+		{"key,value\na,1\n", Options{LeaseTTL: new(time.Hour)}, "a=1", "--lease-ttl has no effect"},
+		{`{"key":"a","value":"1"}`, Options{Blanks: TrimBlanks}, "a=1", "only to CSV"},
+	} {
+		got, err := read(tc.file, tc.options)
+		if err != nil || got.String() != tc.want || !strings.Contains(got.said, tc.note) {
+			t.Errorf("%q: %q with the notes %q, %v; want %q with %q", tc.file, got, got.said, err, tc.want, tc.note)
+		}
+	}
+}
+
 func TestUnclearDumpsAndIgnoredOptionsNameTheFix(t *testing.T) {
 	for _, tc := range []struct {
 		file    string
 		options Options
 		want    string
 	}{
-		{`{"key":"a","flags":0,"value":"AP8A"}`, Options{}, "--base64 decode"},
-		{"key,flags,value\na,N/A,aGk=\nb,0,aGk=\n", Options{}, "line 2 lacks its fields"},
-		{consulRow + "\n" + `{"key":"b","flags":0,"value":"aGVsbG8"}`, Options{}, "line 2 has other text"},
-		{`{"key":"a","flags":0,"value":"aGk=","owner":"ann"}`, Options{}, "--base64 keep"},
-		{`{"key":"a","value":"aGk=","encoding":"base64"}`, Options{}, "--base64 decode"},
+		{`{"Key":"a","LockIndex":0,"Value":"AP8A"}`, Options{}, "--base64 decode"},
+		{etcdRow + "\n" + `{"key":"b","value":"aGk="}`, Options{}, "line 2 lacks the fields"},
+		{etcdRow + "\n" + `{"key":"Yg==","mod_revision":2,"value":"aGVsbG8"}`, Options{}, "line 2 has other text"},
 		{`{"key":"a","value":"hello","base64":true}`, Options{}, "is not base64"},
 		{leasedRow, Options{}, "--keys-only"},
 		{`{"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1"}]}}`, Options{}, "etcd v2"},
@@ -62,9 +89,7 @@ func TestUnclearDumpsAndIgnoredOptionsNameTheFix(t *testing.T) {
 		{`{"lease_duration":0,"data":{"data":{"a":"1"}}}`, Options{}, "Vault"},
 		{"*1\r\n$4\r\nPING\r\n", Options{}, "redis-server"},
 		{"meta.json\x00\x00", Options{}, "consul kv export"},
-		{"key,value\na,1\n", Options{LeaseTTL: new(time.Hour)}, "--lease-ttl does not apply"},
 		{etcdHeader + "}", Options{ValueColumn: "version"}, "--value-column does not apply"},
-		{consulRow, Options{Blanks: TrimBlanks}, "--blanks trim does not apply"},
 	} {
 		if _, err := read(tc.file, tc.options); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%q: %v, want an error with %q", tc.file, err, tc.want)

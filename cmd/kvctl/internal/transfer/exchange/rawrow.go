@@ -37,7 +37,7 @@ var extrasByName = map[string]field{
 	"expiresin": ttlSeconds, "pttl": ttlMillis, "ttlmillis": ttlMillis,
 	"expire": expires, "expireat": expires, "expiretime": expires, "pexpireat": expires, "pexpiretime": expires,
 	"database": database, "dbindex": database,
-	"flags": consulNumber, "lockindex": consulNumber, "createindex": consulNumber, "modifyindex": consulNumber,
+	"flags": anyFlags, "lockindex": consulIndex, "createindex": consulIndex, "modifyindex": consulIndex,
 	"createrevision": etcdRevision, "modrevision": etcdRevision, "lease": etcdLease,
 	"base64": base64Switch, "expirationttl": overridingTTL,
 }
@@ -45,6 +45,9 @@ var extrasByName = map[string]field{
 // extraNamed returns the meaning that a name has in a collection.
 func (o Options) extraNamed(name string) field {
 	f := extrasByName[plainName(name)]
+	if f == consulIndex && strings.ContainsAny(strings.TrimSpace(name), "_- ") { // Consul writes CreateIndex
+		f = anyFlags
+	}
 	switch {
 	case !o.choosesTypeColumn():
 		return f

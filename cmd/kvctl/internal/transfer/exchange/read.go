@@ -112,7 +112,8 @@ func Read(file io.Reader, o Options, to Sink) error {
 		err = r.finish()
 	}
 	if err == nil && len(r.bad) == 0 {
-		return r.checkLeaseTTL(format)
+		r.noteUnusedLeaseTTL(format)
+		return nil
 	}
 	return explainFailure(t.head, errors.Join(append(r.bad, err)...))
 }

@@ -45,7 +45,9 @@ const (
 	listIndex
 	dataEncoding
 	// These are the meanings of extras in the dumps of other stores: see otherstores.go.
-	consulNumber
+	anyFlags    // a field such as flags, which a user's own file may have too
+	consulFlags // flags in JSON, before the value, where Consul writes it
+	consulIndex
 	etcdRevision
 	etcdLease
 	base64Switch  // Cloudflare KV says in each row whether the value is base64
