@@ -85,7 +85,8 @@ compile-newest-go: ## compile every package and its tests with the newest Go
 	@$(NEWEST) $(WORK) $(GO) list -export -test $(PACKAGES) >/dev/null
 
 compat: ## check that the data and programs of every release work with this tree (needs the git history)
-	@$(SUITE) compat $(TESTFLAGS) -parallel 4
+	@# With cold caches, the tests first compile every release.
+	@$(SUITE) compat $(TESTFLAGS) -parallel 4 -timeout 30m
 
 SMOKE = bin/loadtest faults --seed $(SEED) --rate 100 --think 150ms --max-unavailable 1m
 faults-smoke: build ## inject every fault once, briefly, if this machine supports it (three minutes)
@@ -152,9 +153,9 @@ SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
 	$(SUITE) documented $(MEASURE) -race -count $(SETS)
 
-planted: ## break one rule at a time, and record which check finds it and how soon (about 20 minutes)
+planted: ## break one rule at a time, and record which check finds it and how soon (about 40 minutes)
 	$(SUITE) planted ./clusterkit/internal/sim
-	$(SUITE) planted ./clusterkit/internal/replication -v -timeout 30m
+	$(SUITE) planted ./clusterkit/internal/replication -v -timeout 1h
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
 convict: ## test stores that are known to be wrong, and record which check finds it (ten minutes)

@@ -89,7 +89,7 @@ func (r *Result) Checks() []report.Check {
 			Detail:  fmt.Sprintf("%v, %s", load.Round(worst), which),
 			Limit:   r.Budget.String(),
 			Problem: fmt.Sprintf("%v exceeds the limit of %v (%s)", load.Round(worst), r.Budget, which),
-		})
+		}.RequireWrites(r.Load))
 	}
 	return checks
 }

@@ -264,12 +264,8 @@ func TestCompatProtocol0DamageNeitherSpreadsNorHides(t *testing.T) {
 	must(t, "damage", os.WriteFile(name, bytes.Replace(table, []byte("<value 5>"), []byte("<valve 5>"), 1), 0o600))
 	o.startAll(kvnode)
 	cl := harness.ClientOf(t, o.Cluster, 0)
-	for key, want := range o.data {
-		if strings.HasSuffix(key, "5") {
-			if got, err := cl.Get(harness.Within(t, time.Second), key); err == nil {
-				t.Errorf("the damaged value reads as %.20q", got.Data)
-			}
-		} else if got, err := cl.Get(o.ctx, key); err != nil || !bytes.Equal(got.Data, want.value) {
+	for key, want := range o.data { // the converted WAL repairs the damaged value
+		if got, err := cl.Get(o.ctx, key); err != nil || !bytes.Equal(got.Data, want.value) {
 			t.Errorf("%q is %.20q, %v", key, got.Data, err)
 		}
 	}

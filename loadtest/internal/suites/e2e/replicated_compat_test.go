@@ -114,20 +114,25 @@ func TestCompatCacheRollingUpgrade(t *testing.T) {
 	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
 		old, today := release.Build(t, r.Commit, "examples/cache"), gobuild.Program(t, "examples/cache")
 		nodes, contents := startFilledCaches(t, old)
-		staysLinearizable(t, contents.store, 50*time.Millisecond, func(answered func(int)) {
-			for _, step := range upgradeSteps {
-				binary := old
-				if step.upgraded {
-					binary = today
-				}
-				replaceProgram(binary, step.signal, nodes[step.node])
-				answered(50)
-				contents.check()
-				contents.grow()
-			}
-		})
-		contents.check()
+		upgradeRunningCaches(t, nodes, contents, old, today)
 	})
+}
+
+// upgradeRunningCaches takes the nodes through upgradeSteps under load.
+func upgradeRunningCaches(t *testing.T, nodes []*cacheNode, contents cacheContents, old, today string) {
+	staysLinearizable(t, contents.store, 50*time.Millisecond, func(answered func(int)) {
+		for _, step := range upgradeSteps {
+			binary := old
+			if step.upgraded {
+				binary = today
+			}
+			replaceProgram(binary, step.signal, nodes[step.node])
+			answered(50)
+			contents.check()
+			contents.grow()
+		}
+	})
+	contents.check()
 }
 
 func TestCompatCacheFullStop(t *testing.T) {

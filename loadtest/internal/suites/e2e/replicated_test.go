@@ -125,11 +125,11 @@ func addCache(t *testing.T, nodes []*cacheNode, binary string, env ...string) []
 }
 
 // startCaches starts three nodes and waits until they have settled.
-func startCaches(t *testing.T, binary string) (nodes []*cacheNode, store cacheTarget) {
+func startCaches(t *testing.T, binary string, env ...string) (nodes []*cacheNode, store cacheTarget) {
 	t.Helper()
 	store.http = &http.Client{Timeout: 20 * time.Second}
 	for i := range 3 {
-		nodes = addCache(t, nodes, binary)
+		nodes = addCache(t, nodes, binary, env...)
 		store.addrs = append(store.addrs, nodes[i].addr)
 	}
 	nodehttp.AwaitSettled(t, nodes[0].addr, 3)

@@ -24,8 +24,8 @@ import (
 // smallFiles lets a node fill, compact and remove its files after a few hundred writes.
 var smallFiles = []mutation.Edit{
 	{File: "internal/engine/wal/log.go", Old: "defaultSegmentBytes = 16 << 20", New: "defaultSegmentBytes = 1 << 20"},
-	{File: "internal/engine/partition/replica.go", Old: "MaxBatchBytes: 1 << 20, MaxInflightBytes: 8 << 20", New: "MaxBatchBytes: 64 << 10, MaxInflightBytes: 128 << 10"},
-	{File: "internal/engine/partition/replica.go", Old: "TailBytes:     1 << 20", New: "TailBytes: 1"},
+	{File: "internal/engine/partition/config.go", Old: "MaxBatchBytes: 1 << 20, MaxInflightBytes: 8 << 20", New: "MaxBatchBytes: 64 << 10, MaxInflightBytes: 128 << 10"},
+	{File: "internal/engine/partition/config.go", Old: "TailBytes:     1 << 20", New: "TailBytes: 1"},
 	{File: "internal/engine/commitlog.go", Old: "maxAppend = 4 << 20", New: "maxAppend = 64 << 10"},
 	{File: "kvstore/internal/disk/valuelog/valuelog.go", Old: "defaultFileBytes = 128 << 20", New: "defaultFileBytes = 128 << 10"},
 	{File: "kvstore/internal/disk/storage/store.go", Old: "= 16 << 20", New: "= 1 << 20"},

@@ -47,6 +47,8 @@ type campaign struct {
 	stopLoading context.CancelFunc
 	workers     sync.WaitGroup
 	recorded    *recordedLoad
+	// archive is nil unless the campaign is compound.
+	archive *archive
 	// finalChecks are what the workloads check at the end.
 	finalChecks []func(context.Context)
 }
@@ -58,6 +60,9 @@ func Run(t *testing.T, seed uint64, patience time.Duration) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	shape := chooseShape(rng)
 	shape.longDelay = seed%2 == 0
+	if isCompound(seed) {
+		shape.makeCompound(rng)
+	}
 	story := newStory(seed, shape)
 	watchdog := startWatchdog(patience, story.abort)
 	defer watchdog.stop()
@@ -81,12 +86,18 @@ func (c *campaign) run() {
 	if c.shape.slowCopies {
 		c.writeBallast()
 	}
+	if c.shape.compound {
+		c.startArchive()
+	}
 	c.startWorkloads()
 	for number := range c.shape.episodes {
 		c.rest()
 		c.runEpisode(number == c.shape.episodes-1)
 	}
 	c.judgeSafety()
+	if c.shape.compound && !c.story.failed() {
+		c.runDisaster()
+	}
 }
 
 // rest lets the load run without faults. Some rests last until the stores have written to Badger.
@@ -107,8 +118,16 @@ func (c *campaign) judgeSafety() {
 	for _, finalCheck := range c.finalChecks {
 		finalCheck(ctx)
 	}
-	c.story.add(check.Copies(ctx, c.adminClient(), c.shape.partitions)...)
+	c.verifyReplicas()
+	c.forbidCertainLosses()
 	c.story.add(c.logs.findings()...)
+}
+
+// verifyReplicas reports replicas that are corrupt or differ. The cluster must be healthy.
+func (c *campaign) verifyReplicas() {
+	ctx, cancel := context.WithTimeout(c.t.Context(), healthyWithin)
+	defer cancel()
+	c.story.add(check.Copies(ctx, c.adminClient(), c.shape.partitions)...)
 }
 
 // between returns a random duration from low to high.

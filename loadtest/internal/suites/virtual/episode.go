@@ -14,7 +14,7 @@ import (
 
 // episode is a few faults that overlap. It begins and ends with a healthy cluster.
 //
-// Invariant: at most one node loses data, so the cluster must lose none.
+// Invariant: at most one node loses writes, and each key keeps an intact copy. So the cluster must lose nothing.
 type episode struct {
 	*campaign
 	// taken has the nodes whose process or membership a fault controls.
@@ -28,8 +28,12 @@ type episode struct {
 	// repairs come when the cluster serves again: they end the faults that it must tolerate, and
 	// complete what an operator has begun.
 	repairs []step
-	// absent is a node that stays away until the repairs, or "".
-	absent string
+	// absent are the nodes that stay away until the repairs.
+	absent []string
+	// target, if set, is the next node to be chosen for a fault.
+	target string
+	// corrupted are the partitions in which bits have flipped.
+	corrupted []int
 	// leaving are the nodes that may have been removed already, and so may end.
 	leaving []string
 	// allowMoves ends the check that all replicas stay in their places.
@@ -69,18 +73,25 @@ func (c *campaign) runEpisode(last bool) {
 		e.perform(repair)
 	}
 	e.demandHealth()
+	for _, partition := range e.corrupted {
+		e.demandRepair(partition)
+	}
 }
 
 // beginFaults begins one to three faults. Some faults need a cluster without others.
 func (e *episode) beginFaults() {
-	first := e.chooseFault(true)
+	table := faults()
+	if e.shape.compound {
+		table = compoundFaults()
+	}
+	first := e.chooseFault(table, true)
 	e.inject(first)
 	if first.alone {
 		return
 	}
 	for range oneOf(e.rng, 0, 1, 1, 2) {
 		<-time.After(oneOf(e.rng, 0, between(e.rng, 0, 100*time.Millisecond), between(e.rng, 0, 3*time.Second)))
-		e.inject(e.chooseFault(false))
+		e.inject(e.chooseFault(faults(), false))
 	}
 }
 
@@ -91,9 +102,9 @@ func (e *episode) inject(f fault) {
 	f.begin(e)
 }
 
-func (e *episode) chooseFault(first bool) fault {
+func (e *episode) chooseFault(table []fault, first bool) fault {
 	var tickets []fault
-	for _, f := range faults() {
+	for _, f := range table {
 		if (first || !f.alone) && (f.possible == nil || f.possible(e)) {
 			tickets = append(tickets, slices.Repeat([]fault{f}, f.weight)...)
 		}
@@ -122,13 +133,19 @@ func (e *episode) free() []string {
 }
 
 // isExcused reports whether a node need not serve when the faults are over.
-func (e *episode) isExcused(id string) bool { return id == e.absent || slices.Contains(e.leaving, id) }
+func (e *episode) isExcused(id string) bool {
+	return slices.Contains(e.absent, id) || slices.Contains(e.leaving, id)
+}
 
 // serving returns the nodes that must serve when the faults are over.
 func (e *episode) serving() []string { return slices.DeleteFunc(e.running(), e.isExcused) }
 
-// choose returns one of some nodes. It prefers the Raft leader.
+// choose returns one of some nodes. It prefers the target, and then the Raft leader.
 func (e *episode) choose(ids []string) string {
+	if target := e.target; slices.Contains(ids, target) {
+		e.target = ""
+		return target
+	}
 	random := oneOf(e.rng, ids...)
 	wantsLeader := e.rng.IntN(5) < 2
 	if leader := e.cluster.CurrentLeader(); wantsLeader && slices.Contains(ids, leader) {
@@ -142,7 +159,7 @@ func (e *episode) anyNode() string { return e.choose(e.members) }
 
 // otherNode returns a member besides one.
 func (e *episode) otherNode(id string) string {
-	return e.choose(slices.DeleteFunc(slices.Clone(e.members), func(other string) bool { return other == id }))
+	return e.choose(without(e.members, id))
 }
 
 // take returns a free node, which no other fault will stop, start or remove.
@@ -199,6 +216,11 @@ func (e *episode) restart(id string) {
 func (e *episode) fail(kind check.Kind, subject, format string, args ...any) {
 	e.story.found(kind, subject, format, args...)
 	e.t.FailNow()
+}
+
+// without returns a copy of ids that lacks one of them.
+func without(ids []string, id string) []string {
+	return slices.DeleteFunc(slices.Clone(ids), func(other string) bool { return other == id })
 }
 
 func list(ids []string) string { return strings.Join(ids, ", ") }

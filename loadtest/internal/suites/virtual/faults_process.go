@@ -31,7 +31,7 @@ func powerOffMany(e *episode) {
 		ids = e.inZone(ids, zone)
 	}
 	e.taken = append(e.taken, ids...)
-	e.now("power off "+list(ids), func() { e.powerOff(ids...) })
+	e.powerOffTogether(ids)
 	for _, id := range ids {
 		e.restartLater(id)
 	}
@@ -103,7 +103,7 @@ func (e *episode) awaitPrimary(partition int) (id string, found bool) {
 // their logs meanwhile.
 func loseNodeForLong(e *episode) {
 	id := e.take()
-	e.absent = id
+	e.absent = []string{id}
 	if e.rng.IntN(2) == 0 {
 		e.blockLogs(e.free())
 	}

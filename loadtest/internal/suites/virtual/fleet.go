@@ -92,6 +92,9 @@ func (f *fleet) open(control clusterkit.Options, o kvstore.Options) (_ *kvstore.
 	if f.shape.slowCopies {
 		o.Migration = kvstore.Migration{BytesPerSecond: migration.MinBytesPerSecond, Copies: 1}
 	}
+	if f.shape.shortWAL {
+		o.LogRetainBytes = 1
+	}
 	if change := f.nextStart[id]; change != nil {
 		delete(f.nextStart, id)
 		change(&control)

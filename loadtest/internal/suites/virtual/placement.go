@@ -22,7 +22,11 @@ const (
 // writeBallast gives each partition a large value, so that no copy is instant.
 func (c *campaign) writeBallast() {
 	kv := c.client.Database(ballastDatabase)
-	value := make([]byte, ballastBytes/c.shape.partitions)
+	size := ballastBytes / c.shape.partitions
+	if c.shape.compound {
+		size /= 4 // writes may have to wait for an election, and then for a copy of all data
+	}
+	value := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // it cannot fail
 	for partition := range c.shape.partitions {
 		if _, err := kv.Set(c.t.Context(), c.shape.keyIn(partition, "ballast/"), value); err != nil {
@@ -68,10 +72,17 @@ func checkPlacement(before, now *clusterkit.Map) error {
 			return fmt.Errorf("the plan of %s has changed from %v to %v", p.ID, was.Desired, p.Desired)
 		}
 		for _, member := range was.InSync {
-			if slices.Contains(was.Desired, member.Node) && !p.IsMember(member) {
+			if slices.Contains(was.Desired, member.Node) && !p.IsMember(member) && !wasRenumbered(&p, member) {
 				return fmt.Errorf("the replica of %s on %s was discarded: %s", p.ID, member.Node, p.Reason)
 			}
 		}
 	}
 	return nil
+}
+
+// wasRenumbered reports whether a branch has given a replica a new incarnation, which keeps its data.
+func wasRenumbered(p *clusterkit.Partition, was clusterkit.Member) bool {
+	return slices.ContainsFunc(p.Branches, func(b clusterkit.Branch) bool {
+		return p.IsMember(clusterkit.Member{Node: was.Node, Store: was.Store, Incarnation: b.Version})
+	})
 }

@@ -12,6 +12,8 @@ import (
 const (
 	minNodes = 3
 	maxNodes = 24
+	// maxCompoundNodes is lower, because a compound campaign restarts all nodes several times.
+	maxCompoundNodes = 7
 	// spareNodes is how many nodes may join beyond the first ones.
 	spareNodes = 2
 )
@@ -34,6 +36,10 @@ type shape struct {
 	// drift lets each clock run as much too fast or too slow as leases allow.
 	drift    bool
 	episodes int
+	// compound begins each episode with one of [compoundFaults], and ends the campaign with a [disaster].
+	compound bool
+	// shortWAL makes nodes drop their WAL early, so that new replicas need snapshots.
+	shortWAL bool
 }
 
 // chooseShape prefers small clusters, which are cheap and reach their limits soonest.
@@ -68,6 +74,19 @@ func chooseShape(rng *rand.Rand) shape {
 	return s
 }
 
+// isCompound reports whether a seed belongs to every second hundred: 101 to 200, 301 to 400, and so on.
+func isCompound(seed uint64) bool { return (seed-1)/100%2 == 1 }
+
+// makeCompound adapts the shape to faults that hit several replicas of a partition.
+func (s *shape) makeCompound(rng *rand.Rand) {
+	s.compound = true
+	s.shortWAL = rng.IntN(4) > 0
+	s.copies = max(s.copies, 2)
+	s.minInSync = 2
+	s.nodes = min(s.nodes, maxCompoundNodes)
+	s.episodes-- // the disaster replaces one
+}
+
 // capacity is the most nodes that the cluster may have.
 func (s shape) capacity() int { return min(s.nodes+spareNodes, maxNodes) }
 
@@ -90,6 +109,9 @@ func (s shape) String() string {
 	}
 	if s.longDelay {
 		text += ", a long re-replication delay"
+	}
+	if s.shortWAL {
+		text += ", a short WAL"
 	}
 	if s.backoff {
 		text += ", TCP backoff"
