@@ -135,6 +135,9 @@ func (d *queueDemo) playOnBoth(ctx context.Context, s jobdemo.Scenario, dir stri
 		return 0, err
 	}
 	d.printRow(ours)
+	if ours.Acknowledged == 0 {
+		return 0, errors.New("inconclusive, because ClusterKit acknowledged no job")
+	}
 	if d.redis == "" {
 		fmt.Fprintln(d.stdout, "  Redis          NOT RUN: install redis-server, or set --redis")
 		return ours.Missing, nil

@@ -73,8 +73,8 @@ JOIN_TOKEN, JOIN_TOKEN_FILE, or the token saved by kvctl login. Redis targets ne
 	f.Uint64Var(&r.cfg.Seed, "seed", r.cfg.Seed, "random seed for the choice of operations, keys and value sizes")
 	f.StringVar(&r.json, "json", "", "write the report as JSON to this file")
 	f.StringVar(&r.html, "html", "", "write the report as a self-contained HTML page to this file")
-	f.DurationVar(&r.limits.P99, "max-p99", 0, "fail if p99 latency exceeds this duration")
-	f.DurationVar(&r.limits.Unavailable, "max-unavailable", 0, "fail if writes to any part of the keyspace stall for longer than this")
+	f.DurationVar(&r.limits.P99, "max-p99", 0, "fail if p99 latency exceeds this duration; operations that fail or time out count as slower")
+	f.DurationVar(&r.limits.Unavailable, "max-unavailable", 0, "fail if writes to any part of the keyspace stall for longer than this, or if no write succeeds")
 	f.Float64Var(&r.limits.Failures, "max-failures", -1, "fail if the error rate exceeds this fraction, from 0 to 1; -1 means no limit")
 	return cmd
 }

@@ -165,6 +165,9 @@ func (w *sweep) runPoint(ctx context.Context, s series, p point, prefix string) 
 	if m.failed > 0 {
 		failures = printer.Sprintf("  %d of %d failed, first: %v", m.failed, m.failed+m.acknowledged, m.firstError)
 	}
+	if m.acknowledged+m.failed == 0 {
+		w.findings = append(w.findings, fmt.Sprintf("FAILED %s: %s  no request was measured: raise --duration", s.title, p.label))
+	}
 	// In an open loop, a node may shed load, and the time of a caller includes its wait for the schedule.
 	p50, p99 := "-", "-"
 	if p.offeredRate == 0 {

@@ -32,7 +32,7 @@ func TestSweepReportsOnlyConfirmedCliffs(t *testing.T) {
 	} {
 		runs := 0
 		w := sweep{out: io.Discard, measure: func(context.Context, point) (sample, error) {
-			result := turn{counts: counts{measured: tc.rates[runs]}, elapsed: time.Second}
+			result := turn{counts: counts{measured: tc.rates[runs], acknowledged: tc.rates[runs]}, elapsed: time.Second}
 			runs++
 			if runs == tc.failedRun {
 				result.add(counts{failed: 1, firstError: errors.New("rejected")})

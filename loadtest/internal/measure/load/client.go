@@ -92,7 +92,7 @@ func (c *client) scan(ctx context.Context) error {
 		op.Ops = append(op.Ops, target.Op{Kind: target.Get, Key: ledgers[i].name})
 	}
 	if c.store.Supports(target.Scan) {
-		op = target.Op{Kind: target.Scan, Key: ledgers[0].name, Limit: int(n)}
+		op = target.Op{Kind: target.Scan, Prefix: keyPrefix(c.keys.run), Key: ledgers[0].name, Limit: int(n)}
 	}
 	r, err := c.store.Do(ctx, op)
 	if op.Kind == target.Scan {

@@ -173,7 +173,7 @@ func (m Mix) fits(store target.Target) (note string, err error) {
 	case m.Shares[ReadScan] == 0 || store.Supports(target.Scan):
 		return "", nil
 	case store.Supports(target.MGet):
-		return "the store has no scan: keys that follow each other are read with one MGET instead", nil
+		return "the Redis protocol has no range scan, so each scan is one MGET of consecutive keys: use --target client or http to measure scans", nil
 	default:
 		return "", fmt.Errorf("%w: workload %s scans, and the store can neither scan nor read several keys at once", ErrUnsupported, m.Name)
 	}

@@ -17,6 +17,9 @@ type Counts struct {
 	Unknown int64 `json:"unknown"`
 }
 
+// Total returns the number of operations with any outcome.
+func (c *Counts) Total() int64 { return c.OK + c.Failed + c.Unknown }
+
 func (c *Counts) add(other Counts) {
 	c.OK += other.OK
 	c.Failed += other.Failed

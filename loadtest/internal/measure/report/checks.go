@@ -36,6 +36,30 @@ func (c Check) Explanation() string {
 	return c.Detail
 }
 
+// RequireWrites fails a check of write stalls if no write succeeded. The length of a stall is then unknown.
+// A read-only workload passes, so that a script can use the same limits for all workloads.
+func (c Check) RequireWrites(r *load.Result) Check {
+	switch {
+	case !c.Passed, r.Writes.OK > 0:
+		return c
+	case r.Writes.Total() == 0 && r.All.OK > 0:
+		c.Detail = "the workload has no writes"
+		return c
+	case r.Writes.Total() == 0:
+		return c.failWith("no operation succeeded")
+	default:
+		return c.failWith(fmt.Sprintf("no write succeeded in %d attempts", r.Writes.Total()))
+	}
+}
+
+// failWith returns a failed check that shows the problem in place of a measurement.
+func (c Check) failWith(problem string) Check {
+	c.Passed = false
+	c.Detail = problem
+	c.Problem = problem
+	return c
+}
+
 // Passed reports whether all checks have passed, and there is at least one.
 func (r *Report) Passed() bool {
 	for _, c := range r.Checks {
@@ -76,7 +100,7 @@ func (r *Report) successReason() string {
 
 // Limits are the thresholds that a run must not exceed. 0 means no limit.
 type Limits struct {
-	// P99 is the maximum for the 99th percentile of the latencies.
+	// P99 is the maximum for the 99th percentile of the latencies. Operations that do not succeed exceed it.
 	P99 time.Duration
 	// Unavailable is the maximum time in which no write to some part of the keys
 	// succeeds.
@@ -94,10 +118,11 @@ func ChecksOf(r *load.Result, limits Limits) []Check {
 		checks = append(checks, rateCheck(r.Generator))
 	}
 	if limits.P99 > 0 {
-		checks = append(checks, durationCheck("99 % of latencies", "p99 latency", r.All.Latencies.Quantile(0.99), limits.P99))
+		checks = append(checks, p99Check(r, limits.P99))
 	}
 	if limits.Unavailable > 0 {
-		checks = append(checks, durationCheck("unavailable", "longest write stall", r.Unavailable(), limits.Unavailable))
+		stall := durationCheck("unavailable", "longest write stall", r.Unavailable(), limits.Unavailable)
+		checks = append(checks, stall.RequireWrites(r))
 	}
 	if limits.Failures >= 0 {
 		checks = append(checks, errorRateCheck(r.All.Counts, limits.Failures))
@@ -145,6 +170,30 @@ func rateCheck(g load.Generator) Check {
 	return c
 }
 
+const nothingMeasured = "no operation was measured"
+
+// p99Check requires that 99% of the operations succeed within the limit. An operation that failed, had an
+// unknown outcome or was never sent counts as slower than any limit.
+func p99Check(r *load.Result, limit time.Duration) Check {
+	total := r.All.Total() + int64(r.Generator.Unsent)
+	required := total - total/100
+	shareOfSuccesses := min(1, float64(required)/float64(max(1, r.All.OK)))
+	c := durationCheck("99 % of latencies", "p99 latency", r.All.Latencies.Quantile(shareOfSuccesses), limit)
+	for _, operation := range load.Operations {
+		if s := r.Operations[operation]; s != nil && s.Total() > 0 && s.OK == 0 {
+			return c.failWith(fmt.Sprintf("no %s succeeded in %d attempts", operation, s.Total()))
+		}
+	}
+	switch {
+	case total == 0:
+		return c.failWith(nothingMeasured)
+	case r.All.OK < required:
+		return c.failWith(fmt.Sprintf("%d of %d operations did not succeed, so p99 exceeds the limit of %v", total-r.All.OK, total, limit))
+	default:
+		return c
+	}
+}
+
 func durationCheck(name, label string, got, limit time.Duration) Check {
 	return Check{
 		Name:    fmt.Sprintf("%s at most %v", name, limit),
@@ -158,8 +207,8 @@ func durationCheck(name, label string, got, limit time.Duration) Check {
 
 func errorRateCheck(all load.Counts, limit float64) Check {
 	failed := all.Failed + all.Unknown
-	share := float64(failed) / max(1, float64(failed+all.OK))
-	return Check{
+	share := float64(failed) / max(1, float64(all.Total()))
+	c := Check{
 		Name:    fmt.Sprintf("failures at most %g %%", 100*limit),
 		Label:   "error rate",
 		Passed:  share <= limit,
@@ -167,4 +216,8 @@ func errorRateCheck(all load.Counts, limit float64) Check {
 		Limit:   fmt.Sprintf("%.6g %%", 100*limit),
 		Problem: fmt.Sprintf("%.3g %% (%d operations) exceeds the limit of %.6g %%", 100*share, failed, 100*limit),
 	}
+	if all.Total() == 0 {
+		return c.failWith(nothingMeasured)
+	}
+	return c
 }

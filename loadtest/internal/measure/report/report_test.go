@@ -154,7 +154,7 @@ func TestChecks(t *testing.T) {
 	}
 	for name, want := range map[string]bool{
 		"every acknowledged write is there": false,
-		"99 % of latencies at most 1h0m0s":  true,
+		"99 % of latencies at most 1h0m0s":  false, // more than 1% of the operations fail
 		"unavailable at most 1h0m0s":        true,
 		"failures at most 0 %":              false,
 	} {

@@ -312,7 +312,7 @@ func accept(t *testing.T, target Target) {
 			for _, s := range []string{"a", "b", "c"} {
 				do(t, Op{Kind: Set, Key: base + s, Value: []byte(s)})
 			}
-			r := do(t, Op{Kind: Scan, Key: base + "b", Limit: 2})
+			r := do(t, Op{Kind: Scan, Prefix: base, Key: base + "b", Limit: 2})
 			if len(r.Results) < 2 || !bytes.Equal(r.Results[0].Value, []byte("b")) || !bytes.Equal(r.Results[1].Value, []byte("c")) {
 				t.Errorf("%+v", r)
 			}

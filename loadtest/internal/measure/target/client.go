@@ -33,7 +33,7 @@ func newClient(o Options) (*goClient, error) {
 // OfClient returns the store behind a Go client that exists. timeout limits each [Update].
 func OfClient(c *client.Client, timeout time.Duration) Target { return &goClient{c, timeout} }
 
-func (t *goClient) Supports(k Kind) bool { return k != Scan }
+func (t *goClient) Supports(Kind) bool { return true }
 
 func (t *goClient) Close() error {
 	t.client.Close()
@@ -78,6 +78,8 @@ func (t *goClient) do(ctx context.Context, op Op) (Result, error) {
 		}
 		results, err := c.Batch(ctx, commands...)
 		return Result{Results: resultsOf(op.Ops, results)}, err
+	case Scan:
+		return t.scanRange(ctx, op)
 	case ScanPrefix:
 		return scanClient(ctx, c, op)
 	case Create, CompareAndSet, Increment, Append:

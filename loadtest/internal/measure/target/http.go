@@ -51,7 +51,7 @@ func newHTTP(o Options) (*httpTarget, error) {
 	return t, err
 }
 
-func (t *httpTarget) Supports(k Kind) bool { return k != Scan }
+func (t *httpTarget) Supports(Kind) bool { return true }
 
 func (t *httpTarget) Close() error {
 	t.transport.CloseIdleConnections()
@@ -62,6 +62,8 @@ func (t *httpTarget) Do(ctx context.Context, op Op) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	switch op.Kind {
+	case Scan:
+		return t.scanRange(ctx, op)
 	case ScanPrefix:
 		return t.scan(ctx, op)
 	case Update:

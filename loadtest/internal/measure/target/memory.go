@@ -139,7 +139,7 @@ func (m *Memory) restore(before map[string]versioned) {
 func (m *Memory) scan(op Op) Result {
 	var r Result
 	for _, key := range slices.Sorted(maps.Keys(m.values)) {
-		if key >= op.Key && len(r.Results) < op.Limit {
+		if key >= op.Key && strings.HasPrefix(key, op.Prefix) && len(r.Results) < op.Limit {
 			v := m.values[key]
 			r.Results = append(r.Results, Result{Found: true, Value: slices.Clone(v.value), Version: v.version})
 		}

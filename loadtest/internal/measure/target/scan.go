@@ -53,21 +53,14 @@ func (s *scanned) result(op Op) Result {
 	return r
 }
 
-// scan reads all pages of a scan, each from the next node.
+// scan executes a [ScanPrefix].
 func (t *httpTarget) scan(ctx context.Context, op Op) (Result, error) {
 	var s scanned
 	query := url.Values{api.QueryPrefix: {op.Key}, api.QueryLimit: {strconv.Itoa(scanPage)}}
 	for {
-		answer, err := t.send(ctx, httpRequest{method: http.MethodGet, path: api.PathScan + "?" + query.Encode()})
+		page, err := t.nextPage(ctx, query)
 		if err != nil {
 			return Result{}, failed(err)
-		}
-		if answer.status != http.StatusOK {
-			return answer.result(op)
-		}
-		var page api.ScanAnswer
-		if err := json.Unmarshal(answer.body, &page); err != nil {
-			return Result{}, failedf("the answer is not a page of a scan: %w", err)
 		}
 		for _, item := range page.Items {
 			s.add(string(item.Key), item.Value, item.Version)
@@ -75,9 +68,55 @@ func (t *httpTarget) scan(ctx context.Context, op Op) (Result, error) {
 		if page.Cursor == "" {
 			return s.result(op), nil
 		}
-		query.Del(api.QueryPrefix) // the cursor includes it
-		query.Set(api.QueryCursor, page.Cursor)
 	}
+}
+
+// scanRange executes a [Scan]. It needs several pages only for large values.
+func (t *httpTarget) scanRange(ctx context.Context, op Op) (Result, error) {
+	var r Result
+	query := url.Values{api.QueryPrefix: {op.Prefix}, api.QueryStart: {op.Key}}
+	for {
+		query.Set(api.QueryLimit, strconv.Itoa(op.Limit-len(r.Results)))
+		page, err := t.nextPage(ctx, query)
+		if err != nil {
+			return Result{}, failed(err)
+		}
+		for _, item := range page.Items {
+			r.Results = append(r.Results, Result{Found: true, Value: item.Value, Version: item.Version})
+		}
+		if page.Cursor == "" || len(r.Results) >= op.Limit {
+			return r, nil
+		}
+	}
+}
+
+// nextPage reads a page from the next node, and advances the query to the page after it.
+func (t *httpTarget) nextPage(ctx context.Context, query url.Values) (page api.ScanAnswer, err error) {
+	answer, err := t.send(ctx, httpRequest{method: http.MethodGet, path: api.PathScan + "?" + query.Encode()})
+	if err != nil {
+		return page, err
+	}
+	if answer.status != http.StatusOK {
+		return page, answer.failure()
+	}
+	if err := json.Unmarshal(answer.body, &page); err != nil {
+		return page, fmt.Errorf("the answer is not a page of a scan: %w", err)
+	}
+	query.Del(api.QueryPrefix) // the cursor includes it
+	query.Set(api.QueryCursor, page.Cursor)
+	return page, nil
+}
+
+// scanRange executes a [Scan].
+func (t *goClient) scanRange(ctx context.Context, op Op) (Result, error) {
+	var r Result
+	for item, err := range t.client.Scan(ctx, op.Prefix, client.ScanOptions{Start: op.Key, Limit: op.Limit}) {
+		if err != nil {
+			return Result{}, err
+		}
+		r.Results = append(r.Results, Result{Found: true, Value: item.Data, Version: item.Version})
+	}
+	return r, nil
 }
 
 func scanClient(ctx context.Context, c *client.Client, op Op) (Result, error) {

@@ -44,7 +44,7 @@ const (
 	// then writes on the condition that they are unchanged. If the client does not retry
 	// a conflict, the outcome is [Failed].
 	Update Kind = "update"
-	// Scan reads up to Limit keys in key order, starting at Key.
+	// Scan reads up to Limit keys with the Prefix in key order, starting at Key.
 	Scan Kind = "scan"
 	// ScanPrefix reads all keys that begin with Key, as of one moment. Key must
 	// contain a complete {tag}. Ops has a get for each key that may exist.
@@ -72,8 +72,9 @@ type Op struct {
 	// Version belongs to CompareAndSet. It comes from an earlier Result, and is
 	// only compared for equality.
 	Version string
-	// Limit belongs to Scan.
-	Limit int
+	// Prefix and Limit belong to Scan. The prefix keeps a scan within the keys that the user may read.
+	Prefix string
+	Limit  int
 	// Ops belong to MGet, Batch, Transaction, Update and ScanPrefix.
 	Ops []Op
 }
