@@ -253,7 +253,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		leadership:       ck.leadership,
 		epochsAbove:      dir.Identity().EpochsAbove,
 		converted:        dir.Converted,
-		answersPings:     ck.answersPings,
+		wantsSession:     ck.wantsSession,
 		bootstrapCommand: func() state.Bootstrap { return bootstrapCommand(dir) },
 	}
 	ck.proposer.precheck, ck.proposer.amend = ck.controller.precheck, ck.controller.amendForked

@@ -46,7 +46,7 @@ type controller struct {
 	// this node creates one.
 	bootstrapCommand func() state.Bootstrap
 	converted        func() bool
-	answersPings     func(state.Session) bool
+	wantsSession     func(state.Session) bool
 
 	// sessionManager is nil while this node is not the leader.
 	sessionManager atomic.Pointer[lease.Manager]
@@ -123,7 +123,7 @@ func (c *controller) leadOnce(ctx context.Context) error {
 		return err
 	}
 	sm := lease.NewManager(term, c.clock, c.state, c.proposer.apply, !c.managed, c.log)
-	sm.Answers = c.answersPings
+	sm.Wanted = c.wantsSession
 	sm.Confirm = func(ctx context.Context) error { return c.transport.Confirm(ctx, c.raft, term) }
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

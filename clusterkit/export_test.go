@@ -103,3 +103,6 @@ func (in Internals) HandleAnnouncement(ctx context.Context, req admission.Announ
 	_, err := in.ck.handleAnnouncement(ctx, req)
 	return err
 }
+
+// IsOut reports whether a node has given up its session because of its links.
+func IsOut(ck *ClusterKit) bool { return ck.links.State().Role().Out }

@@ -94,7 +94,7 @@ func (ck *ClusterKit) takeRole(before, now *links.State) {
 // yieldAgain is the pause after a transfer of the Raft leadership, during which Raft commits nothing.
 const yieldAgain = time.Second
 
-// keepYielding transfers the Raft leadership whenever this node has it and should not.
+// keepYielding gives up the Raft leadership whenever this node has it and should not.
 func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		select {
@@ -109,17 +109,33 @@ func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
 		if len(successors) == 0 {
 			continue
 		}
-		if err := ck.controller.transferLeadershipTo(ctx, r, raft.ServerID(successors[attempt%len(successors)])); err != nil {
+		if err := ck.yield(ctx, r, successors, attempt); err != nil {
 			ck.log.Debug("this node still leads the control plane, despite its links", "error", err)
 		}
 		_ = sleep.For(ctx, yieldAgain)
 	}
 }
 
-// answersPings reports whether the process of a session runs, and this node reaches it.
-func (ck *ClusterKit) answersPings(session state.Session) bool {
+// yield makes one attempt to give the Raft leadership to one of the successors. If they are all too
+// far away, it steps down instead. A transfer would take longer than an election, and with TLS its
+// new connection would time out in every attempt.
+func (ck *ClusterKit) yield(ctx context.Context, r *raft.Raft, successors []string, attempt int) error {
+	current := ck.links.State()
+	near := slices.DeleteFunc(successors, func(server string) bool {
+		return current.RoundTrip(server) >= raftnode.ElectionTimeout
+	})
+	if len(near) == 0 {
+		ck.controller.transport.StepDown(r.CurrentTerm())
+		return nil
+	}
+	return ck.controller.transferLeadershipTo(ctx, r, raft.ServerID(near[attempt%len(near)]))
+}
+
+// wantsSession reports whether the process of a session responds to this node's pings, and does not
+// stay out because of its links.
+func (ck *ClusterKit) wantsSession(session state.Session) bool {
 	n := ck.Map().Node(session.Node)
-	return n != nil && ck.links.Answers(n.RaftID, n.Process)
+	return n != nil && ck.links.WantsSession(n.RaftID, n.Process)
 }
 
 // checkLinks fails while the links of this node keep it from serving keys that other nodes serve.

@@ -88,17 +88,7 @@ func TestALeaderBehindSlowLinksGivesUpItsRole(t *testing.T) {
 	for _, delay := range []time.Duration{200 * time.Millisecond, 240 * time.Millisecond, 300 * time.Millisecond} {
 		t.Run(delay.String(), func(t *testing.T) {
 			inManagedCluster(t, clustertest.Config{Nodes: 5, Cluster: fourPartitions}, func(t *testing.T, c *clustertest.Cluster) {
-				<-time.After(5 * time.Second) // a new process takes no role
-				slow := c.Leader()
-				others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == slow })
-				// After a sudden delay, the leader would step down by itself.
-				for _, step := range []time.Duration{delay / 2, delay} {
-					for _, other := range others {
-						c.SetDelay(slow, other, step)
-						c.SetDelay(other, slow, step)
-					}
-					<-time.After(time.Second)
-				}
+				_, others := delayLeader(c, delay)
 				lacksLease := func(id string) bool { return !c.Node(id).HoldsLease() }
 				await.Within(t, 9*time.Second, "another leader to grant leases", await.Check(func() bool {
 					return slices.Contains(others, c.CurrentLeader()) && !slices.ContainsFunc(others, lacksLease)
@@ -106,4 +96,34 @@ func TestALeaderBehindSlowLinksGivesUpItsRole(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The old leader still responds to pings, like a node that is connecting to its successor.
+func TestANewLeaderDoesNotWaitForANodeThatIsOut(t *testing.T) {
+	inManagedCluster(t, clustertest.Config{Cluster: fourPartitions, Options: withToken}, func(t *testing.T, c *clustertest.Cluster) {
+		slow, others := delayLeader(c, 255*time.Millisecond)
+		await.Within(t, 9*time.Second, "the slow node to be out, and another leader", await.Check(func() bool {
+			return clusterkit.IsOut(c.Node(slow)) && slices.Contains(others, c.CurrentLeader())
+		}))
+		successor := c.Node(c.CurrentLeader())
+		await.Within(t, 1800*time.Millisecond, "the old leader's session to end", await.Check(func() bool {
+			return !successor.Map().Node(slow).Alive
+		}))
+	})
+}
+
+// delayLeader delays all links of the Raft leader in two steps. After a sudden delay, the leader
+// would step down by itself.
+func delayLeader(c *clustertest.Cluster, delay time.Duration) (slow string, others []string) {
+	<-time.After(5 * time.Second) // a new process takes no role
+	slow = c.Leader()
+	others = slices.DeleteFunc(c.IDs(), func(id string) bool { return id == slow })
+	for _, step := range []time.Duration{delay / 2, delay} {
+		for _, other := range others {
+			c.SetDelay(slow, other, step)
+			c.SetDelay(other, slow, step)
+		}
+		<-time.After(time.Second)
+	}
+	return slow, others
 }

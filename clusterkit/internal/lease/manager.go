@@ -19,9 +19,9 @@ import (
 // Table makes the decisions.
 type Manager struct {
 	Term uint64
-	// Answers reports whether the process of a session is known to run. It may be nil, and must be
-	// set before Run.
-	Answers func(state.Session) bool
+	// Wanted reports whether the process of a session is known to run, and tries to renew it. It may
+	// be nil, and must be set before Run.
+	Wanted func(state.Session) bool
 	// Confirm returns nil if this node still led the term at some moment after the call. Any later
 	// leader then counts the sessions from a later moment. It must be set before Run.
 	Confirm func(context.Context) error
@@ -194,8 +194,8 @@ func (sm *Manager) ending() (state.EndSession, bool) {
 	now := sm.clock.Now()
 	sm.mu.Lock()
 	defer sm.mu.Unlock()
-	if sm.Answers != nil {
-		sm.table.SpareUnheard(now, sm.Answers)
+	if sm.Wanted != nil {
+		sm.table.SpareUnheard(now, sm.Wanted)
 	}
 	return sm.table.Ending(m, now)
 }

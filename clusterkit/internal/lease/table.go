@@ -172,16 +172,16 @@ const maxUnheard = 8 * time.Second
 // link with TLS, the connections in both directions take longer than a lease.
 const maxConnecting = 2 * time.Second
 
-// SpareUnheard extends the sessions of the nodes that run and do not renew, if they are at least
+// SpareUnheard extends the wanted sessions that their nodes fail to renew, if they are at least
 // half of all. Then this leader is probably the one that cannot be reached, and will step down.
 // Ending their sessions would give it every partition. Extending a session is always safe.
 //
 // At the beginning of a term, it also extends that of a single node that runs and has not renewed yet.
-func (t *Table) SpareUnheard(now time.Duration, answers func(state.Session) bool) {
+func (t *Table) SpareUnheard(now time.Duration, wanted func(state.Session) bool) {
 	var unheard []state.Session
 	for s := range t.Granted {
 		silence := now - max(t.renewedAt[s], t.began)
-		if silence > t.Wait/2 && silence < t.Wait+maxUnheard && answers(s) {
+		if silence > t.Wait/2 && silence < t.Wait+maxUnheard && wanted(s) {
 			unheard = append(unheard, s)
 		}
 	}

@@ -141,6 +141,8 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 	s := &State{
 		own:  Report{Server: m.node.Server, Role: before.Role, Distant: m.node.Distant},
 		view: View{Reports: map[string]Report{}, Voters: cluster.Voters, Leader: cluster.Leader, Map: cluster.Map},
+
+		roundTrips: map[string]time.Duration{},
 	}
 	var qualities []quality
 	m.mu.Lock()
@@ -158,7 +160,7 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 		} else if q := l.history.quality(now); q.known {
 			q.server = server
 			qualities = append(qualities, q)
-			s.longestRoundTrip = max(s.longestRoundTrip, q.roundTrip)
+			s.roundTrips[server] = q.roundTrip
 		}
 		if !l.isHeard(now) {
 			s.missed = append(s.missed, server)
@@ -201,10 +203,14 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	}
 }
 
-// Answers reports whether a process has answered a ping within the last second.
-func (m *Monitor) Answers(server, process string) bool {
+// WantsSession reports whether a process has answered a ping within the last second, and does not
+// stay out.
+func (m *Monitor) WantsSession(server, process string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l := m.links[server]
-	return l != nil && l.process == process && l.pingsFail.IsZero() && time.Since(l.answered) < missedAfter
+	if l == nil || l.process != process || l.report.Role.Out {
+		return false
+	}
+	return l.pingsFail.IsZero() && time.Since(l.answered) < missedAfter
 }

@@ -28,12 +28,20 @@ type State struct {
 	mixed bool
 	// avoidedFor is how long this node has been avoided.
 	avoidedFor time.Duration
-	// longestRoundTrip is the longest one among the links that work.
-	longestRoundTrip time.Duration
+	// roundTrips has the round trip to each server whose link works.
+	roundTrips map[string]time.Duration
 }
 
 // LongestRoundTrip returns the round trip of the slowest link that works, or 0 if none is known.
-func (s *State) LongestRoundTrip() time.Duration { return s.longestRoundTrip }
+func (s *State) LongestRoundTrip() (longest time.Duration) {
+	for _, roundTrip := range s.roundTrips {
+		longest = max(longest, roundTrip)
+	}
+	return longest
+}
+
+// RoundTrip returns the round trip to a server, or 0 if it is not known.
+func (s *State) RoundTrip(server string) time.Duration { return s.roundTrips[server] }
 
 // Role returns the role of this node.
 func (s *State) Role() Role { return s.own.Role }

@@ -2,11 +2,8 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
@@ -18,8 +15,6 @@ import (
 
 // maxLeaderPause is less time than an election, a restore and a restart take together.
 const maxLeaderPause = 2 * time.Second
-
-var errPausedLeader = errors.New("this leader was paused, and needs a new election")
 
 // pauseWatch records the last term in which the process was paused. The zero value is ready for use.
 type pauseWatch struct {
@@ -44,13 +39,4 @@ func (w *pauseWatch) observe(term uint64) (wasPaused bool) {
 	}
 	w.lastRan = time.Now()
 	return w.pausedTerm != 0 && term == w.pausedTerm
-}
-
-// depose responds to a request of a paused leader in a way that makes Raft step down.
-func depose(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if isHeartbeat(args) {
-		return errPausedLeader // any response would renew the leader's lease
-	}
-	*resp = raft.AppendEntriesResponse{Term: args.Term + 1}
-	return nil
 }

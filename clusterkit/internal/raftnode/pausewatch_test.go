@@ -15,7 +15,7 @@ func TestAPausedLeaderSendsNothingMoreInItsTerm(t *testing.T) {
 		leader.pauses.observe(7)
 		<-time.After(2 * maxLeaderPause)
 		var resp raft.AppendEntriesResponse
-		if err := leader.appendOnce("b", "", &raft.AppendEntriesRequest{Term: 7}, &resp); !errors.Is(err, errPausedLeader) {
+		if err := leader.appendOnce("b", "", &raft.AppendEntriesRequest{Term: 7}, &resp); !errors.Is(err, errSteppingDown) {
 			t.Errorf("a heartbeat returns %v", err)
 		}
 		err := leader.appendOnce("b", "", &raft.AppendEntriesRequest{Term: 7, PrevLogEntry: 3}, &resp)

@@ -27,6 +27,8 @@ type Transport struct {
 	term func() uint64
 	// deposedBy is the term of the last follower that has rejected this server as an outdated leader.
 	deposedBy atomic.Uint64
+	// resignedTerm is that of the last call of [Transport.StepDown].
+	resignedTerm atomic.Uint64
 	// writes tells when this node's disk does not respond. The node then sends no
 	// heartbeats, so that the followers can elect another leader.
 	writes *writeWatch
@@ -210,7 +212,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 
 // appendOnce sends one request, and records its answer for [Transport.Confirm].
 func (t *Transport) appendOnce(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if t.pauses.observe(args.Term) {
+	if t.mustStepDown(args.Term) {
 		return depose(args, resp)
 	}
 	round := t.answers.currentRound()
