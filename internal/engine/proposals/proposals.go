@@ -8,17 +8,22 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
 const (
 	proposalTimeout = 2 * time.Second
 	// Workers is the number of goroutines that call [Queue.Run]. It limits the concurrent proposals.
-	Workers = 8
+	Workers = 64
+	// maxUnbatched limits the concurrent proposals that need a Raft entry each. Every entry costs all
+	// nodes a pass over the map.
+	maxUnbatched = 8
 )
 
 // ControlPlane is the part of [clusterkit.ClusterKit] that decides about proposals.
 type ControlPlane interface {
+	Map() *clusterkit.Map
 	ProposeInSync(ctx context.Context, c clusterkit.InSyncChange) error
 	Transfer(ctx context.Context, t clusterkit.TransferRequest) error
 	RebuildReplica(ctx context.Context, req clusterkit.RebuildReplicaRequest) error
@@ -32,16 +37,33 @@ type Queue struct {
 	cluster ControlPlane
 	self    string
 	log     *slog.Logger
+	// unbatched has one element for each unbatched proposal in flight.
+	unbatched chan struct{}
 
 	mu    sync.Mutex
-	next  map[uint32]func(context.Context) error
+	next  map[uint32]request
 	order []uint32
 	wake  chan struct{} // one slot
 }
 
+// request is one proposal.
+type request struct {
+	partition uint32
+	propose   func(context.Context) error
+	// batched is set if the leader commits concurrent proposals of this kind as one entry.
+	batched bool
+}
+
 // NewQueue returns the queue of the node with the ID self.
 func NewQueue(cluster ControlPlane, self string, log *slog.Logger) *Queue {
-	return &Queue{cluster: cluster, self: self, log: log, next: map[uint32]func(context.Context) error{}, wake: make(chan struct{}, 1)}
+	return &Queue{
+		cluster:   cluster,
+		self:      self,
+		log:       log,
+		unbatched: make(chan struct{}, maxUnbatched),
+		next:      map[uint32]request{},
+		wake:      make(chan struct{}, 1),
+	}
 }
 
 // InSync proposes a new in-sync set.
@@ -56,44 +78,54 @@ func (p *Queue) InSync(part uint32, c partition.InSyncChange) {
 			change.Branch.Compared = append(change.Branch.Compared, clusterkit.Member(m))
 		}
 	}
-	p.add(part, func(ctx context.Context) error { return p.cluster.ProposeInSync(ctx, change) })
+	p.add(request{
+		partition: part,
+		propose:   func(ctx context.Context) error { return p.cluster.ProposeInSync(ctx, change) },
+		batched:   p.cluster.Map().Protocol >= protocol.InSyncBatches,
+	})
 }
 
 // Transfer proposes a new primary.
 func (p *Queue) Transfer(part uint32, t partition.Transfer) {
 	req := clusterkit.TransferRequest{Partition: int(part), Epoch: t.Epoch, From: p.self, To: t.To.Node, After: t.After}
-	p.add(part, func(ctx context.Context) error { return p.cluster.Transfer(ctx, req) })
+	p.add(request{
+		partition: part,
+		propose:   func(ctx context.Context) error { return p.cluster.Transfer(ctx, req) },
+	})
 }
 
 // RebuildReplica proposes to replace a copy.
 func (p *Queue) RebuildReplica(req clusterkit.RebuildReplicaRequest) {
-	p.add(uint32(req.Partition), func(ctx context.Context) error { return p.cluster.RebuildReplica(ctx, req) })
+	p.add(request{
+		partition: uint32(req.Partition),
+		propose:   func(ctx context.Context) error { return p.cluster.RebuildReplica(ctx, req) },
+	})
 }
 
-func (p *Queue) add(part uint32, f func(context.Context) error) {
+func (p *Queue) add(r request) {
 	p.mu.Lock()
-	if p.next[part] == nil {
-		p.order = append(p.order, part)
+	if _, queued := p.next[r.partition]; !queued {
+		p.order = append(p.order, r.partition)
 	}
-	p.next[part] = f
+	p.next[r.partition] = r
 	p.mu.Unlock()
 	p.wakeWorker()
 }
 
-func (p *Queue) take() (uint32, func(context.Context) error) {
+func (p *Queue) take() (r request, found bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.order) == 0 {
-		return 0, nil
+		return request{}, false
 	}
 	part := p.order[0]
 	p.order = p.order[1:]
-	f := p.next[part]
+	r = p.next[part]
 	delete(p.next, part)
 	if len(p.order) > 0 {
 		p.wakeWorker()
 	}
-	return part, f
+	return r, true
 }
 
 // Run is one worker. It returns when the context ends.
@@ -104,15 +136,25 @@ func (p *Queue) Run(ctx context.Context) {
 			return
 		case <-p.wake:
 		}
-		part, f := p.take()
-		if f == nil {
-			continue
+		if r, found := p.take(); found {
+			p.send(ctx, r)
 		}
-		call, cancel := context.WithTimeout(ctx, proposalTimeout)
-		if err := f(call); err != nil && ctx.Err() == nil {
-			p.log.Debug("proposal", "partition", part, "err", err)
+	}
+}
+
+func (p *Queue) send(ctx context.Context, r request) {
+	if !r.batched {
+		select {
+		case <-ctx.Done():
+			return
+		case p.unbatched <- struct{}{}:
+			defer func() { <-p.unbatched }()
 		}
-		cancel()
+	}
+	call, cancel := context.WithTimeout(ctx, proposalTimeout)
+	defer cancel()
+	if err := r.propose(call); err != nil && ctx.Err() == nil {
+		p.log.Debug("proposal", "partition", r.partition, "err", err)
 	}
 }
 
