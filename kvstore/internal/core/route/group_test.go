@@ -35,6 +35,7 @@ func placeAll(r *storetest.Redis, p *route.Pipeline) (answers []string, started 
 func TestAPipelineIsAGroupOnlyIfManyRequestsLeaveTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := storetest.Start(t, storetest.NewControl(t, 3, "a", "b", "c"), "a", "b", "c")["a"]
+		a.Set(keyOn(a, "a"), "0") // a node coordinates groups only once it serves a partition
 		for _, tt := range []struct {
 			name, primary string
 			requests      int
@@ -50,7 +51,8 @@ func TestAPipelineIsAGroupOnlyIfManyRequestsLeaveTheNode(t *testing.T) {
 			p.Grouped = tt.grouped
 			answers, started := placeAll(a.Redis(), p)
 			if want := []string{"1", "2", "3", "4"}[:tt.requests]; !slices.Equal(answers, want) || !slices.Equal(started, tt.started) {
-				t.Errorf("%s: the answers are %q and Place has started %v, want %q and %v", tt.name, answers, started, want, tt.started)
+				t.Errorf("%s: the answers are %q and Place has started %v, want %q and %v (failure: %v)",
+					tt.name, answers, started, want, tt.started, p.Failure())
 			}
 		}
 	})
