@@ -107,7 +107,7 @@ func (r *repair) run(ctx context.Context) error {
 	return err
 }
 
-// checkKeys finds out whether the partition lacks keys. If so, it mends the tables, because that
+// checkKeys finds out whether the partition lacks keys. If so, it repairs the tables, because that
 // can lose more keys.
 func (r *repair) checkKeys(ctx context.Context) error {
 	s := r.store

@@ -27,7 +27,7 @@ type Block struct {
 	Table string
 	// First and Last enclose the keys that the block had. Last is nil in the last block of a table.
 	First, Last []byte
-	// Lossless is set if mending restores the original block, because only one byte is wrong.
+	// Lossless is set if the repair restores the original block, because only one byte is wrong.
 	Lossless bool
 
 	offset int64
