@@ -35,6 +35,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
@@ -73,8 +74,8 @@ type ClusterKit struct {
 	links       *links.Monitor
 	// copier is nil unless the application has called NewDB or CopyPartitions.
 	copier atomic.Pointer[copier.Copier]
-	// mustFollow is signalled while the links of this node forbid it to lead Raft.
-	mustFollow chan struct{}
+	monitorHolder
+	degradation *degradation
 	// dialer opens all connections of this node.
 	dialer *links.Dialer
 	// callsHTTP is set once the application has connected to the HTTP port of another node.
@@ -211,9 +212,11 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.watch = state.NewWatchers(ck.state.Map)
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
 	ck.dialer = links.NewDialer(ck.dialNetwork)
+	monitor := degraded.NewMonitor(opts.NodeID)
+	ck.monitorHolder = degraded.Hold(monitor)
+	ck.degradation = newDegradation()
 	ck.links = newMonitor(ck)
 	ck.leadership = &leadership.Leadership{Links: ck.links}
-	ck.mustFollow = make(chan struct{}, 1)
 	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)
 	ck.peers = peer.NewClient(ck.DialContext, ck.clusterUUID)
@@ -234,7 +237,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	}
 	ck.events = &eventFeeds{joined: ck.joined, log: ck.log}
 	ck.handover = &handover.Handover{
-		NodeID: opts.NodeID, Log: ck.log,
+		NodeID: opts.NodeID, Degraded: monitor, Log: ck.log,
 		Transfer: func(ctx context.Context, req state.TransferRequest) error {
 			return ck.Transfer(ctx, TransferRequest(req))
 		},
@@ -251,6 +254,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		serverID: raft.ServerID(ck.serverID()), managed: opts.ManagedReplication,
 		reReplicationDelay: opts.ReReplicationDelay, serverTimeouts: voters.DefaultTimeouts,
 		leadership:       ck.leadership,
+		degraded:         monitor,
 		epochsAbove:      dir.Identity().EpochsAbove,
 		converted:        dir.Converted,
 		wantsSession:     ck.wantsSession,
@@ -264,7 +268,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.metrics = &metrics.Metrics{
 		Registerer: opts.Registerer, NodeID: opts.NodeID, Seen: metrics.NewMapCounters(ck.joined), Requests: ck.api.Requests,
 		Map: ck.Map, HoldsLease: ck.HoldsLease, OwnCopies: ck.ownCopies, Session: ck.session, AddressBook: ck.addressBook,
-		Links: ck.links, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs, Failures: ck.failures, Losses: ck.losses,
+		Links: ck.links, Degraded: monitor, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs, Failures: ck.failures, Losses: ck.losses,
 	}
 	return ck, nil
 }
@@ -412,7 +416,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	}
 	if !ck.opts.ManagedReplication {
 		changes := ck.watch.Watch(ck.ctx)
-		ck.wg.Go(func() { ck.handover.Run(ck.ctx, changes) })
+		ck.wg.Go(func() { ck.handover.Run(ck.ctx, changes, ck.degradation.checkPrimaries) })
 	}
 	// A node that was accepted but did not register in time was removed again, and has
 	// to join again.

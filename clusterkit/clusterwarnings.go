@@ -7,14 +7,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 )
 
-// ClusterWarnings returns the problems of the cluster as a whole, each with its fix: cut or slow links,
-// a zone whose loss would stop the cluster or its partitions, too few partitions for the nodes, and paused moves.
+// ClusterWarnings returns the problems of the cluster as a whole, each with its fix: cut or slow links, degraded
+// nodes, a zone whose loss would stop the cluster or its partitions, too few partitions for the nodes, and paused moves.
 // For an hour, it also names the partitions that have lost their data with [Options.VolatileStore].
 // All nodes find the same ones, so a report on several nodes should ask only one. It does not block.
 //
 // [ClusterKit.Warnings] returns the problems of this node.
 func (ck *ClusterKit) ClusterWarnings() []string {
-	return slices.Concat(ck.links.State().Warnings(), ck.layoutWarnings(), ck.losses.Warnings())
+	return slices.Concat(ck.links.State().Warnings(), ck.degradedWarnings(), ck.layoutWarnings(), ck.losses.Warnings())
 }
 
 // layoutWarnings returns nothing until this node has joined, because its map may be outdated.

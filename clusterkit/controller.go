@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // controller does the work of the Raft leader: it ends expired sessions, plans the
@@ -32,6 +33,7 @@ type controller struct {
 	addressBook *addresses.Book
 	proposer    *proposer
 	leadership  *leadership.Leadership
+	degraded    *degraded.Monitor
 	clock       Clock
 	log         *slog.Logger
 	watch       *state.Watchers
@@ -212,7 +214,7 @@ func (p *planner) raiseProtocol(ctx context.Context, m *Map) error {
 func (p *planner) desire(ctx context.Context, now time.Duration) error {
 	requests := p.state.PlanRequests() // first, so that the map shows the effects of all of them
 	m := p.state.Map()
-	nodes := state.Placeable(m, p.absences.Awaited(m, now, p.reReplicationDelay))
+	nodes := state.Placeable(m, p.attendance(m, now))
 	basis := state.PlanBasis{Nodes: nodes, Replicas: m.Config.ReplicationFactor, Paused: m.Paused, Requests: requests}
 	if basis.Equal(p.planned) {
 		return nil
@@ -231,9 +233,14 @@ func (p *planner) desire(ctx context.Context, now time.Duration) error {
 	return nil
 }
 
+// attendance returns the nodes that placement cannot count on.
+func (p *planner) attendance(m *Map, now time.Duration) state.Attendance {
+	return p.absences.Observe(m, p.degraded.Set().Absent(m), now, p.reReplicationDelay)
+}
+
 func (p *planner) move(ctx context.Context, now time.Duration) error {
 	m := p.state.Map()
-	awaited := p.absences.Awaited(m, now, p.reReplicationDelay)
+	awaited := p.attendance(m, now).Awaited
 	steps := p.shortages.Substitutes(m, now)
 	if evacuations := p.evacuations.Steps(m, now); len(evacuations) > 0 && !p.managed {
 		p.log.Info("adding temporary replicas to partitions whose last replica is stopping", "partitions", len(evacuations))

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/verify"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // Item is one entry of a partition, such as a row, a key with its value, or a file.
@@ -118,6 +119,7 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
 		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
 		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Ledger: ck.ledger.Load(), Salvage: saved, Log: ck.log,
+		Degraded: degraded.MonitorOf(ck),
 		Propose: func(ctx context.Context, command state.Command) error {
 			_, err := ck.proposer.propose(ctx, command)
 			return err

@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // DB turns the local databases of all nodes into one sharded, replicated store. Its operations work
@@ -41,6 +42,8 @@ func NewDB(ck *ClusterKit, storage Storage) *DB {
 		Changed:  ck.ready.Wait,
 		CanRoute: ck.canRoute,
 		Failures: ck.failures,
+		Degraded: degraded.MonitorOf(ck),
+		Copied:   c.Storage(),
 	})
 	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
 		return db.CatchUp(ctx, change.Index, change.Member, func() error { return c.Copy(ctx, change.Index, change.Member) })

@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -13,13 +12,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
-
-// SlowNodes returns the IDs of the nodes whose links are much worse than those between the others,
-// perhaps with this one. An application with Options.ManagedReplication should keep its writes from
-// waiting for them. The result is advice, and can differ between nodes for a moment.
-func (ck *ClusterKit) SlowNodes() []string { return ck.links.State().Avoided() }
 
 // newMonitor returns the monitor of this node's links.
 func newMonitor(ck *ClusterKit) *links.Monitor {
@@ -32,6 +26,7 @@ func newMonitor(ck *ClusterKit) *links.Monitor {
 		Connect: ck.connectForPings,
 		Dialer:  ck.dialer,
 
+		Degraded:           degraded.MonitorOf(ck),
 		ReReplicationDelay: ck.opts.ReReplicationDelay,
 	})
 }
@@ -76,12 +71,7 @@ func (ck *ClusterKit) connectForPings(ctx context.Context, server string) (net.C
 
 // takeRole is called after each decision about the links. The session reads the role itself.
 func (ck *ClusterKit) takeRole(before, now *links.State) {
-	if now.Role().Follows {
-		select {
-		case ck.mustFollow <- struct{}{}:
-		default:
-		}
-	}
+	ck.followVerdicts(now.Role().Follows)
 	switch role := now.Role(); {
 	case role == before.Role():
 	case role == links.Role{}:
@@ -91,35 +81,13 @@ func (ck *ClusterKit) takeRole(before, now *links.State) {
 	}
 }
 
-// yieldAgain is the pause after a transfer of the Raft leadership, during which Raft commits nothing.
-const yieldAgain = time.Second
-
-// keepYielding gives up the Raft leadership whenever this node has it and should not.
-func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
-	for attempt := 0; ctx.Err() == nil; attempt++ {
-		select {
-		case <-ctx.Done():
-		case <-ck.mustFollow:
-		}
-		current := ck.links.State()
-		if !current.Role().Follows || r.State() != raft.Leader {
-			continue
-		}
-		successors := current.Successors()
-		if len(successors) == 0 {
-			continue
-		}
-		if err := ck.yield(ctx, r, successors, attempt); err != nil {
-			ck.log.Debug("this node still leads the control plane, despite its links", "error", err)
-		}
-		_ = sleep.For(ctx, yieldAgain)
-	}
-}
-
 // yield makes one attempt to give the Raft leadership to one of the successors. If they are all too
 // far away, it steps down instead. A transfer would take longer than an election, and with TLS its
 // new connection would time out in every attempt.
-func (ck *ClusterKit) yield(ctx context.Context, r *raft.Raft, successors []string, attempt int) error {
+func (ck *ClusterKit) yield(ctx context.Context, r *raft.Raft, successors []string) error {
+	if len(successors) == 0 {
+		return nil
+	}
 	current := ck.links.State()
 	near := slices.DeleteFunc(successors, func(server string) bool {
 		return current.RoundTrip(server) >= raftnode.ElectionTimeout
@@ -128,7 +96,7 @@ func (ck *ClusterKit) yield(ctx context.Context, r *raft.Raft, successors []stri
 		ck.controller.transport.StepDown(r.CurrentTerm())
 		return nil
 	}
-	return ck.controller.transferLeadershipTo(ctx, r, raft.ServerID(near[attempt%len(near)]))
+	return ck.controller.transferLeadershipTo(ctx, r, raft.ServerID(near[ck.leadership.Choose(len(near))]))
 }
 
 // wantsSession reports whether the process of a session responds to this node's pings, and does not

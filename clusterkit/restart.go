@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // This file makes a rolling restart safe for data in memory. A node hands over its last replicas
@@ -41,10 +42,7 @@ func (ck *ClusterKit) evacuate(ctx context.Context) error {
 	if m := ck.Map(); !ck.hasVolatileData() || ck.stopping.Load() || ck.Err() != nil || m == nil || !ck.joined(m) {
 		return nil
 	}
-	timeout := evacuationTimeout
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = time.Until(deadline) / 100 * evacuationPercent
-	}
+	timeout := evacuationTime(ctx)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if db := ck.db.Load(); db != nil {
@@ -64,6 +62,14 @@ func (ck *ClusterKit) evacuate(ctx context.Context) error {
 		return loss
 	}
 	return nil
+}
+
+// evacuationTime returns how long a stopping node may wait for other nodes to take its replicas.
+func evacuationTime(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline) / 100 * evacuationPercent
+	}
+	return evacuationTimeout
 }
 
 func (ck *ClusterKit) awaitEvacuation(ctx context.Context) {
@@ -117,14 +123,16 @@ func (ck *ClusterKit) checkData(m *Map) httpapi.Check {
 
 // missingReplicas counts the partitions that a restarted node still has to copy. It leaves out those
 // without a source, because an operator may start the next node only when this one is ready. Once
-// the node has caught up, later moves do not count.
+// the node has caught up, later moves do not count. Neither does a node wait for its probation: a
+// supervisor would restart it, and so prolong the probation forever.
 func (ck *ClusterKit) missingReplicas(m *Map) int {
 	if ck.caughtUp.Load() || m == nil || !ck.joined(m) {
 		return 0
 	}
 	copyable, blocked := state.MissingReplicas(m, ck.opts.NodeID, ck.storeID)
 	isNew := m.Node(ck.opts.NodeID).Incarnation == 1
-	if isNew || copyable+blocked == 0 {
+	isHeldBack := ck.db.Load() != nil && ck.degradedNodes()[ck.opts.NodeID].Reason == degraded.RepeatedFailures
+	if isNew || isHeldBack || copyable+blocked == 0 {
 		ck.caughtUp.Store(true)
 		return 0
 	}

@@ -55,6 +55,7 @@ func (ck *ClusterKit) Stop() error {
 // its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 	ck.awaitLastReleases(ctx)
+	ck.recallSpared(ctx)
 	loss := ck.evacuate(ctx)
 	err := ck.halt(ctx, func() error {
 		if ck.started.Load() && ck.ctx.Err() == nil {

@@ -223,7 +223,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	}
 	ck.HandlePartitionChange(store.Engine.Migrate)
 	ck.HandleWarnings(func() []string {
-		return slices.Concat(ck.Warnings(), store.Engine.SlowWarnings(), store.Engine.SlowPeerWarnings())
+		return slices.Concat(ck.Warnings(), store.Engine.SlowWarnings())
 	})
 	n.prepareHTTP()
 	n.prepareRedis(o)

@@ -201,7 +201,7 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	s.machines.wg.Go(func() { s.compareAll(s.machines.ctx) })
 	s.node.AddWarnings(ck.Warnings)
 	s.node.AddWarnings(s.machines.problems.warnings)
-	ck.HandleWarnings(func() []string { return append(s.Warnings(), s.node.SlowPeerWarnings()...) })
+	ck.HandleWarnings(s.Warnings)
 	s.machines.wg.Go(func() { s.logWarnings(s.machines.ctx) })
 	ck.HandlePartitionChange(s.node.Migrate)
 	ck.HandleFunc(engine.Path, s.nodesOnly(s.node.Handler().ServeHTTP))

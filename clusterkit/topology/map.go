@@ -77,6 +77,9 @@ type Node struct {
 	// RejoinedIn is the incarnation in which the node has entered the map with a used data directory, or 0.
 	// The cluster has then probably forgotten the node, because the others were restored from older disks.
 	RejoinedIn uint64 `json:"rejoined_in,omitempty"`
+	// LostSessions counts the sessions that the node has not ended itself, because it crashed, hung or was
+	// cut off. It is 0 before protocol 6.
+	LostSessions uint64 `json:"lost_sessions,omitempty"`
 	// Alive is true while the session is open.
 	Alive bool `json:"alive"`
 }

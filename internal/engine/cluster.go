@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/proposals"
 )
@@ -23,10 +24,9 @@ type Cluster interface {
 	HoldsLease() bool
 	LeasedMap() *clusterkit.Map
 	CheckMajority() error
-	SlowNodes() []string
 
 	proposals.ControlPlane
-	AvoidSlowNodes(ctx context.Context, slow ...string) error
+	degraded.Node
 }
 
 // staysPresent reports whether the copy is on a node that is present and is not

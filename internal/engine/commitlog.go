@@ -186,6 +186,7 @@ func (c *commitLog) write(ctx context.Context, group []logWrite) bool {
 		if !c.persist(ctx, size, func() error { return c.log.Append(c.records) }) {
 			return false
 		}
+		c.node.degraded.RecordWrite(size)
 		clear(c.records)
 		group = group[n:]
 	}

@@ -1,13 +1,13 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -20,7 +20,7 @@ func (n *Node) HandOver(ctx context.Context) error {
 	for {
 		changed := n.changed.Next()
 		m := n.cluster.Map()
-		if m == nil || n.handOverAll(m, nil, n.handOverWhenReady)+n.neededBy(m) == 0 {
+		if m == nil || n.handOverAll(m, anyNode, n.handOverWhenReady)+n.neededBy(m) == 0 {
 			return nil
 		}
 		select {
@@ -38,7 +38,7 @@ func (n *Node) HandOverTo(part uint32, to clusterkit.Member) {
 }
 
 // Quiescer is a [State] whose primary has long work that a change of the primary would abort. A planned
-// handover waits for that work. One that is due to a slow disk or corrupt data does not.
+// handover waits for that work. One that is due to a degraded node or corrupt data does not.
 type Quiescer interface {
 	// Quiesce keeps new such work from beginning for at least a second, and reports whether none is running.
 	// It must not block, and the running work must end in a limited time.
@@ -63,33 +63,33 @@ func (n *Node) handOverWhenReady(part uint32, to partition.Member) {
 	n.handOverPartition(part, to)
 }
 
-// handOverAll calls start for every hand-over that is possible, each to the node that
-// leads the fewest partitions, and never to a node in except. It returns how many
+// successorFilter reports whether a node may take over a partition.
+type successorFilter func(p *clusterkit.Partition, node string) bool
+
+func anyNode(*clusterkit.Partition, string) bool { return true }
+
+// handOverAll calls start for every hand-over that is possible, each to the healthiest node that
+// the filter accepts, and then to the one that leads the fewest partitions. It returns how many
 // are not complete.
-func (n *Node) handOverAll(m *clusterkit.Map, except []string, start func(part uint32, to partition.Member)) (left int) {
-	slow := n.slowNodes(m)
-	leads := make(map[string]int)
-	for i := range m.Partitions {
-		leads[m.Partitions[i].Primary]++
-	}
+func (n *Node) handOverAll(m *clusterkit.Map, accepts successorFilter, start func(part uint32, to partition.Member)) (left int) {
+	set := n.degraded.Set()
+	leads := degraded.CountPrimaries(m)
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		if p.Primary != n.self.Node {
 			continue
 		}
 		others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool {
-			return c.Node == n.self.Node || !staysPresent(m, c) || slices.Contains(except, c.Node)
+			return c.Node == n.self.Node || !staysPresent(m, c) || !accepts(p, c.Node)
 		})
 		if len(others) == 0 {
 			continue
 		}
-		unfit := func(c clusterkit.Member) bool {
-			return !n.fitToLead(uint32(i), c.Node) || slices.Contains(slow, c.Node)
-		}
+		unfit := func(c clusterkit.Member) bool { return !n.fitToLead(uint32(i), c.Node) }
 		if fit := slices.DeleteFunc(slices.Clone(others), unfit); len(fit) > 0 {
 			others = fit
 		}
-		to := slices.MinFunc(others, func(a, b clusterkit.Member) int { return cmp.Compare(leads[a.Node], leads[b.Node]) })
+		to := set.Successor(others, leads)
 		leads[to.Node]++
 		left++
 		start(uint32(i), partition.Member(to))

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/engine/quarantine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
@@ -13,7 +14,7 @@ import (
 )
 
 func TestMetrics(t *testing.T) {
-	n := &Node{metrics: newMetrics(), replicas: map[uint32]*Replica{}, storage: fakeStorage{}, disks: slowdisk.NewWatch(nil, nil)}
+	n := &Node{metrics: newMetrics(), replicas: map[uint32]*Replica{}, storage: fakeStorage{}, disks: slowdisk.NewWatch(nil, nil), degraded: degraded.NewMonitor("a")}
 	n.copies = newCopies(n, func(*clusterkit.Map) migration.Settings { return migration.Settings{BytesPerSecond: 1 << 20} })
 	n.preserver = &preserver{dir: new(quarantine.Dir)}
 	served := &Replica{id: 1}

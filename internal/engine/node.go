@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/machine"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/engine/clock"
 	"github.com/skshohagmiah/clusterkit/internal/engine/compare"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
@@ -132,9 +133,10 @@ type Node struct {
 	inflight inflight.Writes
 	space    *diskspace.Watch
 	disks    *slowdisk.Watch
-	// markedSlow is set while the replicas know of a slow node. Only the reconcile goroutine
+	degraded *degraded.Monitor
+	// markedSpared is set while the replicas know of a degraded node. Only the reconcile goroutine
 	// uses it.
-	markedSlow bool
+	markedSpared bool
 	// forgetful is set when a replica finds that the disk lacks acknowledged
 	// writes.
 	forgetful atomic.Bool
@@ -177,6 +179,7 @@ func Open(opts Options) (*Node, error) {
 	self := opts.Cluster.Self()
 	n := &Node{
 		cluster:  opts.Cluster,
+		degraded: degraded.MonitorOf(opts.Cluster),
 		log:      opts.Logger,
 		self:     replication.Peer{Node: self.ID, Store: self.Store},
 		dir:      opts.Dir,
@@ -221,6 +224,7 @@ func Open(opts Options) (*Node, error) {
 	n.AddWarnings(n.space.Warnings)
 	n.AddWarnings(n.damageWarnings)
 	n.AddWarnings(n.SlowWarnings)
+	n.addDetectors()
 	n.wg.Go(func() { n.preserver.run(ctx) })
 	n.wg.Go(func() { n.space.Run(ctx) })
 	n.wg.Go(func() { n.disks.Run(ctx) })

@@ -161,20 +161,20 @@ func (n *Node) present(m *clusterkit.Map) bool {
 }
 
 // balance hands over partitions for which the map prefers another primary, unless that
-// node is slow.
+// node is degraded.
 func (n *Node) balance() {
 	m := n.cluster.Map()
 	if m == nil {
 		return
 	}
-	slow := n.slowNodes(m)
-	n.markSlow(m, slow)
+	set := n.degraded.Set()
+	n.markSpared(m, set)
 	if m.Paused || !n.cluster.HoldsLease() {
 		return
 	}
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
-		if len(p.Desired) == 0 || p.Desired[0] == n.self.Node || p.Primary != n.self.Node || slices.Contains(slow, p.Desired[0]) {
+		if len(p.Desired) == 0 || p.Desired[0] == n.self.Node || p.Primary != n.self.Node || !set.MayLead(m, p, p.Desired[0]) {
 			continue
 		}
 		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) && n.fitToLead(uint32(i), to.Node) {

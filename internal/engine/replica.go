@@ -77,6 +77,7 @@ type Replica struct {
 	// backlogs holds, for each learner, the LSN up to which entries are sent at
 	// the throttled rate for copies.
 	backlogs map[partition.Member]uint64
+	acks     ackTimer
 	// lost is set when the disk was found to lack acknowledged entries.
 	lost atomic.Bool
 	// released is set when the partition was unassigned from this node. If it
@@ -121,6 +122,7 @@ func (r *Replica) Append(o *Outbox, data []byte) (partition.Position, error) {
 	if err != nil {
 		return at, ErrNotServing
 	}
+	r.timeAcks(at.LSN)
 	r.carryOut(o, r.sm.Drain())
 	o.clients = 1
 	return at, nil
@@ -231,6 +233,7 @@ func (r *Replica) tick(o *Outbox, now time.Duration, leased bool) {
 	if now < r.nextTick && leased {
 		return
 	}
+	r.acks.expire(r.node.degraded)
 	r.sm.Tick(now)
 	if !leased {
 		r.sm.SessionInDoubt()
@@ -357,6 +360,7 @@ func (r *Replica) roleChanged() {
 	}
 	if role == partition.Follower {
 		r.backlogs = nil
+		r.acks.stop()
 		r.state.Deposed()
 		r.answerWrites(^uint64(0), ErrOutcomeUnknown)
 	}

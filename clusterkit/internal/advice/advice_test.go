@@ -28,7 +28,7 @@ func cluster(zones string, partitions, replicas int) *topology.Map {
 func replan(m *topology.Map) *topology.Map {
 	up := *m
 	up.Nodes = nodesWhere(m.Nodes, func(n topology.Node) bool { return n.Alive })
-	changes, err := state.Replan(m, state.Placeable(&up, nil))
+	changes, err := state.Replan(m, state.Placeable(&up, state.Attendance{}))
 	if err != nil {
 		panic(err)
 	}

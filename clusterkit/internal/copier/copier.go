@@ -92,6 +92,9 @@ func New(node Node, storage appdata.Storage) *Copier {
 	}
 }
 
+// Storage returns the argument of [New].
+func (c *Copier) Storage() appdata.Storage { return c.storage }
+
 // Run applies the limits and the pauses of each new map, until the context ends.
 func (c *Copier) Run(ctx context.Context) {
 	for m := range c.node.Watch(ctx) {

@@ -1,5 +1,5 @@
 // Package handover makes a primary give up its role, so that the planned primary of the partition
-// can take it.
+// can take it, or a replica on a healthier node.
 package handover
 
 import (
@@ -7,14 +7,18 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // EndedEpochs contains, by partition, the last epoch in which this node has permanently
@@ -53,6 +57,7 @@ type Handover struct {
 	NodeID string
 	// Transfer gives up the epoch before it asks for the transfer.
 	Transfer func(ctx context.Context, req state.TransferRequest) error
+	Degraded *degraded.Monitor
 	Log      *slog.Logger
 	ended    atomic.Pointer[EndedEpochs]
 	mu       sync.Mutex
@@ -76,15 +81,64 @@ func (h *Handover) GiveUp(partition int, epoch uint64) {
 	h.ended.Store(&ended)
 }
 
-// Run handles each map until the channel is closed.
-func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map) {
-	for m := range changes {
-		for i := range m.Partitions {
-			if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID); due && ctx.Err() == nil {
-				h.hand(ctx, req)
+// concurrentReliefs is the number of partitions that a degraded node hands over at a time. Each
+// handover waits for Raft, and such a node may be slow at every step.
+const concurrentReliefs = 64
+
+// Run handles each map until the channel is closed. It checks the last one again when the set of
+// degraded nodes has changed.
+func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, degradedChanges <-chan struct{}) {
+	var m *topology.Map
+	for {
+		select {
+		case next, ok := <-changes:
+			if !ok {
+				return
 			}
+			m = next
+		case <-degradedChanges:
+		}
+		if m != nil {
+			h.relieve(ctx, m)
+			h.balance(ctx, m)
 		}
 	}
+}
+
+// balance hands partitions to their planned primaries, unless those are degraded.
+func (h *Handover) balance(ctx context.Context, m *topology.Map) {
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		req, due := DueTransfer(m, p, h.NodeID)
+		if due && h.Degraded.Set().MayLead(m, p, req.To) && ctx.Err() == nil {
+			h.hand(ctx, req)
+		}
+	}
+}
+
+// relieve hands over the partitions that this node must not lead, because it is degraded.
+func (h *Handover) relieve(ctx context.Context, m *topology.Map) {
+	set := h.Degraded.Set()
+	if !set.Has(h.NodeID) {
+		return
+	}
+	var transfers errgroup.Group
+	transfers.SetLimit(concurrentReliefs)
+	leads := degraded.CountPrimaries(m)
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		if p.Primary != h.NodeID || set.MayLead(m, p, h.NodeID) {
+			continue
+		}
+		candidates := slices.DeleteFunc(slices.Clone(p.InSync), func(c topology.Member) bool { return !degraded.Stays(m, c) })
+		to := set.Successor(candidates, leads).Node
+		leads[to]++
+		transfers.Go(func() error {
+			h.hand(ctx, state.TransferRequest{Partition: p.Index, Epoch: p.Epoch, From: h.NodeID, To: to})
+			return nil
+		})
+	}
+	_ = transfers.Wait() // hand has no error
 }
 
 // hand repeats the transfer until the epoch has ended, because this node cannot become

@@ -54,7 +54,7 @@ func heldByPause(m *topology.Map) (int, error) {
 		return 0, nil
 	}
 	resumed, _ := state.Apply(state.Pause{}, m, 0)
-	changes, err := state.Replan(resumed, state.Placeable(resumed, nil))
+	changes, err := state.Replan(resumed, state.Placeable(resumed, state.Attendance{}))
 	if err != nil {
 		return 0, fmt.Errorf("plan: %w", err)
 	}

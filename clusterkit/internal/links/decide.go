@@ -140,7 +140,7 @@ func (v *View) rate(members servers) *clique {
 		if !report.Lossy {
 			c.lossless++
 		}
-		if v.hasSession(server) && !report.Role.Avoided {
+		if v.hasSession(server) && !report.Role.Avoided && !report.Health.IsDegraded(raftnode.NodeIDOf(server)) {
 			c.active++
 		}
 		if server == v.Leader {

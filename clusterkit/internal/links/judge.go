@@ -1,9 +1,13 @@
 package links
 
-import "time"
+import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
+)
 
 // Interval is the time between two decisions of a node.
-const Interval = 250 * time.Millisecond
+const Interval = degraded.Interval
 
 const (
 	// outAfter and asideAfter are how long [Decide] must ask for a role before the node takes it.
@@ -14,86 +18,84 @@ const (
 	// outMemory is how much longer the evidence against a node takes to fade than to build up. So a
 	// link that keeps failing for a few seconds adds up.
 	outMemory = 16
-
-	// minProbation is how long a node keeps a role after its cause has ended. Each relapse within
-	// maxProbation doubles that time, up to maxProbation.
-	minProbation = 5 * time.Second
-	maxProbation = 5 * time.Minute
 )
 
 // judge turns the roles that [Decide] asks of this node into roles that do not flap. It has no
 // clock, so a pause of the process is no evidence. The zero value is ready for use.
 type judge struct {
-	out, avoided, follows latch
+	out, follows latch
+	// slowFor is how long Decide has asked for the node to be avoided because of slow links.
+	slowFor time.Duration
 	// reReplicationDelay is how long the cluster keeps the replicas of a node that is out.
 	reReplicationDelay time.Duration
 }
 
-// observe advances the judge by one [Interval], and returns the role to take. spare is called for
-// a node that is only out on probation, which ends as soon as the cluster needs the node.
+// observe advances the judge by one [Interval], and returns the role that broken links demand. spare
+// is called for a node that is only out on probation, which ends as soon as the cluster needs the node.
 func (j *judge) observe(wanted Role, lease time.Duration, spare func() bool) Role {
 	j.out.observe(wanted.Out, max(outAfter, lease), Interval/outMemory)
-	j.avoided.observe(wanted.Avoided && !wanted.Out, asideAfter, asideAfter)
-	j.follows.observe(wanted.Follows && !wanted.Out, asideAfter, asideAfter)
-	if j.out.set && !wanted.Out && (j.mustSaveReplicas() || !spare()) {
-		j.out.release()
+	j.follows.observe(wanted.Follows && !wanted.Avoided, asideAfter, asideAfter)
+	if j.out.Active() && !wanted.Out && (j.mustSaveReplicas() || !spare()) {
+		j.out.End()
 	}
-	return Role{Out: j.out.set, Avoided: j.out.set || j.avoided.set, Follows: j.out.set || j.follows.set}
+	out := j.out.Active()
+	return Role{Out: out, Avoided: out, Follows: out || j.follows.Active()}
 }
+
+// findSlowLinks is the detector of [degraded.SlowNetwork]. before is the role that the node has had so
+// far. If it is still avoided, any bad link counts at once.
+func (j *judge) findSlowLinks(wanted, before Role) degraded.Finding {
+	if !wanted.Avoided || wanted.Out {
+		j.slowFor = 0
+		return degraded.Finding{}
+	}
+	j.slowFor += Interval
+	isRelapse := before.Avoided && !before.Out
+	if j.slowFor < asideAfter && !isRelapse {
+		return degraded.Finding{}
+	}
+	return slowLinksFinding
+}
+
+var slowLinksFinding = degraded.Finding{Reason: degraded.SlowNetwork, Detail: "its links are much worse than those between the other nodes"}
 
 // mustSaveReplicas reports whether a long probation must end, because the cluster would soon
-// rebuild the node's replicas elsewhere. The links must still have worked for minProbation.
+// rebuild the node's replicas elsewhere. The links must still have worked for the shortest probation.
 func (j *judge) mustSaveReplicas() bool {
 	atRisk := j.out.age >= j.reReplicationDelay/2 && j.out.age < j.reReplicationDelay
-	return atRisk && j.out.recovered >= minProbation
+	return atRisk && j.out.HealthyFor() >= degraded.MinProbation
 }
 
-// restartProbation keeps a node out for the whole probation from now on.
-func (j *judge) restartProbation() { j.out.recovered = 0 }
+// restartProbation keeps a node that is out so for the whole probation from now on.
+func (j *judge) restartProbation() {
+	if j.out.Active() {
+		j.out.Fail()
+	}
+}
 
-// latch is set after a condition has held for some time, and released after a probation.
+// latch is a probation that begins after a condition has held for some time.
 type latch struct {
-	set bool
-	// age is how long the latch has been set.
+	degraded.Probation
+	// age is how long the probation has been active.
 	age time.Duration
-	// evidence is how long the condition has held while the latch was not set.
+	// evidence is how long the condition has held before that.
 	evidence time.Duration
-	// recovered is how long it has not held since then, without interruption.
-	recovered time.Duration
-	// released is the time since the last release.
-	released  time.Duration
-	probation time.Duration
 }
 
 // observe advances the latch by one [Interval]. Without the condition, the evidence falls by fade.
 func (l *latch) observe(condition bool, setAfter, fade time.Duration) {
-	if l.set {
-		l.age += Interval
-	}
+	l.age += Interval
 	switch {
-	case l.set && condition:
-		l.recovered = 0
-	case l.set:
-		l.recovered += Interval
-		if l.recovered >= l.probation {
-			l.release()
-		}
-	case condition:
-		l.evidence += Interval
-		if l.evidence >= setAfter {
-			l.engage()
-		}
-	default:
+	case !condition:
 		l.evidence = max(0, l.evidence-fade)
-		l.released += Interval
+		l.Pass()
+	case l.Active():
+		l.Fail()
+	case l.evidence+Interval >= setAfter:
+		l.age = 0
+		l.evidence = 0
+		l.Fail()
+	default:
+		l.evidence += Interval
 	}
 }
-
-func (l *latch) engage() {
-	if l.released >= maxProbation {
-		l.probation = 0
-	}
-	*l = latch{set: true, probation: min(max(2*l.probation, minProbation), maxProbation)}
-}
-
-func (l *latch) release() { *l = latch{probation: l.probation} }

@@ -3,11 +3,13 @@ package links
 import (
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // until returns how long the judge takes to make a node go out, or to let it return.
 func (j *judge) until(out bool) (took time.Duration) {
-	for j.out.set != out {
+	for j.out.Active() != out {
 		j.observe(Role{Out: out}, time.Second, func() bool { return true })
 		took += Interval
 	}
@@ -24,10 +26,10 @@ func TestProbationDoublesWithEachRelapse(t *testing.T) {
 			t.Fatalf("the node returns after %v, want %d s", took, want)
 		}
 	}
-	for range maxProbation / Interval {
+	for range degraded.MaxProbation / Interval {
 		j.observe(Role{}, time.Second, nil)
 	}
-	if j.until(true); j.until(false) != minProbation {
+	if j.until(true); j.until(false) != degraded.MinProbation {
 		t.Error("a long quiet time has not reset the probation")
 	}
 }
@@ -48,6 +50,9 @@ func TestAShortTroubleChangesNoRole(t *testing.T) {
 		trouble := i%90 < 5
 		if role := j.observe(Role{Out: trouble, Avoided: trouble, Follows: trouble}, time.Second, nil); role != (Role{}) {
 			t.Fatalf("step %d: %+v", i, role)
+		}
+		if finding := j.findSlowLinks(Role{Avoided: trouble}, Role{}); finding.Reason != "" {
+			t.Fatalf("step %d: %+v", i, finding)
 		}
 	}
 }

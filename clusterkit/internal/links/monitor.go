@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // Node is what a [Monitor] needs from its node. No function may block, except Connect.
@@ -29,6 +30,8 @@ type Node struct {
 	Connect func(ctx context.Context, server string) (net.Conn, error)
 	// Dialer opens all connections of the node.
 	Dialer *Dialer
+	// Degraded is advanced with each decision.
+	Degraded *degraded.Monitor
 }
 
 // Cluster is the membership of a cluster.
@@ -91,7 +94,7 @@ func (m *Monitor) Run(ctx context.Context, decided func(before, now *State)) {
 	var probes sync.WaitGroup
 	defer m.close()
 	defer probes.Wait()
-	probes.Go(func() { m.stalls.run(ctx) })
+	probes.Go(func() { m.stalls.run(ctx, m.node.Degraded.RecordTick) })
 	for ctx.Err() == nil {
 		cluster := m.node.Cluster()
 		m.follow(ctx, cluster.Servers, &probes)
@@ -139,7 +142,7 @@ func (m *Monitor) startLink(ctx context.Context, server string, probes *sync.Wai
 func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 	before := m.State().own
 	s := &State{
-		own:  Report{Server: m.node.Server, Role: before.Role, Distant: m.node.Distant},
+		own:  Report{Server: m.node.Server, Role: before.Role, Distant: m.node.Distant, Health: before.Health},
 		view: View{Reports: map[string]Report{}, Voters: cluster.Voters, Leader: cluster.Leader, Map: cluster.Map},
 
 		roundTrips: map[string]time.Duration{},
@@ -181,9 +184,23 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	if m.joinedAt.IsZero() && cluster.Joined {
 		m.joinedAt = now
 	}
-	if m.joinedAt.IsZero() || now.Sub(m.joinedAt) < addressGrace {
-		return
+	input := degraded.Input{Map: cluster.Map, Joined: cluster.Joined, Peers: s.peers(), WithoutPings: s.mixed}
+	var role Role
+	if !m.joinedAt.IsZero() && now.Sub(m.joinedAt) >= addressGrace {
+		role, input.Network = m.judgeLinks(s, cluster)
 	}
+	health, reason := m.node.Degraded.Decide(input)
+	if reason == degraded.SlowNetwork {
+		role.Avoided = true
+		role.Follows = true
+	}
+	s.own.Role = role
+	s.own.Health = health
+	s.view.Reports[m.node.Server] = s.own
+}
+
+// judgeLinks returns the role that the broken links of this node demand, and the finding about its slow ones.
+func (m *Monitor) judgeLinks(s *State, cluster Cluster) (Role, degraded.Finding) {
 	self := m.node.Server
 	var wanted Role
 	if cut, slow := s.Count(); cut+slow > 0 { // a node without bad links is in the best clique
@@ -196,11 +213,8 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	if s.missesActiveServer() { // a link that flaps may never be cut for long enough to count
 		m.judge.restartProbation()
 	}
-	s.own.Role = m.judge.observe(wanted, lease, func() bool { return s.view.IsSpare(self) })
-	s.view.Reports[self] = s.own
-	if before := m.State(); before.Role().Avoided && s.Role().Avoided {
-		s.avoidedFor = before.avoidedFor + Interval
-	}
+	role := m.judge.observe(wanted, lease, func() bool { return s.view.IsSpare(self) })
+	return role, m.judge.findSlowLinks(wanted, s.Role())
 }
 
 // WantsSession reports whether a process has answered a ping within the last second, and does not

@@ -3,6 +3,8 @@ package links
 import (
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // Node c has just resumed after a pause, and the last report of b still calls it unreachable.
@@ -22,7 +24,7 @@ func TestOnlyARepeatedReportTakesANodeOut(t *testing.T) {
 			all := []string{"a", "b", "c"}
 			cluster := Cluster{Servers: all, Voters: all, Leader: "b", Joined: true}
 			now := time.Now()
-			m := NewMonitor(Node{Server: "c"})
+			m := NewMonitor(Node{Server: "c", Degraded: degraded.NewMonitor("c")})
 			m.joinedAt = now.Add(-time.Minute)
 			m.links = map[string]*link{"a": {server: "a"}, "b": {server: "b"}}
 			m.record(message{Report: complaint}, now)

@@ -5,12 +5,16 @@
 // [Role] in that view, and a node takes only its own. A role makes a node do less, which is safe at
 // any time: no guarantee depends on this package.
 //
+// The pings also carry the reports of package degraded, for which slow links are one reason of several.
+//
 // Nodes are named by their Raft IDs here, and called servers.
 package links
 
 import (
 	"slices"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // Role says what a node leaves to others because of its links. The zero value is nothing.
@@ -36,6 +40,8 @@ type Report struct {
 	Distant bool `json:"distant,omitempty"`
 	// Lossy is set if most links of the node lose packets.
 	Lossy bool `json:"lossy,omitempty"`
+	// Health is the node's part of the search for degraded nodes.
+	Health degraded.Report `json:"health,omitzero"`
 }
 
 // SlowLink describes a link that delays or loses packets.

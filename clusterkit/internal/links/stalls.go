@@ -27,12 +27,13 @@ type stalls struct {
 	ticks uint
 }
 
-// run watches the process until the context ends.
-func (s *stalls) run(ctx context.Context) {
+// run watches the process until the context ends, and passes the delay of each tick to record.
+func (s *stalls) run(ctx context.Context, record func(late time.Duration)) {
 	for ctx.Err() == nil {
 		due := s.tick(time.Now())
 		_ = sleep.For(ctx, time.Until(due))
 		runtime.Gosched() // a goroutine that has read from the network waits in the same queue
+		record(max(0, time.Since(due)))
 	}
 }
 

@@ -10,9 +10,6 @@ import (
 // longCut is the time in which one end of a known cut would have lost its session, if it could.
 const longCut = 4 * time.Second
 
-// spreadsWithin is how long the other nodes may take to learn a new role.
-const spreadsWithin = 2 * time.Second
-
 // State is the result of one decision. It is immutable. Its methods name nodes by their IDs, unless
 // they say otherwise.
 type State struct {
@@ -26,8 +23,6 @@ type State struct {
 	longCuts []string
 	// mixed is set if a server runs a release without pings.
 	mixed bool
-	// avoidedFor is how long this node has been avoided.
-	avoidedFor time.Duration
 	// roundTrips has the round trip to each server whose link works.
 	roundTrips map[string]time.Duration
 }
@@ -46,27 +41,10 @@ func (s *State) RoundTrip(server string) time.Duration { return s.roundTrips[ser
 // Role returns the role of this node.
 func (s *State) Role() Role { return s.own.Role }
 
-// Avoided returns the nodes that writes should not wait for. A node that does not know of them would
-// hand partitions back. So this node is among them only after spreadsWithin, and there are none
-// while a node of an earlier release runs.
-func (s *State) Avoided() []string {
-	if s.mixed {
-		return nil
-	}
-	avoided := s.nodesWith(func(r Role) bool { return r.Avoided })
-	if s.avoidedFor >= spreadsWithin {
-		return avoided
-	}
-	self := raftnode.NodeIDOf(s.own.Server)
-	return slices.DeleteFunc(avoided, func(id string) bool { return id == self })
-}
-
 // Followers returns the nodes that should not be the Raft leader.
-func (s *State) Followers() []string { return s.nodesWith(func(r Role) bool { return r.Follows }) }
-
-func (s *State) nodesWith(match func(Role) bool) (ids []string) {
+func (s *State) Followers() (ids []string) {
 	for server, report := range s.view.Reports {
-		if match(report.Role) {
+		if report.Role.Follows {
 			ids = append(ids, raftnode.NodeIDOf(server))
 		}
 	}

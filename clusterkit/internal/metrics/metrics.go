@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // Metrics are those of one node. What is not counted is read at the moment of
@@ -39,6 +40,7 @@ type Metrics struct {
 	Session      *lease.Client
 	AddressBook  *addresses.Book
 	Links        *links.Monitor
+	Degraded     *degraded.Monitor
 	Hooks        *hooks.Runner
 	Certificates *certwatch.Watcher
 	Logs         *logqueue.Queue
@@ -66,6 +68,7 @@ var (
 	metricContact    = desc("raft_last_contact_seconds", "Time since this node last heard from the Raft leader, 0 on the leader itself.")
 	metricServers    = desc("raft_servers", "Raft servers, by suffrage. A quorum is a majority of the voters.", "suffrage")
 	metricBadLinks   = desc("bad_links", "Network links from this node to other running nodes that are down (cut) or slow.", "problem")
+	metricDegraded   = desc("degraded_node", "1 for each running node that is degraded, with the reason. All nodes report the same ones.", "degraded_node", "reason")
 	metricDropped    = desc("log_lines_dropped_total", "Log lines dropped because the log output was blocked or failed.")
 
 	metricFailing = desc("failing_replicas", "Partitions whose replica on the named node fails application writes, with the latest error.", "replica", "error")
@@ -87,7 +90,7 @@ func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
 		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers, metricBadLinks,
-		metricFailing, metricLost,
+		metricFailing, metricLost, metricDegraded,
 		metricDropped, metricGoroutineWait, metricCertificateExpiry, metricCertificateProblem,
 	} {
 		ch <- d
@@ -130,6 +133,9 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	s.moves(current)
 	s.copies(m.OwnCopies())
 	s.counter(metricLost, m.Losses.Total())
+	for _, v := range m.Degraded.Set().Running(current) {
+		s.gauge(metricDegraded, 1, v.Node, string(v.Reason))
+	}
 	for _, r := range m.Failures.Reports(current) {
 		s.gauge(metricFailing, float64(r.Partitions), r.Node, r.Error)
 	}

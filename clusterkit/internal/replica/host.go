@@ -35,6 +35,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
@@ -59,8 +60,9 @@ type Node struct {
 	// Handle adds a route that only other nodes may call, and HandleUpgrade one for a handshake.
 	Handle, HandleUpgrade func(pattern string, handler http.Handler)
 	// Ledger is nil without a DB, and for data in memory.
-	Ledger  *ledger.Ledger
-	Salvage *salvage.Files
+	Ledger   *ledger.Ledger
+	Salvage  *salvage.Files
+	Degraded *degraded.Monitor
 	// Calls counts the goroutines that use the storage. A stopping node waits for them.
 	Calls *wait.Group
 	Log   *slog.Logger
@@ -97,6 +99,8 @@ type replica struct {
 	sequence sequenceState
 	// storing is set while a request is in Storage.Store. Its keys are pending.
 	storing atomic.Bool
+	// failure is nil until the storage has failed a request.
+	failure atomic.Pointer[failure]
 
 	// busy is held during a request, and guards the fields below.
 	busy *semaphore.Weighted

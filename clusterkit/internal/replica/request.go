@@ -91,7 +91,7 @@ func (h *Host) LacksDB(ctx context.Context, nodeID string) bool {
 }
 
 // serve executes a request on this node, after the previous one for the partition has left the storage.
-func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
+func (h *Host) serve(ctx context.Context, req Request) (_ Response, err error) {
 	if !req.Verification && !h.replicates.Load() {
 		return Response{}, ErrUnsupported
 	}
@@ -100,6 +100,7 @@ func (h *Host) serve(ctx context.Context, req Request) (Response, error) {
 		return Response{}, err
 	}
 	r := h.replica(req.Partition)
+	defer func() { r.noteFailure(err) }()
 	if h.bypassesStore(r, p, req) {
 		if err := r.sequence.admit(p, req); err != nil {
 			return Response{}, err
@@ -180,6 +181,7 @@ func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Re
 	defer r.storing.Store(false)
 	h.stores.begin()
 	defer h.stores.end()
+	h.Degraded.RecordWrite(appdata.SizeOf(req.Items))
 	if h.Ledger != nil && len(req.Rewrites) > 0 {
 		h.Ledger.AddRewrites(partitionID, req.Rewrites)
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 )
 
 // StallTime is how long a replica may take to respond after another one has.
@@ -17,6 +19,29 @@ var ErrStalled = errors.New("Storage.Store or Storage.Read does not return")
 
 // StoreHangs reports whether the calls of Storage.Store have made no progress for [StallTime].
 func (h *Host) StoreHangs() bool { return h.stores.stalled() }
+
+// failure is the last error of the storage for one replica.
+type failure struct {
+	err error
+	at  time.Time
+}
+
+func (r *replica) noteFailure(err error) {
+	if err != nil && (appdata.IsError(err) || errors.Is(err, ErrStalled)) {
+		r.failure.Store(&failure{err: err, at: time.Now()})
+	}
+}
+
+// RecentFailure returns the error with which the storage has just failed a request for a partition, or nil.
+func (h *Host) RecentFailure(partition int) error {
+	if h.StoreHangs() {
+		return ErrStalled
+	}
+	if f := h.replica(partition).failure.Load(); f != nil && time.Since(f.at) < StallTime {
+		return f.err
+	}
+	return nil
+}
 
 // stallDetector notices a storage that hangs. The node then fails requests quickly. Otherwise the
 // primary of each partition would have to wait for its own timeout.

@@ -22,6 +22,9 @@ import (
 func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member, copyItems func() error) error {
 	l := learner{DB: db, partition: partition, member: member}
 	p := db.host.Partition(partition)
+	if cause := db.host.RecentFailure(partition); cause != nil { // it has probably caused an eviction
+		db.storageHealth.record(partition, cause)
+	}
 	err := db.host.Copying(ctx, p, func() error {
 		if err := l.insist(ctx, l.subscribe); err != nil {
 			return err
@@ -45,6 +48,7 @@ func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member
 	}
 	if appdata.IsError(err) && ctx.Err() == nil {
 		db.cluster.Failures.Record(p, member, err)
+		db.storageHealth.record(partition, err)
 	}
 	return err
 }
@@ -83,6 +87,10 @@ func (l *learner) insist(ctx context.Context, step func(context.Context, *topolo
 		}
 		l.setWaiting(err)
 		_ = sleep.For(ctx, wait.MaxRetry)
+		if l.isHeldBack() {
+			l.waitHeldBack(ctx)
+			deadline = time.Now().Add(maxBackoff + retryTime)
+		}
 	}
 }
 
@@ -197,9 +205,12 @@ func (db *DB) requestSync(ctx context.Context, p *topology.Partition, member top
 // and repairs the keys that the learner has found. blocked is the error of the last repair, or nil.
 // An in-sync replica sends the same request for the keys of its late commits.
 func (t *term) sync(req request, blocked error) error {
-	_, p := t.current()
+	m, p := t.current()
 	if req.Epoch != t.partition.Epoch || !t.host.IsPrimary(t.partition) || !p.IsMember(req.Learner) {
 		return errors.New("the primary and the learner have different maps")
+	}
+	if err := t.holdBack(m, p, req.Learner); err != nil {
+		return err
 	}
 	if err := t.resume(req.Learner); err != nil {
 		return err

@@ -16,6 +16,8 @@
 // latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
 // the repairs of package verify with the batches.
 //
+// degraded.go keeps writes from waiting for degraded nodes, and storagehealth.go tests the storage of this one.
+//
 // Two checks guard against a wrong deployment: versions.go finds a storage from another cluster, and
 // deletions.go keeps a node without a DB from bringing deleted keys back.
 package replication
@@ -26,9 +28,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // Cluster is what a DB needs from its node, in addition to [replica.Node].
@@ -38,6 +42,9 @@ type Cluster struct {
 	// CanRoute reports whether the map is recent enough to find a primary.
 	CanRoute func() bool
 	Failures *failures.Tracker
+	Degraded *degraded.Monitor
+	// Copied is the storage as the copier uses it.
+	Copied appdata.Storage
 }
 
 // DB has the three roles of a node: it is a client, the primary of some partitions, and a learner
@@ -57,6 +64,7 @@ type DB struct {
 	checkedPartitions sync.Map
 	// scanning is the lock of [term.scanPage], and recording that of [DB.recordDeletions].
 	scanning, recording *semaphore.Weighted
+	storageHealth       *storageHealth
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.
@@ -84,7 +92,10 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 		recording: semaphore.NewWeighted(1),
 		terms:     map[int]*term{},
 		waiting:   map[int]error{},
+
+		storageHealth: newStorageHealth(),
 	}
+	cluster.Degraded.AddDetector(db.findFailingStorage)
 	shared := host.AcceptWrites()
 	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(db.serve))
 	host.Handle(primaryRoute.Pattern(), db.limitIncoming(primaryRoute.Serve(db.serve)))

@@ -49,7 +49,13 @@ func (t *term) isSuspended(learner topology.Member) bool {
 // leavesOut reports whether a round can skip a learner whose node is up. A program that calls
 // CopyPartitions in place of NewDB never subscribes, so it would join without the skipped writes.
 func (t *term) leavesOut(m *topology.Map, learner topology.Member) bool {
-	return t.isSuspended(learner) && t.withDB[learner.Node] == m.Node(learner.Node).Process
+	return t.isSuspended(learner) && t.hasDB(m, learner.Node)
+}
+
+// hasDB reports whether the current process of a node is known to have a DB.
+func (t *term) hasDB(m *topology.Map, node string) bool {
+	n := m.Node(node)
+	return n.TracksWrites || t.withDB[node] == n.Process
 }
 
 func (t *term) suspend(member topology.Member, cause error) {

@@ -45,6 +45,8 @@ type round struct {
 	// responses has the replicas that have succeeded, and errs the last error of the others.
 	responses map[topology.Member]replica.Response
 	errs      map[topology.Member]error
+	// acks has the in-sync replicas that have succeeded, the fastest first.
+	acks []ack
 	// waited is the time since the first in-sync replica has succeeded. It is counted in ticks, so
 	// a pause of this process does not count against the other replicas.
 	waited time.Duration
@@ -106,6 +108,7 @@ func (r *round) run() error {
 	for {
 		changed := r.cluster.Changed()
 		if done, err := r.step(ctx); done {
+			r.end(err)
 			return err
 		}
 		select {
@@ -119,6 +122,14 @@ func (r *round) run() error {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// end records what the round has shown about the replicas.
+func (r *round) end(err error) {
+	if err != nil {
+		r.failedAt = time.Now()
+	}
+	r.recordAcks()
 }
 
 // deliver sends the request to one replica until it succeeds, or the round ends.
@@ -150,6 +161,9 @@ func (r *round) record(res result) {
 		return
 	}
 	r.responses[res.member] = res.response
+	if r.before.IsInSync(res.member) {
+		r.acks = append(r.acks, ack{node: res.member.Node, took: time.Since(r.began)})
+	}
 	if r.req.Op == replica.OpStore {
 		r.cluster.Failures.Clear(r.partition.Index, res.member.Node)
 	}
@@ -186,6 +200,8 @@ func (r *round) step(ctx context.Context) (done bool, err error) {
 			r.cluster.Failures.RecordRejection(p, member, r.errs[member])
 		}
 		return true, fmt.Errorf("%w: %w", errRejected, r.errs[r.self()])
+	case r.evictSpared(ctx, m, p, missing):
+		return false, nil
 	default:
 		return r.evictOverdue(ctx, m, p, missing)
 	}

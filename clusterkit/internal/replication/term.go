@@ -34,6 +34,8 @@ type term struct {
 	opened bool
 	// settled is set from [term.settle] until the next round or catch-up.
 	settled bool
+	// failedAt is when a round has last failed.
+	failedAt time.Time
 	// evictions has the last eviction of each node in this term.
 	evictions map[string]eviction
 	// withDB has the last process of each node whose response has shown that it has a DB.

@@ -42,14 +42,14 @@ func (c *simControl) reviewed() {
 	}
 }
 
-func (c *simControl) awaited() []string {
-	return c.absences.Awaited(c.n.m, c.n.clock(), c.n.w.opt.reReplicate)
+func (c *simControl) attendance() state.Attendance {
+	return c.absences.Observe(c.n.m, nil, c.n.clock(), c.n.w.opt.reReplicate)
 }
 
 func (c *simControl) desire() {
 	n := c.n
 	m := n.m
-	basis := state.PlanBasis{Nodes: state.Placeable(m, c.awaited()), Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
+	basis := state.PlanBasis{Nodes: state.Placeable(m, c.attendance()), Replicas: m.Config.ReplicationFactor, Paused: m.Paused}
 	if basis.Equal(c.planned) {
 		c.move()
 		return
@@ -76,7 +76,7 @@ func (c *simControl) desire() {
 func (c *simControl) move() {
 	steps := c.shortages.Substitutes(c.n.m, c.n.clock())
 	if len(steps) == 0 {
-		steps = state.NextMoves(c.n.m, c.awaited()...)
+		steps = state.NextMoves(c.n.m, c.attendance().Awaited...)
 	}
 	if len(steps) == 0 {
 		c.changeServers()

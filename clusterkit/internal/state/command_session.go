@@ -108,6 +108,7 @@ func (c Register) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	}
 	node.TracksWrites = hasReports && c.Storage != nil && c.Storage.TracksWrites
 	node.RejoinedIn = c.rejoinedIn(m)
+	node.LostSessions = lostSessions(m, node.ID)
 	node.Alive = true
 	e.putNode(node)
 	for i := range e.partitions {
@@ -133,6 +134,20 @@ func (c Register) rejoinedIn(m *topology.Map) uint64 {
 		return c.Node.Incarnation
 	}
 	return 0
+}
+
+// lostSessions returns [topology.Node.LostSessions] after a node has lost the session that the map
+// shows, if it shows one.
+func lostSessions(m *topology.Map, nodeID string) uint64 {
+	n := m.Node(nodeID)
+	switch {
+	case n == nil || m.Protocol < protocol.DegradedNodes:
+		return 0
+	case n.Alive:
+		return n.LostSessions + 1
+	default:
+		return n.LostSessions
+	}
 }
 
 // rolledBack reports whether the disk of the node was reset to a state before its last
@@ -224,6 +239,9 @@ func (c EndSession) apply(m *topology.Map, term uint64) (*topology.Map, Result) 
 	reason := someOf(names) + StoppedReason
 	if c.Term != 0 {
 		reason = "lost " + someOf(names)
+		for i := range nodes {
+			nodes[i].LostSessions = lostSessions(m, nodes[i].ID)
+		}
 	}
 	e := newEdit(m)
 	e.endSessions(nodes, c.DropCopies, reason)

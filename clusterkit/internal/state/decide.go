@@ -10,14 +10,17 @@ import (
 )
 
 // Placeable returns the nodes that copies may be placed on, sorted by ID. These are the
-// nodes that are up and not drained, and dead nodes that keep their place.
+// nodes that serve and are not drained, and absent nodes that keep their place.
 //
-// A dead node keeps its place while it is awaited: see [Absences]. A new leader awaits all dead
+// An absent node keeps its place while it is awaited: see [Absences]. A new leader awaits all absent
 // nodes again, so the node must also still be in the plan. If the other nodes are too few for the
-// replication factor, drained and dead nodes keep their copies.
-func Placeable(m *topology.Map, awaited []string) []placement.Node {
+// replication factor, drained and absent nodes keep their copies.
+func Placeable(m *topology.Map, attendance Attendance) []placement.Node {
 	return placeable(m, func(n *topology.Node) bool {
-		return n.Alive || slices.Contains(awaited, n.ID) && isPlanned(m, n.ID)
+		if slices.Contains(attendance.Awaited, n.ID) {
+			return isPlanned(m, n.ID)
+		}
+		return n.Alive && !slices.Contains(attendance.Overdue, n.ID)
 	})
 }
 
@@ -27,20 +30,22 @@ func PlaceableIfAllReturn(m *topology.Map) []placement.Node {
 }
 
 func placeable(m *topology.Map, keepsPlace func(*topology.Node) bool) []placement.Node {
-	var nodes, drained, lost []placement.Node
+	var nodes, degraded, drained, lost []placement.Node
 	for i := range m.Nodes {
 		n := &m.Nodes[i]
 		place := placement.Node{ID: n.ID, Weight: n.Weight, Zone: n.Zone}
 		switch {
-		case !keepsPlace(n), lacksOnlyCopies(m, n):
+		case !n.Alive && !keepsPlace(n), lacksOnlyCopies(m, n):
 			lost = append(lost, place)
 		case n.Draining:
 			drained = append(drained, place)
+		case !keepsPlace(n):
+			degraded = append(degraded, place)
 		default:
 			nodes = append(nodes, place)
 		}
 	}
-	spare := append(drained, lost...)
+	spare := slices.Concat(degraded, drained, lost)
 	if missing := m.Config.ReplicationFactor - len(nodes); missing > 0 {
 		nodes = append(nodes, spare[:min(missing, len(spare))]...)
 	}

@@ -38,8 +38,8 @@ func TestPlaceable(t *testing.T) {
 			}
 			m = statetest.Lose(m, t, tt.lost...)
 			var absences state.Absences
-			absences.Awaited(m, 0, delay)
-			if got := state.Placeable(m, absences.Awaited(m, tt.at, delay)); !slices.Equal(got, statetest.Nodes(tt.want...)) {
+			absences.Observe(m, nil, 0, delay)
+			if got := state.Placeable(m, absences.Observe(m, nil, tt.at, delay)); !slices.Equal(got, statetest.Nodes(tt.want...)) {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}
 		})
@@ -50,9 +50,9 @@ func TestOnlyADrainOfADeadNodeEndsTheDelay(t *testing.T) {
 	m := statetest.Apply(t, sixNodes(t), state.Drain{Node: "n1", Drain: true})
 	m = statetest.Lose(m, t, "n1", "n2")
 	var absences state.Absences
-	absences.Awaited(m, 0, time.Minute)
+	absences.Observe(m, nil, 0, time.Minute)
 	m = statetest.Apply(t, m, state.Drain{Node: "n2", Drain: true})
-	if got := absences.Awaited(m, time.Second, time.Minute); !slices.Equal(got, []string{"n1"}) {
+	if got := absences.Observe(m, nil, time.Second, time.Minute).Awaited; !slices.Equal(got, []string{"n1"}) {
 		t.Errorf("the cluster waits for %v, want n1", got)
 	}
 }

@@ -26,7 +26,7 @@ func balancedMap(t *testing.T, nodes, partitions int) *topology.Map {
 func startMoves(t *testing.T, m *topology.Map, commands ...state.Command) *topology.Map {
 	t.Helper()
 	m = statetest.Apply(t, m, commands...)
-	changes, err := state.Replan(m, state.Placeable(m, nil))
+	changes, err := state.Replan(m, state.Placeable(m, state.Attendance{}))
 	if err != nil {
 		t.Fatal(err)
 	}

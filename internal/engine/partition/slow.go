@@ -2,7 +2,7 @@ package partition
 
 import "slices"
 
-// SetSlow sets the nodes whose disks or links are slow, which may include this one. A primary does
+// SetSlow sets the degraded nodes, which may include this one. A primary does
 // without them while it has enough other members. They still receive all entries, so that
 // they can return at once. The replica keeps the slice and does not change it.
 func (r *Replica) SetSlow(nodes []string) { r.slowNodes = nodes }

@@ -29,10 +29,6 @@ const (
 	// excuseLasts is how long the latency of peers counts if it has refuted a suspicion. Each
 	// suspicion makes them probe, which takes from clients what overloaded disks can do.
 	excuseLasts = 20 * time.Second
-	// minProbation is how long a slow disk must have recovered before it counts as fast again.
-	// Each relapse within maxProbation doubles that time, up to maxProbation.
-	minProbation = 10 * time.Second
-	maxProbation = 10 * time.Minute
 )
 
 // Sample describes the writes to the log in one [Interval].
@@ -106,8 +102,6 @@ type Verdict struct {
 	Slow bool
 	// Latency is that of the disk, and Peers that of the others, when it was last slower.
 	Latency, Peers time.Duration
-	// Probation is how long the disk must be fast before Slow ends.
-	Probation time.Duration
 }
 
 // Judge decides whether the disk of this node is slow. The zero value is ready for use.
@@ -118,15 +112,15 @@ type Judge struct {
 	// excuse is the latency of the peers that has refuted the last suspicion. It counts for
 	// excuseLeft more.
 	excuse, excuseLeft time.Duration
-	// recovered is how long a slow disk has been fast without interruption.
-	recovered time.Duration
-	// trusted is the time since the verdict Slow has ended.
-	trusted time.Duration
+	// avoided is the last argument of Observe.
+	avoided bool
 }
 
 // Observe advances the judge by one [Interval]. own is zero if the disk is idle, and peers
-// has the other nodes that have answered.
-func (j *Judge) Observe(own Reading, peers []Reading) Verdict {
+// has the other nodes that have answered. avoided is set until the node's probation for a slow disk
+// has ended. Meanwhile, any interval that is not clearly fast counts as slow.
+func (j *Judge) Observe(own Reading, peers []Reading, avoided bool) Verdict {
+	j.avoided = avoided
 	others, compared := reference(own, peers)
 	if compared && j.State() == Suspect && own.Latency >= floor && others >= own.Latency/2 {
 		j.excuse = others
@@ -141,10 +135,11 @@ func (j *Judge) Observe(own Reading, peers []Reading) Verdict {
 		j.verdict.Latency = own.Latency
 		j.verdict.Peers = others
 	}
-	if j.verdict.Slow {
+	if j.verdict.Slow || avoided {
 		idle := own == Reading{}
 		nearPeers := compared && own.Latency < factor/2*others
-		j.observeRecovery(!idle && (own.Latency < floor/2 || nearPeers))
+		isFast := !idle && (own.Latency < floor/2 || nearPeers)
+		j.verdict.Slow = !isFast
 	} else {
 		j.observeDecline(slower)
 	}
@@ -154,7 +149,7 @@ func (j *Judge) Observe(own Reading, peers []Reading) Verdict {
 // State returns the state after the last interval.
 func (j *Judge) State() State {
 	switch {
-	case j.verdict.Slow:
+	case j.verdict.Slow, j.avoided:
 		return Slow
 	case j.evidence > 0:
 		return Suspect
@@ -164,10 +159,6 @@ func (j *Judge) State() State {
 }
 
 func (j *Judge) observeDecline(slower bool) {
-	j.trusted += Interval
-	if j.trusted >= maxProbation {
-		j.verdict.Probation = 0
-	}
 	if !slower {
 		j.evidence = max(0, j.evidence-Interval)
 		return
@@ -175,20 +166,6 @@ func (j *Judge) observeDecline(slower bool) {
 	j.evidence += Interval
 	if j.evidence >= slowAfter {
 		j.evidence = 0
-		j.recovered = 0
 		j.verdict.Slow = true
-		j.verdict.Probation = min(max(2*j.verdict.Probation, minProbation), maxProbation)
-	}
-}
-
-func (j *Judge) observeRecovery(fast bool) {
-	if !fast {
-		j.recovered = 0
-		return
-	}
-	j.recovered += Interval
-	if j.recovered >= j.verdict.Probation {
-		j.verdict.Slow = false
-		j.trusted = 0
 	}
 }

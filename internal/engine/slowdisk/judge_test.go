@@ -1,7 +1,6 @@
 package slowdisk
 
 import (
-	"slices"
 	"testing"
 	"time"
 )
@@ -19,7 +18,7 @@ func light(latencies ...time.Duration) (readings []Reading) {
 // observe shows the judge the same readings for a while.
 func (j *Judge) observe(d time.Duration, own Reading, peers []Reading) (v Verdict) {
 	for range d / Interval {
-		v = j.Observe(own, peers)
+		v = j.Observe(own, peers, false)
 	}
 	return v
 }
@@ -73,24 +72,16 @@ func TestRefutedSuspicionIsNotRepeatedAtOnce(t *testing.T) {
 	}
 }
 
-// A disk that is slow again whenever it has returned stays out longer each time.
-func TestProbationGrowsWithEachRelapse(t *testing.T) {
+// The probation of the node restarts with each interval in which the disk is not clearly fast.
+func TestAnAvoidedDiskIsSlowAgainAtOnce(t *testing.T) {
 	var j Judge
-	slow, fast, peers := light(100 * ms)[0], light(ms)[0], light(ms, ms)
-	relapse := func() (seconds int) {
-		var waited time.Duration
-		for v := j.observe(slowAfter, slow, peers); v.Slow; waited += Interval {
-			v = j.Observe(fast, peers)
-		}
-		return int(waited.Seconds())
+	peers := light(ms, ms)
+	j.observe(slowAfter, light(100 * ms)[0], peers)
+	if j.Observe(light(ms)[0], peers, true).Slow || j.State() != Slow {
+		t.Errorf("a fast disk on probation has the verdict %+v, and the state %s", j.verdict, j.State())
 	}
-	var got []int
-	for range 8 {
-		got = append(got, relapse())
-	}
-	j.observe(maxProbation, fast, peers)
-	if got = append(got, relapse()); !slices.Equal(got, []int{10, 20, 40, 80, 160, 320, 600, 600, 10}) {
-		t.Errorf("the disk returns after %v seconds", got)
+	if !j.Observe(light(15 * ms)[0], peers, true).Slow {
+		t.Error("the relapse does not count")
 	}
 }
 
@@ -100,17 +91,10 @@ func TestWhatEndsSlow(t *testing.T) {
 		then    func(*Judge) Verdict
 		returns bool
 	}{
-		"all disks become as slow": {func(j *Judge) Verdict { return j.observe(minProbation, light(100 * ms)[0], light(90*ms, 90*ms)) }, true},
-		"it is fast and alone":     {func(j *Judge) Verdict { return j.observe(minProbation, light(ms)[0], nil) }, true},
+		"all disks become as slow": {func(j *Judge) Verdict { return j.observe(Interval, light(100 * ms)[0], light(90*ms, 90*ms)) }, true},
+		"it is fast and alone":     {func(j *Judge) Verdict { return j.observe(Interval, light(ms)[0], nil) }, true},
 		"just below the floor":     {func(j *Judge) Verdict { return j.observe(time.Hour, light(15 * ms)[0], peers) }, false},
 		"nothing is measured":      {func(j *Judge) Verdict { return j.observe(time.Hour, Reading{}, peers) }, false},
-		"on and off": {func(j *Judge) (v Verdict) {
-			for range 100 {
-				j.observe(time.Second, light(100 * ms)[0], peers)
-				v = j.observe(minProbation-time.Second, light(ms)[0], peers)
-			}
-			return v
-		}, false},
 	} {
 		var j Judge
 		j.observe(slowAfter, light(100 * ms)[0], peers)

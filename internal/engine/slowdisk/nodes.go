@@ -44,7 +44,12 @@ type Nodes struct {
 	Client *peer.Client
 	// ProbeLog implements Probe.
 	ProbeLog func(writes int)
+	// IsAvoided implements Avoided.
+	IsAvoided func() bool
 }
+
+// Avoided implements [Cluster].
+func (n Nodes) Avoided() bool { return n.IsAvoided() }
 
 // Probe implements [Cluster].
 func (n Nodes) Probe(writes int) { n.ProbeLog(writes) }

@@ -37,6 +37,8 @@ type Cluster interface {
 	// Probe starts small writes to the log, which the meter times. They replace those that have
 	// not begun yet. It does not block.
 	Probe(writes int)
+	// Avoided reports whether the cluster avoids this node because of its disk.
+	Avoided() bool
 }
 
 // Watch judges the disk of this node, and records the verdicts of the other nodes. While all
@@ -113,7 +115,7 @@ func (w *Watch) step(late time.Duration, nodes []string) (probes int, ask []stri
 	maps.DeleteFunc(w.peers, func(node string, _ *remote) bool { return !slices.Contains(nodes, node) })
 	maps.DeleteFunc(w.reports, func(_ string, at time.Time) bool { return now.Sub(at) > reportLasts })
 	_, disk := w.reading()
-	w.verdict = w.judge.Observe(disk, w.answers(now))
+	w.verdict = w.judge.Observe(disk, w.answers(now), w.cluster.Avoided())
 	own = w.judge.State()
 	alert := own != Fast || now.Sub(w.alerted) < alertFor
 	switch {

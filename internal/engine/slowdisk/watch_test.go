@@ -39,6 +39,8 @@ func (n *node) Ask(_ context.Context, to string, own State) (Reading, error) {
 	return n.all[to].Answer(n.id, own), nil
 }
 
+func (*node) Avoided() bool { return false }
+
 func (n *node) Probe(writes int) { n.probes.Store(int64(writes)) }
 
 func (n *node) write(ctx context.Context, bytes int) {
@@ -141,8 +143,6 @@ func TestOneSlowWriteIsFollowedUpWithProbes(t *testing.T) {
 			pass(w.Context(), 5*time.Second)
 			w.wantSlow(true)
 			w.a.latency.Store(int64(ms))
-			pass(w.Context(), minProbation)
-			w.wantSlow(true)
 			pass(w.Context(), 3*time.Second)
 			w.wantSlow(false)
 			pass(w.Context(), 2*alertFor)

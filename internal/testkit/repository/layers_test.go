@@ -17,7 +17,7 @@ type layer struct {
 }
 
 // The folders that all layers of the store above the disk may use.
-var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "internal/engine", "internal/migration", "internal/peer"}
+var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "internal/engine", "internal/degraded", "internal/migration", "internal/peer"}
 
 // core has the packages of the core. Each may import those after it.
 var core = []string{"access", "batch", "route", "replica", "clean", "expiry", "primary", "txn", "execute", "command"}
@@ -33,16 +33,17 @@ func layers() []layer {
 	all := []layer{
 		{"internal/base", nil},
 		{"internal/collection", nil},
+		{"internal/degraded", []string{"clusterkit/topology"}},
 		{"internal/migration", nil},
 		{"internal/peer", []string{"internal/peer", "clusterkit/topology"}},
-		{"clusterkit", []string{"clusterkit", "internal/migration", "internal/peer"}},
+		{"clusterkit", []string{"clusterkit", "internal/degraded", "internal/migration", "internal/peer"}},
 		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
-		{"internal/engine", []string{"internal/engine", "internal/migration", "internal/peer", "clusterkit"}},
+		{"internal/engine", []string{"internal/engine", "internal/degraded", "internal/migration", "internal/peer", "clusterkit"}},
 		{"internal/console", nil},
 		{"console", []string{"internal/console"}},
 		{"internal/clusterview", []string{"kvstore/api"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
-		{"replicated", []string{"replicated", "internal/engine", "internal/migration", "internal/peer", "clusterkit"}},
+		{"replicated", []string{"replicated", "internal/engine", "internal/degraded", "internal/migration", "internal/peer", "clusterkit"}},
 
 		{"kvstore/api", nil},
 		{store + "wire", []string{store + "wire", "kvstore/api", "internal/collection", "internal/engine/partition", "internal/peer/upgrade"}},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
@@ -161,14 +162,15 @@ func (c *Control) Elect(t testing.TB, id string) {
 // Handle connects one node to the control plane. It implements [core.Cluster].
 type Handle struct {
 	*Control
-	id           string
-	Session      atomic.Uint64                  // the incarnation of the process
-	LeaseExpired atomic.Bool                    // the lease has expired
-	ReadsLeased  atomic.Bool                    // the node has a read lease
-	HasRun       bool                           // the node has been in the cluster before its start
-	Frozen       atomic.Pointer[clusterkit.Map] // if set, the node sees no later map
-	Past         []*clusterkit.Map              // shown before the current one
-	hooks        hooks
+	degraded.Holder // no node becomes degraded, because nothing advances the monitor
+	id              string
+	Session         atomic.Uint64                  // the incarnation of the process
+	LeaseExpired    atomic.Bool                    // the lease has expired
+	ReadsLeased     atomic.Bool                    // the node has a read lease
+	HasRun          bool                           // the node has been in the cluster before its start
+	Frozen          atomic.Pointer[clusterkit.Map] // if set, the node sees no later map
+	Past            []*clusterkit.Map              // shown before the current one
+	hooks           hooks
 	// killed is set from the end of a process until the next start.
 	killed atomic.Bool
 }
@@ -182,7 +184,9 @@ func (h *Handle) change(f func(*clusterkit.Map) error) error {
 }
 
 // Handle returns a new connection for a node.
-func (c *Control) Handle(id string) *Handle { return &Handle{Control: c, id: id} }
+func (c *Control) Handle(id string) *Handle {
+	return &Handle{Control: c, Holder: degraded.Hold(degraded.NewMonitor(id)), id: id}
+}
 
 // Map returns the map that the node knows.
 func (h *Handle) Map() *clusterkit.Map {
@@ -256,12 +260,6 @@ func (*Handle) ClusterWarnings() []string { return nil }
 
 // CheckMajority always succeeds.
 func (*Handle) CheckMajority() error { return nil }
-
-// SlowNodes returns no nodes, because this control plane watches no links.
-func (*Handle) SlowNodes() []string { return nil }
-
-// AvoidSlowNodes does nothing, because this control plane has no leader.
-func (*Handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
 
 // ProposeInSync changes an in-sync set by compare-and-set.
 func (h *Handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {

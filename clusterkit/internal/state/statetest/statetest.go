@@ -125,7 +125,7 @@ func Planned(t testing.TB) *topology.Map {
 func Settle(t testing.TB, m *topology.Map) *topology.Map {
 	t.Helper()
 	return repeat(t, m, func(m *topology.Map) *topology.Map {
-		changes, err := state.Replan(m, state.Placeable(m, nil))
+		changes, err := state.Replan(m, state.Placeable(m, state.Attendance{}))
 		if err != nil {
 			t.Fatal(err)
 		}

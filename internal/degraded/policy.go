@@ -1,0 +1,138 @@
+package degraded
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// Set has the verdict of each degraded node, by node ID. It is immutable, and may be nil.
+type Set map[string]Verdict
+
+// Has reports whether a node is degraded.
+func (s Set) Has(node string) bool { return s.severity(node) > healthy }
+
+// Nodes returns the IDs of the degraded nodes, sorted.
+func (s Set) Nodes() []string { return slices.Sorted(maps.Keys(s)) }
+
+// With returns the nodes that are degraded for a reason, sorted.
+func (s Set) With(reason Reason) []string {
+	return slices.DeleteFunc(s.Nodes(), func(node string) bool { return s[node].Reason != reason })
+}
+
+// Running returns the verdicts of the nodes that are up, sorted by node. The map may be nil.
+func (s Set) Running(m *topology.Map) (verdicts []Verdict) {
+	if m == nil {
+		return nil
+	}
+	for _, id := range s.Nodes() {
+		if n := m.Node(id); n != nil && n.Alive {
+			verdicts = append(verdicts, s[id])
+		}
+	}
+	return verdicts
+}
+
+func (s Set) severity(node string) severity { return s[node].Reason.severity() }
+
+// MayLead reports whether a node is fit to be the primary of a partition: no in-sync replica is
+// on a healthier node. So a partition whose replicas are all degraded still has a primary.
+func (s Set) MayLead(m *topology.Map, p *topology.Partition, node string) bool {
+	if !s.Has(node) {
+		return true
+	}
+	return !slices.ContainsFunc(p.InSync, func(c topology.Member) bool {
+		return Stays(m, c) && s.severity(c.Node) < s.severity(node)
+	})
+}
+
+// Successor returns the best of the candidates for the role of the primary: the one on the healthiest
+// node, and among those the one that leads the fewest partitions. There must be a candidate.
+func (s Set) Successor(candidates []topology.Member, leads map[string]int) topology.Member {
+	return slices.MinFunc(candidates, func(a, b topology.Member) int {
+		return cmp.Or(
+			cmp.Compare(s.severity(a.Node), s.severity(b.Node)),
+			cmp.Compare(leads[a.Node], leads[b.Node]),
+		)
+	})
+}
+
+// CountPrimaries returns the number of partitions that each node leads.
+func CountPrimaries(m *topology.Map) map[string]int {
+	leads := make(map[string]int)
+	for i := range m.Partitions {
+		leads[m.Partitions[i].Primary]++
+	}
+	return leads
+}
+
+// Spared returns the nodes for which the writes of a partition should not wait. The partition
+// keeps its MinInSync healthiest replicas, and all that are no worse than those.
+//
+// For example, MinInSync is 2, a is healthy, b is slow and c has a full disk. Only c is spared.
+// If a fails, none is.
+func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
+	if len(s) == 0 {
+		return nil
+	}
+	var available []severity
+	for _, c := range p.Members {
+		// A healthy learner may still be empty, whereas a degraded one only has to catch up.
+		if Stays(m, c) && (p.IsInSync(c) || s.Has(c.Node)) {
+			available = append(available, s.severity(c.Node))
+		}
+	}
+	needed := max(1, m.Config.MinInSync)
+	if len(available) <= needed {
+		return nil
+	}
+	slices.Sort(available)
+	for _, c := range p.Members {
+		if s.severity(c.Node) > available[needed-1] {
+			nodes = append(nodes, c.Node)
+		}
+	}
+	return nodes
+}
+
+// Slow returns the nodes of a partition that are only slow.
+func (s Set) Slow(p *topology.Partition) (nodes []string) {
+	for _, c := range p.Members {
+		if s.severity(c.Node) == slow {
+			nodes = append(nodes, c.Node)
+		}
+	}
+	return nodes
+}
+
+// Absent returns the running nodes that placement should treat as down, because they do not
+// serve as replicas. A node that is still in sync everywhere is not among them. Neither is one
+// that is low on space, which needs other nodes with free space.
+func (s Set) Absent(m *topology.Map) (nodes []string) {
+	for _, v := range s.Running(m) {
+		if v.Reason != LowSpace && !isInSyncEverywhere(m, v.Node) {
+			nodes = append(nodes, v.Node)
+		}
+	}
+	return nodes
+}
+
+// isInSyncEverywhere reports whether a node has replicas, and all are in sync.
+func isInSyncEverywhere(m *topology.Map, node string) (hasReplicas bool) {
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		member, isMember := m.CurrentMember(p, node)
+		if isMember && !p.IsInSync(member) {
+			return false
+		}
+		hasReplicas = hasReplicas || isMember
+	}
+	return hasReplicas
+}
+
+// Stays reports whether a replica is on a node that is up, and is not about to stop.
+func Stays(m *topology.Map, c topology.Member) bool {
+	return m.Present(c) && !m.Node(c.Node).Stopping
+}

@@ -1,0 +1,28 @@
+package degraded
+
+import "slices"
+
+// Report is what a node tells all others with each ping. It is empty while all is well.
+type Report struct {
+	// Verdicts has the one about the sender itself, and those about nodes that fail repeatedly.
+	Verdicts []Verdict `json:"verdicts,omitempty"`
+	// Complaints are those of the sender's primaries.
+	Complaints []Complaint `json:"complaints,omitempty"`
+	// Starvation is how long the sender's process has waited for its machine.
+	Starvation Latency `json:"starvation,omitzero"`
+	// Load is the number of bytes per second that the sender stores, or 0 if these are few.
+	Load int64 `json:"load,omitempty"`
+}
+
+// IsDegraded reports whether the sender has found itself degraded.
+func (r Report) IsDegraded(sender string) bool {
+	return slices.ContainsFunc(r.Verdicts, func(v Verdict) bool { return v.Node == sender })
+}
+
+func (r Report) complaintAbout(node string) (Complaint, bool) {
+	i := slices.IndexFunc(r.Complaints, func(c Complaint) bool { return c.Node == node })
+	if i < 0 {
+		return Complaint{}, false
+	}
+	return r.Complaints[i], true
+}

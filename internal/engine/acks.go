@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
+
+// ackTimeout ends the wait of an [ackTimer] for replicas that do not respond.
+const ackTimeout = 2 * time.Second
+
+// ackTimer measures how long the followers of a partition take to acknowledge an entry, so that
+// package degraded can compare them. It times one entry at a time. The replica's lock guards it.
+type ackTimer struct {
+	lsn   uint64
+	began time.Time
+	// waiting are the followers that have not acknowledged the entry. The timer is idle without any.
+	waiting []partition.Member
+	// fastest is the time of the first acknowledgement, or 0.
+	fastest time.Duration
+}
+
+// timeAcks starts the timer for an entry that was just appended, unless it is running. The caller holds the lock.
+func (r *Replica) timeAcks(lsn uint64) {
+	t := &r.acks
+	if len(t.waiting) > 0 {
+		return
+	}
+	view, set := r.sm.View(), r.node.degraded.Set()
+	for _, member := range view.Members {
+		// A replica that has left for being slow still follows the log, which shows when it has recovered.
+		follows := slices.Contains(view.InSync, member) || set[member.Node].Reason == degraded.SlowAcks
+		if follows && member.Node != r.node.self.Node {
+			t.waiting = append(t.waiting, member)
+		}
+	}
+	if len(t.waiting) < 2 { // there is nothing to compare
+		t.waiting = t.waiting[:0]
+		return
+	}
+	t.lsn = lsn
+	t.began = time.Now()
+	t.fastest = 0
+}
+
+// observe records a message if it is an awaited acknowledgement.
+func (t *ackTimer) observe(m *partition.Message, to *degraded.Monitor) {
+	if m.Kind != partition.AppendReply || m.Status != partition.OK || m.Durable < t.lsn {
+		return
+	}
+	i := slices.Index(t.waiting, m.From)
+	if i < 0 {
+		return
+	}
+	t.waiting = slices.Delete(t.waiting, i, i+1)
+	took := max(1, time.Since(t.began))
+	if t.fastest == 0 {
+		t.fastest = took
+	}
+	to.RecordAck(m.From.Node, took, t.fastest)
+}
+
+// expire stops a timer that has run for ackTimeout. The missing followers count as that slow, if
+// another one has responded.
+func (t *ackTimer) expire(to *degraded.Monitor) {
+	if len(t.waiting) == 0 || time.Since(t.began) < ackTimeout {
+		return
+	}
+	for _, member := range t.waiting {
+		if t.fastest > 0 {
+			to.RecordAck(member.Node, ackTimeout, t.fastest)
+		}
+	}
+	t.stop()
+}
+
+func (t *ackTimer) stop() { t.waiting = t.waiting[:0] }
