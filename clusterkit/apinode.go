@@ -41,6 +41,10 @@ func (n apiNode) CheckMembership() httpapi.Check { return n.checkMembership() }
 func (n apiNode) Readiness() []httpapi.Check     { return n.readiness() }
 func (n apiNode) HealthWarnings() []string       { return n.healthWarnings() }
 
+func (n apiNode) DegradedReason(nodeID string) string {
+	return string(n.degradedNodes().ReasonOf(n.Map(), nodeID))
+}
+
 // These methods complete [httpapi.Operator]. Relocate and DryRun convert the public types, which
 // package httpapi cannot import.
 

@@ -57,3 +57,31 @@ func TestADeadNodeKeepsItsPlaceForTheDelay(t *testing.T) {
 		}
 	})
 }
+
+// Each outage is much shorter than the delay. A program that panics may still stop its node cleanly.
+func TestACrashLoopDoesNotPostponeReReplication(t *testing.T) {
+	for name, end := range map[string]func(*clustertest.Cluster, string){"kill": (*clustertest.Cluster).Kill, "stop": (*clustertest.Cluster).Stop} {
+		t.Run(name, func(t *testing.T) {
+			config := clustertest.Config{
+				Cluster: fourPartitions,
+				Nodes:   4, Timeout: time.Minute,
+				Options: func(o *clusterkit.Options) { o.ReReplicationDelay = 10 * time.Second },
+			}
+			inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+				const looping = "node-4"
+				isPlanned := func(p clusterkit.Partition) bool { return slices.Contains(p.Desired, looping) }
+				for round := range 8 {
+					end(c, looping)
+					<-time.After(4 * time.Second)
+					c.Restart(looping)
+					<-time.After(2 * time.Second)
+					if round >= 5 && slices.ContainsFunc(c.Node("node-1").Map().Partitions, isPlanned) {
+						t.Fatalf("the plan still counts on %s after %d outages", looping, round+1)
+					}
+				}
+				c.WaitFor("its return to the plan", func(m *clusterkit.Map) bool { return slices.ContainsFunc(m.Partitions, isPlanned) })
+				c.WaitHealthy()
+			})
+		})
+	}
+}

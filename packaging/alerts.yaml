@@ -99,6 +99,11 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations: {summary: "High write latency: p99 is {{ $value }} s"}
+      - alert: NodeDegraded
+        expr: max by (degraded_node, reason) (max_over_time(clusterkit_degraded_node[2m])) == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.degraded_node }} is degraded: {{ $labels.reason }}"}
       - alert: SlowDisk
         expr: kvstore_disk_slow == 1
         for: 5m

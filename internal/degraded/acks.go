@@ -54,35 +54,58 @@ func (m *Monitor) measureLoad() int64 {
 	return m.load
 }
 
-// complaints returns those of this node, sorted.
-func (m *Monitor) complaints(in Input) (complaints []Complaint) {
+// compareAcks returns the complaints of this node, sorted, and [Report.Acks].
+func (m *Monitor) compareAcks(in Input) (complaints []Complaint, usual Latency) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
+	var all []Latency
 	for _, node := range slices.Sorted(maps.Keys(m.acks)) {
-		if in.Map.Node(node) == nil {
+		w, peer := m.acks[node], in.Peers[node]
+		if w.own.isEmpty(now) {
 			delete(m.acks, node)
 			continue
 		}
-		peer := in.Peers[node]
-		latency := m.acks[node].own.latency(now).without(steady(peer.RoundTrip))
-		usual := m.acks[node].fastest.latency(now)
-		if !peer.Exempt && latency.standsOut(usual) {
-			complaints = append(complaints, Complaint{Node: node, Latency: latency, Usual: usual})
+		latency := w.own.latency(now).without(steady(peer.RoundTrip))
+		all = append(all, latency)
+		if fastest := w.fastest.latency(now); !peer.Exempt && latency.standsOut(fastest) {
+			complaints = append(complaints, Complaint{Node: node, Latency: latency, Usual: fastest})
 		}
 	}
-	return complaints
+	if len(all) == 0 {
+		return nil, Latency{}
+	}
+	return complaints, usualOf(all)
+}
+
+// usualAcks returns the worst [Report.Acks] of the healthy nodes besides one. A node that is no worse is
+// not slow, even if it shares its partitions with a much faster one.
+func usualAcks(node string, reports map[string]Report) (usual Latency) {
+	for id, report := range reports {
+		if id != node && !report.IsDegraded(id) {
+			usual = usual.atLeast(report.Acks)
+		}
+	}
+	return usual
 }
 
 // justComplaint returns a complaint about a node for which that node is to blame. reports has those of
-// all running nodes. explained is the part of its latency for which other detectors are responsible.
-func justComplaint(node string, reports map[string]Report, explained Latency) (Complaint, bool) {
+// all running nodes. explained has the parts of its latency for which other detectors are responsible.
+func justComplaint(node string, reports map[string]Report, explained ...Latency) (Complaint, bool) {
 	if writesMuchMore(node, reports) {
 		return Complaint{}, false
 	}
+	usual := usualAcks(node, reports)
 	for _, primary := range slices.Sorted(maps.Keys(reports)) {
 		c, complains := reports[primary].complaintAbout(node)
-		if complains && c.Latency.without(explained).standsOut(c.Usual) && isCredible(primary, node, reports) {
+		if !complains || !isCredible(primary, node, reports) {
+			continue
+		}
+		rest := c.Latency
+		for _, part := range explained {
+			rest = rest.without(part)
+		}
+		if rest.standsOut(c.Usual) && rest.standsOut(usual) {
 			return c, true
 		}
 	}
@@ -112,6 +135,22 @@ func countComplaints(node string, reports map[string]Report) (count int) {
 		}
 	}
 	return count
+}
+
+// mostAreSlow reports whether more than half of the nodes acknowledge slowly. That is then the normal
+// speed of the cluster, and the few faster nodes must not be left with all the work.
+func mostAreSlow(reports map[string]Report) bool {
+	isSlow := map[string]bool{}
+	for sender, report := range reports {
+		for _, v := range report.Verdicts {
+			isSlow[v.Node] = isSlow[v.Node] || v.Reason == SlowAcks
+		}
+		for _, c := range report.Complaints {
+			isSlow[c.Node] = isSlow[c.Node] || isCredible(sender, c.Node, reports)
+		}
+	}
+	maps.DeleteFunc(isSlow, func(_ string, slow bool) bool { return !slow })
+	return 2*len(isSlow) > len(reports)
 }
 
 // writesMuchMore reports whether a node stores twice as much as half of the others, as with a hot key.
@@ -145,10 +184,13 @@ func (m *Monitor) findSlowAcks(reports map[string]Report) Finding {
 	probes := m.probes.latency(now)
 	m.mu.Unlock()
 
-	explained := Latency{Typical: busy.Typical + disk.Typical, Stalled: busy.Stalled + disk.Stalled}
-	if c, ok := justComplaint(m.self, reports, explained); ok {
+	if mostAreSlow(reports) {
+		return Finding{}
+	}
+	probesAreSlow := probes.standsOut(m.complaint.Usual) && probes.standsOut(usualAcks(m.self, reports))
+	if c, ok := justComplaint(m.self, reports, busy, disk); ok {
 		m.complaint = c
-	} else if m.own.Reason != SlowAcks || !probes.standsOut(m.complaint.Usual) {
+	} else if m.own.Reason != SlowAcks || !probesAreSlow {
 		return Finding{}
 	}
 	return Finding{Reason: SlowAcks, Detail: "it delays writes " + m.complaint.Latency.describe(m.complaint.Usual)}

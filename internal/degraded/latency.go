@@ -29,6 +29,8 @@ const (
 type Latency struct {
 	// Typical is the delay that the node has had for some seconds.
 	Typical time.Duration `json:"typical_ns,omitempty"`
+	// High is the second highest of the means from which Typical is the median.
+	High time.Duration `json:"high_ns,omitempty"`
 	// Stalled is the sum of the longest delay of each of the last stallSeconds.
 	Stalled time.Duration `json:"stalled_ns,omitempty"`
 	// Recurs is set while stalls recur.
@@ -41,23 +43,28 @@ func (l Latency) standsOut(usual Latency) bool {
 }
 
 func (l Latency) isSteadilyLate(usual Latency) bool {
-	return l.Typical >= max(minTypical, factor*usual.Typical)
+	return l.Typical >= max(minTypical, factor*usual.High)
 }
 
 // without returns the latency that remains if a part of it has another explanation.
 func (l Latency) without(explained Latency) Latency {
 	l.Typical = max(0, l.Typical-explained.Typical)
+	l.High = max(0, l.High-explained.High)
 	l.Stalled = max(0, l.Stalled-explained.Stalled)
 	return l
 }
 
 // steady returns the latency of a node that always has the same delay.
 func steady(delay time.Duration) Latency {
-	return Latency{Typical: delay, Stalled: stallSeconds * delay}
+	return Latency{Typical: delay, High: delay, Stalled: stallSeconds * delay}
 }
 
 func (l Latency) times(n time.Duration) Latency {
-	return Latency{Typical: n * l.Typical, Stalled: n * l.Stalled}
+	return Latency{Typical: n * l.Typical, High: n * l.High, Stalled: n * l.Stalled}
+}
+
+func (l Latency) atLeast(other Latency) Latency {
+	return Latency{Typical: max(l.Typical, other.Typical), High: max(l.High, other.High), Stalled: max(l.Stalled, other.Stalled)}
 }
 
 // describe returns the figures by which the latency stands out, such as "by 60ms, compared with 1ms".
@@ -71,12 +78,13 @@ func (l Latency) describe(usual Latency) string {
 
 // usualOf returns the latency that at least half of the nodes reach. There must be one.
 func usualOf(all []Latency) Latency {
-	var typical, stalled []time.Duration
+	var typical, high, stalled []time.Duration
 	for _, l := range all {
 		typical = append(typical, l.Typical)
+		high = append(high, l.High)
 		stalled = append(stalled, l.Stalled)
 	}
-	return Latency{Typical: median(typical), Stalled: median(stalled)}
+	return Latency{Typical: median(typical), High: median(high), Stalled: median(stalled)}
 }
 
 // median sorts the values and returns the middle one, or the lower of two.
@@ -108,6 +116,10 @@ func (w *window) add(now second, delay time.Duration) {
 	d.longest = max(d.longest, delay)
 }
 
+func (w *window) isEmpty(now second) bool {
+	return !slices.ContainsFunc(w[:], func(d delays) bool { return d.count > 0 && now-d.second < stallSeconds })
+}
+
 // latency summarizes the window. A second without delays counts as fast.
 func (w *window) latency(now second) (l Latency) {
 	means := make([]time.Duration, typicalSeconds)
@@ -127,8 +139,10 @@ func (w *window) latency(now second) (l Latency) {
 			stallAges = append(stallAges, age)
 		}
 	}
-	if typical := median(means); typical >= time.Millisecond {
-		l.Typical = typical
+	slices.Sort(means)
+	if high := means[typicalSeconds-2]; high >= time.Millisecond {
+		l.Typical = means[typicalSeconds/2]
+		l.High = high
 	}
 	if len(stallAges) >= minStalls {
 		newest, oldest := slices.Min(stallAges), slices.Max(stallAges)

@@ -110,15 +110,14 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 	if in.Map == nil {
 		return Report{}, ""
 	}
-	report := Report{Complaints: m.complaints(in), Starvation: m.starvation(), Load: m.measureLoad()}
+	report := Report{Verdicts: m.ownVerdicts(), Starvation: m.starvation(), Load: m.measureLoad()}
+	report.Complaints, report.Acks = m.compareAcks(in)
 	reports := map[string]Report{m.self: report}
 	for id, peer := range in.Peers {
 		reports[id] = peer.Report
 	}
 	m.judgeSelf(m.findings(in, reports))
-	if m.probation.Active() {
-		report.Verdicts = append(report.Verdicts, m.own)
-	}
+	report.Verdicts = m.ownVerdicts()
 	if in.Joined {
 		report.Verdicts = append(report.Verdicts, m.failures.observe(m.self, in)...)
 	} else {
@@ -127,6 +126,14 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 	reports[m.self] = report
 	m.publish(m.merge(in, reports))
 	return report, m.own.Reason
+}
+
+// ownVerdicts returns the verdict about this node, if there is one.
+func (m *Monitor) ownVerdicts() []Verdict {
+	if !m.probation.Active() {
+		return nil
+	}
+	return []Verdict{m.own}
 }
 
 // findings returns what the detectors find about this node. Causes come before their symptoms.
@@ -154,6 +161,9 @@ func (m *Monitor) judgeSelf(findings []Finding) {
 	}
 	m.probation.Fail()
 	worst := slices.MaxFunc(findings, func(a, b Finding) int { return cmp.Compare(a.Reason.severity(), b.Reason.severity()) })
+	if worst.Reason == m.own.Reason {
+		worst = m.own.Finding // so all nodes show the same text, whichever report they have last received
+	}
 	m.own = Verdict{Node: m.self, Finding: worst}
 }
 

@@ -28,24 +28,50 @@ func (s Set) Running(m *topology.Map) (verdicts []Verdict) {
 		return nil
 	}
 	for _, id := range s.Nodes() {
-		if n := m.Node(id); n != nil && n.Alive {
+		if s.ReasonOf(m, id) != "" {
 			verdicts = append(verdicts, s[id])
 		}
 	}
 	return verdicts
 }
 
+// ReasonOf returns why a node is degraded, or "" if it is healthy or down.
+func (s Set) ReasonOf(m *topology.Map, node string) Reason {
+	if n := m.Node(node); n == nil || !n.Alive {
+		return ""
+	}
+	return s[node].Reason
+}
+
 func (s Set) severity(node string) severity { return s[node].Reason.severity() }
 
-// MayLead reports whether a node is fit to be the primary of a partition: no in-sync replica is
-// on a healthier node. So a partition whose replicas are all degraded still has a primary.
+// MayLead reports whether a node is fit to be the primary of a partition: no planned in-sync replica
+// is on a healthier node. So a partition whose replicas are all degraded still has a primary.
 func (s Set) MayLead(m *topology.Map, p *topology.Partition, node string) bool {
 	if !s.Has(node) {
 		return true
 	}
 	return !slices.ContainsFunc(p.InSync, func(c topology.Member) bool {
-		return Stays(m, c) && s.severity(c.Node) < s.severity(node)
+		return Stays(m, c) && slices.Contains(p.Desired, c.Node) && s.severity(c.Node) < s.severity(node)
 	})
+}
+
+// PlannedPrimary returns the node that should lead a partition, or "" before the first plan. If the first
+// node of the plan is degraded, another planned one takes its place, so that a move can end.
+func (s Set) PlannedPrimary(m *topology.Map, p *topology.Partition) string {
+	first := topology.PlannedPrimary(p)
+	if s.MayLead(m, p, first) {
+		return first
+	}
+	if slices.Contains(p.Desired, p.Primary) {
+		return p.Primary
+	}
+	for _, node := range p.Desired {
+		if isInSync(m, p, node) && s.MayLead(m, p, node) {
+			return node
+		}
+	}
+	return p.Primary
 }
 
 // Successor returns the best of the candidates for the role of the primary: the one on the healthiest
@@ -74,7 +100,7 @@ func CountPrimaries(m *topology.Map) map[string]int {
 // For example, MinInSync is 2, a is healthy, b is slow and c has a full disk. Only c is spared.
 // If a fails, none is.
 func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
-	if len(s) == 0 {
+	if len(s) == 0 || s.holdUpRelease(m, p) {
 		return nil
 	}
 	var available []severity
@@ -97,8 +123,12 @@ func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
 	return nodes
 }
 
-// Slow returns the nodes of a partition that are only slow.
-func (s Set) Slow(p *topology.Partition) (nodes []string) {
+// Avoided is [Set.Spared] for a primary that knows which replicas respond. If the partition needs some
+// of its slow replicas, it returns all of these, and leaves the choice to the primary.
+func (s Set) Avoided(m *topology.Map, p *topology.Partition) (nodes []string) {
+	if spared := s.Spared(m, p); len(spared) > 0 || s.holdUpRelease(m, p) {
+		return spared
+	}
 	for _, c := range p.Members {
 		if s.severity(c.Node) == slow {
 			nodes = append(nodes, c.Node)
@@ -107,12 +137,27 @@ func (s Set) Slow(p *topology.Partition) (nodes []string) {
 	return nodes
 }
 
+// holdUpRelease reports whether a move waits only for degraded nodes. The old replica is released when all
+// planned ones are in sync, so these nodes must be in sync for a moment. Otherwise a drain would never end.
+func (s Set) holdUpRelease(m *topology.Map, p *topology.Partition) bool {
+	isLeaving := func(c topology.Member) bool { return !slices.Contains(p.Desired, c.Node) }
+	isMissing := func(node string) bool { return !isInSync(m, p, node) && s.ReasonOf(m, node) == "" }
+	return !m.Paused && slices.ContainsFunc(p.InSync, isLeaving) &&
+		slices.ContainsFunc(p.Desired, s.Has) && !slices.ContainsFunc(p.Desired, isMissing)
+}
+
+// isInSync reports whether a node is up, and has an in-sync replica of the partition.
+func isInSync(m *topology.Map, p *topology.Partition, node string) bool {
+	c, isMember := m.CurrentMember(p, node)
+	return isMember && p.IsInSync(c) && m.Present(c)
+}
+
 // Absent returns the running nodes that placement should treat as down, because they do not
-// serve as replicas. A node that is still in sync everywhere is not among them. Neither is one
-// that is low on space, which needs other nodes with free space.
+// serve as replicas. A node that is still in sync everywhere is not among them, unless it keeps
+// failing. Neither is one that is low on space, which needs other nodes with free space.
 func (s Set) Absent(m *topology.Map) (nodes []string) {
 	for _, v := range s.Running(m) {
-		if v.Reason != LowSpace && !isInSyncEverywhere(m, v.Node) {
+		if v.Reason == RepeatedFailures || v.Reason != LowSpace && !isInSyncEverywhere(m, v.Node) {
 			nodes = append(nodes, v.Node)
 		}
 	}

@@ -8,6 +8,8 @@ type Report struct {
 	Verdicts []Verdict `json:"verdicts,omitempty"`
 	// Complaints are those of the sender's primaries.
 	Complaints []Complaint `json:"complaints,omitempty"`
+	// Acks is the latency that at least half of the replicas of these primaries reach.
+	Acks Latency `json:"acks,omitzero"`
 	// Starvation is how long the sender's process has waited for its machine.
 	Starvation Latency `json:"starvation,omitzero"`
 	// Load is the number of bytes per second that the sender stores, or 0 if these are few.

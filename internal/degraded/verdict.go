@@ -61,7 +61,7 @@ type Finding struct {
 // Verdict says that a node is degraded.
 type Verdict struct {
 	Node string `json:"node"`
-	// Finding is the latest one.
+	// Finding is the first one with the current reason.
 	Finding
 	// Recovering is set if the cause has ended, and only the probation remains.
 	Recovering bool `json:"recovering,omitempty"`
@@ -71,7 +71,7 @@ type Verdict struct {
 func (v Verdict) Warning() string {
 	next := v.Reason.fix()
 	if v.Recovering {
-		next = "it has recovered, and resumes them after its probation"
+		next = "it shows no fault at present, and resumes them after its probation"
 	}
 	return fmt.Sprintf("%s is degraded (%s): %s. It gives up its roles where min-in-sync allows: %s", v.Node, v.Reason, v.Detail, next)
 }

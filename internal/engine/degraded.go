@@ -49,12 +49,7 @@ func (n *Node) markSpared(m *clusterkit.Map, set degraded.Set) {
 	n.markedSpared = len(set) > 0
 	var o Outbox
 	for _, r := range n.allReplicas() {
-		p := &m.Partitions[r.id]
-		nodes := set.Spared(m, p)
-		if len(nodes) == 0 {
-			// The partition needs some of its slow replicas. The replica itself finds out how many.
-			nodes = set.Slow(p)
-		}
+		nodes := set.Avoided(m, &m.Partitions[r.id])
 		r.during(&o, func(sm *partition.Replica) { sm.SetSlow(nodes) })
 	}
 	n.Flush(&o)
@@ -82,6 +77,11 @@ func (n *Node) stepAside(ctx context.Context) {
 // DiskSlow reports whether the disk of this node is much slower than those of the others, or is on
 // probation after that.
 func (n *Node) DiskSlow() bool { return n.disks.Verdict().Slow || n.isDegradedFor(degraded.SlowDisk) }
+
+// DegradedReason returns why a running node is degraded, or "".
+func (n *Node) DegradedReason(m *clusterkit.Map, node string) string {
+	return string(n.degraded.Set().ReasonOf(m, node))
+}
 
 func (n *Node) isDegradedFor(reason degraded.Reason) bool {
 	return n.degraded.Set()[n.self.Node].Reason == reason

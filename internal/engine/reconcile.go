@@ -160,8 +160,8 @@ func (n *Node) present(m *clusterkit.Map) bool {
 	return n.session != 0 && node.Incarnation >= n.session
 }
 
-// balance hands over partitions for which the map prefers another primary, unless that
-// node is degraded.
+// balance hands over partitions for which the map prefers another primary, as far as
+// degraded nodes allow.
 func (n *Node) balance() {
 	m := n.cluster.Map()
 	if m == nil {
@@ -174,10 +174,11 @@ func (n *Node) balance() {
 	}
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
-		if len(p.Desired) == 0 || p.Desired[0] == n.self.Node || p.Primary != n.self.Node || !set.MayLead(m, p, p.Desired[0]) {
+		planned := set.PlannedPrimary(m, p)
+		if p.Primary != n.self.Node || planned == n.self.Node {
 			continue
 		}
-		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) && n.fitToLead(uint32(i), to.Node) {
+		if to, ok := m.CurrentMember(p, planned); ok && staysPresent(m, to) && n.fitToLead(uint32(i), to.Node) {
 			n.handOverWhenReady(uint32(i), partition.Member(to))
 		}
 	}

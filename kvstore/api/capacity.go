@@ -38,6 +38,8 @@ type NodeState struct {
 	// Answers reports whether the node has answered within a second. Nodes that the
 	// majority has declared dead are not asked.
 	Answers bool `json:"answers"`
+	// Degraded is the reason why the node is degraded, such as "slow_disk", or "".
+	Degraded string `json:"degraded,omitempty"`
 	// Resources is nil if the node does not answer, or runs release 0.1.0.
 	Resources *Resources `json:"resources,omitempty"`
 }

@@ -80,6 +80,8 @@ type Node struct {
 	// Answers reports whether the node has answered the one that gave the status. It is nil if
 	// that one runs release 0.1.0.
 	Answers *bool `json:"answers,omitempty"`
+	// Degraded is the reason why the node is degraded, such as "slow_disk", or "".
+	Degraded string `json:"degraded,omitempty"`
 	// Resources is nil if the figures of the node are unknown.
 	Resources *api.Resources `json:"resources,omitempty"`
 }
@@ -159,6 +161,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	for _, state := range states.Nodes {
 		if i := slices.IndexFunc(cluster.Nodes, func(n Node) bool { return n.ID == state.Node }); i >= 0 {
 			n := &cluster.Nodes[i]
+			n.Degraded = state.Degraded
 			if n.Answers, n.Resources = &state.Answers, state.Resources; cluster.Leader == "" {
 				n.Alive = state.Answers
 			}

@@ -38,8 +38,8 @@ func (e EndedEpochs) With(partition int, epoch uint64) EndedEpochs {
 
 // DueTransfer returns the transfer of the partition to its planned primary, and whether
 // it is due: this node is the primary, and the planned one is ready.
-func DueTransfer(m *topology.Map, p *topology.Partition, nodeID string) (state.TransferRequest, bool) {
-	wanted := topology.PlannedPrimary(p)
+func DueTransfer(m *topology.Map, p *topology.Partition, nodeID string, set degraded.Set) (state.TransferRequest, bool) {
+	wanted := set.PlannedPrimary(m, p)
 	if m.Paused || p.Primary != nodeID || wanted == "" || wanted == nodeID {
 		return state.TransferRequest{}, false
 	}
@@ -105,12 +105,10 @@ func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, degrad
 	}
 }
 
-// balance hands partitions to their planned primaries, unless those are degraded.
+// balance hands partitions to their planned primaries.
 func (h *Handover) balance(ctx context.Context, m *topology.Map) {
 	for i := range m.Partitions {
-		p := &m.Partitions[i]
-		req, due := DueTransfer(m, p, h.NodeID)
-		if due && h.Degraded.Set().MayLead(m, p, req.To) && ctx.Err() == nil {
+		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, h.Degraded.Set()); due && ctx.Err() == nil {
 			h.hand(ctx, req)
 		}
 	}

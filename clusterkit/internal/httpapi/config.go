@@ -55,6 +55,8 @@ type Checks interface {
 	// HealthWarnings returns the problems of this node, and then ClusterWarnings.
 	HealthWarnings() []string
 	ClusterWarnings() []string
+	// DegradedReason returns why a running node is degraded, or "".
+	DegradedReason(nodeID string) string
 }
 
 // Operator makes the changes that operators ask for. Each method has one route.

@@ -46,6 +46,8 @@ type partitionState struct {
 type nodeState struct {
 	Node    string `json:"node"`
 	Answers bool   `json:"answers"`
+	// Degraded is the reason why the node is degraded, or "".
+	Degraded string `json:"degraded,omitempty"`
 }
 
 type warning struct {
@@ -68,7 +70,7 @@ func (a *API) survey(ctx context.Context, m *topology.Map) *surveyAnswer {
 	reports := map[string]healthAnswer{}
 	for _, result := range peer.Survey(ctx, a.nodeID, a.checks.HoldsLease(), m, a.healthOf) {
 		id := result.Node.ID
-		s.Nodes = append(s.Nodes, nodeState{Node: id, Answers: result.Err == nil})
+		s.Nodes = append(s.Nodes, nodeState{Node: id, Answers: result.Err == nil, Degraded: a.checks.DegradedReason(id)})
 		if result.Err != nil {
 			continue
 		}

@@ -114,5 +114,5 @@ func (t *term) holdBack(m *topology.Map, p *topology.Partition, learner topology
 }
 
 func errDegraded(v degraded.Verdict) error {
-	return fmt.Errorf("%s is degraded (%s), and the partition has enough other replicas", v.Node, v.Reason)
+	return fmt.Errorf("%s is degraded, and the partition has enough other replicas: %s", v.Node, v.Detail)
 }

@@ -74,19 +74,25 @@ func TestAJoiningNodeWithABrokenStorageFailsNoWrite(t *testing.T) {
 		w.diskOf(ck.StoreID()).set(diskFault{full: ck.GetMyNodeID() == "node-4"})
 		return true
 	}
-	inWorld(t, setup{partitions: 4, minInSync: 3, prepare: prepare}, func(w *world) {
-		stop := w.keepWriting("node-1")
-		w.Add("node-4")
-		<-time.After(6 * time.Second)
-		w.expectReported("node-4", "no space left")
-		w.Eventually("the reason of the waiting copy", func() bool {
-			return strings.Contains(w.fromAll("/moves"), "after this failure: node-4: Storage.Store: no space left")
+	// With more partitions, the node counts as degraded, and no longer tries to catch up.
+	for partitions, reason := range map[int]string{
+		2: "after this failure: node-4: Storage.Store: no space left",
+		4: `has enough other replicas: its storage fails with \"Storage.Store: no space left`,
+	} {
+		inWorld(t, setup{partitions: partitions, minInSync: 3, reReplicationDelay: time.Minute, prepare: prepare}, func(w *world) {
+			stop := w.keepWriting("node-1")
+			w.Add("node-4")
+			<-time.After(6 * time.Second)
+			w.expectReported("node-4", "no space left")
+			w.Eventually("the reason of the waiting copy", func() bool {
+				return strings.Contains(w.fromAll("/moves"), reason)
+			})
+			w.setDisks(diskFault{})
+			w.WaitHealthy()
+			stop()
+			w.settle()
 		})
-		w.setDisks(diskFault{})
-		w.WaitHealthy()
-		stop()
-		w.settle()
-	})
+	}
 }
 
 func TestNoWriteIsAcknowledgedBelowMinInSync(t *testing.T) {

@@ -21,6 +21,7 @@ var scenarios = []scenario{
 	{"overlapping faults", 4, (*campaign).overlapFaults},
 	{"long pause", 2, (*campaign).pausePrimary},
 	{"last follower fails", 1, (*campaign).failLastFollower},
+	{"degraded node", 2, (*campaign).degradeNode},
 	{"late commits", 2, (*campaign).commitLate},
 	{"bit flip", 1, (*campaign).flipBit},
 	{"full stop", 1, func(c *campaign) { c.stopAll(keepFile) }},
@@ -117,6 +118,33 @@ func (c *campaign) strike() {
 	}
 	c.pause(5 * time.Second)
 	c.Heal()
+}
+
+// degradeNode lets a node half work until the others do without it. Then another node often fails.
+func (c *campaign) degradeNode() {
+	ids := c.shuffled(c.IDs())
+	victim, other := ids[0], ids[1]
+	fault := []string{"slow storage", "full disk", "hangs"}[c.random.IntN(3)]
+	c.note(fault, victim, other)
+	switch fault {
+	case "slow storage":
+		c.disk(victim).set(diskFault{delay: 100 * time.Millisecond})
+	case "full disk":
+		c.disk(victim).set(diskFault{full: true})
+	default:
+		for range 3 {
+			c.Pause(victim)
+			<-time.After(3 * time.Second)
+			c.Resume(victim)
+			<-time.After(2 * time.Second)
+		}
+	}
+	<-time.After(7 * time.Second)
+	if c.random.IntN(2) == 0 {
+		c.Kill(other)
+		c.pause(4 * time.Second)
+		c.Restart(other)
+	}
 }
 
 func (c *campaign) breakDisk(nodeID string) {

@@ -1,6 +1,7 @@
 package replication_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,8 @@ type setup struct {
 	nodes, partitions, replicas, minInSync int
 	volatile, dropsTombstones, groupCommit bool
 	token                                  string
+	// reReplicationDelay replaces the short one of a test cluster.
+	reReplicationDelay time.Duration
 	// purges is set if the test purges tombstones, so that replicas may differ in them.
 	purges bool
 	// prepare runs before each node starts, and may change its storage. If it returns false, the
@@ -76,6 +79,7 @@ func inWorld(t *testing.T, s setup, test func(w *world)) {
 			Prepare: w.open,
 			Options: func(o *clusterkit.Options) {
 				o.VolatileStore = s.volatile
+				o.ReReplicationDelay = cmp.Or(s.reReplicationDelay, o.ReReplicationDelay)
 				o.Token, o.Insecure = s.token, true
 				o.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(&w.log, t.Output()), &slog.HandlerOptions{Level: slog.LevelError}))
 			},

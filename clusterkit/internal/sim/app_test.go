@@ -220,7 +220,7 @@ func (n *simNode) replicate() {
 			})
 			continue
 		}
-		if req, due := handover.DueTransfer(n.m, p, n.name); due && !n.ended.Has(p) && (w.healing || w.chance(0.3)) {
+		if req, due := handover.DueTransfer(n.m, p, n.name, nil); due && !n.ended.Has(p) && (w.healing || w.chance(0.3)) {
 			n.hand(req, func() {})
 		}
 	}

@@ -217,7 +217,7 @@ func (n *simNode) leads(i int) bool {
 // handOver transfers partitions to their planned primaries, one at a time.
 func (n *simNode) handOver() {
 	for i := range n.m.Partitions {
-		req, due := handover.DueTransfer(n.m, &n.m.Partitions[i], n.name)
+		req, due := handover.DueTransfer(n.m, &n.m.Partitions[i], n.name, nil)
 		if due && !n.stopping {
 			n.hand(req, n.handOver)
 			return

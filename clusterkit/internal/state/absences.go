@@ -12,7 +12,7 @@ import (
 const stableAfter = time.Minute
 
 // Absences tracks the nodes that do not serve as replicas, during the term of one leader. A node is
-// absent while it is down or degraded. Its outages add up, so a crash loop cannot keep restarting
+// absent while it is down or degraded. From the second one on, its outages add up, so a crash loop cannot keep restarting
 // the re-replication delay. The zero value is ready for use.
 type Absences struct {
 	byNode map[string]absence
@@ -76,6 +76,9 @@ func (s absence) next(isAbsent bool, elapsed time.Duration) absence {
 		s.servedFor += elapsed
 	}
 	if isAbsent && !s.ongoing {
+		if s.outages == 1 { // one outage is no loop, and does not shorten the next wait
+			s.total = 0
+		}
 		s.outages++
 		s.servedFor = 0
 	}

@@ -30,7 +30,7 @@ func diagnose(s *client.Status) error {
 			reason := cmp.Or(p.Blocked, fmt.Sprintf("it has no live primary, or fewer than %d in-sync replicas", s.MinInSync))
 			return fmt.Errorf("%w: %s accepts no writes: %s", session.ErrUnhealthy, p.ID, reason)
 		case client.UnderReplicated:
-			return cmp.Or(slowDisk(s), badNetwork(s, "the network is slow"), fmt.Errorf("%w: %s has only %d in-sync replicas", session.ErrUnhealthy, p.ID, len(p.InSync)))
+			return cmp.Or(slowDisk(s), badNetwork(s, "the network is slow"), degradedNode(s), fmt.Errorf("%w: %s has only %d in-sync replicas", session.ErrUnhealthy, p.ID, len(p.InSync)))
 		}
 	}
 	return slowDisk(s)
@@ -42,6 +42,17 @@ func slowDisk(s *client.Status) error {
 	for _, w := range s.Warnings {
 		if slow := "the disk of " + w.Node + " is slow"; strings.HasPrefix(w.Message, slow) {
 			return fmt.Errorf("%w: %s", session.ErrUnhealthy, slow)
+		}
+	}
+	return nil
+}
+
+// degradedNode returns ErrUnhealthy if a node is degraded. [diagnose] uses it only to explain missing
+// replicas, so that kvctl cluster wait returns if all partitions have theirs.
+func degradedNode(s *client.Status) error {
+	for _, n := range s.Nodes {
+		if n.Degraded != "" {
+			return fmt.Errorf("%w: %s is degraded (%s)", session.ErrUnhealthy, n.ID, n.Degraded)
 		}
 	}
 	return nil

@@ -33,6 +33,7 @@ type node struct {
 	Alive       bool              `json:"alive"`
 	// These fields are from [api.PathPartitionStates], and like those of a client.Node.
 	Answers   *bool          `json:"answers,omitempty"`
+	Degraded  string         `json:"degraded,omitempty"`
 	Resources *api.Resources `json:"resources,omitempty"`
 	// voteNeeded is true for a draining voter while Raft cannot do without the draining nodes.
 	voteNeeded bool
@@ -141,6 +142,7 @@ func (a *admin) addStates(ctx context.Context, nodes []node) error {
 	}
 	for _, state := range a.states(ctx).Nodes {
 		if i := slices.IndexFunc(nodes, func(n node) bool { return n.ID == state.Node }); i >= 0 {
+			nodes[i].Degraded = state.Degraded
 			if nodes[i].Answers, nodes[i].Resources = &state.Answers, state.Resources; cluster.Leader == "" {
 				nodes[i].Alive = state.Answers
 			}
@@ -169,6 +171,8 @@ func (n node) state(l load) string {
 		return "drained"
 	case n.Draining:
 		return "draining"
+	case n.Degraded != "":
+		return "DEGRADED"
 	default:
 		return "up"
 	}

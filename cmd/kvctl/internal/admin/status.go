@@ -26,9 +26,9 @@ func (k *kvctl) statusCommand() *cobra.Command {
 		Short: "Show cluster health, nodes, partitions and capacity",
 		Long: `Show cluster health, nodes, partitions and capacity.
 
-The exit code is 5 if there is no Raft leader, a node is down, a network link has failed,
-a disk is slow, a partition is unavailable, under-replicated or corrupted, or acknowledged
-writes were lost.`,
+The exit code is 5 if there is no Raft leader, a node is down or degraded, a network link
+has failed, a partition is unavailable, under-replicated or corrupted, or acknowledged writes
+were lost.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if print[output] == nil {
 				return fmt.Errorf("--output is %q: use table or json", output)
@@ -44,7 +44,7 @@ writes were lost.`,
 				if err := print[output](k.Stdout, status); err != nil {
 					return err
 				}
-				return cmp.Or(lostWrites(status), diagnose(status), corruption(status))
+				return cmp.Or(lostWrites(status), diagnose(status), corruption(status), degradedNode(status))
 			})
 		},
 	}

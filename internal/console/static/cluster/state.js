@@ -33,8 +33,10 @@ export function understand({ cluster, partitions, states, copies }) {
 function presence(node, report, leader) {
   const alive = leader || !report ? node.alive : report.answers
   const silent = report?.answers === false && (alive || !leader)
-  const condition = silent ? 'UNREACHABLE' : !alive ? 'DOWN' : leader || report ? 'up' : 'status unknown'
-  return { alive, silent, condition, resources: report?.resources }
+  const degraded = report?.degraded?.replaceAll('_', ' ')
+  const running = degraded ? `DEGRADED (${degraded})` : 'up'
+  const condition = silent ? 'UNREACHABLE' : !alive ? 'DOWN' : leader || report ? running : 'status unknown'
+  return { alive, silent, degraded, condition, resources: report?.resources }
 }
 
 // named is the highest number of nodes that the summary lists.
@@ -64,6 +66,9 @@ export function summary({ cluster, nodes, few, total, stuck }, events, warnings)
       parts.push(`${n.id} is down${event ? ` (since ${clock(event.time)})` : ''}`)
     }
   }
+  const degraded = nodes.filter((n) => n.degraded)
+  if (degraded.length > named) parts.push(`${names(degraded, nodes)} are degraded`)
+  else parts.push(...degraded.map((n) => `${n.id} is degraded (${n.degraded})`))
   if (!cluster.leader) parts.push('no Raft leader, so failover is not possible')
   if (stuck.length) parts.push(`${plural(stuck.length, 'partition is', 'partitions are')} unavailable for writes (${stuck[0][0]}: ${stuck[0][1]})`)
   if (few) parts.push(`${plural(few, 'partition is', 'partitions are')} under-replicated`)

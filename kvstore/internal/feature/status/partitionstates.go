@@ -69,7 +69,7 @@ func (s *Service) states(ctx context.Context, noForward bool, check keyCheck) (s
 	byID := map[string]api.PartitionState{}
 	for _, result := range results {
 		answer := result.Answer
-		node := api.NodeState{Node: result.Node.ID, Answers: result.Err == nil}
+		node := api.NodeState{Node: result.Node.ID, Answers: result.Err == nil, Degraded: c.Engine.DegradedReason(m, result.Node.ID)}
 		if node.Answers {
 			out.Warnings = append(out.Warnings, answer.Warnings...)
 			for _, r := range check.readable(answer.Refusals) {

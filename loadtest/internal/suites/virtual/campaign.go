@@ -47,6 +47,8 @@ type campaign struct {
 	stopLoading context.CancelFunc
 	workers     sync.WaitGroup
 	recorded    *recordedLoad
+	// troubledFor is the total length of the episodes so far.
+	troubledFor time.Duration
 	// archive is nil unless the campaign is compound.
 	archive *archive
 	// finalChecks are what the workloads check at the end.

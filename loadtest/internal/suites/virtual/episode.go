@@ -50,6 +50,8 @@ type step struct {
 func (c *campaign) runEpisode(last bool) {
 	e := &episode{campaign: c, allowMoves: c.watchPlacement()}
 	defer e.allowMoves()
+	began := time.Now()
+	defer func() { c.troubledFor += time.Since(began) }()
 	e.beginFaults()
 	<-time.After(oneOf(c.rng, 20*time.Millisecond, 400*time.Millisecond, 1200*time.Millisecond, 2500*time.Millisecond, 7*time.Second))
 	c.rng.Shuffle(len(e.endings), func(i, j int) { e.endings[i], e.endings[j] = e.endings[j], e.endings[i] })

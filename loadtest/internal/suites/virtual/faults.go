@@ -33,6 +33,7 @@ func faults() []fault {
 		{weight: 3, begin: slowLinks},
 		{weight: 3, begin: stallLinks},
 		{weight: 10, possible: toleratesAbsence, begin: keepLinksBad, alone: true},
+		{weight: 10, possible: toleratesAbsence, begin: keepDegraded, movesData: true, alone: true},
 
 		{weight: 4, possible: mayLoseDisk, begin: wipeNode, movesData: true},
 		{weight: 2, possible: mayLoseDisk, begin: damageLog, movesData: true},

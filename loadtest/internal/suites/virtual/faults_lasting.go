@@ -175,7 +175,7 @@ func (e *episode) demandSteadyRoles(victims []string) {
 			}
 		}
 		for _, id := range victims {
-			leads := slices.ContainsFunc(m.Partitions, func(p clusterkit.Partition) bool { return p.Primary == id })
+			leads := leadsAny(m, id)
 			switch {
 			case leads && slices.Contains(leadNothing, id):
 				e.fail(Flapping, id, "it is a primary again")

@@ -38,8 +38,8 @@ func (c *campaign) writeBallast() {
 // watchPlacement reports a rebalance that starts before the re-replication delay can have passed.
 // The cluster must be healthy at the call. The returned function ends the check, and is idempotent.
 func (c *campaign) watchPlacement() (stop func()) {
+	delay := time.Duration(float64(c.delayLeft()) / fastestClock)
 	before := c.cluster.Map()
-	delay := time.Duration(float64(c.shape.reReplicationDelay()) / fastestClock)
 	ctx, cancel := context.WithTimeout(c.t.Context(), delay)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
@@ -54,6 +54,17 @@ func (c *campaign) watchPlacement() (stop func()) {
 		cancel()
 		watcher.Wait()
 	}
+}
+
+// delayLeft returns how long any node may be absent from now on without losing its replicas. The outages
+// of a node add up, unless it has served for the whole delay in between. A short delay is waited out.
+func (c *campaign) delayLeft() time.Duration {
+	delay := c.shape.reReplicationDelay()
+	if c.shape.longDelay || c.troubledFor == 0 {
+		return max(0, delay-c.troubledFor)
+	}
+	<-time.After(delay + time.Second) // the leader reviews its map twice a second
+	return delay
 }
 
 // checkPlacement returns an error if the plan has changed, or a replica was discarded. It ignores

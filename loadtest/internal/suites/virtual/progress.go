@@ -112,13 +112,19 @@ func (e *episode) checkHealth() error {
 }
 
 // checkLinks returns an error while a node may still give up its session because of a cut. The nodes
-// notice the end of a cut up to two seconds late, and the map looks healthy meanwhile.
+// notice the end of a cut up to two seconds late, and the map looks healthy meanwhile. It also
+// returns one while a node is on probation.
 func (e *episode) checkLinks() error {
 	for _, id := range e.members {
 		for _, warning := range e.cluster.Node(id).ClusterWarnings() {
 			if strings.Contains(warning, "the network is cut") {
 				return fmt.Errorf("%s warns: %s", id, warning)
 			}
+		}
+	}
+	for _, id := range e.members {
+		if degraded := e.cluster.Node(id).SlowNodes(); len(degraded) > 0 {
+			return fmt.Errorf("%s counts %s as degraded", id, list(degraded))
 		}
 	}
 	if ready := e.ready(); len(ready) < len(e.members) {

@@ -1,0 +1,169 @@
+package replication_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+)
+
+// keepPausing pauses a node again and again, until the returned function is called.
+func (w *world) keepPausing(nodeID string, paused, running time.Duration) (stop func()) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	result := background(func() error {
+		for ctx.Err() == nil {
+			w.Pause(nodeID)
+			_ = sleep.For(ctx, paused)
+			w.Resume(nodeID)
+			_ = sleep.For(ctx, running)
+		}
+		return nil
+	})
+	return func() {
+		cancel()
+		w.must(result())
+	}
+}
+
+// slowestWrite writes through a node for a while, and returns the longest time that a write has taken.
+func (w *world) slowestWrite(nodeID string, d time.Duration) (slowest time.Duration, err error) {
+	for i, end := 0, time.Now().Add(d); time.Now().Before(end); i++ {
+		began := time.Now()
+		if putErr := w.put(nodeID, keyOf(i%50), "value"); putErr != nil {
+			err = putErr
+		}
+		slowest = max(slowest, time.Since(began))
+		<-time.After(20 * time.Millisecond)
+	}
+	return slowest, err
+}
+
+func (w *world) leadsAny(observer, nodeID string) bool {
+	return slices.ContainsFunc(w.Node(observer).Map().Partitions, func(p clusterkit.Partition) bool { return p.Primary == nodeID })
+}
+
+// The Raft leader half works. After ten seconds no write waits for it, however long that lasts.
+func TestWritesDoWithoutADegradedNode(t *testing.T) {
+	onDisk := func(fault diskFault) func(*world, string) func() {
+		return func(w *world, id string) func() {
+			w.disk(id).set(fault)
+			return func() { w.setDisks(diskFault{}) }
+		}
+	}
+	for reason, degrade := range map[string]func(w *world, nodeID string) (end func()){
+		"slow_acknowledgements": onDisk(diskFault{delay: 60 * time.Millisecond}),
+		"failing_storage":       onDisk(diskFault{full: true}),
+		"repeated_failures":     func(w *world, id string) func() { return w.keepPausing(id, 4*time.Second, 4*time.Second) },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			inWorld(t, setup{partitions: 6, minInSync: 2}, func(w *world) {
+				w.fill(50)
+				victim := w.Leader()
+				other := slices.DeleteFunc(w.IDs(), func(id string) bool { return id == victim })[0]
+				end := degrade(w, victim)
+				_, _ = w.slowestWrite(other, 10*time.Second) // a hang may fail the writes in flight
+				if took, err := w.slowestWrite(other, 27*time.Second); err != nil || took > 30*time.Millisecond {
+					w.t.Errorf("a write took %s: %v", took, err)
+				}
+				if w.leadsAny(other, victim) || w.CurrentLeader() == victim {
+					w.t.Errorf("%s still has a role:\n%s", victim, w.Describe())
+				}
+				_, health := w.request("GET", other, "/health/detailed")
+				_, metrics := w.request("GET", other, "/metrics")
+				if !strings.Contains(health, victim+" is degraded ("+reason+")") ||
+					!strings.Contains(metrics, fmt.Sprintf("clusterkit_degraded_node{degraded_node=%q,reason=%q} 1", victim, reason)) {
+					w.t.Errorf("the status or the metric does not name it: %s", health)
+				}
+				end()
+				w.WaitHealthy()
+				w.settle()
+			})
+		})
+	}
+}
+
+func TestNoNodeIsDegradedIfMostAreAsSlow(t *testing.T) {
+	inWorld(t, setup{nodes: 4, partitions: 8}, func(w *world) {
+		w.setDisks(diskFault{delay: 60 * time.Millisecond})
+		w.disk("node-4").set(diskFault{})
+		before := w.Map().Version
+		_, err := w.slowestWrite("node-1", 30*time.Second)
+		w.must(err)
+		if w.Map().Version != before || len(w.Node("node-1").SlowNodes()) > 0 {
+			w.t.Errorf("the degraded nodes are %v:\n%s", w.Node("node-1").SlowNodes(), w.Describe())
+		}
+	})
+}
+
+// withSlowNode runs a test when node-3 has left all in-sync sets because of its storage.
+func withSlowNode(t *testing.T, s setup, test func(w *world)) {
+	s.partitions = 6
+	inWorld(t, s, func(w *world) {
+		w.fill(50)
+		w.disk("node-3").set(diskFault{delay: 60 * time.Millisecond})
+		_, err := w.slowestWrite("node-1", 10*time.Second)
+		w.must(err)
+		if count := w.inSyncOn("node-3"); count > 0 {
+			w.t.Fatalf("node-3 is in sync for %d partitions", count)
+		}
+		test(w)
+	})
+}
+
+func TestADegradedNodeReturnsWhenItIsNeeded(t *testing.T) {
+	for name, fail := range map[string]func(*world){
+		"another node dies":    func(w *world) { w.Kill("node-2") },
+		"another disk is full": func(w *world) { w.disk("node-2").set(diskFault{full: true}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSlowNode(t, setup{minInSync: 2}, func(w *world) {
+				fail(w)
+				w.Eventually("writes to succeed again", func() bool {
+					_, err := w.slowestWrite("node-1", 5*time.Second)
+					return err == nil
+				})
+			})
+		})
+	}
+}
+
+// With MinInSync 1, the healthy node is the only one in sync. Its clean stop must not stop the partitions.
+func TestTheLastHealthyReplicaHandsOverBeforeItStops(t *testing.T) {
+	withSlowNode(t, setup{replicas: 2}, func(w *world) {
+		w.Stop("node-2")
+		_, err := w.slowestWrite("node-1", 2*time.Second)
+		w.must(err)
+	})
+}
+
+func TestADrainEndsAlthoughANodeIsDegraded(t *testing.T) {
+	withSlowNode(t, setup{minInSync: 2}, func(w *world) {
+		stop := w.keepWriting("node-1")
+		w.WaitReady(w.Add("node-4").GetMyNodeID())
+		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+		defer cancel()
+		w.must(w.Node("node-1").Decommission(ctx, "node-2"))
+		stop()
+	})
+}
+
+// A supervisor restarts a program that is not ready in time, which would renew its probation forever.
+func TestANodeOnProbationIsReady(t *testing.T) {
+	inWorld(t, setup{partitions: 4}, func(w *world) {
+		for range 3 {
+			w.Kill("node-3")
+			w.WaitFor("the end of its session", func(m *clusterkit.Map) bool { return !m.Node("node-3").Alive })
+			ctx, cancel := context.WithTimeout(w.t.Context(), 4*time.Second)
+			w.must(w.Restart("node-3").Ready(ctx))
+			cancel()
+		}
+		if slow := w.Node("node-1").SlowNodes(); !slices.Equal(slow, []string{"node-3"}) {
+			w.t.Errorf("the degraded nodes are %v", slow)
+		}
+	})
+}
