@@ -83,7 +83,9 @@ func (ck *ClusterKit) logVerdicts(before, now degraded.Set) (differ bool) {
 
 func (ck *ClusterKit) degradedWarnings() (warnings []string) {
 	for _, v := range ck.degradedNodes().Running(ck.Map()) {
-		warnings = append(warnings, v.Warning())
+		if v.Reason != degraded.SlowNetwork { // package links describes that in more detail
+			warnings = append(warnings, v.Warning())
+		}
 	}
 	return warnings
 }

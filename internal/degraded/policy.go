@@ -100,7 +100,7 @@ func CountPrimaries(m *topology.Map) map[string]int {
 // For example, MinInSync is 2, a is healthy, b is slow and c has a full disk. Only c is spared.
 // If a fails, none is.
 func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
-	if len(s) == 0 || s.holdUpRelease(m, p) {
+	if len(s) == 0 || s.holdUpDrain(m, p) {
 		return nil
 	}
 	var available []severity
@@ -126,7 +126,7 @@ func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
 // Avoided is [Set.Spared] for a primary that knows which replicas respond. If the partition needs some
 // of its slow replicas, it returns all of these, and leaves the choice to the primary.
 func (s Set) Avoided(m *topology.Map, p *topology.Partition) (nodes []string) {
-	if spared := s.Spared(m, p); len(spared) > 0 || s.holdUpRelease(m, p) {
+	if spared := s.Spared(m, p); len(spared) > 0 || s.holdUpDrain(m, p) {
 		return spared
 	}
 	for _, c := range p.Members {
@@ -137,10 +137,13 @@ func (s Set) Avoided(m *topology.Map, p *topology.Partition) (nodes []string) {
 	return nodes
 }
 
-// holdUpRelease reports whether a move waits only for degraded nodes. The old replica is released when all
-// planned ones are in sync, so these nodes must be in sync for a moment. Otherwise a drain would never end.
-func (s Set) holdUpRelease(m *topology.Map, p *topology.Partition) bool {
-	isLeaving := func(c topology.Member) bool { return !slices.Contains(p.Desired, c.Node) }
+// holdUpDrain reports whether a drain waits only for degraded nodes. The old replica is released when all
+// planned ones are in sync, so these nodes must be in sync for a moment. Any other move waits for them
+// as for dead nodes, because it would give up a healthy replica.
+func (s Set) holdUpDrain(m *topology.Map, p *topology.Partition) bool {
+	isLeaving := func(c topology.Member) bool {
+		return m.Present(c) && m.Node(c.Node).Draining && !slices.Contains(p.Desired, c.Node)
+	}
 	isMissing := func(node string) bool { return !isInSync(m, p, node) && s.ReasonOf(m, node) == "" }
 	return !m.Paused && slices.ContainsFunc(p.InSync, isLeaving) &&
 		slices.ContainsFunc(p.Desired, s.Has) && !slices.ContainsFunc(p.Desired, isMissing)

@@ -64,9 +64,10 @@ func TestPolicy(t *testing.T) {
 }
 
 // The replica on a is leaving, and the planned primary b is degraded.
-func TestADegradedNodeHoldsUpNoMove(t *testing.T) {
+func TestADegradedNodeHoldsUpNoDrain(t *testing.T) {
 	for states, spared := range map[string]string{"HsHH": "", "HSHH": "", "HsHh": "b"} {
 		m, p, set := partitionOf(states, 2)
+		m.Nodes[0].Draining = true
 		p.Primary, p.Desired = "a", p.Desired[1:]
 		if got := strings.Join(set.Avoided(m, p), ""); got != spared || set.PlannedPrimary(m, p) != "c" {
 			t.Errorf("%s: %q is avoided, and %s should lead", states, got, set.PlannedPrimary(m, p))

@@ -80,8 +80,6 @@ func (r Reason) fix() string {
 	switch r {
 	case SlowDisk:
 		return "check its disk for competing I/O, throttling and device errors"
-	case SlowNetwork:
-		return "check its network"
 	case Starved:
 		return "check its CPU limit, swapping, and the load on its host"
 	case RepeatedFailures:
