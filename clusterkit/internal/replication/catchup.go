@@ -29,6 +29,7 @@ func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member
 		if err := l.insist(ctx, l.subscribe); err != nil {
 			return err
 		}
+		l.hasBegun = true
 		if db.host.Ledger != nil {
 			db.host.Ledger.Rebuild(p.ID)
 		}
@@ -59,6 +60,8 @@ type learner struct {
 	partition int
 	member    topology.Member
 
+	// hasBegun is set once the learner has subscribed.
+	hasBegun bool
 	// compared is the last page that equals the primary's.
 	compared appdata.Extent
 	// synced is the primary's last response.

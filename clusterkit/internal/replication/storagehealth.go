@@ -86,7 +86,8 @@ func (l *learner) waitHeldBack(ctx context.Context) {
 	defer cancel()
 	reason := l.ownReason()
 	suspectsStorage := reason == degraded.FailingStorage || reason == degraded.SlowAcks
-	if suspectsStorage && l.storageHealth.testing.Acquire(pause, 1) == nil {
+	// A test can bring back a key that a write has just deleted. Only a comparison that begins later finds that.
+	if suspectsStorage && !l.hasBegun && l.storageHealth.testing.Acquire(pause, 1) == nil {
 		l.testStorage(ctx, l.host.Partition(l.partition))
 		_ = sleep.For(pause, degraded.Interval)
 		l.storageHealth.testing.Release(1)

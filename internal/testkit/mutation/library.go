@@ -227,7 +227,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-skip-without-db", Broken: "a node without a DB joins without the writes since its eviction",
-		Edits: []Edit{{replicationDir + "evict.go", " && t.withDB[learner.Node] == m.Node(learner.Node).Process", ""}},
+		Edits: []Edit{{replicationDir + "evict.go", " && t.hasDB(m, learner.Node)", ""}},
 	},
 	{
 		Name: "db-foreign-version", Broken: "a write is acknowledged although a version from another cluster hides it",
