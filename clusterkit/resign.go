@@ -17,11 +17,12 @@ const resignAgain = 3 * time.Second
 
 // resignDrained transfers the Raft leadership of this draining node to a voter that stays.
 func (p *planner) resignDrained(ctx context.Context, servers []voters.Server) error {
-	// A degraded node, or one with bad links, would hand the leadership back.
-	followers := slices.Concat(p.leadership.Links.State().Followers(), p.degraded.Set().Nodes())
+	// A node with bad links would hand the leadership back.
+	followers := p.leadership.Links.State().Followers()
 	successors := slices.DeleteFunc(voters.Successors(servers), func(id raft.ServerID) bool {
 		return slices.Contains(followers, raftnode.NodeIDOf(string(id)))
 	})
+	successors = healthiest(successors, p.degraded.Set())
 	if len(successors) == 0 || p.clock.Now() < p.nextResignation {
 		return nil
 	}

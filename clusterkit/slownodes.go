@@ -51,7 +51,7 @@ func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
 		wasLeader := r.State() == raft.Leader
 		var err error
 		if current := ck.links.State(); wasLeader && current.Role().Follows {
-			err = ck.yield(ctx, r, ck.healthiest(current.Successors()))
+			err = ck.yield(ctx, r, healthiest(current.Successors(), ck.degradedNodes()))
 		} else {
 			err = ck.avoidDegraded(ctx, r)
 		}
@@ -65,9 +65,8 @@ func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
 }
 
 // healthiest returns the Raft servers whose nodes are not degraded, or all if there is none.
-func (ck *ClusterKit) healthiest(servers []string) []string {
-	set := ck.degradedNodes()
-	healthy := slices.DeleteFunc(slices.Clone(servers), func(server string) bool { return set.Has(raftnode.NodeIDOf(server)) })
+func healthiest[ID ~string](servers []ID, set degraded.Set) []ID {
+	healthy := slices.DeleteFunc(slices.Clone(servers), func(server ID) bool { return set.Has(raftnode.NodeIDOf(string(server))) })
 	if len(healthy) == 0 {
 		return servers
 	}
@@ -95,10 +94,10 @@ func (ck *ClusterKit) avoidDegraded(ctx context.Context, r *raft.Raft) error {
 	if !isAvoided || r.State() != raft.Leader || len(fit) < majority {
 		return nil
 	}
-	// A draining node would hand the leadership back, unless another one stays.
-	isDraining := func(s raft.Server) bool { return m.Node(raftnode.NodeIDOf(string(s.ID))).Draining }
-	if staying := slices.DeleteFunc(slices.Clone(fit), isDraining); len(staying) > 0 {
-		fit = staying
+	// A draining node would hand the leadership back.
+	fit = slices.DeleteFunc(fit, func(s raft.Server) bool { return m.Node(raftnode.NodeIDOf(string(s.ID))).Draining })
+	if len(fit) == 0 {
+		return nil
 	}
 	to := fit[ck.leadership.Choose(len(fit))]
 	return ck.controller.transferLeadershipTo(ctx, r, to.ID)

@@ -39,11 +39,20 @@ type Latency struct {
 
 // standsOut reports whether the latency is much worse than the usual one.
 func (l Latency) standsOut(usual Latency) bool {
-	return l.isSteadilyLate(usual) || l.Recurs && l.Stalled >= max(minStalled, factor*usual.Stalled)
+	return l.isSteadilyLate(usual) || l.Recurs && l.Stalled >= max(minStalled, usual.factor()*usual.Stalled)
 }
 
 func (l Latency) isSteadilyLate(usual Latency) bool {
-	return l.Typical >= max(minTypical, factor*usual.High)
+	return l.Typical >= max(minTypical, usual.factor()*usual.High)
+}
+
+// factor returns how many times worse than this usual latency a node must be. In an overloaded cluster,
+// the queues of equal nodes differ by a lot.
+func (l Latency) factor() time.Duration {
+	if l.High >= minTypical {
+		return factor * factor
+	}
+	return factor
 }
 
 // without returns the latency that remains if a part of it has another explanation.

@@ -92,7 +92,10 @@ func TestWhatDegradesANode(t *testing.T) {
 		"a little late":      {func(c *cluster) { c.acks(ms, 15*ms) }, ""},
 		"a stall every 15 s": {func(c *cluster) { c.acks(ms, c.every(15*time.Second, time.Second)) }, ""},
 		"all as late":        {func(c *cluster) { c.acks(50*ms, 90*ms) }, ""},
-		"all noisy":          {func(c *cluster) { c.acks(noise(), noise()) }, ""},
+		"all overloaded": {func(c *cluster) {
+			c.monitors["a"].RecordAck("c", 750*ms, 130*ms)
+		}, ""},
+		"all noisy": {func(c *cluster) { c.acks(noise(), noise()) }, ""},
 		"all starved": {func(c *cluster) {
 			for _, n := range c.m.Nodes {
 				c.monitors[n.ID].RecordTick(noise())
