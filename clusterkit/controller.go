@@ -235,7 +235,7 @@ func (p *planner) desire(ctx context.Context, now time.Duration) error {
 
 // attendance returns the nodes that placement cannot count on.
 func (p *planner) attendance(m *Map, now time.Duration) state.Attendance {
-	return p.absences.Observe(m, p.degraded.Set().Absent(m), now, p.reReplicationDelay)
+	return p.absences.Observe(m, p.degraded.SetForLibrary(m).Absent(m), now, p.reReplicationDelay)
 }
 
 func (p *planner) move(ctx context.Context, now time.Duration) error {

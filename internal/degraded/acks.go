@@ -62,7 +62,7 @@ func (m *Monitor) compareAcks(in Input) (complaints []Complaint, usual Latency) 
 	var all []Latency
 	for _, node := range slices.Sorted(maps.Keys(m.acks)) {
 		w, peer := m.acks[node], in.Peers[node]
-		if w.own.isEmpty(now) {
+		if n := in.Map.Node(node); n == nil || !n.Alive || w.own.isEmpty(now) { // a failure has its own detector
 			delete(m.acks, node)
 			continue
 		}
@@ -143,13 +143,16 @@ func mostAreSlow(reports map[string]Report) bool {
 	isSlow := map[string]bool{}
 	for sender, report := range reports {
 		for _, v := range report.Verdicts {
-			isSlow[v.Node] = isSlow[v.Node] || v.Reason == SlowAcks
+			if v.Reason == SlowAcks {
+				isSlow[v.Node] = true
+			}
 		}
 		for _, c := range report.Complaints {
-			isSlow[c.Node] = isSlow[c.Node] || isCredible(sender, c.Node, reports)
+			if isCredible(sender, c.Node, reports) {
+				isSlow[c.Node] = true
+			}
 		}
 	}
-	maps.DeleteFunc(isSlow, func(_ string, slow bool) bool { return !slow })
 	return 2*len(isSlow) > len(reports)
 }
 

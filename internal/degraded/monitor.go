@@ -68,12 +68,13 @@ type Monitor struct {
 	// unheardFor is how long no report has confirmed the verdict about another node.
 	unheardFor map[string]time.Duration
 
-	mu                    sync.Mutex
-	detectors             []Detector
-	acks                  map[string]*ackWindows
-	starved, busy, probes window
-	diskLatency           time.Duration
-	olderPeers            func() []Verdict
+	mu                  sync.Mutex
+	detectors           []Detector
+	acks                map[string]*ackWindows
+	late, starved, busy window
+	probes              window
+	diskLatency         time.Duration
+	olderPeers          func() []Verdict
 }
 
 // NewMonitor returns the monitor of the node with this ID.
@@ -110,7 +111,7 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 	if in.Map == nil {
 		return Report{}, ""
 	}
-	report := Report{Verdicts: m.ownVerdicts(), Starvation: m.starvation(), Load: m.measureLoad()}
+	report := Report{Verdicts: m.ownVerdicts(), Lateness: m.lateness(), Load: m.measureLoad()}
 	report.Complaints, report.Acks = m.compareAcks(in)
 	reports := map[string]Report{m.self: report}
 	for id, peer := range in.Peers {
@@ -141,12 +142,27 @@ func (m *Monitor) findings(in Input, reports map[string]Report) []Finding {
 	m.mu.Lock()
 	detectors := m.detectors
 	m.mu.Unlock()
-	findings := []Finding{in.Network, findStarvation(m.self, reports)}
+	findings := []Finding{in.Network}
 	for _, detect := range detectors {
 		findings = append(findings, detect())
 	}
-	findings = append(findings, m.findSlowAcks(reports))
+	if m.mayBeSlow(reports) {
+		findings = append(findings, m.findStarvation(reports), m.findSlowAcks(reports))
+	}
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Reason == "" || !isKnownToAll(f.Reason, in) })
+}
+
+// mayBeSlow reports whether at most half of the nodes would be slow with this one. On an overloaded
+// host, each node stands out at some time, and their probations would overlap.
+func (m *Monitor) mayBeSlow(reports map[string]Report) bool {
+	count := 1
+	for id, report := range reports {
+		isSlow := func(v Verdict) bool { return v.Node == id && v.Reason.severity() == slow }
+		if id != m.self && slices.ContainsFunc(report.Verdicts, isSlow) {
+			count++
+		}
+	}
+	return 2*count <= len(reports)
 }
 
 // judgeSelf keeps the verdict about this node. All reasons share one probation.

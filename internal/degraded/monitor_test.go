@@ -101,6 +101,16 @@ func TestWhatDegradesANode(t *testing.T) {
 				c.monitors[n.ID].RecordTick(noise())
 			}
 		}, ""},
+		"two of three starved": {func(c *cluster) {
+			c.monitors["b"].RecordTick(100 * ms)
+			c.monitors["c"].RecordTick(250 * ms)
+		}, ""},
+		"starved while another node is slow": {func(c *cluster) {
+			if c.elapsed == 0 {
+				c.monitors["b"].AddDetector(func() Finding { return Finding{Reason: SlowDisk} })
+			}
+			c.monitors["c"].RecordTick(250 * ms)
+		}, ""},
 		"a hot key": {func(c *cluster) {
 			c.acks(ms, 50*ms)
 			c.monitors["c"].RecordWrite(10 << 20)

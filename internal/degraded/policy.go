@@ -95,7 +95,8 @@ func CountPrimaries(m *topology.Map) map[string]int {
 }
 
 // Spared returns the nodes for which the writes of a partition should not wait. The partition
-// keeps its MinInSync healthiest replicas, and all that are no worse than those.
+// keeps its MinInSync healthiest replicas, and all that are no worse than those. For speed alone, it
+// also keeps half of its replicas.
 //
 // For example, MinInSync is 2, a is healthy, b is slow and c has a full disk. Only c is spared.
 // If a fails, none is.
@@ -115,8 +116,12 @@ func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
 		return nil
 	}
 	slices.Sort(available)
+	tolerated := available[needed-1]
+	if half := (len(p.Desired) + 1) / 2; half > needed && available[min(half, len(available))-1] == slow {
+		tolerated = slow
+	}
 	for _, c := range p.Members {
-		if s.severity(c.Node) > available[needed-1] {
+		if s.severity(c.Node) > tolerated {
 			nodes = append(nodes, c.Node)
 		}
 	}

@@ -10,8 +10,8 @@ type Report struct {
 	Complaints []Complaint `json:"complaints,omitempty"`
 	// Acks is the latency that at least half of the replicas of these primaries reach.
 	Acks Latency `json:"acks,omitzero"`
-	// Starvation is how long the sender's process has waited for its machine.
-	Starvation Latency `json:"starvation,omitzero"`
+	// Lateness is how late the timers of the sender's process fire.
+	Lateness Latency `json:"lateness,omitzero"`
 	// Load is the number of bytes per second that the sender stores, or 0 if these are few.
 	Load int64 `json:"load,omitempty"`
 }

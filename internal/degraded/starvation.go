@@ -15,29 +15,33 @@ func (m *Monitor) RecordTick(late time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
+	m.late.add(now, late)
 	m.busy.add(now, busy)
 	m.starved.add(now, late-busy)
 }
 
-func (m *Monitor) starvation() Latency {
+// lateness returns [Report.Lateness].
+func (m *Monitor) lateness() Latency {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.starved.latency(m.now())
+	return m.late.latency(m.now())
 }
 
-// findStarvation is the detector of [Starved]. reports has those of all running nodes.
-func findStarvation(node string, reports map[string]Report) Finding {
-	var others []Latency
+// findStarvation is the detector of [Starved]. reports has those of all running nodes. This node must stand out
+// from more than half of the others, whatever the cause of their delays.
+func (m *Monitor) findStarvation(reports map[string]Report) Finding {
+	m.mu.Lock()
+	own := m.starved.latency(m.now())
+	m.mu.Unlock()
+	var outdone int
+	var usual Latency
 	for id, report := range reports {
-		if id != node {
-			others = append(others, report.Starvation)
+		if id != m.self && own.standsOut(report.Lateness) {
+			outdone++
+			usual = usual.atLeast(report.Lateness)
 		}
 	}
-	if len(others) == 0 {
-		return Finding{}
-	}
-	own, usual := reports[node].Starvation, usualOf(others)
-	if !own.standsOut(usual) {
+	if 2*outdone <= len(reports)-1 {
 		return Finding{}
 	}
 	return Finding{Reason: Starved, Detail: "its process gets no CPU time, which delays it " + own.describe(usual)}

@@ -108,7 +108,7 @@ func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, degrad
 // balance hands partitions to their planned primaries.
 func (h *Handover) balance(ctx context.Context, m *topology.Map) {
 	for i := range m.Partitions {
-		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, h.Degraded.Set()); due && ctx.Err() == nil {
+		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, h.Degraded.SetForLibrary(m)); due && ctx.Err() == nil {
 			h.hand(ctx, req)
 		}
 	}
@@ -116,7 +116,7 @@ func (h *Handover) balance(ctx context.Context, m *topology.Map) {
 
 // relieve hands over the partitions that this node must not lead, because it is degraded.
 func (h *Handover) relieve(ctx context.Context, m *topology.Map) {
-	set := h.Degraded.Set()
+	set := h.Degraded.SetForLibrary(m)
 	if !set.Has(h.NodeID) {
 		return
 	}

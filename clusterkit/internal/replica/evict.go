@@ -18,11 +18,20 @@ const proposeTimeout = time.Second
 // Evict replaces a member with a new learner on the same node. It makes one attempt, and waits
 // until the map of this node shows the result.
 func (h *Host) Evict(ctx context.Context, p *topology.Partition, member topology.Member) error {
+	return h.evict(ctx, p, member, state.RebuildReplica{})
+}
+
+// Spare is like [Host.Evict], for an intact replica on a degraded node.
+func (h *Host) Spare(ctx context.Context, p *topology.Partition, member topology.Member) error {
+	return h.evict(ctx, p, member, state.RebuildReplica{Degraded: true})
+}
+
+func (h *Host) evict(ctx context.Context, p *topology.Partition, member topology.Member, command state.RebuildReplica) error {
 	h.syncLedger(ctx)
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	req := state.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: member}
-	if err := h.Propose(ctx, state.RebuildReplica{RebuildReplicaRequest: req}); err != nil {
+	command.RebuildReplicaRequest = state.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: member}
+	if err := h.Propose(ctx, command); err != nil {
 		return err
 	}
 	for h.Partition(p.Index).IsMember(member) && ctx.Err() == nil {

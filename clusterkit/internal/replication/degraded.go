@@ -65,7 +65,7 @@ func (r *round) fastestBesides(node string) (took time.Duration, ok bool) {
 // spared returns the degraded nodes that the partition does without. It has none while its rounds fail,
 // because the replicas that count as healthy may be the cause.
 func (t *term) spared(m *topology.Map, p *topology.Partition) []string {
-	spared := t.cluster.Degraded.Set().Spared(m, p)
+	spared := t.cluster.Degraded.SetForLibrary(m).Spared(m, p)
 	if len(spared) == 0 || time.Since(t.failedAt) < troubleLasts {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (r *round) evictSpared(ctx context.Context, m *topology.Map, p *topology.Pa
 			continue
 		}
 		r.suspend(member, errDegraded(r.cluster.Degraded.Set()[member.Node]))
-		_ = r.host.Evict(ctx, r.partition, member) // otherwise the round waits for the replica as usual
+		_ = r.host.Spare(ctx, r.partition, member) // otherwise the round waits for the replica as usual
 		return true
 	}
 	return false

@@ -254,7 +254,11 @@ type RebuildReplicaRequest struct {
 
 // RebuildReplica replaces a damaged copy with a new one. It is refused if no
 // other in-sync copy is up, because the damaged copy may then have the only data.
-type RebuildReplica struct{ RebuildReplicaRequest }
+type RebuildReplica struct {
+	RebuildReplicaRequest
+	// Degraded is set if the replica is intact, and its node is degraded. It needs protocol.DegradedNodes.
+	Degraded bool `json:"degraded,omitempty"`
+}
 
 func (RebuildReplica) kind() commandKind { return kindRebuildReplica }
 
@@ -273,6 +277,9 @@ func (c RebuildReplica) apply(m *topology.Map, _ uint64) (*topology.Map, Result)
 		return m, refuse(fault.CodeStale, "the other in-sync replicas of %s are in the memory of stopping nodes", p.ID)
 	}
 	reason := "the copy on " + c.Member.Node + " is damaged"
+	if c.Degraded {
+		reason = c.Member.Node + " is degraded"
+	}
 	e := newEdit(m)
 	e.rebuildReplica(c.Partition, c.Member, reason)
 	e.removeEligible(c.Partition, onStore(c.Member.Store))
