@@ -115,7 +115,7 @@ func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.R
 	}
 	switch c := c.(type) {
 	case state.ChangeInSync, state.Transfer, state.Acknowledge, state.RebuildReplica, state.RevokeEligible, state.ReportStorage:
-	case state.Drain, state.SetWeight, state.Remove, state.AcceptDataLoss, state.Relocate:
+	case state.Drain, state.SetWeight, state.Remove, state.AcceptDataLoss, state.Relocate, state.ReportDisk:
 	case state.Pause, state.CancelMoves, state.SetReplicationFactor, state.SetMinInSync, state.RaiseEpochs, state.SetMetadata, state.PrepareStop:
 	case state.Register:
 		if !raftnode.NodeIDPattern.MatchString(c.Node.ID) || c.Node.Store == "" || c.Node.RaftAddr == "" || !strings.HasPrefix(c.Node.RaftID, raftnode.ServerID(c.Node.ID, "")) {

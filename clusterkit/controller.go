@@ -181,6 +181,8 @@ type planner struct {
 	planned state.PlanBasis
 	// settled is the last map in which no copy could be moved.
 	settled *Map
+	// diverted is the last map in which no replica had to move because of disk space.
+	diverted *Map
 	// nextResignation is the earliest time for another transfer of the leadership after a drain.
 	nextResignation time.Duration
 }
@@ -215,7 +217,7 @@ func (p *planner) desire(ctx context.Context, now time.Duration) error {
 	nodes := state.Placeable(m, p.absences.Awaited(m, now, p.reReplicationDelay))
 	basis := state.PlanBasis{Nodes: nodes, Replicas: m.Config.ReplicationFactor, Paused: m.Paused, Requests: requests}
 	if basis.Equal(p.planned) {
-		return nil
+		return p.divert(ctx, m, nodes)
 	}
 	changes, err := state.Replan(m, nodes)
 	if err != nil {

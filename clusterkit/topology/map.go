@@ -153,6 +153,11 @@ type Partition struct {
 	// Desired are the planned nodes, with the planned primary first. Members and InSync
 	// change step by step until they match.
 	Desired []string `json:"desired"`
+	// Diverted says where Desired differs from the balanced plan, because a node lacks disk space.
+	Diverted []Diversion `json:"diverted,omitempty"`
+	// Pinned are the nodes in Desired to which an operator has moved the partition. Their replicas
+	// are diverted only from a full disk.
+	Pinned []string `json:"pinned,omitempty"`
 	// Reason says why the partition last changed.
 	Reason string `json:"reason"`
 	// Forced counts how often an operator forced the partition into service without a
@@ -187,6 +192,8 @@ type Map struct {
 	Paused bool `json:"paused,omitempty"`
 	// Metadata belongs to the application: see ClusterKit.SetMetadata.
 	Metadata map[string]string `json:"metadata,omitempty"`
+	// Disks has the reports of ClusterKit.ReportDiskUsage, by node ID: see [Map.Disk].
+	Disks map[string]DiskUsage `json:"disks,omitempty"`
 	// Partitions are indexed by Partition.Index.
 	Partitions []Partition `json:"partitions"`
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/proposals"
 )
@@ -26,6 +27,7 @@ type Cluster interface {
 	SlowNodes() []string
 
 	proposals.ControlPlane
+	diskspace.Cluster
 	AvoidSlowNodes(ctx context.Context, slow ...string) error
 }
 

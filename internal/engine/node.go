@@ -223,6 +223,7 @@ func Open(opts Options) (*Node, error) {
 	n.AddWarnings(n.SlowWarnings)
 	n.wg.Go(func() { n.preserver.run(ctx) })
 	n.wg.Go(func() { n.space.Run(ctx) })
+	n.wg.Go(func() { n.reportDiskUsage(ctx) })
 	n.wg.Go(func() { n.disks.Run(ctx) })
 	n.wg.Go(func() { n.stepAside(ctx) })
 	for range proposals.Workers {

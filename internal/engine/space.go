@@ -1,12 +1,22 @@
 package engine
 
-import "github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
+import (
+	"context"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
+)
 
 // RoomPath is the HTTP path where a node learns of the full disks of other nodes.
 const RoomPath = diskspace.Path
 
 // WriteReserve is the free space below which the node refuses new data from clients.
 const WriteReserve = diskspace.WriteReserve
+
+// LowWatermark returns the free space below which a disk of this size is low on space.
+func LowWatermark(size int64) int64 { return diskspace.LowWatermark(size) }
+
+// Footprint is the disk space that a [Storage] takes.
+type Footprint = diskspace.Footprint
 
 // Room is what a disk has space for.
 type Room = diskspace.Room
@@ -55,4 +65,28 @@ func (n *Node) free() (uint64, error) {
 	}
 	log, err := n.commitLog.log.Free()
 	return min(data, log), err
+}
+
+// reportDiskUsage keeps the disk usage of this node in the map up to date until the context ends.
+func (n *Node) reportDiskUsage(ctx context.Context) {
+	reporter := diskspace.Reporter{Self: n.self.Node, Cluster: n.cluster, Measure: n.measureDisk, Logger: n.log}
+	reporter.Run(ctx)
+}
+
+// measureDisk returns the free space for replicas, and what they take.
+func (n *Node) measureDisk() (free int64, f Footprint, ok bool) {
+	data, dataErr := n.storage.Free()
+	log, logErr := n.commitLog.log.Free()
+	f, known := n.storage.Footprint()
+	if dataErr != nil || logErr != nil || !known {
+		return 0, f, false
+	}
+	if n.space.Room() == diskspace.NoRoom {
+		f.Reclaimable = 0 // reclaiming needs space too
+	}
+	// The log may have a small disk of its own, which matters only when it is low itself.
+	if int64(log) < LowWatermark(0) {
+		return int64(min(data, log)), f, true
+	}
+	return int64(data), f, true
 }

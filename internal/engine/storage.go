@@ -32,6 +32,8 @@ type Storage interface {
 	// checkpoint cannot be read are damaged, too.
 	Damaged(partition uint32) error
 	DamagedPartitions() map[uint32]error
+	// Footprint estimates the disk space that the data take. known is false if it cannot yet.
+	Footprint() (f Footprint, known bool)
 	// Drop deletes the data of a partition and its unfinished load.
 	Drop(partition uint32) error
 	// Verify reads all data of a partition from disk, and returns how many

@@ -85,6 +85,7 @@ const (
 	kindRevokeEligible
 	kindReportStorage
 	kindInSyncBatch
+	kindReportDisk
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -165,6 +166,8 @@ func Decode(data []byte) (Command, error) {
 		return decodeBody[ReportStorage](data[2:])
 	case kindInSyncBatch:
 		return decodeBody[InSyncBatch](data[2:])
+	case kindReportDisk:
+		return decodeBody[ReportDisk](data[2:])
 	default:
 		return nil, fmt.Errorf("decode command: unknown kind %d: upgrade this node", kind)
 	}

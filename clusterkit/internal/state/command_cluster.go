@@ -90,7 +90,7 @@ func (e *edit) cancelMoves(i int) {
 		return
 	}
 	p = e.partition(i)
-	p.Desired = keep
+	setPlan(p, keep, p.Diverted)
 	if len(members) < len(p.Members) {
 		touch(p, "move cancelled")
 		p.Members = members

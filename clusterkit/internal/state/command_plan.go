@@ -18,6 +18,10 @@ type Plan struct {
 type PlannedNodes struct {
 	Partition int      `json:"partition"`
 	Nodes     []string `json:"nodes"`
+	// Diverted are the diversions that Nodes include.
+	Diverted []topology.Diversion `json:"diverted,omitempty"`
+	// Before, if set, is the plan that the partition must still have. It protects a concurrent manual move.
+	Before []string `json:"before,omitempty"`
 }
 
 func (Plan) kind() commandKind { return kindDesire }
@@ -31,8 +35,12 @@ func (c Plan) apply(m *topology.Map, term uint64) (*topology.Map, Result) {
 		if d.Partition < 0 || d.Partition >= len(m.Partitions) {
 			continue
 		}
-		if !slices.Equal(e.partitions[d.Partition].Desired, d.Nodes) {
-			e.partition(d.Partition).Desired = slices.Clone(d.Nodes)
+		p := &e.partitions[d.Partition]
+		if d.Before != nil && !slices.Equal(p.Desired, d.Before) {
+			continue
+		}
+		if !slices.Equal(p.Desired, d.Nodes) || !slices.Equal(p.Diverted, d.Diverted) {
+			setPlan(e.partition(d.Partition), d.Nodes, d.Diverted)
 		}
 		if !IsAssigned(&e.partitions[d.Partition]) {
 			e.assign(d.Partition, "first assignment")

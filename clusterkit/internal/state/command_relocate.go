@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // Relocation is clusterkit.Relocation.
@@ -49,7 +50,11 @@ func (c Relocate) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 		return m, refused
 	}
 	e := newEdit(m)
-	e.partition(c.Partition).Desired = c.moved(p.Desired)
+	changed := e.partition(c.Partition)
+	setPlan(changed, c.moved(p.Desired), p.Diverted)
+	if c.To != "" && m.Protocol >= protocol.DiskUsage {
+		changed.Pinned = append(changed.Pinned, c.To)
+	}
 	return e.result(), Result{}
 }
 

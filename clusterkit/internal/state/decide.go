@@ -65,9 +65,11 @@ func lacksOnlyCopies(m *topology.Map, n *topology.Node) bool {
 	return false
 }
 
-// isPlanned reports whether the plan has a replica on the node.
+// isPlanned reports whether the plan has a replica on the node, or has diverted one from it.
 func isPlanned(m *topology.Map, nodeID string) bool {
-	return slices.ContainsFunc(m.Partitions, func(p topology.Partition) bool { return slices.Contains(p.Desired, nodeID) })
+	return slices.ContainsFunc(m.Partitions, func(p topology.Partition) bool {
+		return slices.Contains(p.Desired, nodeID) || slices.Contains(balancedNodes(&p), nodeID)
+	})
 }
 
 // NextMoves returns the steps that the controller can take now. It makes and releases

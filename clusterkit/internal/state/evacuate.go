@@ -115,5 +115,5 @@ func evacuationHost(hosts *hosts, p *topology.Partition, running []*topology.Nod
 			return n
 		}
 	}
-	return hosts.assign(running)
+	return hosts.assign(p, running)
 }

@@ -96,7 +96,7 @@ func (r Recovery) partition(last *topology.Map, p *topology.Partition) {
 	p.Departures = nil
 	p.Eligible = nil
 	p.Recovered = len(copies) < last.Config.MinInSync
-	p.Desired = nil
+	setPlan(p, nil, nil)
 	for _, c := range copies {
 		p.Desired = append(p.Desired, c.Node)
 	}

@@ -10,6 +10,8 @@ import (
 
 // Replan returns the partitions whose plan changes when replicas may be placed on the given nodes.
 // While moves are paused, it returns only partitions that have lost a node or were never planned.
+//
+// It balances the plan as if all disks had room, and then diverts the replicas that do not fit: see [Divert].
 func Replan(m *topology.Map, nodes []placement.Node) ([]PlannedNodes, error) {
 	if len(nodes) == 0 {
 		return nil, nil
@@ -19,15 +21,35 @@ func Replan(m *topology.Map, nodes []placement.Node) ([]PlannedNodes, error) {
 	if err != nil {
 		return nil, err
 	}
-	var changes []PlannedNodes
-	for i, wanted := range plan {
-		before := m.Partitions[i].Desired
-		if slices.Equal(wanted, before) || m.Paused && !r.isRepair(before, wanted) {
-			continue
-		}
-		changes = append(changes, PlannedNodes{Partition: i, Nodes: wanted})
+	mayChange := func(p *topology.Partition) bool {
+		return !m.Paused || r.isRepair(m.Partitions[p.Index].Desired, plan[p.Index])
 	}
-	return changes, nil
+	draft := draftOf(m)
+	for i, wanted := range plan {
+		if p := &draft.Partitions[i]; mayChange(p) {
+			r.adopt(p, wanted)
+		}
+	}
+	if len(m.Disks) > 0 {
+		newDiverter(draft, nodes, mayChange).run()
+	}
+	return changedPlans(m, draft), nil
+}
+
+// adopt gives a partition a balanced plan, and keeps the diversions that still apply to it.
+func (r replanner) adopt(p *topology.Partition, balanced []string) {
+	diverted := p.Diverted
+	unchanged := slices.Equal(balanced, balancedNodes(p))
+	if unchanged && !slices.ContainsFunc(p.Desired, r.isExcluded) {
+		return
+	}
+	setPlan(p, balanced, nil)
+	for _, d := range diverted {
+		applies := slices.Contains(p.Desired, d.From) && !slices.Contains(p.Desired, d.To) && !r.isExcluded(d.To)
+		if applies && keepsZoneSpread(r.m, p, d.From, d.To) {
+			divertReplica(p, d.From, d.To)
+		}
+	}
 }
 
 // replanner has the arguments of [Replan].
@@ -47,7 +69,7 @@ type layout = [][]string
 func (r replanner) cheapestPlan() (layout, error) {
 	previous := r.layoutOf(r.previousNodes)
 	best, err := r.planFrom(previous)
-	if err != nil || sameReplicas(best, r.layoutOf(desiredNodes)) {
+	if err != nil || sameReplicas(best, r.layoutOf(balancedNodes)) {
 		return best, err // a plan that is still balanced stays, because it may include manual moves
 	}
 	assigned := r.layoutOf(assignedNodes)
@@ -95,15 +117,14 @@ func (r replanner) isExcluded(id string) bool {
 	return !slices.ContainsFunc(r.nodes, func(n placement.Node) bool { return n.ID == id })
 }
 
-func desiredNodes(p *topology.Partition) []string { return p.Desired }
-
 // previousNodes returns the previous plan. If that plan has lost a node, it adds the other in-sync
 // replicas, and then the remaining members, such as substitutes.
 func (r replanner) previousNodes(p *topology.Partition) []string {
-	if len(p.Desired) > 0 && !slices.ContainsFunc(p.Desired, r.isExcluded) {
-		return p.Desired
+	balanced := balancedNodes(p)
+	if len(balanced) > 0 && !slices.ContainsFunc(balanced, r.isExcluded) {
+		return balanced
 	}
-	return slices.Concat([]string{p.Primary}, p.Desired, assignedNodes(p))
+	return slices.Concat([]string{p.Primary}, balanced, assignedNodes(p))
 }
 
 // assignedNodes returns the nodes that have a replica or are receiving one.

@@ -38,7 +38,7 @@ func (s *Shortages) Substitutes(m *topology.Map, now time.Duration) []Step {
 		if len(running) >= len(p.Desired) {
 			continue
 		}
-		if host := hosts.assign(running); host != nil {
+		if host := hosts.assign(p, running); host != nil {
 			steps = append(steps, Step{Partition: p.Index, Epoch: p.Epoch, Version: p.Version, Learner: host.ID})
 		}
 	}
@@ -93,6 +93,7 @@ func runningNodes(m *topology.Map, p *topology.Partition) (running []*topology.N
 // hosts chooses the nodes for substitutes.
 type hosts struct {
 	nodes []topology.Node
+	space *Space
 	// replicas counts all replicas of each node, and learners those that are not in sync.
 	replicas, learners map[string]int
 	// paused counts the learners that a pause holds back. They do not count towards maxLearners.
@@ -104,6 +105,7 @@ type hosts struct {
 func newHosts(m *topology.Map) *hosts {
 	h := &hosts{
 		nodes:       m.Nodes,
+		space:       PredictSpace(m),
 		replicas:    make(map[string]int),
 		learners:    make(map[string]int),
 		paused:      make(map[string]int),
@@ -127,7 +129,7 @@ func newHosts(m *topology.Map) *hosts {
 
 // assign chooses one more node for a partition that is on the running ones, and counts the new
 // replica. It returns nil if no node can start a copy now.
-func (h *hosts) assign(running []*topology.Node) *topology.Node {
+func (h *hosts) assign(p *topology.Partition, running []*topology.Node) *topology.Node {
 	var candidates []*topology.Node
 	for i := range h.nodes {
 		n := &h.nodes[i]
@@ -144,14 +146,18 @@ func (h *hosts) assign(running []*topology.Node) *topology.Node {
 		inZone[n.Zone]++
 	}
 	host := slices.MinFunc(candidates, func(a, b *topology.Node) int {
+		shortfallA, shortfallB := h.space.shortfallWith(p, a.ID), h.space.shortfallWith(p, b.ID)
 		return cmp.Or(
+			compareBool(shortfallA == belowReserve, shortfallB == belowReserve),
 			compareBool(a.Draining, b.Draining),
 			cmp.Compare(inZone[a.Zone], inZone[b.Zone]),
+			compareBool(shortfallA == belowLow, shortfallB == belowLow),
 			cmp.Compare(h.load(a), h.load(b)),
 		)
 	})
 	h.replicas[host.ID]++
 	h.learners[host.ID]++
+	h.space.count(p, host.ID, 1)
 	return host
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
@@ -259,6 +260,9 @@ func (*Handle) CheckMajority() error { return nil }
 
 // SlowNodes returns no nodes, because this control plane watches no links.
 func (*Handle) SlowNodes() []string { return nil }
+
+// ReportDiskUsage does nothing, because tests place the replicas themselves.
+func (*Handle) ReportDiskUsage(context.Context, topology.DiskUsage) error { return nil }
 
 // AvoidSlowNodes does nothing, because this control plane has no leader.
 func (*Handle) AvoidSlowNodes(context.Context, ...string) error { return nil }

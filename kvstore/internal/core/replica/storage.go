@@ -57,6 +57,14 @@ func (s engineStorage) Checkpoint(partition uint32) (engine.Checkpoint, bool) {
 	return checkpointOf(c), ok
 }
 
+func (s engineStorage) Footprint() (engine.Footprint, bool) {
+	sizes, loading, known := s.PartitionSizes()
+	if !known {
+		return engine.Footprint{}, false
+	}
+	return engine.Footprint{Replicas: sizes, Copies: loading, Reclaimable: s.Garbage().Bytes}, true
+}
+
 func (s engineStorage) Damaged(partition uint32) error {
 	return forEngine(withClientKeys(s.Store.Damaged(partition)))
 }

@@ -15,12 +15,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// A disk is low if a tenth of it is left for writes, but at least minMargin and at most maxMargin.
-const (
-	minMargin = 256 << 20
-	maxMargin = 20 << 30
-)
-
 // The size of the files is reused for filesAge, or for filesRest times as long as it took to
 // add them up.
 const (
@@ -72,7 +66,7 @@ func (m *Machine) disk() (fullest *api.Disk) {
 			fullest = &api.Disk{
 				FreeBytes:    free,
 				TotalBytes:   total,
-				LowBytes:     lowBytes(total),
+				LowBytes:     engine.LowWatermark(total),
 				ReserveBytes: engine.WriteReserve,
 			}
 		}
@@ -81,10 +75,6 @@ func (m *Machine) disk() (fullest *api.Disk) {
 		fullest.UsedBytes = m.usedBytes()
 	}
 	return fullest
-}
-
-func lowBytes(total int64) int64 {
-	return engine.WriteReserve + min(max(total/10, minMargin), maxMargin)
 }
 
 func (m *Machine) usedBytes() (bytes int64) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -36,7 +37,7 @@ func TestWarningComesBeforeTheReserve(t *testing.T) {
 		totalMiB, freeMiB int64
 		warns             bool
 	}{{1024, 700, false}, {1024, 600, true}, {100 << 10, 11 << 10, false}, {100 << 10, 10 << 10, true}, {4 << 20, 30 << 10, false}, {4 << 20, 20 << 10, true}} {
-		got := Warning(&api.Disk{FreeBytes: tc.freeMiB << 20, TotalBytes: tc.totalMiB << 20, LowBytes: lowBytes(tc.totalMiB << 20)})
+		got := Warning(&api.Disk{FreeBytes: tc.freeMiB << 20, TotalBytes: tc.totalMiB << 20, LowBytes: engine.LowWatermark(tc.totalMiB << 20)})
 		if strings.Contains(got, "filling up") != tc.warns {
 			t.Errorf("%d of %d MiB free: %q", tc.freeMiB, tc.totalMiB, got)
 		}

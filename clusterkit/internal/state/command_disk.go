@@ -1,0 +1,77 @@
+package state
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+)
+
+// maxDiskBytes limits the sizes in a report, so that the sum over all partitions cannot overflow.
+const maxDiskBytes = 1 << 48
+
+// ReportDisk records the disk usage of a node.
+type ReportDisk struct {
+	Session Session            `json:"session"`
+	Usage   topology.DiskUsage `json:"usage"`
+}
+
+func (ReportDisk) kind() commandKind { return kindReportDisk }
+
+// CheckProtocol implements [Versioned].
+func (ReportDisk) CheckProtocol(m *topology.Map) error {
+	return needProtocol(m, protocol.DiskUsage, "the placement ignores disk space")
+}
+
+func (c ReportDisk) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
+	switch {
+	case m == nil:
+		return m, refuse(fault.CodeNoCluster, "")
+	case !c.Session.OpenIn(m):
+		return m, refuse(fault.CodeStale, "session %d of %s is not open", c.Session.Incarnation, c.Session.Node)
+	case !isValidUsage(c.Usage, len(m.Partitions)):
+		return m, refuse(fault.CodeBadRequest, "a disk usage needs Steady <= Free, Reserve < Low < Ample, "+
+			"sizes from 0 to %d bytes, and partitions from 0 to %d", int64(maxDiskBytes), len(m.Partitions)-1)
+	}
+	disks := map[string]topology.DiskUsage{}
+	for _, n := range m.Nodes {
+		if usage, reported := m.Disk(n.ID); reported {
+			disks[n.ID] = usage
+		}
+	}
+	disks[c.Session.Node] = c.Usage
+	e := newEdit(m)
+	e.rest = append(e.rest, func(m *topology.Map) { m.Disks = disks })
+	return e.result(), Result{}
+}
+
+func isValidUsage(u topology.DiskUsage, partitions int) bool {
+	for index := range u.Replicas {
+		if index < 0 || index >= partitions {
+			return false
+		}
+	}
+	sizes := slices.AppendSeq([]int64{u.Free, u.Steady, u.Reserve, u.Ample}, maps.Values(u.Replicas))
+	inRange := slices.Min(sizes) >= 0 && slices.Max(sizes) <= maxDiskBytes
+	return inRange && u.Steady <= u.Free && u.Reserve < u.Low && u.Low < u.Ample
+}
+
+// setPlan sets the planned nodes of a partition. It keeps the diversions and pins that fit them.
+func setPlan(p *topology.Partition, nodes []string, diverted []topology.Diversion) {
+	pinned := p.Pinned
+	p.Desired = slices.Clone(nodes)
+	p.Diverted = nil
+	p.Pinned = nil
+	for _, d := range diverted {
+		if slices.Contains(nodes, d.To) && !slices.Contains(nodes, d.From) {
+			p.Diverted = append(p.Diverted, d)
+		}
+	}
+	for _, id := range pinned {
+		if slices.Contains(nodes, id) {
+			p.Pinned = append(p.Pinned, id)
+		}
+	}
+}
