@@ -8,9 +8,8 @@ import (
 )
 
 // ClusterWarnings returns the problems of the cluster as a whole, each with its fix: cut or slow links,
-// a zone whose loss would stop the cluster or its partitions, too few partitions for the nodes, replicas that lack
-// disk space, and paused moves.
-// For an hour, it also names the partitions that have lost their data with [Options.VolatileStore].
+// a zone whose loss would stop the cluster or its partitions, too few partitions for the nodes, nodes that lack
+// disk space, and paused moves. For an hour, it also names the partitions that have lost their data with [Options.VolatileStore].
 // All nodes find the same ones, so a report on several nodes should ask only one. It does not block.
 //
 // [ClusterKit.Warnings] returns the problems of this node.

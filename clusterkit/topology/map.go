@@ -194,6 +194,8 @@ type Map struct {
 	Metadata map[string]string `json:"metadata,omitempty"`
 	// Disks has the reports of ClusterKit.ReportDiskUsage, by node ID: see [Map.Disk].
 	Disks map[string]DiskUsage `json:"disks,omitempty"`
+	// Sizes has the bytes of each partition on disk, by index, according to Disks. It is nil without a report.
+	Sizes []int64 `json:"sizes,omitempty"`
 	// Partitions are indexed by Partition.Index.
 	Partitions []Partition `json:"partitions"`
 }

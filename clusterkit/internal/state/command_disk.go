@@ -43,8 +43,32 @@ func (c ReportDisk) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	}
 	disks[c.Session.Node] = c.Usage
 	e := newEdit(m)
-	e.rest = append(e.rest, func(m *topology.Map) { m.Disks = disks })
+	e.rest = append(e.rest, func(next *topology.Map) {
+		next.Disks = disks
+		next.Sizes = partitionSizes(next, c.Session.Node)
+	})
 	return e.result(), Result{}
+}
+
+// partitionSizes returns the sizes after a report. Each partition that is in sync on the reporting node
+// gets the size of its largest replica. The others keep theirs, because the new node of a replica may
+// report later than the old one.
+func partitionSizes(m *topology.Map, reporter string) []int64 {
+	sizes := make([]int64, len(m.Partitions))
+	copy(sizes, m.Sizes)
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		if !hasInSyncReplica(m, p, reporter) {
+			continue
+		}
+		sizes[i] = 0
+		for _, member := range p.Members {
+			if m.Present(member) {
+				sizes[i] = max(sizes[i], m.Disks[member.Node].Replicas[i])
+			}
+		}
+	}
+	return sizes
 }
 
 func isValidUsage(u topology.DiskUsage, partitions int) bool {

@@ -78,7 +78,7 @@ func isPlanned(m *topology.Map, nodeID string) bool {
 func NextMoves(m *topology.Map, awaited ...string) []Step {
 	var out []Step
 	s := topology.Situation(m)
-	for _, step := range placement.Next(s) {
+	for _, step := range withShedReleases(m, placement.Next(s)) {
 		p := &m.Partitions[step.Partition]
 		next := Step{Partition: step.Partition, Epoch: p.Epoch, Version: p.Version}
 		switch step.Kind {

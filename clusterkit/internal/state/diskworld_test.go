@@ -131,12 +131,14 @@ func (w *diskWorld) copyReplicas(i int) {
 	p := w.m.Partitions[i]
 	for _, c := range p.Members {
 		_, isHeld := w.held[c.Node][i]
-		hasRoom := w.free(c.Node)-w.garbage[c.Node]-w.sizes[i] >= reserveMark
-		if isHeld || !w.m.Present(c) || !p.IsInSync(c) && (!hasRoom || w.lags()) {
+		hasRoom := w.free(c.Node)-w.garbage[c.Node]-w.sizes[i]+w.held[c.Node][i] >= reserveMark
+		if !w.m.Present(c) || !p.IsInSync(c) && (!hasRoom || w.lags()) {
 			continue
 		}
-		w.held[c.Node][i] = w.sizes[i]
-		w.copies[p.ID+" to "+c.Node]++
+		if !isHeld {
+			w.held[c.Node][i] = w.sizes[i]
+			w.copies[p.ID+" to "+c.Node]++
+		}
 		w.apply(state.Acknowledge{Partition: i, Member: c})
 	}
 }

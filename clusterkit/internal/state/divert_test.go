@@ -75,8 +75,26 @@ func TestReplicaThatIsOutOfSyncIsShed(t *testing.T) {
 		}
 	}
 	w.setFree("n1", 0)
-	w.settle()
+	w.wantSettled()
 	w.wantReplicas("n1", 2)
+}
+
+// Each of the two nodes needs the space of a partition that the other cannot catch up on.
+func TestTwoFullNodesDoNotWaitForEachOther(t *testing.T) {
+	w := newDiskWorld(t, 3, []int64{200, 200}, "", "", "")
+	for i := range w.m.Partitions {
+		for _, id := range []string{"n1", "n2"} {
+			p := &w.m.Partitions[i]
+			member := statetest.Member(t, p, id)
+			w.apply(state.RebuildReplica{RebuildReplicaRequest: state.RebuildReplicaRequest{Partition: i, Epoch: p.Epoch, Member: member}})
+		}
+	}
+	w.setFree("n1", 0)
+	w.setFree("n2", 0)
+	w.join("", plenty)
+	w.wantSettled()
+	w.wantReplicas("n1", 1)
+	w.wantReplicas("n2", 1)
 }
 
 func TestJoinGivesASmallDiskWhatFits(t *testing.T) {

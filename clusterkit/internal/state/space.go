@@ -12,7 +12,7 @@ import (
 // between those replicas and the plan. So the prediction stays the same while replicas move, and does
 // not depend on when the node reports or reclaims their space.
 type Space struct {
-	// sizes has the size of each partition: that of its largest replica on a node that is up.
+	// sizes is [topology.Map.Sizes].
 	sizes []int64
 	disks map[string]*disk
 }
@@ -36,7 +36,10 @@ func (d *disk) leastFree() int64 { return d.Steady - d.incoming - d.unplanned }
 
 // PredictSpace returns the prediction for the plan in the map.
 func PredictSpace(m *topology.Map) *Space {
-	s := &Space{sizes: make([]int64, len(m.Partitions)), disks: map[string]*disk{}}
+	s := &Space{sizes: m.Sizes, disks: map[string]*disk{}}
+	if len(m.Disks) == 0 {
+		return s
+	}
 	for _, n := range m.Nodes {
 		usage, reported := m.Disk(n.ID)
 		if !reported {
@@ -44,11 +47,8 @@ func PredictSpace(m *topology.Map) *Space {
 		}
 		d := &disk{DiskUsage: usage}
 		s.disks[n.ID] = d
-		for index, size := range usage.Replicas {
+		for _, size := range usage.Replicas {
 			d.outgoing += size
-			if _, isMember := CopyOn(&m.Partitions[index], n.ID, n.Store); isMember && n.Alive {
-				s.sizes[index] = max(s.sizes[index], size)
-			}
 		}
 	}
 	for i := range m.Partitions {
