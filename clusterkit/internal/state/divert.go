@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
@@ -102,6 +101,8 @@ type diverter struct {
 	space *Space
 	// targets are the nodes that can receive replicas now, by ID.
 	targets map[string]*topology.Node
+	// roomy are the targets that may have room for a new replica.
+	roomy []*topology.Node
 	// partitions are those whose plan may change, largest first. Large ones free the most space per move.
 	partitions []*topology.Partition
 	// planned counts the planned replicas of each node.
@@ -111,8 +112,13 @@ type diverter struct {
 func newDiverter(draft *topology.Map, nodes []placement.Node, mayChange func(*topology.Partition) bool) *diverter {
 	d := &diverter{draft: draft, space: PredictSpace(draft), targets: map[string]*topology.Node{}, planned: map[string]int{}}
 	for _, placeable := range nodes {
-		if n := draft.Node(placeable.ID); n != nil && n.Alive && !n.Draining && !n.Stopping {
-			d.targets[n.ID] = n
+		n := draft.Node(placeable.ID)
+		if n == nil || !n.Alive || n.Draining || n.Stopping {
+			continue
+		}
+		d.targets[n.ID] = n
+		if !d.space.IsLow(n.ID) {
+			d.roomy = append(d.roomy, n)
 		}
 	}
 	for i := range draft.Partitions {
@@ -173,7 +179,13 @@ func (d *diverter) isPinned(p *topology.Partition, nodeID string) bool {
 
 // bestTarget returns the node that takes a replica from a node that is low on space, or nil.
 func (d *diverter) bestTarget(p *topology.Partition, from string) *topology.Node {
-	candidates := slices.DeleteFunc(slices.Collect(maps.Values(d.targets)), func(n *topology.Node) bool {
+	candidates := slices.Clone(d.roomy)
+	for _, member := range p.InSync {
+		if n := d.targets[member.Node]; n != nil {
+			candidates = append(candidates, n)
+		}
+	}
+	candidates = slices.DeleteFunc(candidates, func(n *topology.Node) bool {
 		return slices.Contains(p.Desired, n.ID) || !d.mayTake(p, from, n.ID) || !keepsZoneSpread(d.draft, p, from, n.ID)
 	})
 	if len(candidates) == 0 {
