@@ -13,6 +13,12 @@ import (
 // freeWhenLow is below the low watermark, and still enough for writes and copies.
 const freeWhenLow = 600 << 20
 
+// Within these times, a node would begin to shed replicas, or to get them back.
+const (
+	secondsToShed   = 15
+	secondsToReturn = 35
+)
+
 func (w *world) plans() (plans []string) {
 	for _, p := range w.Map().Partitions {
 		plans = append(plans, strings.Join(p.Desired, " "))
@@ -33,12 +39,12 @@ func (w *world) awaitNoReplicas(id string) {
 	w.settle()
 }
 
-// wantNoMoves fails the test if a plan changes during a fault, or within a minute.
-func (w *world) wantNoMoves(fault func()) {
+// wantNoMoves fails the test if a plan changes during a fault, or for some seconds after it.
+func (w *world) wantNoMoves(seconds int, fault func()) {
 	w.t.Helper()
 	before := w.plans()
 	fault()
-	for range 60 {
+	for range seconds {
 		if now := w.plans(); !slices.Equal(now, before) {
 			w.t.Fatalf("the plan has changed from %q to %q", before, now)
 		}
@@ -48,7 +54,7 @@ func (w *world) wantNoMoves(fault func()) {
 
 func TestLowDiskShedsItsReplicasAndGetsThemBack(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	config := blobCluster()
 	config.Nodes = 4
 	run(t, config, func(t *testing.T, w *world) {
@@ -61,7 +67,7 @@ func TestLowDiskShedsItsReplicasAndGetsThemBack(t *testing.T) {
 		w.underLoad(func() { w.awaitNoReplicas(low) })
 		w.awaitWarning(low+" lacks the disk space for 3 of its replicas", true)
 
-		w.wantNoMoves(func() {
+		w.wantNoMoves(secondsToReturn, func() {
 			w.Disk(low).SetFree(700 << 20) // above the low watermark, and below the ample one
 			w.KillAndRestart(w.Leader())
 			w.KillAndRestart(w.IDs()...)
@@ -86,7 +92,7 @@ func TestFullDiskShedsToANewNode(t *testing.T) {
 	run(t, blobCluster(), func(t *testing.T, w *world) {
 		w.settle()
 		w.setBlobs(blobs)
-		w.wantNoMoves(func() { w.Disk("node-2").SetFree(freeForNothing) })
+		w.wantNoMoves(secondsToShed, func() { w.Disk("node-2").SetFree(freeForNothing) })
 		key := "key"
 		for w.WaitPrimary(key) == "node-2" {
 			key += "+"
@@ -107,11 +113,12 @@ func TestFullDiskShedsToANewNode(t *testing.T) {
 
 func TestDisksThatFillTogetherMoveNothing(t *testing.T) {
 	t.Parallel()
+	short.Skip(t)
 	config := partitions(4)
 	config.Nodes = 4
 	run(t, config, func(_ *testing.T, w *world) {
 		w.settle()
-		w.wantNoMoves(func() { w.fillDisks(freeForRewrites) })
+		w.wantNoMoves(secondsToShed, func() { w.fillDisks(freeForRewrites) })
 		w.awaitWarning("no other node has room", true)
 	})
 }
