@@ -39,6 +39,13 @@ func (m *Monitor) RecordAck(node string, took, fastest time.Duration) {
 	w.fastest.add(now, fastest)
 }
 
+// RecordLoneAck is like [Monitor.RecordAck] for the only follower of a partition, which can be compared only
+// with the primary's own storage. That sees none of the stalls of a network, so only a steady delay counts.
+func (m *Monitor) RecordLoneAck(node string, took, local time.Duration) {
+	took = min(took, minStall-1)
+	m.RecordAck(node, took, min(took, local))
+}
+
 // RecordWrite adds to the bytes that this node has stored as a replica.
 func (m *Monitor) RecordWrite(bytes int) { m.written.Add(int64(bytes)) }
 

@@ -61,6 +61,8 @@ type Monitor struct {
 	probation Probation
 	failures  failures
 	load      int64
+	// incarnation is that of this node in the last map.
+	incarnation uint64
 	// complaint is the last one that this node has accepted.
 	complaint Complaint
 	// knownFor is how long a verdict about this node has existed.
@@ -111,6 +113,7 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 	if in.Map == nil {
 		return Report{}, ""
 	}
+	m.forgetFailures(in.Map.Node(m.self))
 	report := Report{Verdicts: m.ownVerdicts(), Lateness: m.lateness(), Load: m.measureLoad()}
 	report.Complaints, report.Acks = m.compareAcks(in)
 	reports := map[string]Report{m.self: report}

@@ -1,6 +1,10 @@
 package degraded
 
-import "time"
+import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
 
 // RecordTick records how late a periodic timer of this process has fired. The process must call it
 // several times a second, from one goroutine.
@@ -18,6 +22,18 @@ func (m *Monitor) RecordTick(late time.Duration) {
 	m.late.add(now, late)
 	m.busy.add(now, busy)
 	m.starved.add(now, late-busy)
+}
+
+// forgetFailures clears the starvation of this node when it opens a new session. A hang that has cost it
+// the last one is a failure, which has its own detector.
+func (m *Monitor) forgetFailures(self *topology.Node) {
+	if self == nil || self.Incarnation == m.incarnation {
+		return
+	}
+	m.incarnation = self.Incarnation
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.starved = window{}
 }
 
 // lateness returns [Report.Lateness].

@@ -41,25 +41,21 @@ func (r *round) recordAcks() {
 		}
 	}
 	for _, a := range r.acks {
-		if fastest, ok := r.fastestBesides(a.node); ok {
-			r.cluster.Degraded.RecordAck(a.node, a.took, min(a.took, fastest))
-		}
+		r.recordAck(a)
 	}
 }
 
-// fastestBesides returns the time of the fastest replica with which a node can be compared. The
-// primary's own replica counts only if there is no other, because it needs no network.
-func (r *round) fastestBesides(node string) (took time.Duration, ok bool) {
-	for _, a := range r.acks { // in the order of their arrival
-		if a.node != node && a.node != r.host.ID {
-			return a.took, true
-		}
+// recordAck compares a replica with the fastest other follower. Without one, it takes the primary's own
+// replica, which needs no network.
+func (r *round) recordAck(a ack) {
+	follower := slices.IndexFunc(r.acks, func(other ack) bool { return other.node != a.node && other.node != r.host.ID })
+	local := slices.IndexFunc(r.acks, func(other ack) bool { return other.node == r.host.ID })
+	switch {
+	case follower >= 0:
+		r.cluster.Degraded.RecordAck(a.node, a.took, min(a.took, r.acks[follower].took))
+	case local >= 0 && a.node != r.host.ID && appdata.SizeOf(r.req.Items) <= smallWrite:
+		r.cluster.Degraded.RecordLoneAck(a.node, a.took, r.acks[local].took)
 	}
-	local := slices.IndexFunc(r.acks, func(a ack) bool { return a.node == r.host.ID })
-	if local < 0 || node == r.host.ID || appdata.SizeOf(r.req.Items) > smallWrite {
-		return 0, false
-	}
-	return r.acks[local].took, true
 }
 
 // spared returns the degraded nodes that the partition does without. It has none while its rounds fail,

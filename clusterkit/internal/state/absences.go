@@ -12,8 +12,8 @@ import (
 const stableAfter = time.Minute
 
 // Absences tracks the nodes that do not serve as replicas, during the term of one leader. A node is
-// absent while it is down or degraded. From the second one on, its outages add up, so a crash loop cannot keep restarting
-// the re-replication delay. The zero value is ready for use.
+// absent while it is down or degraded. If it keeps restarting, its outages add up. So a crash loop
+// cannot postpone re-replication forever. The zero value is ready for use.
 type Absences struct {
 	byNode map[string]absence
 	// observed is the time of the last call of Observe.
@@ -30,6 +30,8 @@ type absence struct {
 	servedFor time.Duration
 	// draining is whether the node was draining when the last outage began.
 	draining bool
+	// process is the one that it had then.
+	process string
 }
 
 // Attendance says which nodes placement cannot count on.
@@ -47,10 +49,12 @@ func (a *Absences) Observe(m *topology.Map, degraded []string, now, delay time.D
 	for _, n := range m.Nodes {
 		isAbsent := !n.Alive || slices.Contains(degraded, n.ID)
 		series := a.byNode[n.ID]
-		if !series.ongoing {
-			series.draining = n.Draining
+		if isAbsent && !series.ongoing {
+			series = series.begin(&n)
+		} else {
+			series = series.extend(now - a.observed)
 		}
-		series = series.next(isAbsent, now-a.observed)
+		series.ongoing = isAbsent
 		if series.outages == 0 || series.servedFor >= min(delay, stableAfter) {
 			continue
 		}
@@ -68,20 +72,25 @@ func (a *Absences) Observe(m *topology.Map, degraded []string, now, delay time.D
 	return attendance
 }
 
-// next returns the series after some more time, at the end of which the node is absent or not.
-func (s absence) next(isAbsent bool, elapsed time.Duration) absence {
+// begin returns the series with a new outage.
+func (s absence) begin(n *topology.Node) absence {
+	next := absence{outages: 1, draining: n.Draining, process: n.Process}
+	if n.Process == s.process { // it has not restarted, so the cause was a cut link, for example
+		return next
+	}
+	next.outages += s.outages
+	if s.outages > 1 { // one restart is no loop
+		next.total = s.total
+	}
+	return next
+}
+
+// extend returns the series after some more time in its current state.
+func (s absence) extend(elapsed time.Duration) absence {
 	if s.ongoing {
 		s.total += elapsed
 	} else {
 		s.servedFor += elapsed
 	}
-	if isAbsent && !s.ongoing {
-		if s.outages == 1 { // one outage is no loop, and does not shorten the next wait
-			s.total = 0
-		}
-		s.outages++
-		s.servedFor = 0
-	}
-	s.ongoing = isAbsent
 	return s
 }

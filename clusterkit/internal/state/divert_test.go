@@ -156,7 +156,7 @@ func TestNodeThatHasShedEverythingIsStillAwaited(t *testing.T) {
 	w.setFree("n1", 0)
 	w.wantSettled()
 	w.wantReplicas("n1", 0)
-	if nodes := state.Placeable(statetest.Lose(w.m, t, "n1"), []string{"n1"}); len(nodes) != 4 {
+	if nodes := state.Placeable(statetest.Lose(w.m, t, "n1"), state.Attendance{Awaited: []string{"n1"}}); len(nodes) != 4 {
 		t.Errorf("a restart changes the nodes of the plan to %v", nodes)
 	}
 }
