@@ -303,8 +303,7 @@ func (n *Node) openFeatures(o Options) error {
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}
-	room := rest.NewRoom(n.core.Router.LargeLimits(), n.core.Router.LargeAtOnce(), n.core.Router.Quota(), n.core.Buffers.Input)
-	n.routes, err = rest.NewTable(room.Guard(routes)...)
+	n.routes, err = rest.NewTable(rest.Guard(n.core.Router.Admission(), routes)...)
 	return err
 }
 
@@ -340,11 +339,8 @@ func (n *Node) prepareRedis(o Options) {
 		Recovered:     n.core.Router.Recovered,
 		Store:         n.core.Router,
 		AdmitWrites:   n.core.Router.AdmitWrites,
-		Limits:        n.core.Router.LargeLimits(),
-		Quota:         n.core.Router.Quota(),
-		InputQuota:    n.core.Buffers.Input,
+		Admission:     n.core.Router.Admission(),
 		BacklogMemory: int64(n.core.Buffers.Limit()),
-		LargeAtOnce:   n.core.Router.LargeAtOnce(),
 		Parts:         n.core.Batches,
 		Keyspace:      n.features.keys,
 		Replicas:      n.features.replicas,

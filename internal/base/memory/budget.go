@@ -29,7 +29,7 @@ const (
 	// data, for its arguments, its pages, and its log entries.
 	maxLargeData = 64 << 20
 	largeCopies  = 4
-	// quotaPart is the part of the budget for the [Quota]. It is small because a response takes several times
+	// quotaPart is the part of the budget for [Budget.Quota]. It is small because a response takes several times
 	// its size while it is encoded.
 	quotaPart = 16
 	// readAheadPart is the part of the budget for one reader of a whole partition, up to maxReadAhead.
@@ -70,7 +70,7 @@ func (b Budget) Overlay() int64 { return min(int64(b)/overlayPart, maxOverlay) }
 // ReadAhead returns the memory in which a copy, a backup or a verification gathers scattered values.
 func (b Budget) ReadAhead() int { return int(min(max(b, MinBudget)/readAheadPart, maxReadAhead)) }
 
-// Quota returns the size of the node's [Quota] for the reads of small requests.
+// Quota returns the size of the node's quota for the reads of small requests.
 func (b Budget) Quota() int { return int(min(max(b, MinBudget)/quotaPart, maxCaches)) }
 
 // Large is what a node can afford for large requests, which are those that exceed the small limits of

@@ -12,9 +12,8 @@ const (
 // and no quota.
 type Buffers struct {
 	limit int
-	// Input counts the small requests that are arriving or running. One that it rejects waits like a large
-	// request, before the node reads the rest of it.
-	Input *Quota
+	// InputQuota is the size of the quota for the small requests that are arriving or running.
+	InputQuota int
 }
 
 // Buffers returns the buffers of a node. The budget decides when clients wait. But only the hard limit of the
@@ -26,7 +25,7 @@ func (b Budget) Buffers(l Limits) Buffers {
 		limit = int(min(max(spare, minBuffers), MaxBuffers))
 	}
 	// A buffer can have twice the size of its request, and the claims of a quota twice its limit.
-	return Buffers{limit: limit, Input: NewQuota(min(b.Quota(), limit/8))}
+	return Buffers{limit: limit, InputQuota: min(b.Quota(), limit/8)}
 }
 
 // Limit returns how many bytes one kind of backlog may have, such as the unread pipelines of all clients.

@@ -75,7 +75,7 @@ func TestDependencies(t *testing.T) {
 	client := []string{
 		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement",
 		module + "/kvstore/internal/wire/binaryconn", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/wire/task",
-		module + "/kvstore/internal/wire/window",
+		module + "/kvstore/internal/wire/admission",
 		module + "/kvstore/internal/wire/scanpage",
 		module + "/kvstore/internal/wire/limits",
 	}

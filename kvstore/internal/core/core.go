@@ -28,6 +28,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // Cluster is the part of the library clusterkit that the store uses: the map that says which node
@@ -99,8 +101,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 		Replicas:   c.Replicas,
 		Logger:     c.Log,
 		Registerer: c.Metrics,
-		Large:      opts.Large,
-		QuotaBytes: opts.QuotaBytes,
+		Admission:  c.newAdmission(opts),
 	})
 	if err != nil {
 		return nil, errors.Join(err, c.Replicas.Close())
@@ -108,6 +109,23 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	c.Buffers = opts.Buffers
 	c.Batches = batch.New(c.Router, cluster)
 	return c, nil
+}
+
+// newAdmission returns the admission controller for what the node can afford.
+func (c *Core) newAdmission(opts replica.Options) *admission.Controller {
+	large := limits.ForData(min(cmp.Or(opts.Large.DataBytes, limits.MaxData), limits.MaxData))
+	large.Node = c.ID
+	if large.Lowered {
+		c.Log.Info("this node has little memory, and so lower limits for one request: raise MEMORY_BUDGET for the usual ones",
+			"data_bytes", opts.Large.DataBytes, "usual_data_bytes", limits.MaxData)
+	}
+	return admission.New(admission.Config{
+		Limits:      &large,
+		LargeAtOnce: opts.Large.AtOnce,
+		InputBytes:  opts.Buffers.InputQuota,
+		ReplyBytes:  opts.QuotaBytes,
+		BinaryBytes: opts.Buffers.Limit(),
+	})
 }
 
 // Map returns the cluster map, which lists the nodes and the replicas of each partition. A node has

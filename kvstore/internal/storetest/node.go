@@ -247,8 +247,7 @@ func (p *Node) routes() http.Handler {
 	if p.WrapCopies != nil {
 		peers.Handle(engine.CopiesPath, p.WrapCopies(ofEngine))
 	}
-	room := rest.NewRoom(p.Core.Router.LargeLimits(), p.Core.Router.LargeAtOnce(), p.Core.Router.Quota(), p.Core.Buffers.Input)
-	r := rest.NewRouter(room.Guard(routes)...)
+	r := rest.NewRouter(rest.Guard(p.Core.Router.Admission(), routes)...)
 	p.calls = multiplex.NewServer(peers)
 	r.Handle(multiplex.Path, p.calls)
 	r.PathPrefix(engine.Path).Handler(peers)

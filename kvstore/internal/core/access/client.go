@@ -16,7 +16,13 @@ import (
 // must declare that parameter.
 func ClientOf(r *http.Request) (route.Client, error) {
 	ticket := rest.TicketOf(r.Context())
-	client := route.Client{NoForward: rest.NoForward(r), Permissions: From(r.Context()), BeforeLarge: ticket.AdmitLarge, Memory: ticket.Memory()}
+	client := route.Client{
+		NoForward:   rest.NoForward(r),
+		Permissions: From(r.Context()),
+		BeforeLarge: ticket.AdmitLarge,
+		Memory:      ticket.Memory(),
+		Reservation: ticket.Reservation(),
+	}
 	if r.URL.RawQuery == "" {
 		return client, nil
 	}

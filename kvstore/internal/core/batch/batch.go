@@ -42,6 +42,7 @@ func (r *Runner) execute(ctx context.Context, client route.Client, request messa
 	caller.Patient = true
 	slot := r.router.AdmitWrites(ctx, caller.Task, request)
 	defer slot.Leave()
+	client.Reservation.HoldSlot(slot)
 	replies, err := r.router.Do(caller, request)
 	defer caller.Recycle() // not after a panic in Do, which may leave the call in use
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 )
 
 // Plan is one piece of work for the primary of a partition, such as the request of a client or the
@@ -67,7 +67,7 @@ type Host struct {
 	Methods Methods
 	// Memory counts what the evaluation reads, and keeps counting its result. It is nil for work that the
 	// quota does not limit, such as the steps of a large request.
-	Memory *memory.Claim
+	Memory *admission.Claim
 	// OnFollowers is set if keys may be read from followers. A command that needs the primary then ends the
 	// evaluation with [ErrNeedsPrimary].
 	OnFollowers bool

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"math"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// This file counts the memory of an evaluation towards the node's [memory.Quota]. The limits of a request
+// This file counts the memory of an evaluation towards the node's [admission.Quota]. The limits of a request
 // bound only that request: 500 concurrent GETs of 1 MB are each small, and together take 500 MB.
 
 const reasonQuota = "memory_quota"
 
-// ErrOverQuota ends the attempt of a small request if other requests hold the node's [memory.Quota].
+// ErrOverQuota ends the attempt of a small request if other requests hold the node's [admission.Quota].
 // Nothing was executed. It counts as [Outgrown], so the client's node retries the request as a large one.
 var ErrOverQuota = api.Errorf(api.CodeTooLarge, "other requests use the memory of the node, so this one was not executed: retry").
 	With("reason", reasonQuota)
@@ -38,7 +38,7 @@ const (
 type usedMemory struct {
 	// claim is nil if the evaluation does not count. That is so in a nested [Tx], which reads through the
 	// outer one.
-	claim *memory.Claim
+	claim *admission.Claim
 	// read is the memory of the values and pages so far. claimed is how much the evaluation has added to claim.
 	read, claimed int
 }
@@ -105,7 +105,7 @@ func (tx *Tx) sourceItem(key []byte, want Want) (Item, error) {
 		return tx.source.Item(key, want)
 	}
 	short := want
-	short.MaxValue = memory.FreeBytes
+	short.MaxValue = admission.FreeBytes
 	item, err := tx.source.Item(key, short)
 	if err != nil || item.Unread > cmp.Or(want.MaxValue, math.MaxInt) {
 		return item, err

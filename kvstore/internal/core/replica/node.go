@@ -38,7 +38,7 @@ type Options struct {
 	OverlayBytes int64
 	// Large is what the node can afford for large requests. The router enforces it.
 	Large memory.Large
-	// QuotaBytes is the size of the router's [memory.Quota]. 0 is no limit.
+	// QuotaBytes is the size of the quota for replies. 0 is no limit.
 	QuotaBytes int
 	// Buffers is what the node can afford for the input of clients. The servers enforce it.
 	Buffers memory.Buffers

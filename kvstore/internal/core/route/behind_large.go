@@ -65,7 +65,7 @@ func outlastLarge(c *call) bool {
 	}
 	c.retryUntil(c.deadline)
 	c.caller.Delayed = true
-	c.router.admission.delays.Add(1)
+	c.router.largeDelays.Add(1)
 	c.err = nil
 	return true
 }

@@ -3,10 +3,10 @@ package route
 import (
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -27,7 +27,7 @@ type call struct {
 	// route finds the primary in the cluster map, and backs off between attempts.
 	route engine.Route
 	// memory counts the values and replies towards [Router.Quota]. If it is nil, they do not count.
-	memory *memory.Claim
+	memory *admission.Claim
 
 	// state says whether local or remote has the attempt that is in flight.
 	state  state

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -40,7 +40,7 @@ type Caller struct {
 	Database int
 	// Memory, if set, is the caller's claim on [Router.Quota]. The router adds the replies to it, and the
 	// caller releases it when it has sent them.
-	Memory *memory.Claim
+	Memory *admission.Claim
 	// RespondedAt is when the last request ended. The router sets it, so that a caller that measures its
 	// requests need not read the clock again.
 	RespondedAt time.Time

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -20,7 +20,9 @@ type Client struct {
 	// BeforeLarge is [Caller.BeforeLarge].
 	BeforeLarge func() error
 	// Memory is [Caller.Memory].
-	Memory *memory.Claim
+	Memory *admission.Claim
+	// Reservation, if set, takes over the client's slots in the write window.
+	Reservation *admission.Reservation
 }
 
 // callers has unused callers. A caller is large, because it contains the memory for its request.

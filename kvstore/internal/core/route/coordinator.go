@@ -42,7 +42,7 @@ func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
 	}
 
 	sender := rt.newSender(nil, coordinator, group.Deadline())
-	claim := rt.quota.NewClaim()
+	claim := rt.Quota().NewClaim()
 	defer claim.Release()
 	sender.uncancelled.Memory = &claim
 	sender.uncancelled.Task = t

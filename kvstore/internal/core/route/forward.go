@@ -66,7 +66,7 @@ func (c *call) send(m message.Request, options rpcOptions) error {
 	}
 	frame := binaryconn.Options{Timeout: deadline.Sub(now), NoForward: true, Pipelined: options.pipelined}
 	if c.memory != nil {
-		frame.Quota = c.router.quota
+		frame.Quota = c.router.Quota()
 		frame.MayDrop = options.droppable
 	}
 	sent := new(binaryconn.Call)

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// largeRequest is the [work] for a request that exceeds [limits.Small]. It waits for [admission], has a longer
+// largeRequest is the [work] for a request that exceeds [limits.Small]. It waits for admission, has a longer
 // timeout, and leaves the event loop. Its primary executes it as a transaction, which writes in pieces.
 //
 // Most requests do not know their size in advance. They run as small ones first, fail with nothing written,
@@ -25,7 +25,7 @@ func (r largeRequest) tryLocalRead() bool {
 	}
 	r.caller.Task.Leave()
 	defer r.caller.Task.Return()
-	release, err := r.router.admission.executing.acquire(&r.call)
+	release, err := r.acquire(r.router.admission.Executing)
 	if err != nil {
 		r.err = err
 		return true
@@ -39,7 +39,7 @@ func (r largeRequest) forward() error {
 	r.caller.Task.Leave()
 	defer r.caller.Task.Return()
 	queued := time.Now()
-	release, err := r.router.admission.forwarding.acquire(&r.call)
+	release, err := r.acquire(r.router.admission.Forwarding)
 	if err != nil {
 		return err
 	}

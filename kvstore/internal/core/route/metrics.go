@@ -78,7 +78,7 @@ func (rt *Router) registerMetrics(to prometheus.Registerer) error {
 	quota := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "memory_quota_used_bytes",
 		Help: "Memory that small requests hold for values and unsent responses. Above the quota, requests queue as large requests.",
-	}, func() float64 { return float64(rt.quota.Used()) })
+	}, func() float64 { return float64(rt.Quota().Used()) })
 	m := rt.metrics
 	return errors.Join(to.Register(m.requests), to.Register(m.duration), to.Register(m.reads), to.Register(m.panics), to.Register(stuck), to.Register(quota))
 }

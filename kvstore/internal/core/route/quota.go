@@ -1,8 +1,8 @@
 package route
 
 import (
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -11,7 +11,7 @@ import (
 // its retry waits for admission.
 
 // Quota returns the quota from which callers take their [Caller.Memory].
-func (rt *Router) Quota() *memory.Quota { return rt.quota }
+func (rt *Router) Quota() *admission.Quota { return rt.admission.Replies }
 
 // claimReceived counts the replies that another node has sent, and returns them. If they exceed the quota
 // and the RPC is droppable, it returns [command.ErrOverQuota] instead.
@@ -20,7 +20,7 @@ func (c *call) claimReceived(replies []message.Reply) ([]message.Reply, error) {
 	if c.memory.TryAdd(bytes) {
 		return replies, nil
 	}
-	if bytes > memory.FreeBytes && c.remote.droppable {
+	if bytes > admission.FreeBytes && c.remote.droppable {
 		c.remote = rpc{} // frees the replies
 		return nil, command.ErrOverQuota
 	}
@@ -48,7 +48,7 @@ func (c *call) isCongested() bool {
 // the steps fetch, and which do not outlive the request. release restores the caller's own claim.
 func (rt *Router) claimForSteps(caller *Caller) (release func()) {
 	own := caller.Memory
-	steps := new(rt.quota.NewClaim())
+	steps := new(rt.Quota().NewClaim())
 	caller.Memory = steps
 	return func() {
 		steps.Release()

@@ -1,11 +1,9 @@
 package route
 
 import (
-	"cmp"
 	"context"
 	"hash/maphash"
 	"log/slog"
-	"math"
 	"net/http"
 	"strings"
 	"sync"
@@ -15,17 +13,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 // Cluster is what a router needs of clusterkit: the map, the lease, and the partition of a key.
@@ -34,16 +30,13 @@ type Cluster interface {
 	PartitionIndex(key []byte) (int, error)
 }
 
-// Options configures a [Router]. All fields but Large and QuotaBytes are required.
+// Options configures a [Router]. All fields are required.
 type Options struct {
 	Cluster    Cluster
 	Replicas   *replica.Node
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
-	// Large is what the node can afford for large requests. The default is one at a time, of any size.
-	Large memory.Large
-	// QuotaBytes is the size of [Router.Quota]. The default is no limit.
-	QuotaBytes int
+	Admission  *admission.Controller
 }
 
 // Router executes a request for any key, on any node. It serves a read from this
@@ -69,9 +62,9 @@ type Router struct {
 	groupBatcher groupBatcher
 	coordinators *task.Runner
 	hotKeys      hotKeys
-	admission    admission
-	writeWindow  *window.Window
-	quota        *memory.Quota
+	admission    *admission.Controller
+	// largeDelays counts how often a request has got more time, because a large one had locked its keys.
+	largeDelays atomic.Uint64
 	// round counts how often this node has revoked its permits to write ([message.Permit]). Each new
 	// permit carries the count, so a primary can tell whether it is older than a revocation: see
 	// [Router.NewRound].
@@ -95,16 +88,11 @@ func New(opts Options) (*Router, error) {
 		engine:    opts.Replicas.Engine(),
 		log:       opts.Logger,
 		metrics:   newMetrics(),
-		admission: newAdmission(opts.Cluster.Self().ID, opts.Large),
-		quota:     memory.NewQuota(cmp.Or(opts.QuotaBytes, math.MaxInt)),
+		admission: opts.Admission,
 		started:   make(chan struct{}),
 	}
 	if err := rt.registerMetrics(opts.Registerer); err != nil {
 		return nil, err
-	}
-	if rt.admission.limits.Lowered {
-		rt.log.Info("this node has little memory, and so lower limits for one request: raise MEMORY_BUDGET for the usual ones",
-			"data_bytes", opts.Large.DataBytes, "usual_data_bytes", limits.MaxData)
 	}
 	for _, pool := range []*binaryconn.Pool{&rt.conns, &rt.largeConns} {
 		pool.Dial = rt.engine.Peers().Dial
@@ -113,7 +101,6 @@ func New(opts Options) (*Router, error) {
 		pool.MaxPause = 50 * time.Millisecond
 	}
 
-	rt.writeWindow = window.New()
 	rt.hotKeys.seed = maphash.MakeSeed()
 	rt.waitlist = txn.NewWaitlist(rt.startGroup, rt.partitionOf)
 	rt.groupBatcher.waitlist = rt.waitlist

@@ -17,7 +17,7 @@ func (rt *Router) WithStopTimeout(timeout, limit time.Duration) (context.Context
 	go func() {
 		defer close(ended)
 		defer cancel()
-		rt.admission.awaitIdle(ctx, timeout)
+		rt.awaitIdle(ctx, timeout)
 	}()
 	return ctx, func() {
 		cancel()
@@ -27,18 +27,18 @@ func (rt *Router) WithStopTimeout(timeout, limit time.Duration) (context.Context
 
 // awaitIdle returns when, for a period, no large request has held a slot and no request has waited for the keys of
 // one. It also returns when the context ends.
-func (a *admission) awaitIdle(ctx context.Context, period time.Duration) {
+func (rt *Router) awaitIdle(ctx context.Context, period time.Duration) {
 	ticker := time.NewTicker(largePollInterval)
 	defer ticker.Stop()
 	busyAt := time.Now()
 	for time.Since(busyAt) < period {
-		delays := a.delays.Load()
+		delays := rt.largeDelays.Load()
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
-		if len(a.executing)+len(a.forwarding) > 0 || a.delays.Load() != delays {
+		if len(rt.admission.Executing)+len(rt.admission.Forwarding) > 0 || rt.largeDelays.Load() != delays {
 			busyAt = time.Now()
 		}
 	}

@@ -74,7 +74,7 @@ func (t transaction) readOnce(usesFollowers bool) ([]command.Response, error) {
 		defer t.caller.Task.Return()
 	}
 	if requests.Large {
-		release, err := rt.admission.executing.acquire(t.call)
+		release, err := t.acquire(rt.admission.Executing)
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +120,7 @@ func (t transaction) commit() ([]command.Response, error) {
 	if requests.Large {
 		t.caller.Task.Leave()
 		defer t.caller.Task.Return()
-		submission.ReleaseSlot, err = rt.admission.executing.acquire(t.call)
+		submission.ReleaseSlot, err = t.acquire(rt.admission.Executing)
 		if err != nil {
 			return nil, err
 		}

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 const (
@@ -27,12 +27,12 @@ const (
 //
 // It waits for a slot in the node's window, and then while the node's storage is behind. The wait takes at
 // most half of the time that the context has left.
-func (rt *Router) AdmitWrites(ctx context.Context, t *task.Task, requests ...message.Request) *window.Slot {
+func (rt *Router) AdmitWrites(ctx context.Context, t *task.Task, requests ...message.Request) *admission.Slot {
 	weight := writeWeight(requests)
-	if weight < window.Heavy {
+	if weight < admission.Heavy {
 		return nil
 	}
-	slot := rt.writeWindow.TryEnter(weight)
+	slot := rt.admission.Window.TryEnter(weight)
 	if slot != nil && !rt.replicas.StorageIsBehind() {
 		return slot
 	}
@@ -42,7 +42,7 @@ func (rt *Router) AdmitWrites(ctx context.Context, t *task.Task, requests ...mes
 	began := time.Now()
 	timeout := rt.windowTimeout(ctx)
 	if slot == nil {
-		slot = rt.writeWindow.Enter(ctx, weight, timeout)
+		slot = rt.admission.Window.Enter(ctx, weight, timeout)
 	}
 	rt.replicas.AwaitStorage(ctx, min(maxStorageWait, timeout-time.Since(began)))
 	return slot

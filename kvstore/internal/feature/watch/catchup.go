@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 )
 
 // This file lets a watch that is behind the hub read the gap from the logs, with calls of its own.
@@ -61,7 +61,7 @@ func (w *watch) questionAbout(indexes []int) changesQuestion {
 // readLog asks a primary, and reports the changes in its answers. stopped has the indexes of the partitions
 // that continue with a large entry, or whose changes do not fit into the claim.
 // A failed call is no error: the watch stays behind, and asks again.
-func (w *watch) readLog(ctx context.Context, primary string, q changesQuestion, claim *memory.Claim) (advanced bool, stopped []int, err error) {
+func (w *watch) readLog(ctx context.Context, primary string, q changesQuestion, claim *admission.Claim) (advanced bool, stopped []int, err error) {
 	answers, _ := w.fetchAlone(ctx, primary, q) // there are none after a failure
 	size := 0
 	for _, a := range answers {

@@ -41,7 +41,7 @@ type Watcher struct {
 // New returns the watcher of a node. The caller must close it.
 func New(c *core.Core) *Watcher {
 	wr := &Watcher{core: c, hub: newHub(), readSlots: map[string]chan struct{}{}}
-	wr.largeTurns = make(chan struct{}, c.Router.LargeAtOnce()+1) // so one slow client delays no other
+	wr.largeTurns = make(chan struct{}, c.Router.Admission().LargeAtOnce()+1) // so one slow client delays no other
 	wr.running, wr.stop = context.WithCancel(context.Background())
 	c.Replicas.ClassifyExpiries(wr.expiryClass)
 	wr.feeds.Go(func() { wr.runFeeds(wr.running) })

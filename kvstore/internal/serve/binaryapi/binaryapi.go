@@ -2,7 +2,7 @@
 // Package [binaryconn] describes the connections that carry it.
 //
 // binaryapi.go accepts a connection. execute.go takes each request, such as a SET that another node
-// forwards, to [route.Router.Do] and sends the response. budget.go does admission control on the way.
+// forwards, to [route.Router.Do] and sends the response. admit.go does admission control on the way.
 // pipeline.go and large.go have the other kinds of request, and ping.go tells clients the routes.
 package binaryapi
 
@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -29,9 +28,6 @@ type Server struct {
 	core     *core.Core
 	conns    *connlimit.Limit
 	fromNode func(*http.Request) bool
-	budget   budget
-	// unsent is the size of the responses that wait on all connections.
-	unsent atomic.Int64
 
 	// The server ends in three stages. The end of a stage also ends the ones before it.
 	//
@@ -52,7 +48,7 @@ type Server struct {
 
 // New returns a server whose connections count towards conns. fromNode recognizes other nodes.
 func New(c *core.Core, conns *connlimit.Limit, fromNode func(*http.Request) bool) *Server {
-	s := &Server{core: c, conns: conns, fromNode: fromNode, budget: budget{limit: c.Buffers.Limit()}}
+	s := &Server{core: c, conns: conns, fromNode: fromNode}
 	s.running, s.kill = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(s.running)
 	s.draining, s.drain = context.WithCancel(s.stopping)
@@ -102,12 +98,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fromPeer:    fromPeer,
 		beforeLarge: beforeLarge(r, fromPeer),
 		session:     access.From(r.Context()),
-		served:      binaryconn.NewServed(conn, &s.unsent),
+		served:      binaryconn.NewServed(conn, s.core.Router.Admission()),
 		counted:     s.conns.Add(conn),
 	}
 	defer c.counted.Remove()
 	if fromPeer {
-		c.served.AcceptLarge()
+		c.served.TrustAsNode()
 	}
 	c.counted.SetBusy()
 

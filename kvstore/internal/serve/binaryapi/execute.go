@@ -40,7 +40,7 @@ type client struct {
 // Execute executes one request of the connection, and sends the response.
 func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	if open := c.counted.SetBusy(); !open {
-		r.Respond(t, nil, errReplaced)
+		r.Respond(nil, errReplaced)
 		return
 	}
 	caller, _ := callers.Get().(*route.Caller)
@@ -66,7 +66,7 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	case r.Large:
 		respondToLarge(t, r, replies, err)
 	default:
-		respond(t, r, replies, err)
+		respond(r, replies, err)
 	}
 }
 
@@ -78,11 +78,12 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 			err = s.core.Router.Recovered(value)
 		}
 	}()
-	part, size := s.budget.costOf(r, s.core.Router)
-	if !s.budget.take(part, size) {
+	partitions := s.core.Router.Admission().Partitions
+	part, size := costOf(r, s.core.Router)
+	if !partitions.Take(part, size) {
 		return nil, errCrowded
 	}
-	defer s.budget.give(part, size)
+	defer partitions.Give(part, size)
 	r.ID = c.session.Scope(r.ID)
 	if !c.fromPeer { // the primary trusts these fields, so only a node may set them
 		r.Prefixes = nil
@@ -97,11 +98,11 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 }
 
 // respond sends the replies or the error.
-func respond(t *task.Task, r *binaryconn.Incoming, replies []message.Reply, err error) {
+func respond(r *binaryconn.Incoming, replies []message.Reply, err error) {
 	if err == nil && mustDrop(r, replies) {
 		err = errCongested
 	}
-	r.Respond(t, replies, err)
+	r.Respond(replies, err)
 }
 
 // mustDrop reports whether to apply backpressure by dropping the replies. That is so if the client has

@@ -32,7 +32,7 @@ func respondToLarge(t *task.Task, r *binaryconn.Incoming, replies []message.Repl
 	}
 	t.Leave()
 	defer t.Return()
-	r.Respond(t, replies, err)
+	r.Respond(replies, err)
 }
 
 // respondToStep sends the response to a step of a transaction. It never drops the replies, because the
@@ -43,5 +43,5 @@ func respondToStep(t *task.Task, r *binaryconn.Incoming, replies []message.Reply
 		t.Leave()
 		defer t.Return()
 	}
-	r.Respond(t, replies, err)
+	r.Respond(replies, err)
 }

@@ -12,7 +12,7 @@ import (
 func (c *client) runPipelined(caller *route.Caller, r *binaryconn.Incoming) ([]message.Reply, error) {
 	placed := route.PlaceOne(c.server.core.Router, caller, r.Request)
 	if !placed.Done() {
-		r.Placed(caller.Task, placed.Size())
+		r.Placed(placed.Size())
 	}
 	return placed.Wait()
 }

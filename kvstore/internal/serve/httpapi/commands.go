@@ -67,6 +67,7 @@ func (s commandServer) execute(ctx context.Context, client route.Client, request
 	defer caller.Task.Close()
 	slot := s.router.AdmitWrites(ctx, caller.Task, request)
 	defer slot.Leave()
+	client.Reservation.HoldSlot(slot)
 	caller.Timeout = commandsTimeout // the attempts of a script share it
 	if deadline, ok := ctx.Deadline(); ok {
 		caller.Timeout = min(commandsTimeout, time.Until(deadline))

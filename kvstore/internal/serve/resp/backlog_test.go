@@ -88,7 +88,7 @@ func TestPipelineThatIsSentBeforeAnyAnswerIsRead(t *testing.T) {
 					c.expect("+OK\r\n" + bulk(value(round)))
 				}
 				c.want("PING", "+PONG")
-				await.True(t, "little memory is counted", func() bool { return server.memory.Load() <= 2*input.KeptBuffer })
+				await.True(t, "little memory is counted", func() bool { return server.buffers.Used() <= 2*input.KeptBuffer })
 			})
 		})
 	}
@@ -145,7 +145,7 @@ func TestPipelineBeyondTheMemoryForClients(t *testing.T) {
 		if executed := server.opts.Keyspace.(*store).begun.Load(); executed != int64(increments) {
 			t.Errorf("%d increments were executed, and %d answered", executed, increments)
 		}
-		await.True(t, "no memory is counted", func() bool { return server.memory.Load() == 0 })
+		await.True(t, "no memory is counted", func() bool { return server.buffers.Used() == 0 })
 	})
 }
 
@@ -167,7 +167,7 @@ func TestPipelineOfAClientThatReadsSlowly(t *testing.T) {
 			if round%20 == 0 {
 				time.Sleep(overflowAfter / 2)
 			}
-			peak = max(peak, server.memory.Load())
+			peak = max(peak, server.buffers.Used())
 			c.expect(bulk(value))
 		}
 		if peak < most/2 || peak > most {

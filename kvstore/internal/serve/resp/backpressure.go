@@ -47,14 +47,16 @@ func (s *socket) drainOutbox() error {
 	lastRead := time.Now()
 	lastActive := lastRead
 	turn := minWriteTurn
+	c.memory.beginTransfer()
+	defer c.memory.endTransfer(0)
 	for !s.outbox.Empty() && !s.continuesTransaction() {
-		c.memory.record(lastActive)
-		progress, err := s.outbox.Retry(turn)
+		sent, err := s.outbox.Retry(turn)
+		c.memory.noteProgress(sent)
 		if err != nil {
 			return err
 		}
 		turn = min(2*turn, maxWriteTurn)
-		if progress {
+		if sent > 0 {
 			lastRead = time.Now()
 			lastActive = lastRead
 			turn = outbox.Patience
@@ -77,7 +79,7 @@ func (s *socket) drainOutbox() error {
 }
 
 // continuesTransaction reports whether a client that does not read has sent further commands of a
-// transaction. Their replies are short, and a large transaction must wait for its share of the pool,
+// transaction. Their replies are short, and a large transaction must wait for the pool,
 // not fill the backlog.
 func (s *socket) continuesTransaction() bool {
 	const maxUnsent = 8 << 20 // more than QUEUED for each command of the largest transaction
@@ -98,6 +100,7 @@ func (s *socket) readAhead(lastRead time.Time) (arrived bool) {
 		if full && s.overflow == nil && time.Since(lastRead) < overflowAfter {
 			break
 		}
+		before := s.backlog.received
 		received := s.receive(readTurn)
 		if !received {
 			break
@@ -109,7 +112,7 @@ func (s *socket) readAhead(lastRead time.Time) (arrived bool) {
 		if s.overflow != nil || c.quit {
 			s.skipBacklog()
 		}
-		c.memory.record(time.Now())
+		c.memory.noteProgress(int(s.backlog.received - before))
 		if s.continuesTransaction() && s.backlog.memory() >= input.KeptBuffer {
 			break
 		}
@@ -119,7 +122,7 @@ func (s *socket) readAhead(lastRead time.Time) (arrived bool) {
 
 // hasRoomForBacklog leaves an eighth of the memory for clients to their commands and replies.
 func (s *Server) hasRoomForBacklog() bool {
-	return s.memory.Load() < s.opts.BacklogMemory-s.opts.BacklogMemory/8
+	return s.buffers.Used() < s.opts.BacklogMemory-s.opts.BacklogMemory/8
 }
 
 // skipBacklog drops the backlog. After an overflow, it first counts the commands in it.

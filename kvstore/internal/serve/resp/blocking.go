@@ -68,9 +68,9 @@ func (b *blocker) readLarge(cmd *row, a args) (reply, error) {
 // awaitElements runs a blocking command, and counts its reply towards the client's claim.
 func (b *blocker) awaitElements(waiting *blocking.Command) (reply, error) {
 	c := b.client
-	claim := c.server.opts.Quota.NewClaim() // the command runs on another goroutine
+	claim := c.server.opts.Admission.Replies.NewClaim() // the command runs on another goroutine
 	defer func() {
-		c.memory.replyClaim.Add(claim.Bytes())
+		c.memory.reservation.Replies().Add(claim.Bytes())
 		claim.Release()
 	}()
 	sender := blocking.Client{
@@ -80,8 +80,8 @@ func (b *blocker) awaitElements(waiting *blocking.Command) (reply, error) {
 	}
 
 	// The number of waiters has a limit of its own, so their buffers take no memory from other clients.
-	c.server.memory.Add(-input.ReadBuffer)
-	defer c.server.memory.Add(input.ReadBuffer)
+	c.memory.exempt = input.ReadBuffer
+	defer func() { c.memory.exempt = 0 }()
 	return b.run(func(ctx context.Context) (reply, error) {
 		return c.server.opts.Blocking.Run(ctx, sender, waiting)
 	})
@@ -99,7 +99,7 @@ func (b *blocker) run(wait func(context.Context) (reply, error)) (reply, error) 
 	}
 	c.activity.noteArguments(start.args) // it is not slow because it waits, but it may fail for a limit
 	c.activity.publishState()
-	c.memory.releaseShare() // the wait may take hours
+	c.memory.reservation.ReleasePool() // the wait may take hours
 
 	ctx, cancel := context.WithCancel(c.caller.Context)
 	defer cancel()
@@ -113,7 +113,7 @@ func (b *blocker) run(wait func(context.Context) (reply, error)) (reply, error) 
 		return reply{}, errResponded
 	}
 	if size := message.Size(result.reply); size > input.LargeCommand {
-		largeRequestsOf(c).share.Set(size) // the elements are taken, so the client must not be closed to make room for them
+		c.memory.reservation.HoldResponse(size) // the elements are taken, so the client must not be closed to make room for them
 	}
 	return result.reply, result.err
 }

@@ -167,5 +167,5 @@ func infoLine(c *client, state *connectionState) string {
 	}
 	return fmt.Sprintf(infoFormat, c.id, c.activity.origin.remote, c.activity.origin.local, state.name, age, idle, cmp.Or(flags, "N"), state.database,
 		counts[pubsub.Channel], counts[pubsub.Pattern], counts[pubsub.Shard], state.queued,
-		c.memory.recorded(), *c.activity.lastCommand.Load(), user, state.redirection, protocol, state.library.name, state.library.version)
+		c.memory.recorded.Load(), *c.activity.lastCommand.Load(), user, state.redirection, protocol, state.library.name, state.library.version)
 }

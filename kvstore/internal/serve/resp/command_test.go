@@ -403,11 +403,11 @@ func TestMemoryOfTransactions(t *testing.T) {
 	for range 3 {
 		c.want("ECHO "+strings.Repeat("x", size), "+QUEUED")
 	}
-	await.True(t, "the queued answer counts as memory", func() bool { return server.pool.Bytes() >= 3*size })
+	await.True(t, "the queued answer counts as memory", func() bool { return server.opts.Admission.Pooled() >= 3*size })
 	c.want("ECHO x", "-LIMIT the transaction is too large: its arguments may have at most 2359296 bytes in total: "+
 		"split it, or use a pipeline without MULTI"+littleMemoryHint)
 	c.want("ECHO x", "+QUEUED")
-	await.True(t, "the commands are freed", func() bool { return server.pool.Bytes() == 0 })
+	await.True(t, "the commands are freed", func() bool { return server.opts.Admission.Pooled() == 0 })
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
 	c.want("MULTI", "+OK")
@@ -420,7 +420,7 @@ func TestMemoryOfTransactions(t *testing.T) {
 	for range limits.Small.Batch.Commands {
 		c.want("WATCH "+key, "+OK")
 	}
-	await.True(t, "the watched keys count as memory", func() bool { return server.memory.Load() >= int64(limits.Small.Batch.Commands*api.MaxKeyBytes) })
+	await.True(t, "the watched keys count as memory", func() bool { return server.buffers.Used() >= int64(limits.Small.Batch.Commands*api.MaxKeyBytes) })
 	c.want("WATCH k", "-LIMIT too many keys are watched: at most 1024 are allowed, and these were not added")
 	c.want("UNWATCH", "+OK")
 	c.want("WATCH k", "+OK")

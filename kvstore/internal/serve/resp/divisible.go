@@ -24,7 +24,7 @@ func dispatchDivisible(c *client, cmd *row, a args) (reply, error) {
 		return reply{}, errResponded
 	}
 	c.features.drainPipeline()
-	admitCommand(c, a)
+	c.admit(a)
 	return executeDivisible(c, a)
 }
 

@@ -17,11 +17,11 @@
 // Three files take a SET or a GET from the socket to the router and back:
 //
 //  1. client.go has the loop of a connection: execute what has arrived, flush, read again.
-//  2. execute.go checks one command, passes it to [route.Router.Do], and responds.
+//  2. execute.go checks one command, admits it with admit.go, passes it to [route.Router.Do], and responds.
 //  3. writer.go encodes the reply and writes it.
 //
 // On the way, auth.go checks the login, activity.go times the command for SLOWLOG, and memory.go
-// counts the connection's buffers. server.go accepts connections, and command.go lists the commands.
+// holds the connection's reservation. server.go accepts connections, and command.go lists the commands.
 //
 // # Optional features
 //
@@ -35,11 +35,10 @@
 //	subscription.Set  subscribe.go     SUBSCRIBE
 //	blocker           blocking.go      commands that wait, such as BLPOP
 //	redirector        redirect.go      MOVED, for cluster clients
-//	largeRequests     large.go         admission of large commands and replies
 //	overflow          backpressure.go  a client that keeps sending and does not read
 //
-// memory.go calls largeRequests when a size requires it, and writer.go enters backpressure.go when
-// the socket is full. The files release_*.go say what a cluster lacks during a rolling upgrade.
+// writer.go enters backpressure.go when the socket is full. The files release_*.go say what a cluster
+// lacks during a rolling upgrade.
 //
 // # Join points
 //

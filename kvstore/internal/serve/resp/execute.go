@@ -30,6 +30,7 @@ func (c *client) execute(cmd *row, a args) {
 	if taken := c.features.dispatch(cmd, a); taken {
 		return
 	}
+	c.admit(a)
 	c.executePlain(cmd, a)
 }
 

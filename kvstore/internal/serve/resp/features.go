@@ -72,7 +72,7 @@ func (f *features) betweenCommands() {
 
 // commandScope tells [features.afterCommand] what [features.beforeCommand] has begun.
 type commandScope struct {
-	large   *largeRequests
+	isLarge bool
 	mapWait *mapWait
 	// tracker is the one from before the command, which may turn tracking on or off.
 	tracker *cacheTracker
@@ -90,8 +90,8 @@ func (f *features) beforeCommand(cmd *row, a args) (scope commandScope) {
 		largeBytes = f.transaction.largeBytes()
 	}
 	if largeBytes > 0 {
-		scope.large = largeRequestsOf(c)
-		scope.large.beginCommand(largeBytes)
+		scope.isLarge = true
+		c.memory.beginLargeCommand(largeBytes)
 	}
 	if !c.server.hasMap() && needsMap(c, cmd, a) {
 		scope.mapWait = awaitMap(c)
@@ -147,10 +147,9 @@ func (f *features) dispatch(cmd *row, a args) (taken bool) {
 	case f.inPipeline():
 		err = pipelineOf(c).addCommand(cmd, a)
 	case cmd.runsScript():
-		admitCommand(c, a)
+		c.admit(a)
 		err = executeScript(c, cmd, a)
 	default:
-		admitCommand(c, a)
 		return false
 	}
 	if err != errResponded { //nolint:errorlint // it is never wrapped
@@ -204,8 +203,8 @@ func (f *features) afterCommand(scope commandScope, a args) {
 	if scope.mapWait != nil {
 		scope.mapWait.endCommand()
 	}
-	if scope.large != nil {
-		scope.large.endCommand()
+	if scope.isLarge {
+		f.client.memory.endLargeCommand()
 	}
 }
 
@@ -258,7 +257,7 @@ func (f *features) onClose() {
 // together with them.
 func (f *features) inPipeline() bool {
 	hasOthers := f.client.in.More() || f.hasQueuedResponses()
-	return hasOthers && !f.client.memory.inLargeCommand()
+	return hasOthers && !f.client.memory.inLargeCommand
 }
 
 func (f *features) hasQueuedResponses() bool { return f.pipeline != nil && !f.pipeline.empty() }

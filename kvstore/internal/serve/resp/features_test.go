@@ -24,7 +24,7 @@ func TestPlainCommandsCreateNoOptionalState(t *testing.T) {
 		if !reflect.DeepEqual(&c.features, &features{client: c}) {
 			t.Errorf("the connection uses features: %+v", &c.features)
 		}
-		if c.memory.large != nil {
+		if c.memory.reservation.Pooled() > 0 {
 			t.Error("the connection has state for large requests")
 		}
 	})

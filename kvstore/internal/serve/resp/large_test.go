@@ -10,9 +10,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
@@ -26,7 +26,7 @@ var littleMemory = func() limits.Request {
 const littleMemoryHint = "; a has lower limits than usual because it has little memory: raise its MEMORY_BUDGET"
 
 func withLittleMemory(o *Options) {
-	o.Limits = &littleMemory
+	o.Admission = admission.New(admission.Config{Limits: &littleMemory})
 	o.MaxMemory = 12 << 20
 }
 
@@ -52,7 +52,7 @@ func TestClientsWithLargeCommandsTakeTurns(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		await.True(t, "the pool is empty", func() bool { return server.pool.Bytes() == 0 })
+		await.True(t, "the pool is empty", func() bool { return server.opts.Admission.Pooled() == 0 })
 	})
 }
 
@@ -63,15 +63,15 @@ func TestCommandsOverTheInputQuotaUseThePool(t *testing.T) {
 	sent := encode("ECHO "+value) + encode("MULTI") + strings.Repeat(encode("ECHO "+part), 200) + encode("EXEC") + encode("PING")
 	want := bulk(value) + "+OK\r\n" + strings.Repeat("+QUEUED\r\n", 200) + "*200\r\n" + strings.Repeat(bulk(part), 200) + "+PONG\r\n"
 	eachWithTLS(t, func(t *testing.T, listen listener, dial dialer) {
-		server, addr := serve(t, listen, newStore(), func(o *Options) { o.InputQuota = memory.NewQuota(0) })
+		server, addr := serve(t, listen, newStore(), func(o *Options) { o.Admission = admission.New(admission.Config{InputBytes: 1}) })
 		c := dial(t, addr)
 		fmt.Fprint(c.conn, sent[:100_000])
-		await.True(t, "the client has a share", func() bool { return server.pool.Bytes() > len(value) })
+		await.True(t, "the client has a share", func() bool { return server.opts.Admission.Pooled() > len(value) })
 		var sending sync.WaitGroup
 		sending.Go(func() { fmt.Fprint(c.conn, sent[100_000:]) })
 		c.expect(want)
 		sending.Wait()
-		await.True(t, "the pool is empty", func() bool { return server.pool.Bytes() == 0 })
+		await.True(t, "the pool is empty", func() bool { return server.opts.Admission.Pooled() == 0 })
 	})
 }
 
@@ -80,8 +80,8 @@ func TestAStalledLargeCommandMakesRoom(t *testing.T) {
 	value := strings.Repeat("v", 3<<20)
 	server, addr := serve(t, polledConns, newStore(), withLittleMemory)
 	stalled, large, small := dial(t, addr), dial(t, addr), dial(t, addr)
-	fmt.Fprint(stalled.conn, encode("ECHO " + value)[:100_000])
-	await.True(t, "the client has overdrawn the pool", func() bool { return server.pool.Bytes() > len(value) })
+	fmt.Fprint(stalled.conn, encode("ECHO " + value)[:1<<20])
+	await.True(t, "the client has overdrawn the pool", func() bool { return server.opts.Admission.Pooled() > len(value) })
 
 	var sending sync.WaitGroup
 	sending.Go(func() { fmt.Fprint(large.conn, encode("ECHO "+value)) })
@@ -120,5 +120,5 @@ func TestRefusalsOfLargeCommandsNameTheLimit(t *testing.T) {
 	c.want("SET b "+half, "-"+string(server.errTransactionBytes(2*len(half))))
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 	c.want("EXISTS a", ":0")
-	await.True(t, "the pool is empty", func() bool { return server.pool.Bytes() == 0 })
+	await.True(t, "the pool is empty", func() bool { return server.opts.Admission.Pooled() == 0 })
 }

@@ -14,7 +14,7 @@ import (
 
 // errSkipped returns the error for a command that the reader has skipped with err.
 func errSkipped(c *client, err error) refusal {
-	bytes := c.server.opts.Limits.Arguments
+	bytes := c.server.opts.Admission.Limits.Arguments
 	switch {
 	case c.needsLogin():
 		return command.Limit + "the command is too large: send AUTH first"
@@ -30,14 +30,14 @@ func errSkipped(c *client, err error) refusal {
 
 // errTransactionBytes returns the error for a transaction whose arguments have at least some bytes.
 func (s *Server) errTransactionBytes(bytes int) refusal {
-	text := fmt.Sprintf("the transaction is too large: its arguments may have at most %d bytes in total: "+splitTransaction, s.opts.Limits.Arguments)
+	text := fmt.Sprintf("the transaction is too large: its arguments may have at most %d bytes in total: "+splitTransaction, s.opts.Admission.Limits.Arguments)
 	return s.errLimit(text, bytes, limits.Large.Arguments)
 }
 
 // errLimit returns the error for a limit that depends on the memory of the node. needed and usual are as in
 // [message.ExplainLimit].
 func (s *Server) errLimit(text string, needed, usual int) refusal {
-	e := message.ExplainLimit(s.opts.Limits, api.Errorf(api.CodeTooLarge, "%s", text), needed, usual)
+	e := message.ExplainLimit(s.opts.Admission.Limits, api.Errorf(api.CodeTooLarge, "%s", text), needed, usual)
 	return refusal(command.Limit + e.Message)
 }
 
@@ -50,7 +50,7 @@ const collectedReplies = 4
 // checkCollected returns an error if a reply that is collected in parts may not have this size.
 func (s *Server) checkCollected(bytes int) error {
 	opts := &s.opts
-	most := min(opts.MaxMemory, collectedReplies*int64(opts.Limits.Answer))
+	most := min(opts.MaxMemory, collectedReplies*int64(opts.Admission.Limits.Answer))
 	if bytes > maxHeld && int64(bytes) > most {
 		return s.errLimit(noMemoryText, bytes, int(opts.MaxMemory))
 	}

@@ -69,7 +69,7 @@ func TestLimitsBeforeLogin(t *testing.T) {
 		c.want("AUTH"+strings.Repeat(" ", 50_000), tooLarge)
 		c.want("MULTI", "-"+string(errNoAuth))
 		c.want("HELLO 3", "-"+string(errNoAuth))
-		if used := server.memory.Load(); used > 4*input.KeptBuffer {
+		if used := server.buffers.Used(); used > 4*input.KeptBuffer {
 			t.Errorf("the client uses %d bytes", used)
 		}
 		c.send("AUTH token", set)

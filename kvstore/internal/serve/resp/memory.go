@@ -1,13 +1,14 @@
 package resp
 
 import (
-	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 const (
@@ -18,28 +19,20 @@ const (
 	minCommandBytes = 16 << 20
 )
 
-// memoryAccount counts the memory of one connection, and does admission control for its input and
-// replies. Ordinary amounts count towards the node's quotas and [Options.MaxMemory]. For anything
-// beyond, the account turns to [largeRequests].
+// memoryAccount counts the memory of one connection, and takes it through the steps of its reservation.
+// Ordinary amounts count towards the node's quotas and [Options.MaxMemory]. Anything beyond comes from the
+// pool, for which the client may have to wait.
 type memoryAccount struct {
-	client *client
+	client      *client
+	reservation admission.Reservation
 	// held is the memory of the responses that are not encoded yet, in bytes.
 	held int
-	// replyClaim is the connection's part of [Options.Quota], and inputClaim that of [Options.InputQuota].
-	replyClaim, inputClaim memory.Claim
-	// large is nil until the connection has a large command, transaction or reply.
-	large *largeRequests
-	// slot is nil unless the connection has heavy writes in flight.
-	slot *window.Slot
-
-	// mu guards the fields below, which other goroutines use for CLIENT LIST and for eviction.
-	mu sync.Mutex
-	// counted is the connection's part of [Server.memory]. total also includes its share of the pool.
-	counted, total int
-	// waitingSince is when the server began to wait for the client, and zero while it does not wait.
-	waitingSince time.Time
-	// removed is set once the connection no longer counts towards [Server.memory].
-	removed bool
+	// exempt is how many bytes do not count towards [Options.MaxMemory], because another limit covers them.
+	exempt int
+	// inLargeCommand is set between beginLargeCommand and endLargeCommand.
+	inLargeCommand bool
+	// recorded is the usage at the last [memoryAccount.record]. Any goroutine may read it.
+	recorded atomic.Int64
 }
 
 // inputLimit returns how large the next command may be.
@@ -51,18 +44,19 @@ func (m *memoryAccount) inputLimit() input.Limit {
 	if t := c.features.transaction; t != nil {
 		return t.inputLimit()
 	}
-	return input.Limit{Bytes: max(c.server.opts.Limits.Arguments, minCommandBytes), Args: input.MaxArgs}
+	return input.Limit{Bytes: max(c.server.opts.Admission.Limits.Arguments, minCommandBytes), Args: input.MaxArgs}
 }
 
 // admitInput waits until there is memory for the next read. It returns false if the server stops first.
 func (m *memoryAccount) admitInput() bool {
 	c := m.client
 	m.claimInput()
-	if c.in.Large() || m.inLargeTransaction() {
-		return largeRequestsOf(c).admitInput()
+	if !c.in.Large() && !m.inLargeTransaction() {
+		m.reservation.ReleasePool()
+		return true
 	}
-	m.releaseShare()
-	return true
+	m.record()
+	return m.reservation.AwaitInput(c.in.Needs()+c.features.transactionMemory(), m.sleepFor(never))
 }
 
 // claimInput takes the memory of the arriving command and its transaction from the input quota. If that
@@ -70,10 +64,10 @@ func (m *memoryAccount) admitInput() bool {
 func (m *memoryAccount) claimInput() {
 	c := m.client
 	bytes := c.in.Expected() + c.features.transactionMemory()
-	if m.shareBytes() > 0 {
+	if m.reservation.Pooled() > 0 {
 		bytes = 0
 	}
-	c.in.Scarce = !m.inputClaim.TrySet(bytes)
+	c.in.Scarce = !m.reservation.TryInput(bytes)
 	if t := c.features.transaction; t != nil && c.in.Scarce {
 		t.overQuota = true
 	}
@@ -81,7 +75,49 @@ func (m *memoryAccount) claimInput() {
 
 // claimReadAhead takes memory for a long pipeline from the input quota, if that has plenty.
 func (m *memoryAccount) claimReadAhead(bytes int) bool {
-	return m.inputClaim.TrySetOptional(bytes + m.client.features.transactionMemory())
+	return m.reservation.TryReadAhead(bytes + m.client.features.transactionMemory())
+}
+
+// beginLargeCommand lets a command that takes some bytes run alone, outside any pipeline. It leaves the
+// event loop, because even to look at a million arguments would delay the other clients.
+func (m *memoryAccount) beginLargeCommand(bytes int) {
+	c := m.client
+	c.caller.Task.Leave()
+	m.inLargeCommand = true
+	c.features.drainPipeline()
+	m.hold(bytes)
+}
+
+// endLargeCommand sends the response if it is still queued, frees the command, and returns to the event loop.
+func (m *memoryAccount) endLargeCommand() {
+	c := m.client
+	c.features.drainPipeline()
+	m.inLargeCommand = false
+	c.single[0] = nil
+	m.releaseReplies()
+	c.caller.Task.Return()
+}
+
+// admitLarge implements [route.Caller.BeforeLarge]. The size of the reply is not known yet, so the
+// client waits for as much memory as most large replies take.
+func (m *memoryAccount) admitLarge() error {
+	return m.reserve(max(m.client.server.opts.Admission.Limits.Arguments/2, limits.MaxValue))
+}
+
+// reserve waits until the pool covers the connection's current usage and some more bytes.
+func (m *memoryAccount) reserve(more int) error {
+	m.record()
+	if !m.reservation.AwaitLarge(m.usage()+more, m.sleepFor(txn.LargeTimeout)) {
+		return admission.ErrNoRoom
+	}
+	return nil
+}
+
+// sleepFor returns how the client waits for the pool. It gives up after the timeout, or if the server stops.
+func (m *memoryAccount) sleepFor(timeout time.Duration) admission.Sleep {
+	c := m.client
+	deadline := time.Now().Add(timeout)
+	return func() bool { return !c.conn.stopping.Load() && c.caller.Task.Await(c.caller.Context, deadline) }
 }
 
 // hold counts memory that a response keeps until [memoryAccount.releaseReplies].
@@ -96,18 +132,18 @@ func (m *memoryAccount) countReply(r *reply) {
 	if r.Items != nil || len(r.Bytes) > longValue {
 		m.held = max(m.held, message.Size(*r))
 	}
-	if m.large != nil {
-		m.large.correctShare()
+	if m.reservation.Pooled() > 0 && m.client.features.transaction == nil {
+		m.reservation.HoldResponse(m.usage()) // in place of the estimate
 	}
 }
 
 // releaseReplies records that all responses are encoded, and frees the memory that they held.
 func (m *memoryAccount) releaseReplies() {
-	m.leaveWindow()
+	m.reservation.LeaveWindow()
 	m.held = 0
-	m.replyClaim.Release()
-	if !m.inLargeCommand() && !m.inLargeTransaction() {
-		m.releaseShare()
+	m.reservation.Replies().Release()
+	if !m.inLargeCommand && !m.inLargeTransaction() {
+		m.reservation.ReleasePool()
 	}
 }
 
@@ -116,50 +152,27 @@ func (m *memoryAccount) releaseReplies() {
 func (m *memoryAccount) collect(bytes int) error { return m.collectAndReserve(bytes, 0) }
 
 // collectAndReserve is like collect, and also reserves memory for the next part. The memory comes from the
-// quota. If that is used up or the reply has become large, the client waits for a share of the pool.
+// quota. If that is used up or the reply has become large, the client waits for the pool.
 func (m *memoryAccount) collectAndReserve(bytes, next int) error {
 	m.held += bytes
 	if err := m.client.server.checkCollected(m.held); err != nil {
 		return err
 	}
-	fitsQuota := m.held <= maxHeld && m.shareBytes() == 0 && m.replyClaim.TrySet(m.held+next)
+	fitsQuota := m.held <= maxHeld && m.reservation.Pooled() == 0 && m.reservation.Replies().TrySet(m.held+next)
 	if !fitsQuota {
-		if err := largeRequestsOf(m.client).reserve(next); err != nil {
+		if err := m.reserve(next); err != nil {
 			return err
 		}
-		m.replyClaim.Release()
+		m.reservation.Replies().Release()
 	}
-	m.record(time.Time{})
+	m.reservation.LeaveWindow()
+	m.record()
 	return nil
 }
-
-func (m *memoryAccount) inLargeCommand() bool { return m.large != nil && m.large.executing }
 
 func (m *memoryAccount) inLargeTransaction() bool {
 	t := m.client.features.transaction
 	return t != nil && t.isLarge()
-}
-
-// shareBytes returns how much of the connection's memory comes from the pool.
-func (m *memoryAccount) shareBytes() int {
-	if m.large == nil {
-		return 0
-	}
-	return m.large.share.Bytes()
-}
-
-// releaseShare returns that memory to the pool.
-func (m *memoryAccount) releaseShare() {
-	if m.large != nil {
-		m.large.share.Set(0)
-	}
-}
-
-// leaveWindow frees the connection's slot in the write window. That happens with the responses, and before
-// any wait for the client or for memory.
-func (m *memoryAccount) leaveWindow() {
-	m.slot.Leave()
-	m.slot = nil
 }
 
 // usage returns all memory that the connection uses, in bytes.
@@ -170,78 +183,37 @@ func (m *memoryAccount) usage() int {
 }
 
 // beginTransfer records that the server now waits for the client to send or to read. A client that
-// stalls meanwhile may be evicted.
-func (m *memoryAccount) beginTransfer(now time.Time) {
-	m.record(now)
-	if m.large != nil {
-		m.large.share.BeginTransfer()
-	}
+// falls behind meanwhile may be evicted.
+func (m *memoryAccount) beginTransfer() {
+	m.reservation.LeaveWindow()
+	m.reservation.BeginTransfer()
+	m.record()
 }
 
 // endTransfer records that this wait is over, and how many bytes the client has sent or read.
-func (m *memoryAccount) endTransfer(bytes int) {
-	if m.large != nil {
-		m.large.share.EndTransfer(bytes)
-	}
-	m.endWait()
+func (m *memoryAccount) endTransfer(bytes int) { m.reservation.EndTransfer(bytes) }
+
+// noteProgress records that the client has sent or read some bytes, and that the wait goes on.
+func (m *memoryAccount) noteProgress(bytes int) {
+	m.endTransfer(bytes)
+	m.beginTransfer()
 }
 
-// record shows other goroutines the current usage, and since when the server waits for the client.
-// It evicts stalled clients if the server exceeds its limit.
-func (m *memoryAccount) record(waitingSince time.Time) {
-	m.leaveWindow()
-	server := m.client.server
+// record publishes the current usage. It evicts clients if the server exceeds its limit.
+func (m *memoryAccount) record() {
 	total := m.usage()
-	counted := max(0, total-m.shareBytes())
-	m.mu.Lock()
-	m.total = total
-	if !m.removed && counted != m.counted {
-		server.memory.Add(int64(counted - m.counted))
-		m.counted = counted
+	m.recorded.Store(int64(total))
+	m.reservation.SetBuffered(max(0, total-m.reservation.Pooled()-m.exempt))
+	m.reservation.EnforceBuffers()
+}
+
+// Wake implements [admission.Client].
+func (m *memoryAccount) Wake() { m.client.caller.Task.Wake() }
+
+// Evict implements [admission.Client].
+func (m *memoryAccount) Evict() {
+	c := m.client
+	if wasOpen := c.conn.raw.Close() == nil; wasOpen {
+		c.warn("closing a RESP client to free memory: it reads its answers or sends its command too slowly")
 	}
-	m.waitingSince = waitingSince
-	m.mu.Unlock()
-	if counted > input.KeptBuffer && server.overLimit() {
-		server.evictStalled()
-	}
-}
-
-func (m *memoryAccount) endWait() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.waitingSince = time.Time{}
-}
-
-// close releases all memory, after the connection has ended.
-func (m *memoryAccount) close() {
-	m.remove()
-	m.leaveWindow()
-	m.releaseShare()
-	m.replyClaim.Release()
-	m.inputClaim.Release()
-}
-
-// Any goroutine may call the following methods.
-
-// stalled reports whether the server waits for a client that holds much memory, and since when.
-func (m *memoryAccount) stalled() (since time.Time, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.waitingSince, !m.waitingSince.IsZero() && m.counted > input.KeptBuffer
-}
-
-// recorded returns the usage at the last [memoryAccount.record].
-func (m *memoryAccount) recorded() int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.total
-}
-
-// remove stops counting the connection towards [Server.memory].
-func (m *memoryAccount) remove() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.client.server.memory.Add(-int64(m.counted))
-	m.counted = 0
-	m.removed = true
 }

@@ -38,13 +38,13 @@ func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
 				await.True(t, "some clients are closed", func() bool {
 					server.mu.Lock()
 					defer server.mu.Unlock()
-					return len(server.clients) < len(all) && server.memory.Load() <= most
+					return len(server.clients) < len(all) && server.buffers.Used() <= most
 				})
 				all[0].want("PING", "+PONG")
 				for _, c := range all {
 					c.conn.Close()
 				}
-				await.True(t, "no memory is counted", func() bool { return server.memory.Load() == 0 })
+				await.True(t, "no memory is counted", func() bool { return server.buffers.Used() == 0 })
 			})
 		})
 	}
@@ -63,7 +63,7 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 		c.want("MGET b"+strings.Repeat(" a", 20), "-LIMIT "+noMemoryText)
 		c.want("KEYS *", "-LIMIT "+noMemoryText)
 		c.want("MGET b c", "[nil nil]")
-		await.True(t, "the answers no longer count", func() bool { return server.memory.Load() <= input.KeptBuffer })
+		await.True(t, "the answers no longer count", func() bool { return server.buffers.Used() <= input.KeptBuffer })
 	})
 }
 
@@ -102,7 +102,7 @@ func TestIdleClientKeepsLittle(t *testing.T) {
 		for idle = range server.clients {
 		}
 		server.mu.Unlock()
-		await.True(t, "little memory is counted", func() bool { return server.memory.Load() <= input.KeptBuffer })
+		await.True(t, "little memory is counted", func() bool { return server.buffers.Used() <= input.KeptBuffer })
 		c.conn.Close()
 		await.True(t, "the client is gone", server.empty)
 		queue := idle.features.pipeline.queue

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -23,13 +22,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/pool"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 // The keys in [clusterkit.Node.Services] for the addresses of a node's Redis ports.
@@ -85,7 +82,7 @@ type Options struct {
 	Keyspace Keyspace
 	Replicas Replicas
 	// AdmitWrites, if set, is [route.Router.AdmitWrites].
-	AdmitWrites func(context.Context, *task.Task, ...message.Request) *window.Slot
+	AdmitWrites func(context.Context, *task.Task, ...message.Request) *admission.Slot
 	// Writes reports the writes of the cluster to clients that cache.
 	Writes tracking.Source
 	// Broker passes published messages on. Without it, the server lacks the commands for them.
@@ -123,15 +120,8 @@ type Options struct {
 	// BacklogMemory limits the pipelines that wait for their client to read. They grow only while all
 	// clients together use less than seven eighths of it. Default MaxMemory.
 	BacklogMemory int64
-	// InputQuota is [memory.Buffers.Input]. The default is no limit.
-	InputQuota *memory.Quota
-	// Limits are those of a large request on this node. Default [limits.Large].
-	Limits *limits.Request
-	// LargeAtOnce is how many large requests the node executes at a time. The pool of memory for large
-	// commands and replies has room for the arguments of one more.
-	LargeAtOnce int
-	// Quota counts the replies to small requests until they are sent. Default: no limit.
-	Quota *memory.Quota
+	// Admission is the node's admission controller. The default has the usual limits, and no quotas.
+	Admission *admission.Controller
 	// IdleTimeout is how long a client may stay connected without sending anything, unless
 	// it has subscribed. Default 15 minutes.
 	IdleTimeout time.Duration
@@ -152,9 +142,8 @@ type Server struct {
 	scripts  *scripting.Store
 	conns    *connlimit.Limit
 	tracker  *tracking.Tracker
-	// memory is the memory that clients use beside their shares of the pool, in bytes.
-	memory atomic.Int64
-	pool   *pool.Pool
+	// buffers counts the memory that clients use outside the pool.
+	buffers *admission.Buffers
 	// refusalLog limits the lines about commands that Redis would have executed.
 	refusalLog rate.Sometimes
 	slowLog    slowlog.Log
@@ -197,8 +186,8 @@ func New(o Options) *Server {
 	if o.BacklogMemory == 0 {
 		o.BacklogMemory = o.MaxMemory
 	}
-	if o.Limits == nil {
-		o.Limits = &limits.Large
+	if o.Admission == nil {
+		o.Admission = admission.New(admission.Config{})
 	}
 	if o.IdleTimeout == 0 {
 		o.IdleTimeout = 15 * time.Minute
@@ -210,13 +199,13 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(o.Broker != nil), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
-	s.pool = pool.New((o.LargeAtOnce + 1) * o.Limits.Arguments)
+	s.buffers = o.Admission.NewBuffers(o.MaxMemory)
 	s.started = time.Now()
 	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
 	s.scripts = scripting.New(o.Store)
 	s.scripts.Broker = o.Broker
-	s.scripts.Limits = o.Limits
+	s.scripts.Limits = o.Admission.Limits
 	s.scripts.Keyspace = o.Keyspace
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -314,13 +303,14 @@ func (s *Server) newClient(id int64) *client {
 	c.out = writer{client: c}
 	c.activity = activity{client: c}
 	c.features = features{client: c}
-	c.memory = memoryAccount{client: c, replyClaim: s.opts.Quota.NewClaim(), inputClaim: s.opts.InputQuota.NewClaim()}
+	c.memory = memoryAccount{client: c}
+	c.memory.reservation = s.opts.Admission.ForConnection(&c.memory, s.buffers)
 	c.caller = route.Caller{
 		Context:           s.ctx,
 		Timeout:           s.opts.Timeout,
 		Patient:           true,
-		BeforeLarge:       func() error { return largeRequestsOf(c).admitReply() },
-		Memory:            &c.memory.replyClaim,
+		BeforeLarge:       c.memory.admitLarge,
+		Memory:            c.memory.reservation.Replies(),
 		ReportsRejections: true,
 	}
 	return c
@@ -342,7 +332,7 @@ func (s *Server) startLoops() {
 func (s *Server) forget(c *client) {
 	c.features.onClose()
 	c.conn.counted.Remove()
-	c.memory.close()
+	c.memory.reservation.Release()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.clients, c)

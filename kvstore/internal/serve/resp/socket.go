@@ -60,7 +60,7 @@ func newSocket(c *client, raw net.Conn, secure func(net.Conn) net.Conn) *socket 
 // Read returns the backlog first, and then what the client sends.
 func (s *socket) Read(b []byte) (n int, err error) {
 	now := time.Now()
-	s.client.memory.beginTransfer(now)
+	s.client.memory.beginTransfer()
 	defer func() { s.client.memory.endTransfer(n) }()
 	if now.Sub(s.readDeadline) > s.idleTimeout/8 {
 		s.readDeadline = now
@@ -112,8 +112,8 @@ func (s *socket) inputUntil(deadline time.Time) io.Reader {
 // returns false when the connection has ended.
 func (s *socket) awaitInput() bool {
 	now := time.Now()
-	s.client.memory.record(now)
-	defer s.client.memory.endWait()
+	s.client.memory.beginTransfer()
+	defer s.client.memory.endTransfer(0)
 	s.readDeadline = time.Time{}
 	err := s.raw.SetReadDeadline(now.Add(never))
 	if err == nil && !s.interrupted.Load() && !s.stopping.Load() {

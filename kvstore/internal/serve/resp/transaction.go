@@ -94,7 +94,7 @@ func (t *transaction) add(cmd *row, a args) error {
 	switch {
 	case cmd.lists(), cmd.traits&subscribes != 0:
 		return refusal(fmt.Sprintf(command.Unsupported+"'%s' is not supported in a transaction", cmd.Name))
-	case t.bytes+size > c.server.opts.Limits.Arguments:
+	case t.bytes+size > c.server.opts.Admission.Limits.Arguments:
 		return c.server.errTransactionBytes(t.bytes + size)
 	case len(t.commands)+t.args+len(a) >= limits.MaxItems:
 		return errTransactionItems
@@ -266,7 +266,7 @@ func (t *transaction) finish(replies []reply, err error) (reply, error) {
 // inputLimit returns how large the next command may be. It always lets short commands pass, so that
 // EXEC and DISCARD work in a full transaction. [transaction.add] rejects the others.
 func (t *transaction) inputLimit() input.Limit {
-	left := t.client.server.opts.Limits.Arguments - t.bytes
+	left := t.client.server.opts.Admission.Limits.Arguments - t.bytes
 	return input.Limit{Bytes: max(left, input.KeptBuffer), Args: input.MaxArgs}
 }
 

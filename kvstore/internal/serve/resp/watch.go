@@ -76,12 +76,12 @@ func (w *watcher) checkLimits(more args) error {
 	s := w.client.server
 	maxKeys := limits.Small.Batch.Commands
 	if s.hasLargeRequests() {
-		maxKeys = s.opts.Limits.Keys
+		maxKeys = s.opts.Admission.Limits.Keys
 	}
 	if len(w.pairs)/2+len(more) > maxKeys {
 		return refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed"+notAdded, maxKeys))
 	}
-	maxNames := max(s.opts.Limits.KeyNames, limits.Small.Batch.Commands*api.MaxKeyBytes)
+	maxNames := max(s.opts.Admission.Limits.KeyNames, limits.Small.Batch.Commands*api.MaxKeyBytes)
 	if names := w.names + sizeOf(more); names > maxNames {
 		text := fmt.Sprintf("the watched keys are too long: they may have at most %d bytes in total"+notAdded, maxNames)
 		return s.errLimit(text, names, limits.Large.KeyNames)

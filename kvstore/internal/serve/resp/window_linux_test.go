@@ -10,9 +10,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 // contextStore reports the state of each request's context.
@@ -43,7 +43,7 @@ func TestAQueuedWriteIsDroppedOnlyIfItsClientGaveUp(t *testing.T) {
 			server, addr := serve(t, polledConns, newStore(), func(o *Options) {
 				o.Store = contextStore{o.Store, errs}
 				o.Timeout = tc.timeout
-				o.AdmitWrites = func(_ context.Context, waiting *task.Task, _ ...message.Request) *window.Slot {
+				o.AdmitWrites = func(_ context.Context, waiting *task.Task, _ ...message.Request) *admission.Slot {
 					waiting.Leave()
 					defer waiting.Return()
 					close(queued)
@@ -52,7 +52,7 @@ func TestAQueuedWriteIsDroppedOnlyIfItsClientGaveUp(t *testing.T) {
 				}
 			})
 			c := dial(t, addr)
-			c.send("SET k " + strings.Repeat("v", window.Heavy))
+			c.send("SET k " + strings.Repeat("v", admission.Heavy))
 			<-queued
 			if tc.closes {
 				c.conn.Close()

@@ -3,7 +3,6 @@ package resp
 import (
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -157,13 +156,12 @@ func (w *writer) write(b []byte) {
 		return
 	}
 	c := w.client
-	c.memory.beginTransfer(time.Now())
-	received := c.conn.backlog.received
+	c.memory.beginTransfer()
 	_, err := c.conn.Write(b)
+	c.memory.endTransfer(max(0, len(b)-c.conn.outbox.Len()))
 	if err == nil && !c.conn.outbox.Empty() { // the client reads slowly
 		err = c.conn.drainOutbox()
 	}
-	c.memory.endTransfer(len(b) + int(c.conn.backlog.received-received))
 	if err != nil {
 		w.broken = true
 		c.conn.raw.Close() // TLS would wait to send its last message

@@ -11,9 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
 // socketBytes is how much a socket accepts without blocking, even if the node reads nothing.
@@ -54,7 +53,7 @@ type Conn struct {
 	largeBytes atomic.Int64
 	// Window is for the long requests of a client. Without it, a burst would exceed the node's memory for
 	// requests, and each rejected one would be sent twice.
-	Window *window.Window
+	Window *admission.Window
 
 	mu    sync.Mutex
 	calls map[uint64]*Call
@@ -79,7 +78,7 @@ type Call struct {
 	answer []byte
 	err    error
 	// claim counts the response towards [Options.Quota].
-	claim   memory.Claim
+	claim   admission.Claim
 	mayDrop bool
 }
 
@@ -90,7 +89,7 @@ func newConn(conn net.Conn, id Identity, pool *Pool) *Conn {
 		pool:     pool,
 		write:    make(chan struct{}, 1),
 		closed:   make(chan struct{}),
-		Window:   window.New(),
+		Window:   admission.NewWindow(),
 		calls:    map[uint64]*Call{},
 	}
 	c.heard.Store(int64(time.Since(started)))

@@ -18,6 +18,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -42,14 +43,14 @@ type echoNode struct {
 func (n *echoNode) Execute(t *task.Task, r *Incoming) {
 	arg := r.Commands[0][0]
 	if r.Pipelined {
-		r.Placed(t, len(arg))
+		r.Placed(len(arg))
 	}
 	if string(arg) == "wait" {
 		t.Leave()
 		<-n.release
 		t.Return()
 	}
-	r.Respond(t, []message.Reply{message.Value(arg)}, nil)
+	r.Respond([]message.Reply{message.Value(arg)}, nil)
 }
 
 func (n *echoNode) EndPipeline(*task.Task) { close(n.release) }
@@ -88,7 +89,7 @@ func startNode(t *testing.T) *echoNode {
 	n := &echoNode{release: make(chan struct{}), served: make(chan *Served, 16), ended: make(chan error, 16)}
 	host := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if conn, err := Accept(w, Identity{"c", "n"}); err == nil {
-			s := NewServed(conn, new(atomic.Int64))
+			s := NewServed(conn, admission.New(admission.Config{}))
 			n.served <- s
 			n.ended <- s.Serve(n)
 		}

@@ -19,7 +19,7 @@
 //  4. conn.go: the connection wakes the caller, which takes the result with [Call.Response].
 //
 // multipart.go has the messages that need several frames, pipeline.go the additions for pipelines,
-// and ping.go the heartbeats.
+// ping.go the heartbeats, and slow.go what keeps a slow client from delaying others.
 package binaryconn
 
 import (
@@ -35,8 +35,13 @@ import (
 // kind is the type of a frame. Package protocol says how to add one.
 type kind byte
 
-// incomplete is what [reader.next] returns for a part that does not end its message. It is never sent.
-const incomplete kind = 0
+// [reader.next] returns these kinds, which are never sent.
+const (
+	// incomplete is a part that does not end its message.
+	incomplete kind = 0
+	// discarded is the end of a message for which there was no memory.
+	discarded = inParts
+)
 
 const (
 	// kindRequest has flags (1), the timeout in milliseconds (4), and a request of package message.
@@ -66,7 +71,7 @@ const (
 	headerBytes = 1 + 8 + 4
 	frameBytes  = 32 << 10
 	// The limits of messages are above those of requests and replies, which give better errors.
-	// Only a node may send a request above maxRequestBytes: see [Served.AcceptLarge].
+	// Only a node may send a request above maxRequestBytes: see [Served.TrustAsNode].
 	maxRequestBytes      = 4 << 20
 	maxLargeRequestBytes = 3 * limits.MaxData / 2
 	maxAnswerBytes       = 3 * limits.MaxData
@@ -113,6 +118,10 @@ func (r *reader) next() (k kind, id uint64, body []byte, err error) {
 	}
 	if k&unfinished != 0 {
 		return incomplete, 0, nil, r.multipart.add(body)
+	}
+	if k&inParts != 0 && r.multipart.discards {
+		r.multipart = assembler{}
+		return discarded, id, nil, nil
 	}
 	if k&inParts != 0 {
 		body = r.multipart.join(body)

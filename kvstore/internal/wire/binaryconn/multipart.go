@@ -5,26 +5,21 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 )
 
 // A message that does not fit into one frame is sent in parts. Other messages pass between the parts,
 // which avoids head-of-line blocking.
 
-const (
-	// partsAtOnce is how many parts a message of one frame may have to wait for.
-	partsAtOnce = 4
-	// maxUnsent limits the multipart responses that wait for all clients together.
-	maxUnsent = 256 << 20
-)
+// partsAtOnce is how many parts a message of one frame may have to wait for.
+const partsAtOnce = 4
 
 // multipartQueue has the multipart messages of a [writer], and cuts them into frames, one message after
 // the other. The lock of the writer guards messages.
 type multipartQueue struct {
 	messages []multipartMessage
-	// unsent counts the bytes of the messages. total, if set, does so for all connections of a node.
+	// unsent counts the bytes of the messages.
 	unsent atomic.Int64
-	total  *atomic.Int64
 }
 
 // multipartMessage is a queued message that needs several frames. rest is what has not been framed yet.
@@ -33,13 +28,13 @@ type multipartMessage struct {
 	id   uint64
 	rest []byte
 	// claim counts the message until its last frame. It may be nil.
-	claim *memory.Claim
+	claim *admission.Claim
 }
 
 func (q *multipartQueue) add(m multipartMessage) {
 	q.messages = append(q.messages, m)
 	m.claim.Set(len(m.rest))
-	q.count(len(m.rest))
+	q.unsent.Add(int64(len(m.rest)))
 }
 
 // appendParts appends the frames for one write.
@@ -55,7 +50,7 @@ func (q *multipartQueue) appendPart(out []byte) []byte {
 	m := &q.messages[0]
 	part := m.rest[:min(frameBytes, len(m.rest))]
 	m.rest = m.rest[len(part):]
-	q.count(-len(part))
+	q.unsent.Add(-int64(len(part)))
 	if len(m.rest) > 0 {
 		return appendFrame(out, m.kind|inParts|unfinished, m.id, part)
 	}
@@ -66,23 +61,14 @@ func (q *multipartQueue) appendPart(out []byte) []byte {
 	return out
 }
 
-func (q *multipartQueue) count(bytes int) {
-	q.unsent.Add(int64(bytes))
-	if q.total != nil {
-		q.total.Add(int64(bytes))
-	}
-}
-
-// congested reports whether the queue holds more memory than is left for the other connections. It
-// needs total, but not the lock.
-func (q *multipartQueue) congested() bool { return q.unsent.Load() > maxUnsent-q.total.Load() }
-
 // assembler collects the parts of the multipart message that is arriving. It joins them only at the
 // end, because a growing buffer would copy them several times.
 type assembler struct {
 	parts [][]byte
 	// bytes is the size of the parts.
 	bytes int
+	// discards is set if the message is only counted, and its parts are dropped.
+	discards bool
 }
 
 // add keeps a part that does not end its message. Each such part fills its frame, or else a million
@@ -91,7 +77,9 @@ func (a *assembler) add(part []byte) error {
 	if len(part) != frameBytes {
 		return fmt.Errorf("a part of a message has %d bytes instead of %d", len(part), frameBytes)
 	}
-	a.parts = append(a.parts, part)
+	if !a.discards {
+		a.parts = append(a.parts, part)
+	}
 	a.bytes += len(part)
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 )
 
 // Options say how a node executes a request.
@@ -19,7 +19,7 @@ type Options struct {
 
 	// The other fields are not sent. Quota, if set, counts the response from its arrival until the caller takes
 	// it. MayDrop lets the connection drop a response that does not fit, unless the node has reported its position.
-	Quota   *memory.Quota
+	Quota   *admission.Quota
 	MayDrop bool
 }
 

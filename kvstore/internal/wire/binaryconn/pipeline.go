@@ -1,15 +1,12 @@
 package binaryconn
 
-import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
-
 // The requests of a pipeline must take effect in order, but should not each wait for a commit. So the
 // node reports when a request with [Options.Pipelined] has its position in the log. The sender can then
 // start the next one, and both may share a group commit.
 
 // Placed reports that a pipelined request has its position in the log, and the size of its response.
-func (r *Incoming) Placed(t *task.Task, size int) {
+func (r *Incoming) Placed(size int) {
 	r.served.out.add(kindPlaced, r.id, func(b []byte) []byte { return le.AppendUint32(b, uint32(size)) })
-	t.Defer(r.served)
 }
 
 func (c *Conn) receivePlaced(id uint64, body []byte) {

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -36,19 +35,28 @@ type Handler interface {
 type Served struct {
 	out     writer
 	writers sync.WaitGroup
-	// maxRequest is the size of the largest request.
-	maxRequest int
+	// input counts the multipart request that is arriving. Only the goroutine that reads uses it.
+	input admission.Reservation
+	// fromNode is set by [Served.TrustAsNode].
+	fromNode bool
 }
 
-// NewServed returns the node's end of a connection from [Accept]. unsent counts the bytes of the
-// responses that wait to be sent. All connections of a node share it.
-func NewServed(conn net.Conn, unsent *atomic.Int64) *Served {
-	return &Served{out: writer{conn: conn, multipart: multipartQueue{total: unsent}}, maxRequest: maxRequestBytes}
+// NewServed returns the node's end of a connection from [Accept].
+func NewServed(conn net.Conn, controller *admission.Controller) *Served {
+	s := &Served{out: writer{conn: conn}}
+	s.input = controller.ForConnection(evictor{conn}, controller.BinaryBuffers)
+	s.out.backlog = &backlog{reservation: controller.ForConnection(evictor{conn}, controller.BinaryBuffers), evictable: true}
+	s.out.backlog.taken.L = &s.out.mu
+	return s
 }
 
-// AcceptLarge lets the client send large requests: see package limits. It is for other nodes, which send
-// only a few at a time. It must be called before [Served.Serve].
-func (s *Served) AcceptLarge() { s.maxRequest = maxLargeRequestBytes }
+// TrustAsNode is for the connection of another node, which carries the requests of many clients. It is never
+// evicted, and may send large requests, because a node sends only a few at a time: see package limits. It must
+// be called before [Served.Serve].
+func (s *Served) TrustAsNode() {
+	s.fromNode = true
+	s.out.backlog.evictable = false
+}
 
 // Incoming is a request that has arrived on a connection.
 type Incoming struct {
@@ -58,32 +66,31 @@ type Incoming struct {
 	Size int
 	// Memory is for the handler to count what the request reads. The connection releases it when it has sent
 	// the response.
-	Memory memory.Claim
+	Memory admission.Claim
 	served *Served
 	id     uint64
 }
 
-// Respond sends the replies or the error.
-func (r *Incoming) Respond(t *task.Task, replies []message.Reply, err error) {
+// Respond queues the replies or the error, which are sent at the end of the round.
+func (r *Incoming) Respond(replies []message.Reply, err error) {
 	encode := func(b []byte) []byte { return message.AppendResponse(b, replies, err) }
 	r.served.out.addClaimed(kindResponse, r.id, encode, &r.Memory)
-	t.Defer(r.served)
 }
 
 // Congested reports whether a response of this size would add to too many that the client has not
 // read. A connection may take as much memory as is left for the others.
 func (r *Incoming) Congested(size int) bool {
-	return size > frameBytes && r.served.out.multipart.congested()
+	return size > frameBytes && r.served.out.congested()
 }
 
-// Flush sends the queued messages. It blocks if the client does not read, which stops its requests.
-func (s *Served) Flush() {
+// flush sends the queued messages. It blocks in write if the client does not read.
+func (s *Served) flush(write func() (more bool)) {
 	claimed, small := s.out.claim()
 	if !claimed {
 		return
 	}
 	if small {
-		more := s.out.write()
+		more := write()
 		if !more {
 			return
 		}
@@ -107,9 +114,12 @@ func (s *Served) Serve(h Handler) error {
 		ended <- s.receive(h, tasks)
 		alert()
 	}()
+	standby := newStandby(tasks, woken, alert)
+	write := func() bool { return standby.during(s.out.write) }
 	var round task.Round
 	for range woken {
 		tasks.Run(&round)
+		s.flush(write)
 		if len(ended) > 0 {
 			if live, _ := tasks.Len(); live == 0 {
 				break
@@ -119,23 +129,29 @@ func (s *Served) Serve(h Handler) error {
 	tasks.Close()
 	s.out.conn.Close()
 	s.writers.Wait()
+	s.out.releaseBacklog()
 	return <-ended
 }
 
 // receive starts a task for each request. It runs a round whenever it would have to wait for the client.
 func (s *Served) receive(h Handler, tasks *task.Scheduler) error {
-	in := reader{Reader: bufio.NewReaderSize(s.out.conn, frameBytes+headerBytes), limit: s.maxRequest}
+	defer s.input.Release()
+	in := reader{Reader: bufio.NewReaderSize(s.out.conn, frameBytes+headerBytes), limit: maxRequestBytes}
+	if s.fromNode {
+		in.limit = maxLargeRequestBytes
+	}
 	var round task.Round
 	begun := 0   // frames since the last round
 	idle := true // no request since the last ping
 	for {
 		if !in.complete() || begun >= roundRequests {
 			tasks.Run(&round)
-			s.Flush()
+			s.flush(s.out.write)
+			s.out.awaitShortBacklog()
 			begun = 0
 			_ = s.out.conn.SetReadDeadline(time.Now().Add(readTimeout)) // if it fails, so does the read
 		}
-		k, id, body, err := in.next()
+		k, id, body, err := s.nextFrame(&in)
 		if err != nil {
 			return err
 		}
@@ -143,6 +159,8 @@ func (s *Served) receive(h Handler, tasks *task.Scheduler) error {
 		switch k {
 		case incomplete:
 			continue
+		case discarded:
+			(&Incoming{served: s, id: id}).Respond(nil, errNoBuffers)
 		case kindRequest:
 			r, err := s.decode(id, body)
 			if err != nil {
@@ -170,7 +188,7 @@ func (s *Served) decode(id uint64, body []byte) (*Incoming, error) {
 	if err != nil {
 		return nil, err
 	}
-	if request.Large && s.maxRequest < maxLargeRequestBytes {
+	if request.Large && !s.fromNode {
 		return nil, errors.New("a client has sent a large request")
 	}
 	return &Incoming{
@@ -182,7 +200,7 @@ func (s *Served) decode(id uint64, body []byte) (*Incoming, error) {
 	}, nil
 }
 
-// Goodbye asks the client to close the connection after its last response. It may block like Flush.
+// Goodbye asks the client to close the connection after its last response. It blocks if the client does not read.
 func (s *Served) Goodbye() {
 	s.out.add(kindGoodbye, 0, nil)
 	claimed, _ := s.out.claim()

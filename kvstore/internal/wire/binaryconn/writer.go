@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 )
 
 // writer collects messages and writes them together. It is safe for concurrent use. After an error
@@ -21,6 +21,8 @@ type writer struct {
 	multipart multipartQueue
 	// writing is set while a goroutine writes. It ends only when nothing is left.
 	writing bool
+	// backlog is nil at the client's end.
+	backlog *backlog
 }
 
 var scratch = sync.Pool{New: func() any { return new([]byte) }}
@@ -30,7 +32,7 @@ func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) { w.addClaim
 
 // addClaimed is like add, and takes over a claim on memory. It releases the claim once the
 // message is in the write buffer.
-func (w *writer) addClaimed(k kind, id uint64, encode func([]byte) []byte, claim *memory.Claim) {
+func (w *writer) addClaimed(k kind, id uint64, encode func([]byte) []byte, claim *admission.Claim) {
 	buf, _ := scratch.Get().(*[]byte)
 	defer scratch.Put(buf)
 	body := (*buf)[:0]
@@ -47,6 +49,7 @@ func (w *writer) addClaimed(k kind, id uint64, encode func([]byte) []byte, claim
 		claim.Release()
 		*buf = body
 	}
+	w.countBacklog()
 }
 
 // claim reports whether there is something to write that no goroutine writes yet. The caller then
@@ -69,6 +72,7 @@ func (w *writer) write() (more bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.endWrite(len(out))
 	w.writing = w.hasQueued()
 	w.spare = out
 	if !w.writing && cap(out) > 2*frameBytes {
@@ -86,6 +90,7 @@ func (w *writer) takeFrames() []byte {
 	if w.hasMultipart() {
 		out = w.multipart.appendParts(out)
 	}
+	w.beginWrite()
 	return out
 }
 

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -20,22 +21,24 @@ const (
 	// MaxDrained is the amount of the body that the server reads and discards if it refuses a request
 	// that has no [Ticket].
 	MaxDrained = 8 << 20
-	// largeBodyTimeout limits the time in which a large body must arrive, because others may wait for its space.
+	// largeBodyTimeout limits the time in which a large body must arrive, apart from its waits for memory.
 	largeBodyTimeout = time.Minute
 )
 
 var (
 	errLongBody = errors.New("the body is too long")
 	errSlowBody = api.Errorf(api.CodeTimeout, "the body has not arrived within %v; the request was not executed", largeBodyTimeout)
+	errEvicted  = api.Errorf(api.CodeUnavailable,
+		"the body arrives too slowly while other requests wait for its memory, so the request was not executed: retry")
 )
 
 // ReadBody reads a body in JSON of at most limit bytes, or fewer on a node with little memory. It waits
-// for space in the [Room] before it reads a large one, and for a turn before the caller decodes that.
+// for memory while it reads a large one, and for a turn before the caller decodes that.
 func ReadBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	t := TicketOf(r.Context())
 	allowed := limit
 	if t != nil {
-		allowed = min(limit, t.room.maxJSON())
+		allowed = min(limit, t.maxJSON())
 	}
 	text, err := read(w, r, t, allowed)
 	if errors.Is(err, errLongBody) {
@@ -53,7 +56,7 @@ func ReadValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	t := TicketOf(r.Context())
 	allowed := int64(api.MaxLargeValueBytes)
 	if t != nil {
-		allowed = min(allowed, int64(t.room.limits.Batch.Single))
+		allowed = min(allowed, int64(t.limits.Batch.Single))
 	}
 	value, err := read(w, r, t, allowed)
 	if errors.Is(err, errLongBody) {
@@ -62,77 +65,149 @@ func ReadValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	return value, CutShort("value", err)
 }
 
+// maxJSON returns the size of the largest body in JSON. It is lower on a node with little memory, in
+// the same proportion as the data of a request, but has room for a single value in base64.
+func (t *Ticket) maxJSON() int64 {
+	proportional := api.MaxLargeCommandJSON * int64(t.limits.Arguments) / api.MaxLargeCommandBytes
+	return max(proportional, int64(t.limits.Batch.Single)*3/2)
+}
+
 // withLimit adds the limit to the error for a long body, and how to raise it if the usual one may suffice.
 func (t *Ticket) withLimit(e *api.Error, limit, usual int64) error {
 	e = e.With("limit", strconv.FormatInt(limit, 10))
 	if t == nil || t.request.ContentLength > usual {
 		return e
 	}
-	return message.ExplainLimit(t.room.limits, e, int(limit)+1, int(usual))
+	return message.ExplainLimit(t.limits, e, int(limit)+1, int(usual))
 }
 
 // read returns the body, or [errLongBody]. It reads none of a body that announces too great a length.
 func read(w http.ResponseWriter, r *http.Request, t *Ticket, limit int64) ([]byte, error) {
-	switch size := r.ContentLength; {
-	case size > limit:
+	if r.ContentLength > limit {
 		return nil, errLongBody
-	case size < 0:
-		return readChunked(http.MaxBytesReader(w, r.Body, limit), t, limit)
-	case size <= freeBytes && t.claimInput(int(size)):
-		return body.Read(r.Body, int(size))
-	default:
-		if err := t.AwaitSpace(size); err != nil {
-			return nil, err
-		}
-		t.setUnread(false)
-		return readLarge(inTime(r.Body), int(size))
 	}
-}
-
-// readLarge reads a body that has space in the [Room]. Once its first megabyte has arrived, it allocates
-// the rest at once. A buffer that doubles would touch more than twice the memory.
-func readLarge(r io.Reader, size int) ([]byte, error) {
-	first, err := body.Read(r, min(size, freeBytes))
-	if err != nil || len(first) == size {
-		return first, err
+	b := arrivingBody{ticket: t, src: r.Body, data: []byte{}, size: int(r.ContentLength), timeLeft: largeBodyTimeout}
+	if r.ContentLength < 0 {
+		b.src = http.MaxBytesReader(w, r.Body, limit)
+		b.size = int(limit) + 1 // the read of that byte fails
+		b.chunked = true
 	}
-	return body.ReadTrusting(io.MultiReader(bytes.NewReader(first), r), size, size)
-}
-
-// readChunked reads a body of unknown length. If that turns out to be large, or too large for the input
-// quota, it takes space for the limit.
-func readChunked(limited io.Reader, t *Ticket, limit int64) ([]byte, error) {
-	var b bytes.Buffer
-	allowed := memory.FreeBytes
-	_, err := b.ReadFrom(io.LimitReader(limited, int64(allowed)))
-	for err == nil && b.Len() == allowed && allowed < freeBytes {
-		doubled := min(2*allowed, freeBytes)
-		if !t.claimInput(doubled) {
-			break
-		}
-		allowed = doubled
-		_, err = b.ReadFrom(io.LimitReader(limited, int64(allowed-b.Len())))
-	}
-	if err == nil && b.Len() == allowed {
-		t.setUnread(true)
-		if err := t.AwaitSpace(limit); err != nil {
-			return nil, err
-		}
-		_, err = b.ReadFrom(inTime(limited))
+	err := b.readAll()
+	if err == nil {
+		return b.data, nil
 	}
 	if errors.As(err, new(*http.MaxBytesError)) {
 		return nil, errLongBody
 	}
-	t.setUnread(false)
-	return b.Bytes(), err
+	return nil, err
 }
 
-func (t *Ticket) claimInput(size int) bool { return t == nil || t.input.TrySet(size) }
+// arrivingBody reads a body into a buffer that grows with what has arrived, as far as its ticket allows.
+type arrivingBody struct {
+	ticket *Ticket
+	src    io.Reader
+	// size is the announced length. For a chunked body, it is more than the limit.
+	size    int
+	chunked bool
+	data    []byte
+	// timeLeft is how much longer the client may send while it holds memory of the pool.
+	timeLeft time.Duration
+}
 
-func (t *Ticket) setUnread(unread bool) {
-	if t != nil {
-		t.unread = unread
+func (b *arrivingBody) readAll() error {
+	for len(b.data) < b.size {
+		if len(b.data) == cap(b.data) {
+			if err := b.grow(); err != nil {
+				return err
+			}
+		}
+		err := b.fill()
+		isEOF := errors.Is(err, io.EOF)
+		if isEOF && (b.chunked || len(b.data) == b.size) {
+			break
+		}
+		if isEOF {
+			return io.ErrUnexpectedEOF
+		}
+		if err != nil {
+			return err
+		}
 	}
+	if b.ticket != nil {
+		b.ticket.unread = false
+	}
+	return nil
+}
+
+// nextSize returns the size to which the full buffer grows. The first one is free, so a client that only
+// announces a length takes nothing from others.
+func (b *arrivingBody) nextSize() int {
+	arrived := len(b.data)
+	switch {
+	case b.chunked && arrived < smallBytes:
+		return min(max(2*arrived, bytes.MinRead), smallBytes, b.size)
+	case b.chunked:
+		return min(2*arrived, b.size)
+	case arrived == 0 && b.size > 2*admission.FreeBytes:
+		return admission.FreeBytes
+	default:
+		return admission.NextInput(arrived, b.size)
+	}
+}
+
+func (b *arrivingBody) grow() error {
+	size := b.nextSize()
+	isLarge := size > smallBytes || !b.chunked && b.size > smallBytes
+	if err := b.ticket.admitInput(size, isLarge); err != nil {
+		return err
+	}
+	b.data = longcopy.Append(make([]byte, 0, size), b.data)
+	return nil
+}
+
+// admitInput waits until the request has memory for a buffer of its body.
+func (t *Ticket) admitInput(size int, isLarge bool) error {
+	if t == nil || size <= admission.FreeBytes {
+		return nil
+	}
+	r := &t.reservation
+	if !isLarge && r.Pooled() == 0 && r.TryInput(size) {
+		return nil
+	}
+	t.unread = true
+	if !r.AwaitInput(size, t.sleepUntil(t.waitDeadline())) {
+		return admission.ErrNoRoom
+	}
+	return RenewDeadline(t.writer) // the node may still have to write "100 Continue"
+}
+
+// fill reads once into the free part of the buffer.
+func (b *arrivingBody) fill() error {
+	t := b.ticket
+	if t == nil || t.reservation.Pooled() == 0 {
+		_, err := b.readSome()
+		return err
+	}
+	if b.timeLeft < 0 {
+		return errSlowBody
+	}
+	began := time.Now()
+	t.reservation.BeginTransfer()
+	n, err := b.readSome()
+	t.reservation.EndTransfer(n)
+	b.timeLeft -= time.Since(began)
+	if t.evicted {
+		return errEvicted
+	}
+	return err
+}
+
+// readSome reads at most chunkBytes, because one read of a chunked body can last until its buffer is full.
+func (b *arrivingBody) readSome() (int, error) {
+	free := b.data[len(b.data):cap(b.data)]
+	n, err := b.src.Read(free[:min(len(free), chunkBytes)])
+	b.data = b.data[:len(b.data)+n]
+	return n, err
 }
 
 // timedReader is a body that must arrive by a deadline. A client that sends a byte now and then would
@@ -141,8 +216,6 @@ type timedReader struct {
 	io.Reader
 	deadline time.Time
 }
-
-func inTime(r io.Reader) io.Reader { return timedReader{r, time.Now().Add(largeBodyTimeout)} }
 
 func (r timedReader) Read(p []byte) (int, error) {
 	if time.Now().After(r.deadline) {

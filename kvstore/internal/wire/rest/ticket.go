@@ -4,10 +4,13 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 var (
@@ -20,20 +23,27 @@ var (
 		"values below 1 MiB: upgrade kvctl or the Go client").With("limited_by", "client")
 )
 
-// Ticket is what one request holds of the [Room] of its node. The handler releases nothing itself: the
-// ticket does that when the answer is written. Only the goroutine of the handler uses it.
+const (
+	// smallBytes is the size up to which a body or a response counts towards a quota, while that has room.
+	smallBytes = 1<<20 + 64<<10
+	// maxWait limits each wait for memory or for a turn. It leaves the request time to run.
+	maxWait = 45 * time.Second
+)
+
+// Ticket takes one HTTP request through the steps of its [admission.Reservation]. The handler releases nothing
+// itself: the ticket does that when the answer is written. Only the goroutine of the handler uses it.
 //
 // A nil ticket is valid, and allows everything at once. It is that of work which no HTTP client has sent.
 type Ticket struct {
-	room    *Room
+	limits  *limits.Request
 	writer  http.ResponseWriter
 	request *http.Request
 
-	// claim counts the response, and input the body.
-	claim   memory.Claim
-	input   memory.Claim
-	space   int64
-	hasTurn bool
+	reservation admission.Reservation
+	// waiter is nil until the request asks for memory of the pool.
+	waiter *task.Task
+	// evicted is set by [Ticket.Evict], which runs only during a transfer.
+	evicted bool
 	// unread is set while the client may still be sending much of the body.
 	unread bool
 	// status is that of the answer, or 0 until it begins.
@@ -49,11 +59,19 @@ func TicketOf(ctx context.Context) *Ticket {
 }
 
 // Memory returns the request's claim on the quota of its node.
-func (t *Ticket) Memory() *memory.Claim {
+func (t *Ticket) Memory() *admission.Claim {
 	if t == nil {
 		return nil
 	}
-	return &t.claim
+	return t.reservation.Replies()
+}
+
+// Reservation returns the request's reservation, or nil for a nil ticket.
+func (t *Ticket) Reservation() *admission.Reservation {
+	if t == nil {
+		return nil
+	}
+	return &t.reservation
 }
 
 // Outdated reports whether the request is from a Go client of release 0.3.0 or earlier.
@@ -83,124 +101,96 @@ func (t *Ticket) AdmitLarge() error {
 	return t.AwaitTurn()
 }
 
-// AwaitTurn waits until the request has a turn. Requests get them in the order of their arrival.
+// AwaitTurn waits until the request has memory for a large response, and then a turn.
 func (t *Ticket) AwaitTurn() error {
-	if t.TryTurn() {
+	if t.HasTurn() {
 		return nil
 	}
-	ctx, cancel := waitContext(t.request.Context())
-	defer cancel()
-	t.claim.Release() // the request starts again when it has the turn
-	t.room.waiting.Add(1)
-	defer t.room.waiting.Add(-1)
-	select {
-	case t.room.turns <- struct{}{}:
-		t.hasTurn = true
-		return nil
-	case <-ctx.Done():
-		return errNoRoom
+	t.Memory().Release() // the request starts again when it has the turn
+	deadline := t.waitDeadline()
+	if !t.reservation.AwaitLarge(t.largeBytes(), t.sleepUntil(deadline)) {
+		return admission.ErrNoRoom
 	}
+	return t.reservation.AwaitTurn(t.request.Context(), time.Until(deadline))
 }
 
-// TryTurn takes a turn if one is free, and reports whether the request has one.
+// TryTurn is like [Ticket.AwaitTurn] without a wait, and reports whether the request has a turn.
 func (t *Ticket) TryTurn() bool {
-	if t == nil || t.hasTurn {
+	if t.HasTurn() {
 		return true
 	}
-	select {
-	case t.room.turns <- struct{}{}:
-		t.hasTurn = true
-	default:
-	}
-	return t.hasTurn
+	return t.reservation.AwaitLarge(t.largeBytes(), t.sleepUntil(time.Now())) && t.reservation.TryTurn()
+}
+
+// largeBytes returns the memory with which a large request runs. That is enough for the largest body or a usual
+// large response, and the request corrects it when it responds.
+func (t *Ticket) largeBytes() int {
+	return max(t.reservation.Pooled(), t.limits.Arguments, limits.MaxValue)
 }
 
 // HasTurn reports whether the request holds a turn.
-func (t *Ticket) HasTurn() bool { return t == nil || t.hasTurn }
+func (t *Ticket) HasTurn() bool { return t == nil || t.reservation.HasTurn() }
 
-// HasRoom reports whether the request holds a turn, or space for some bytes.
-func (t *Ticket) HasRoom(size int64) bool {
-	return t.HasTurn() || t.space >= min(size, t.room.capacity)
-}
+// HasRoom reports whether the request holds a turn, or some bytes of the pool.
+func (t *Ticket) HasRoom(size int) bool { return t.HasTurn() || t.reservation.Pooled() >= size }
 
 // Reserve returns nil when the request may read some bytes, such as the page of a scan. It takes them from
-// the quota, or else waits for space.
+// the quota, or else waits for the pool.
 func (t *Ticket) Reserve(size int) error {
 	if t.HasTurn() {
 		return nil
 	}
-	t.releaseSpace() // that of the previous page, or a long count would keep it from a large body
-	if t.claim.TrySet(size) {
+	t.reservation.ReleasePool() // the previous page, or a long count would keep it from other requests
+	if t.Memory().TrySet(size) {
 		return nil
 	}
-	return t.AwaitSpace(int64(size))
+	return t.AwaitSpace(size)
 }
 
-// AwaitSpace waits until the request has space for a body or an answer of some size. It first releases
-// what the request holds, so that two requests cannot wait for each other.
-func (t *Ticket) AwaitSpace(size int64) error {
+// AwaitSpace waits until the request has some bytes of the pool for its response. It first releases what the
+// request holds.
+func (t *Ticket) AwaitSpace(size int) error {
 	if t == nil {
 		return nil
 	}
-	ctx, cancel := waitContext(t.request.Context())
-	defer cancel()
-	t.release()
-	t.room.waiting.Add(1)
-	defer t.room.waiting.Add(-1)
-	size = min(size, t.room.capacity)
-	if t.room.space.Acquire(ctx, size) != nil {
-		return errNoRoom
+	t.reservation.Release()
+	if !t.reservation.AwaitLarge(size, t.sleepUntil(t.waitDeadline())) {
+		return admission.ErrNoRoom
 	}
-	t.space = size
-	return RenewDeadline(t.writer) // the node may still have to write "100 Continue"
+	return RenewDeadline(t.writer)
 }
 
-// holdAnswer exchanges what the request holds for the memory of its answer, so that the next large request
-// need not wait for a slow client. If no space is free, the request keeps what it has instead.
-func (t *Ticket) holdAnswer(size int) {
-	if !t.hasTurn && t.space == 0 {
-		t.claim.Set(size)
-		return
+// waitDeadline returns when a wait that begins now must end.
+func (t *Ticket) waitDeadline() time.Time {
+	wait := maxWait
+	if deadline, ok := t.request.Context().Deadline(); ok {
+		wait = min(wait, admission.MaxWait(deadline))
 	}
-	if size <= freeBytes && t.claim.TrySet(size) {
-		t.releaseSpace()
-		t.releaseTurn()
-		return
+	return time.Now().Add(wait)
+}
+
+// sleepUntil returns how the request waits for the pool. It gives up at the deadline.
+func (t *Ticket) sleepUntil(deadline time.Time) admission.Sleep {
+	if t.waiter == nil {
+		t.waiter = task.New()
 	}
-	t.claim.Release()
-	if t.resizeSpace(int64(size)) {
-		t.releaseTurn()
+	return func() bool {
+		defer t.waiter.Close()
+		return t.waiter.Await(t.request.Context(), deadline)
 	}
 }
 
-// resizeSpace changes the space of the request if that needs no wait, and reports whether it did.
-func (t *Ticket) resizeSpace(size int64) bool {
-	if size <= t.space {
-		t.room.space.Release(t.space - size)
-	} else if !t.room.space.TryAcquire(size - t.space) {
-		return false
-	}
-	t.space = size
-	return true
-}
+// Wake implements [admission.Client].
+func (t *Ticket) Wake() { t.waiter.Wake() }
 
-func (t *Ticket) release() {
-	t.claim.Release()
-	t.releaseSpace()
-	t.releaseTurn()
-}
-
-func (t *Ticket) releaseSpace() {
-	if t.space > 0 {
-		t.room.space.Release(t.space)
-		t.space = 0
-	}
-}
-
-func (t *Ticket) releaseTurn() {
-	if t.hasTurn {
-		<-t.room.turns
-		t.hasTurn = false
+// Evict implements [admission.Client]. A client that is still sending can get an error response.
+func (t *Ticket) Evict() {
+	t.evicted = true
+	conn := http.NewResponseController(t.writer)
+	if t.status == 0 {
+		_ = conn.SetReadDeadline(time.Now()) // it fails only if the connection is closed
+	} else {
+		_ = conn.SetWriteDeadline(time.Now())
 	}
 }
 
@@ -214,6 +204,6 @@ func (t *Ticket) drain() {
 		return
 	}
 	if http.NewResponseController(t.writer).Flush() == nil {
-		_, _ = io.CopyN(io.Discard, inTime(t.request.Body), api.MaxLargeCommandJSON) // the connection is closed anyway
+		_, _ = io.CopyN(io.Discard, timedReader{t.request.Body, time.Now().Add(largeBodyTimeout)}, api.MaxLargeCommandJSON) // the connection is closed anyway
 	}
 }

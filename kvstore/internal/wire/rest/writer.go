@@ -3,16 +3,14 @@ package rest
 import (
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 )
 
 const (
 	// slowestLink is the rate, in bytes per second, at which a client must read a large answer.
 	slowestLink = 1 << 20
-	// A client has stalled if its connection does not accept chunkBytes within stallTimeout.
-	chunkBytes   = 256 << 10
-	stallTimeout = 5 * time.Second
+	// chunkBytes is the unit in which the node measures the progress of a large answer.
+	chunkBytes = 256 << 10
 )
 
 // answerWriter is the [http.ResponseWriter] of a request with a ticket.
@@ -43,54 +41,45 @@ func (w answerWriter) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.begin(http.StatusOK)
 	}
-	if !w.hasTurn && w.space == 0 && w.claim.Bytes() == 0 {
+	r := &w.reservation
+	if r.Pooled() == 0 && r.Replies().Bytes() == 0 {
 		return w.writer.Write(p)
 	}
 	w.holdAnswer(len(p))
-	defer w.release()
-	if !w.hasTurn && w.space == 0 {
+	defer r.Release()
+	if r.Pooled() == 0 {
 		return w.writer.Write(p)
 	}
-	return w.writeAdmitted(p)
+	return w.writePooled(p)
 }
 
-// writeAdmitted writes a response that holds space or a turn. It fails if the client stalls while other
-// requests wait for the room.
-func (w answerWriter) writeAdmitted(p []byte) (written int, err error) {
-	controller := http.NewResponseController(w.writer)
+// holdAnswer exchanges what the request holds for the memory of its answer.
+func (w answerWriter) holdAnswer(size int) {
+	r := &w.reservation
+	r.TryInput(0)
+	switch {
+	case r.Pooled() == 0:
+		r.Replies().Set(size)
+	case size <= smallBytes && r.Replies().TrySet(size):
+		r.ReleasePool()
+	default:
+		r.Replies().Release()
+		r.HoldResponse(size)
+	}
+}
+
+// writePooled writes an answer that holds memory of the pool. It fails if the client is evicted.
+func (w answerWriter) writePooled(p []byte) (written int, err error) {
 	allowed := AnswerTimeout + time.Duration(len(p)/slowestLink)*time.Second
-	_ = controller.SetWriteDeadline(time.Now().Add(allowed)) // if it fails, so does the write
-
-	progress := make(chan struct{})
-	var watchdog sync.WaitGroup
-	watchdog.Go(func() { w.room.abortIfStalled(controller, progress) })
-	defer watchdog.Wait()
-	defer close(progress)
-
+	_ = http.NewResponseController(w.writer).SetWriteDeadline(time.Now().Add(allowed)) // if it fails, so does the write
 	for chunk := range slices.Chunk(p, chunkBytes) {
+		w.reservation.BeginTransfer()
 		n, err := w.writer.Write(chunk)
+		w.reservation.EndTransfer(n)
 		written += n
 		if err != nil {
 			return written, err
 		}
-		progress <- struct{}{}
 	}
 	return written, nil
-}
-
-// abortIfStalled makes the write of a response fail if it reports no progress for [stallTimeout], and
-// another request waits. It returns when progress is closed.
-func (room *Room) abortIfStalled(response *http.ResponseController, progress <-chan struct{}) {
-	for {
-		select {
-		case _, open := <-progress:
-			if !open {
-				return
-			}
-		case <-time.After(stallTimeout):
-			if room.waiting.Load() > 0 {
-				_ = response.SetWriteDeadline(time.Now()) // if it fails, the earlier deadline still applies
-			}
-		}
-	}
 }

@@ -1,11 +1,14 @@
 package input
 
+import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+
 // This file reads large commands. One buffer that doubles would take twice their memory, and each copy of it
 // would delay the other clients. So the reader leaves the parsed arguments where they are, and continues
 // in a new chunk. The chunks of a command belong to it alone, and are freed with it.
 
 const (
-	// chunkSize is the size of a chunk for short arguments. An argument of longArg or more gets its own.
+	// chunkSize is the size of a chunk for short arguments. An argument of longArg or more gets its own,
+	// which grows as the argument arrives.
 	chunkSize = 256 << 10
 	longArg   = 16 << 10
 )
@@ -32,7 +35,8 @@ func (r *Reader) Needs() int {
 
 func (r *Reader) nextChunkSize() int {
 	if r.bulk >= longArg {
-		return r.bulk + len("\r\n") + MaxLine // with the header of the next argument
+		arrived := r.size + r.end - r.start - r.pos
+		return admission.NextInput(arrived, r.bulk+len("\r\n")+MaxLine) // with the header of the next argument
 	}
 	return chunkSize
 }

@@ -10,9 +10,10 @@ const LargeCommand = 1<<20 + 64<<10
 func (r *Reader) Memory() int { return len(r.buf) + cap(r.marks)*ArgBytes/2 + r.earlier.bytes }
 
 // Expected estimates the memory that the reader needs for a command that is not large. It is 0 for an
-// idle connection.
+// idle connection, and for a command that has only announced its length.
 func (r *Reader) Expected() (bytes int) {
-	if r.missing > 0 && r.dropped == nil {
+	hasBegun := r.Full() || len(r.buf) > ReadBuffer
+	if r.missing > 0 && r.dropped == nil && hasBegun {
 		bytes = int(min(r.expectedMemory(), LargeCommand))
 	}
 	if len(r.buf) > KeptBuffer {

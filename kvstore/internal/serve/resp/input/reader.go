@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
@@ -17,7 +18,7 @@ const (
 	// ReadBuffer is the initial size of a connection's buffer. An idle connection
 	// keeps a larger one only up to KeptBuffer.
 	ReadBuffer = 16 << 10
-	KeptBuffer = 64 << 10
+	KeptBuffer = admission.IdleBuffers
 	// maxReadAhead is the size up to which the buffer grows for a pipeline.
 	maxReadAhead = 512 << 10
 	// maxArg limits one argument. It is a little more than a value may have, so that the command itself
@@ -58,7 +59,7 @@ type TooManyArgs struct{ ProtocolError }
 func (e TooManyArgs) Unwrap() error { return e.ProtocolError }
 
 // Reader splits the input from a client into commands. It allocates memory only for
-// data that have arrived, and not for sizes that a header announces, unless [Reader.Large] says so.
+// data that have arrived, and not for sizes that a header announces.
 type Reader struct {
 	src io.Reader
 	buf []byte

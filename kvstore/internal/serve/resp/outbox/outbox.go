@@ -48,8 +48,8 @@ func (o *Conn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Retry sends as much as the client reads within a time, and reports whether that was anything.
-func (o *Conn) Retry(wait time.Duration) (progress bool, err error) {
+// Retry sends as much as the client reads within a time, and returns how many bytes that was.
+func (o *Conn) Retry(wait time.Duration) (sent int, err error) {
 	o.allow(wait)
 	n, err := o.Conn.Write(o.unsent)
 	o.unsent = o.unsent[n:]
@@ -59,11 +59,14 @@ func (o *Conn) Retry(wait time.Duration) (progress bool, err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = nil
 	}
-	return n > 0, err
+	return n, err
 }
 
 // Empty reports whether all answers are sent.
 func (o *Conn) Empty() bool { return len(o.unsent) == 0 }
+
+// Len returns the size of the unsent answers.
+func (o *Conn) Len() int { return len(o.unsent) }
 
 // Memory returns how many bytes the unsent answers hold.
 func (o *Conn) Memory() int { return cap(o.unsent) }

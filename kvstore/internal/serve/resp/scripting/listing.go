@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -53,7 +53,7 @@ func (a *attempts) list(database int, patterns [][]byte) error {
 }
 
 // listWithin makes one attempt of [attempts.list]. It adds the new listings to claim, which may be nil.
-func (a *attempts) listWithin(limit *limits.Request, claim *memory.Claim, database int, patterns [][]byte) error {
+func (a *attempts) listWithin(limit *limits.Request, claim *admission.Claim, database int, patterns [][]byte) error {
 	ctx, cancel := context.WithDeadline(a.caller.Context, a.time.latest)
 	defer cancel()
 
@@ -93,7 +93,7 @@ type lister struct {
 	rights command.Permissions
 	limits *limits.Request
 	// claim counts the listings, and the keys that are being read. It is nil in a large request.
-	claim *memory.Claim
+	claim *admission.Claim
 	// listings is the result, and keysLeft the number of keys for which it has room.
 	listings []byte
 	keysLeft int

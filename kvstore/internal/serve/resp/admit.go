@@ -5,31 +5,31 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/window"
 )
 
-// admitCommand is [admitRequests] for a single command.
-func admitCommand(c *client, a args) {
+// admit is the admission of a single command that has arrived. Only a heavy write waits here: see [admitRequests].
+func (c *client) admit(a args) {
 	size := 0
 	for _, arg := range a {
 		size += len(arg)
 	}
-	if size >= window.Heavy {
+	if size >= admission.Heavy {
 		admitRequests(c, message.Request{Commands: []args{a}})
 	}
 }
 
 // admitRequests makes heavy writes wait for the node's window, before their timeout begins. The slot lasts
-// until [memoryAccount.leaveWindow].
+// until the responses are encoded, or the connection waits for its client or for memory.
 func admitRequests(c *client, requests ...message.Request) {
 	opts := &c.server.opts
 	if opts.AdmitWrites == nil {
 		return
 	}
-	c.memory.leaveWindow()
+	c.memory.reservation.LeaveWindow()
 	began := time.Now()
-	c.memory.slot = opts.AdmitWrites(c.caller.Context, c.caller.Task, requests...)
+	c.memory.reservation.HoldSlot(opts.AdmitWrites(c.caller.Context, c.caller.Task, requests...))
 	// A client that closes earlier, as "nc -N" does after sending, still expects its writes to run.
 	if loop.PeerClosedAfter(c.conn.raw, began.Add(opts.Timeout)) {
 		abandonRequests(c)

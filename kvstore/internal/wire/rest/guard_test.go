@@ -11,19 +11,24 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 const mib = 1 << 20
 
-// roomFor returns a handler whose room has one turn, and 4.5 MiB of space.
-func roomFor(handle http.HandlerFunc) http.Handler {
-	room := rest.NewRoom(new(limits.ForData(4*mib)), 1, nil, nil)
-	return rest.NewRouter(room.Guard([]rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
+// newController returns a controller with one turn. Its fast lane has 4.5 MiB, and its slow lane twice that.
+func newController(inputBytes int) *admission.Controller {
+	return admission.New(admission.Config{Limits: new(limits.ForData(4 * mib)), InputBytes: inputBytes})
 }
+
+func guard(controller *admission.Controller, handle http.HandlerFunc) http.Handler {
+	return rest.NewRouter(rest.Guard(controller, []rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
+}
+
+func roomFor(handle http.HandlerFunc) http.Handler { return guard(newController(0), handle) }
 
 func readValue(w http.ResponseWriter, r *http.Request) {
 	_, err := rest.ReadValue(w, r)
@@ -47,8 +52,10 @@ func put(h http.Handler, w http.ResponseWriter, size int64, chunked bool, before
 	h.ServeHTTP(w, r)
 }
 
+// Two bodies fit into the fast lane, and a third overdraws it.
 func TestLargeBodiesWaitForSpace(t *testing.T) {
-	for chunked, wantAtOnce := range map[bool]int32{false: 2, true: 1} {
+	const wantAtOnce = 3
+	for _, chunked := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			var inMemory atomic.Int32
 			answer := make(chan struct{})
@@ -85,21 +92,20 @@ func TestSmallBodiesWaitWhenTheInputQuotaIsUsedUp(t *testing.T) {
 				read.Add(1)
 				<-answer
 			}
-			input := memory.NewQuota(2 * mib)
-			room := rest.NewRoom(new(limits.ForData(4*mib)), 1, nil, input)
-			h := rest.NewRouter(room.Guard([]rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
+			controller := newController(2 * mib)
+			h := guard(controller, handle)
 			var clients sync.WaitGroup
 			for range 20 {
 				clients.Go(func() { put(h, httptest.NewRecorder(), mib, chunked, func() {}) })
 			}
 			synctest.Wait()
-			if got := read.Load(); got == 0 || got > 6 {
+			if got := read.Load(); got == 0 || got > 2+4+1 { // in the quota, the fast lane and its overdraft
 				t.Errorf("chunked %t: %d bodies are in memory", chunked, got)
 			}
 			close(answer)
 			clients.Wait()
-			if input.Used() != 0 {
-				t.Errorf("%d bytes of the quota stay used", input.Used())
+			if controller.Input.Used() != 0 {
+				t.Errorf("%d bytes of the quota stay used", controller.Input.Used())
 			}
 		})
 	}
@@ -119,18 +125,44 @@ func TestABodyPastTheLimitIsRefusedBeforeItIsRead(t *testing.T) {
 	}
 }
 
-func TestASlowBodyLosesItsSpace(t *testing.T) {
+func TestASlowBodyDelaysNoOtherAndHasAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := roomFor(readValue)
-		slow, waiting, later := httptest.NewRecorder(), httptest.NewRecorder(), httptest.NewRecorder()
+		slow, other := httptest.NewRecorder(), httptest.NewRecorder()
 		var clients sync.WaitGroup
 		clients.Go(func() { put(h, slow, 4*mib, false, func() { <-time.After(9 * time.Second) }) })
-		synctest.Wait()
-		put(h, waiting, 2*mib, false, func() {})
-		put(h, later, 2*mib, false, func() {})
+		<-time.After(time.Minute)
+		began := time.Now()
+		put(h, other, 2*mib, false, func() {})
+		waited := time.Since(began)
 		clients.Wait()
-		if slow.Code != api.CodeTimeout.Status() || waiting.Code != api.CodeUnavailable.Status() || later.Code != http.StatusNoContent {
-			t.Errorf("the statuses are %d, %d and %d", slow.Code, waiting.Code, later.Code)
+		if slow.Code != api.CodeTimeout.Status() || other.Code != http.StatusNoContent || waited > 0 {
+			t.Errorf("the statuses are %d and %d, after a wait of %v", slow.Code, other.Code, waited)
+		}
+	})
+}
+
+func TestABodyWaitsForMemoryOnlyForSomeTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answer := make(chan struct{})
+		h := roomFor(func(w http.ResponseWriter, r *http.Request) {
+			if _, err := rest.ReadValue(w, r); err != nil {
+				rest.Fail(w, err)
+				return
+			}
+			<-answer
+		})
+		var clients sync.WaitGroup
+		for range 2 {
+			clients.Go(func() { put(h, httptest.NewRecorder(), 4*mib, false, func() {}) })
+		}
+		synctest.Wait()
+		waiting := httptest.NewRecorder()
+		put(h, waiting, 2*mib, false, func() {})
+		close(answer)
+		clients.Wait()
+		if waiting.Code != api.CodeUnavailable.Status() {
+			t.Errorf("the status is %d", waiting.Code)
 		}
 	})
 }
@@ -146,7 +178,7 @@ func (s slowReader) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// The first two answers get space, and pass the turn on. The third keeps it.
+// The first two answers fit into the fast lane, and the third overdraws it.
 func TestUnreadAnswersStopFurtherLargeRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var executed atomic.Int32

@@ -1,4 +1,4 @@
-package window
+package admission
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 
 func TestLongRequestsWaitForTheWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := New()
+		w := NewWindow()
 		enter := func(what string, bytes int, timeout, want time.Duration) func() {
 			t.Helper()
 			began := time.Now()
@@ -18,13 +18,13 @@ func TestLongRequestsWaitForTheWindow(t *testing.T) {
 			}
 			return slot.Leave
 		}
-		first := enter("the first request", capacity, time.Minute, 0)
+		first := enter("the first request", windowBytes, time.Minute, 0)
 		enter("a short request", Heavy-1, time.Minute, 0)()
 		enter("a request with little time", Heavy, 10*time.Millisecond, 10*time.Millisecond)()
 		time.AfterFunc(time.Millisecond, first)
-		stalled := enter("the next request", capacity, time.Minute, time.Millisecond)
+		stalled := enter("the next request", windowBytes, time.Minute, time.Millisecond)
 		enter("a request behind a stalled one", Heavy, time.Minute, slotTime)()
 		stalled()
-		enter("a request after all others", capacity, time.Minute, 0)()
+		enter("a request after all others", windowBytes, time.Minute, 0)()
 	})
 }

@@ -1,14 +1,14 @@
-package binaryapi
+package admission
 
 import "testing"
 
 func TestStalledPartitionsLeaveRoomForOthers(t *testing.T) {
 	const size = 1 << 20
 	const maxUnderWay = 256 << 20
-	b := budget{limit: maxUnderWay}
+	b := Partitions{limit: maxUnderWay}
 	taken := map[int]int{}
 	for part := range 5 {
-		for b.take(part, size) {
+		for b.Take(part, size) {
 			taken[part]++
 		}
 		if taken[part] == 0 || b.total >= maxUnderWay {
@@ -16,9 +16,9 @@ func TestStalledPartitionsLeaveRoomForOthers(t *testing.T) {
 		}
 	}
 	for part, n := range taken {
-		b.give(part, n*size)
+		b.Give(part, n*size)
 	}
-	if !b.take(0, maxUnderWay/2) {
+	if !b.Take(0, maxUnderWay/2) {
 		t.Error("memory that was given back is not free")
 	}
 }

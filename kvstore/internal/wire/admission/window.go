@@ -1,9 +1,4 @@
-// Package window limits the heavy requests in flight: long values, batches and pipelines. Further ones wait
-// in the order of their arrival.
-//
-// For example, a thousand clients each send a SET of 500 kB. If all entered the log at once, the later ones
-// would time out with an unknown outcome, and their clients would add retries to the backlog.
-package window
+package admission
 
 import (
 	"context"
@@ -14,19 +9,23 @@ import (
 )
 
 const (
-	// capacity is the total weight of the heavy requests in flight, in bytes.
-	capacity = 8 << 20
+	// windowBytes is the total weight of the heavy requests in flight, in bytes.
+	windowBytes = 8 << 20
 	// Heavy is the weight from which a request needs a slot.
 	Heavy = 32 << 10
 	// slotTime is how long a slot lasts at most, so that a stalled partition cannot block the others.
 	slotTime = 2 * time.Second
 )
 
-// Window hands out slots. It is safe for concurrent use.
+// Window limits the heavy requests in flight: long values, batches and pipelines. Further ones wait in the
+// order of their arrival. It is safe for concurrent use.
+//
+// For example, a thousand clients each send a SET of 500 kB. If all entered the log at once, the later ones
+// would time out with an unknown outcome, and their clients would add retries to the backlog.
 type Window struct{ slots *semaphore.Weighted }
 
-// New returns an empty window.
-func New() *Window { return &Window{slots: semaphore.NewWeighted(capacity)} }
+// NewWindow returns an empty window.
+func NewWindow() *Window { return &Window{slots: semaphore.NewWeighted(windowBytes)} }
 
 // Enter waits for a slot. It returns nil if the request is not heavy, or if the context or the timeout
 // ends first. The request then proceeds without one.
@@ -36,7 +35,7 @@ func (w *Window) Enter(ctx context.Context, weight int, timeout time.Duration) *
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	size := int64(min(weight, capacity))
+	size := int64(min(weight, windowBytes))
 	if w.slots.Acquire(ctx, size) != nil {
 		return nil
 	}
@@ -45,7 +44,7 @@ func (w *Window) Enter(ctx context.Context, weight int, timeout time.Duration) *
 
 // TryEnter returns a slot if that needs no wait, and otherwise nil.
 func (w *Window) TryEnter(weight int) *Slot {
-	size := int64(min(weight, capacity))
+	size := int64(min(weight, windowBytes))
 	if !w.slots.TryAcquire(size) {
 		return nil
 	}
