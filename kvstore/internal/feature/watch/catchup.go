@@ -3,10 +3,10 @@ package watch
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // This file lets a watch that is behind the hub read the gap from the logs, with calls of its own.
@@ -35,16 +35,13 @@ func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err e
 }
 
 // readLarge reports the next changes of some partitions, which are in a large entry or exceed the quota. This watch
-// shares that memory with no other, so it waits for a turn, and keeps it until its client has the event.
+// shares that memory with no other, so it waits for the pool, and keeps it until its client has the event.
 func (w *watch) readLarge(ctx context.Context, primary string, indexes []int) (advanced bool, err error) {
-	select {
-	case w.largeTurns <- struct{}{}:
-		defer func() { <-w.largeTurns }()
-	case <-time.After(renewCursor):
+	ticket := rest.TicketOf(ctx)
+	if !ticket.BeginLargeEvent(renewCursor) {
 		return false, nil // the watch must renew its cursor, and then asks again
-	case <-ctx.Done():
-		return false, nil
 	}
+	defer ticket.EndLargeEvent()
 	advanced, _, err = w.readLog(ctx, primary, w.questionAbout(indexes), nil)
 	return advanced, err
 }

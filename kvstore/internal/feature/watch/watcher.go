@@ -25,8 +25,6 @@ type Watcher struct {
 	// source has what the feeds of all nodes ask this node for.
 	source  source
 	encoder encoder
-	// largeTurns has a token for each watch that has a large entry to itself: see [watch.readLarge].
-	largeTurns chan struct{}
 
 	// running ends with Close.
 	running context.Context
@@ -41,7 +39,6 @@ type Watcher struct {
 // New returns the watcher of a node. The caller must close it.
 func New(c *core.Core) *Watcher {
 	wr := &Watcher{core: c, hub: newHub(), readSlots: map[string]chan struct{}{}}
-	wr.largeTurns = make(chan struct{}, c.Router.Admission().LargeAtOnce()+1) // so one slow client delays no other
 	wr.running, wr.stop = context.WithCancel(context.Background())
 	c.Replicas.ClassifyExpiries(wr.expiryClass)
 	wr.feeds.Go(func() { wr.runFeeds(wr.running) })

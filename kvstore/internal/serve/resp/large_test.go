@@ -79,9 +79,13 @@ func TestAStalledLargeCommandMakesRoom(t *testing.T) {
 	short.Skip(t)
 	value := strings.Repeat("v", 3<<20)
 	server, addr := serve(t, polledConns, newStore(), withLittleMemory)
-	stalled, large, small := dial(t, addr), dial(t, addr), dial(t, addr)
-	fmt.Fprint(stalled.conn, encode("ECHO " + value)[:1<<20])
-	await.True(t, "the client has overdrawn the pool", func() bool { return server.opts.Admission.Pooled() > len(value) })
+	large, small := dial(t, addr), dial(t, addr)
+	var stalled *talker
+	for count := 1; count <= 3; count++ { // two fill the slow lane and its overdraft
+		stalled = dial(t, addr)
+		fmt.Fprint(stalled.conn, encode("ECHO " + value)[:1<<20])
+		await.True(t, "the client has its memory", func() bool { return server.opts.Admission.Pooled() > count*len(value) })
+	}
 
 	var sending sync.WaitGroup
 	sending.Go(func() { fmt.Fprint(large.conn, encode("ECHO "+value)) })

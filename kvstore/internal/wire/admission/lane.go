@@ -24,10 +24,10 @@ type lane struct {
 	// goes before one that has not begun.
 	waiting []*Reservation
 
-	// advancedAt is when the head of the queue was last admitted, and checkedAt when the pool last looked for
-	// slow holders.
-	advancedAt, checkedAt time.Time
-	// Until newestFirstUntil, the lane serves its queue in reverse: see [pool.relieve].
+	// advancedAt is when the head of the queue was last admitted, completedAt when a holder last ended without
+	// an eviction, and checkedAt when the pool last looked for slow holders.
+	advancedAt, completedAt, checkedAt time.Time
+	// Until newestFirstUntil, the lane serves its queue in reverse: see [lane.noteSlowHolder].
 	newestFirstUntil time.Time
 }
 

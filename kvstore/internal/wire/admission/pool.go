@@ -48,7 +48,10 @@ func (p *pool) request(r *Reservation, bytes int, now time.Time) {
 	if r.pooled == 0 {
 		p.enter(r)
 	}
-	r.isSlow = r.isSlow || r.meter.isBehind(fastPace, now)
+	if !r.isSlow && r.meter.isBehind(fastPace, now) {
+		r.isSlow = true
+		r.home.noteSlowHolder(now)
+	}
 	target := r.home
 	if r.isSlow {
 		target = p.slow
@@ -96,6 +99,8 @@ func (p *pool) release(r *Reservation, now time.Time) {
 	p.dispatch(now)
 	if wasEvicted {
 		p.relieve(l, now)
+	} else {
+		l.completedAt = now
 	}
 }
 
@@ -119,10 +124,6 @@ func (p *pool) check(l *lane, now time.Time) {
 
 // relieve frees memory in a lane that is short of it. It moves slow holders to the slow lane. It evicts one only
 // if that is full, and the lane is stuck.
-//
-// The queue of a stuck lane may have hundreds of further slow clients, and each needs a second to show that. A
-// request that has arrived after them should not wait for all. So the lane then serves the newest first, and
-// lets it overdraw.
 func (p *pool) relieve(l *lane, now time.Time) {
 	if !l.isShort() || l.wasJustChecked(now) && !l.isStuck(now) {
 		return
@@ -132,9 +133,7 @@ func (p *pool) relieve(l *lane, now time.Time) {
 	if len(late) == 0 {
 		return
 	}
-	if l.isStuck(now) {
-		l.newestFirstUntil = now.Add(newestFirstTime)
-	}
+	l.noteSlowHolder(now)
 	if i := slices.Index(late, l.overdrawn); i > 0 { // it goes first, because the overdraft fits any request
 		late = slices.Insert(slices.Delete(late, i, i+1), 0, l.overdrawn)
 	}
@@ -147,6 +146,16 @@ func (p *pool) relieve(l *lane, now time.Time) {
 	p.dispatch(now)
 	if l.isStuck(now) {
 		l.evictOne(late, now)
+	}
+}
+
+// noteSlowHolder decides the order of the queue after a holder has turned out to be slow. If no request
+// completes, the queue may have hundreds of further slow clients, and each needs a second to show that. A request
+// that has arrived after them should not wait for all. So the lane then serves the newest first, and lets it
+// overdraw.
+func (l *lane) noteSlowHolder(now time.Time) {
+	if l.isStuck(now) || l.isShort() && now.Sub(l.completedAt) >= stuckAfter {
+		l.newestFirstUntil = now.Add(newestFirstTime)
 	}
 }
 

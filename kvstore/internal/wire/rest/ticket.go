@@ -44,6 +44,8 @@ type Ticket struct {
 	waiter *task.Task
 	// evicted is set by [Ticket.Evict], which runs only during a transfer.
 	evicted bool
+	// inEvent is set between [Ticket.BeginLargeEvent] and [Ticket.EndLargeEvent].
+	inEvent bool
 	// unread is set while the client may still be sending much of the body.
 	unread bool
 	// status is that of the answer, or 0 until it begins.
@@ -158,6 +160,24 @@ func (t *Ticket) AwaitSpace(size int) error {
 		return admission.ErrNoRoom
 	}
 	return RenewDeadline(t.writer)
+}
+
+// BeginLargeEvent waits until a stream has memory for a large part that takes several writes. It returns false
+// if the timeout ends first. Otherwise the request keeps that memory until [Ticket.EndLargeEvent].
+func (t *Ticket) BeginLargeEvent(timeout time.Duration) bool {
+	if t == nil {
+		return true
+	}
+	t.inEvent = t.reservation.AwaitLarge(t.largeBytes(), t.sleepUntil(time.Now().Add(timeout)))
+	return t.inEvent
+}
+
+// EndLargeEvent releases the memory of [Ticket.BeginLargeEvent].
+func (t *Ticket) EndLargeEvent() {
+	if t != nil {
+		t.inEvent = false
+		t.reservation.Release()
+	}
 }
 
 // waitDeadline returns when a wait that begins now must end.

@@ -36,10 +36,13 @@ func (w answerWriter) begin(status int) {
 }
 
 // Write releases all that the request holds. So a handler writes a large answer, or each large part of a
-// stream, with a single call.
+// stream, with a single call, or calls [Ticket.BeginLargeEvent].
 func (w answerWriter) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.begin(http.StatusOK)
+	}
+	if w.inEvent {
+		return w.writePooled(p)
 	}
 	r := &w.reservation
 	if r.Pooled() == 0 && r.Replies().Bytes() == 0 {
@@ -51,6 +54,13 @@ func (w answerWriter) Write(p []byte) (int, error) {
 		return w.writer.Write(p)
 	}
 	return w.writePooled(p)
+}
+
+// FlushError is for [http.ResponseController].
+func (w answerWriter) FlushError() error {
+	w.reservation.BeginTransfer()
+	defer w.reservation.EndTransfer(0)
+	return http.NewResponseController(w.writer).Flush()
 }
 
 // holdAnswer exchanges what the request holds for the memory of its answer.

@@ -98,6 +98,8 @@ var furtherLoads = []load{
 	{"transactions that write", 200, redisRead{commands: "MULTI\n" + strings.Repeat("SET written "+strings.Repeat("x", 10_000)+"\n", 80) + "EXEC"}},
 	{"HTTP PUT", 900, httpRead{method: http.MethodPut, path: "/v1/kv/value:0", body: strings.Repeat("x", megabyte), status: http.StatusNoContent}},
 	{"Go client writes", 12, binaryWrite{keys: values(100)}},
+	{"slow HTTP uploads", 300, slowUpload{request: "PUT /v1/kv/written HTTP/1.1\r\nHost: localhost\r\nContent-Length: 8000000\r\n\r\n"}},
+	{"slow Redis uploads", 300, slowUpload{request: "*3\r\n$3\r\nSET\r\n$7\r\nwritten\r\n$8000000\r\n", redis: true}},
 	{"both ports", 15, together{
 		post("/v1/mget", mgetBody(17), 17*megabyte),
 		redisRead{commands: mget(17), minBytes: 17 * megabyte},

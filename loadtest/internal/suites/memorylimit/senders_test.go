@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -88,4 +89,32 @@ func (r binaryWrite) run(ctx context.Context, n node) error {
 		})
 	}
 	return sets.Wait()
+}
+
+// slowUpload sends the beginning of a request, then its value at 400 kB/s, and leaves after ten seconds.
+// The node may close it earlier.
+type slowUpload struct {
+	request string
+	redis   bool
+}
+
+func (r slowUpload) run(ctx context.Context, n node) error {
+	addr := n.httpAddr
+	if r.redis {
+		addr = n.redisAddr
+	}
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+		return err
+	}
+	piece := make([]byte, 40_000)
+	_, err = io.WriteString(conn, r.request)
+	for err == nil && sleep.For(ctx, 100*time.Millisecond) == nil {
+		_, err = conn.Write(piece)
+	}
+	return ctx.Err()
 }
