@@ -270,7 +270,7 @@ func (t *transaction) inputLimit() input.Limit {
 	return input.Limit{Bytes: max(left, input.KeptBuffer), Args: input.MaxArgs}
 }
 
-// isLarge reports whether the queued commands need a share of the pool.
+// isLarge reports whether the queued commands need memory from the pool.
 func (t *transaction) isLarge() bool { return t.memory > input.LargeCommand || t.overQuota }
 
 // largeBytes returns the memory of the open transaction and its watched keys, if that makes its EXEC
