@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -36,11 +37,11 @@ func (n *timedNode) Execute(t *task.Task, r *Incoming) {
 func pipeTo(t *testing.T, n *timedNode, controller *admission.Controller) net.Conn {
 	t.Helper()
 	client, node := net.Pipe()
-	ended := make(chan error)
-	go func() { ended <- NewServed(node, controller).Serve(n) }()
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = NewServed(node, controller).Serve(n) }) // it ends with the error of a closed pipe
 	t.Cleanup(func() {
 		client.Close()
-		<-ended
+		serving.Wait()
 	})
 	return client
 }
