@@ -100,6 +100,10 @@ var furtherLoads = []load{
 	{"Go client writes", 12, binaryWrite{keys: values(100)}},
 	{"slow HTTP uploads", 300, slowUpload{request: "PUT /v1/kv/written HTTP/1.1\r\nHost: localhost\r\nContent-Length: 8000000\r\n\r\n"}},
 	{"slow Redis uploads", 300, slowUpload{request: "*3\r\n$3\r\nSET\r\n$7\r\nwritten\r\n$8000000\r\n", redis: true}},
+	{"stalled readers", 8, together{
+		evictable{httpRead{method: http.MethodPost, path: "/v1/mget", body: mgetBody(17), pause: 10 * time.Second}},
+		evictable{redisRead{commands: mget(17), pause: 10 * time.Second}},
+	}},
 	{"both ports", 15, together{
 		post("/v1/mget", mgetBody(17), 17*megabyte),
 		redisRead{commands: mget(17), minBytes: 17 * megabyte},

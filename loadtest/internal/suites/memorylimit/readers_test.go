@@ -145,6 +145,14 @@ func (r binaryRead) run(ctx context.Context, n node) error {
 	return gets.Wait()
 }
 
+// evictable is a reader that is so slow that the node may close its connection.
+type evictable struct{ reader }
+
+func (r evictable) run(ctx context.Context, n node) error {
+	_ = r.reader.run(ctx, n)
+	return ctx.Err()
+}
+
 // together runs several readers concurrently.
 type together []reader
 
