@@ -15,10 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/suites/harness"
 )
 
-var (
-	diskDelay   = flag.Duration("disk-delay", 100*time.Millisecond, "the delay of a slow disk, with -figures")
-	overloadFor = flag.Duration("overload", 15*time.Second, "how long TestEqualOverloadFigures overloads all nodes in each way")
-)
+var diskDelay = flag.Duration("disk-delay", 100*time.Millisecond, "the delay of a slow disk, with -figures")
 
 // writeCounter counts the writes of clients that write as fast as they can.
 type writeCounter struct {
@@ -93,37 +90,5 @@ func TestSlowDiskFigures(t *testing.T) {
 				}
 			})
 		}
-	}
-}
-
-// TestEqualOverloadFigures overloads all nodes alike, and counts the changes of roles.
-func TestEqualOverloadFigures(t *testing.T) {
-	if !*figures {
-		t.Skip("this test only measures: use -figures")
-	}
-	for _, resource := range []string{"processors", "disks"} {
-		t.Run(resource, func(t *testing.T) {
-			d := newDelayable(t, harness.Within(t, *overloadFor+2*time.Minute), 3).start()
-			before := d.versions()
-			w := d.startWriters(64)
-			if resource == "processors" {
-				keepBusy(t)
-			} else {
-				for _, disk := range d.disks {
-					disk.Set(*diskDelay)
-				}
-			}
-			writes := w.seconds(int(overloadFor.Seconds()))
-			changed := 0
-			for i, version := range d.versions() {
-				if version != before[i] {
-					changed++
-				}
-			}
-			t.Logf("%.0f writes a second for %v; %d failed; %d partitions changed their primary or in-sync set", meanOf(writes), *overloadFor, w.failed.Load(), changed)
-			if changed > 0 {
-				t.Errorf("roles have changed; the warnings are %v", d.status().Warnings)
-			}
-		})
 	}
 }

@@ -77,14 +77,16 @@ func (d *delayable) status() *client.Status {
 }
 
 // versions returns the version of each partition. It rises with each change of a role.
-func (d *delayable) versions() (versions []uint64) {
+func (d *delayable) versions() []uint64 { return partitionVersions(d.t, d.ctx, d.Cluster) }
+
+func partitionVersions(t *testing.T, ctx context.Context, c *localcluster.Cluster) (versions []uint64) {
 	var list struct{ Partitions []struct{ Version uint64 } }
-	decode(d.t, harness.Request(d.t, d.ctx, http.MethodGet, "http://"+d.Endpoints()[0]+"/partitions", nil), &list)
+	decode(t, harness.Request(t, ctx, http.MethodGet, "http://"+c.Endpoints()[0]+"/partitions", nil), &list)
 	for _, p := range list.Partitions {
 		versions = append(versions, p.Version)
 	}
 	if len(versions) == 0 || versions[0] == 0 {
-		d.t.Fatalf("the partitions have the versions %v", versions)
+		t.Fatalf("the partitions have the versions %v", versions)
 	}
 	return versions
 }

@@ -1,5 +1,6 @@
 // Command boltcache has the settings and routes of examples/cache, but is built on NewDB and bbolt. It
 // compiles with release 0.5.0. With TOMBSTONES=purge, its storage keeps no deleted items.
+// Its Store is slow while the working directory has a file "slow", and fails while it has a file "failing".
 package main
 
 import (
@@ -13,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -128,6 +130,9 @@ func (s storage) read(_ context.Context, partitionID, after string, _ int, yield
 }
 
 func (s storage) store(_ context.Context, partitionID string, items []clusterkit.Item) error {
+	if err := injectFault(); err != nil {
+		return err
+	}
 	return s.file.Update(func(tx *bbolt.Tx) error {
 		bucket, err := tx.CreateBucketIfNotExists([]byte(partitionID))
 		if err != nil {
@@ -140,6 +145,16 @@ func (s storage) store(_ context.Context, partitionID string, items []clusterkit
 		}
 		return nil
 	})
+}
+
+func injectFault() error {
+	if _, err := os.Stat("slow"); err == nil {
+		<-time.After(100 * time.Millisecond)
+	}
+	if _, err := os.Stat("failing"); err == nil {
+		return errors.New("injected storage failure")
+	}
+	return nil
 }
 
 func (s storage) storeItem(bucket *bbolt.Bucket, item clusterkit.Item) error {
