@@ -92,11 +92,24 @@ func TestWhatDegradesANode(t *testing.T) {
 		"a little late":      {func(c *cluster) { c.acks(ms, 15*ms) }, ""},
 		"a stall every 15 s": {func(c *cluster) { c.acks(ms, c.every(15*time.Second, time.Second)) }, ""},
 		"all as late":        {func(c *cluster) { c.acks(50*ms, 90*ms) }, ""},
-		"all noisy":          {func(c *cluster) { c.acks(noise(), noise()) }, ""},
+		"all overloaded": {func(c *cluster) {
+			c.monitors["a"].RecordAck("c", 750*ms, 130*ms)
+		}, ""},
+		"all noisy": {func(c *cluster) { c.acks(noise(), noise()) }, ""},
 		"all starved": {func(c *cluster) {
 			for _, n := range c.m.Nodes {
 				c.monitors[n.ID].RecordTick(noise())
 			}
+		}, ""},
+		"two of three starved": {func(c *cluster) {
+			c.monitors["b"].RecordTick(100 * ms)
+			c.monitors["c"].RecordTick(250 * ms)
+		}, ""},
+		"starved while another node is slow": {func(c *cluster) {
+			if c.elapsed == 0 {
+				c.monitors["b"].AddDetector(func() Finding { return Finding{Reason: SlowDisk} })
+			}
+			c.monitors["c"].RecordTick(250 * ms)
 		}, ""},
 		"a hot key": {func(c *cluster) {
 			c.acks(ms, 50*ms)

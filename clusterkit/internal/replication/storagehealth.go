@@ -77,7 +77,7 @@ func (db *DB) ownReason() degraded.Reason { return db.cluster.Degraded.Set()[db.
 // isHeldBack reports whether the primary probably keeps this learner from catching up.
 func (l *learner) isHeldBack() bool {
 	m := l.host.Map()
-	return slices.Contains(l.cluster.Degraded.Set().Spared(m, &m.Partitions[l.partition]), l.host.ID)
+	return slices.Contains(l.cluster.Degraded.SetForLibrary(m).Spared(m, &m.Partitions[l.partition]), l.host.ID)
 }
 
 // waitHeldBack waits until the learner should ask its primary again, and tests the storage meanwhile.
@@ -86,7 +86,8 @@ func (l *learner) waitHeldBack(ctx context.Context) {
 	defer cancel()
 	reason := l.ownReason()
 	suspectsStorage := reason == degraded.FailingStorage || reason == degraded.SlowAcks
-	if suspectsStorage && l.storageHealth.testing.Acquire(pause, 1) == nil {
+	// A test can bring back a key that a write has just deleted. Only a comparison that begins later finds that.
+	if suspectsStorage && !l.hasBegun && l.storageHealth.testing.Acquire(pause, 1) == nil {
 		l.testStorage(ctx, l.host.Partition(l.partition))
 		_ = sleep.For(pause, degraded.Interval)
 		l.storageHealth.testing.Release(1)
