@@ -56,28 +56,21 @@ type testbed struct {
 	others []*localcluster.Node
 }
 
-func startKVTestbed(t *testing.T, ctx context.Context, o driver.Options) *testbed {
+// startKVTestbed gives each node its own disk and network namespace, as far as this machine can.
+func startKVTestbed(t *testing.T, ctx context.Context) *testbed {
 	t.Helper()
-	o.Binary = kvnode
-	o.Dir = t.TempDir()
-	p, err := driver.Start(ctx, o)
+	p, err := driver.Start(ctx, driver.Options{
+		Binary:         kvnode,
+		Dir:            t.TempDir(),
+		DelayableDisks: true,
+		Namespaces:     driver.NamespacesLack(ctx) == "",
+	})
 	must(t, "start", err)
 	t.Cleanup(func() {
 		must(t, "close", p.Close())
 		harness.LogIfFailed(t, p.Cluster())
 	})
 	return &testbed{Cluster: p.Cluster(), t: t, ctx: ctx, processes: p, open: openHTTP, rate: kvRate}
-}
-
-func startLoopbackTestbed(t *testing.T, ctx context.Context) *testbed {
-	return startKVTestbed(t, ctx, driver.Options{DelayableDisks: true})
-}
-
-func startNamespaceTestbed(t *testing.T, ctx context.Context) *testbed {
-	if why := driver.NamespacesLack(ctx); why != "" {
-		t.Skip(why)
-	}
-	return startKVTestbed(t, ctx, driver.Options{Namespaces: true})
 }
 
 func startDBTestbed(t *testing.T, ctx context.Context) *testbed {
@@ -189,6 +182,7 @@ var (
 		return func() { delay(0) }
 	}}
 	slowLinks = nodeFault{"slow links", func(b *testbed) func() {
+		b.skipWithout(nemesis.Shaping)
 		for _, n := range b.others {
 			links := []nemesis.Link{{From: n.ID, To: b.victim.ID}, {From: b.victim.ID, To: n.ID}}
 			must(b.t, "shape", b.processes.Shape(nemesis.Shape{Delay: 50 * time.Millisecond}, links...))
@@ -269,12 +263,12 @@ func (b *testbed) underLoad(warmup time.Duration, do func()) *load.Result {
 	if r.Verdict() != load.Passed {
 		b.t.Error(r.Finding())
 	}
-	var errors, longest []int64
+	var failed, longest []int64
 	for _, second := range r.Intervals {
-		errors = append(errors, second.Failed+second.Unknown)
+		failed = append(failed, second.Failed+second.Unknown)
 		longest = append(longest, second.Latency.Max.Milliseconds())
 	}
-	b.t.Logf("each second from %s: errors %v; longest latency in ms %v; last errors %v", r.Start.Format(time.TimeOnly), errors, longest, r.Failures)
+	b.t.Logf("each second from %s: errors %v; longest latency in ms %v; last errors %v", r.Start.Format(time.TimeOnly), failed, longest, r.Failures)
 	return r
 }
 
@@ -344,8 +338,6 @@ func (m impact) wantNoWorseThan(t *testing.T, kill *impact) {
 
 // TestDegradedFigures compares each fault of one node with killing that node, as the clients of
 // the other nodes see it. Its subtests are named system/role/fault.
-//
-//suite:network-bench
 func TestDegradedFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("this test only measures: use -figures")
@@ -356,8 +348,7 @@ func TestDegradedFigures(t *testing.T) {
 		// faults begins with the reference.
 		faults []nodeFault
 	}{
-		{"kvnode", startLoopbackTestbed, []nodeFault{killed, lowOnSpace, starved, hanging, crashing, slowDisk}},
-		{"namespaces", startNamespaceTestbed, []nodeFault{killed, slowLinks}},
+		{"kvnode", startKVTestbed, []nodeFault{killed, lowOnSpace, starved, hanging, crashing, slowDisk, slowLinks}},
 		{"NewDB", startDBTestbed, []nodeFault{killed, starved, hanging, storeFault("slow"), storeFault("failing")}},
 	}
 	table := []string{impactHeader}
