@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
+	"github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/proposals"
 )
@@ -27,6 +28,7 @@ type Cluster interface {
 
 	proposals.ControlPlane
 	degraded.Node
+	diskspace.Cluster
 }
 
 // staysPresent reports whether the copy is on a node that is present and is not

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
@@ -260,6 +261,9 @@ func (*Handle) ClusterWarnings() []string { return nil }
 
 // CheckMajority always succeeds.
 func (*Handle) CheckMajority() error { return nil }
+
+// ReportDiskUsage does nothing, because tests place the replicas themselves.
+func (*Handle) ReportDiskUsage(context.Context, topology.DiskUsage) error { return nil }
 
 // ProposeInSync changes an in-sync set by compare-and-set.
 func (h *Handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {
