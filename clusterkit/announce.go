@@ -106,11 +106,13 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 			}
 		})
 	}
-	for _, addr := range ck.candidates(ctx) {
-		tell(addr, func(answer *admission.AnnounceResponse) error {
-			return askNode(ctx, ck.http, addr, httpapi.PathAnnounceHTTP, request, answer)
-		})
-	}
+	wg.Go(func() { // a lookup of JoinAddr must not delay the requests to the voters
+		for _, addr := range ck.candidates(ctx) {
+			tell(addr, func(answer *admission.AnnounceResponse) error {
+				return askNode(ctx, ck.http, addr, httpapi.PathAnnounceHTTP, request, answer)
+			})
+		}
+	})
 	servers := ck.addressBook.Voters()
 	answered := make([]bool, len(servers))
 	for i, id := range servers {

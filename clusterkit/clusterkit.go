@@ -32,6 +32,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
@@ -77,6 +78,9 @@ type ClusterKit struct {
 	mustFollow chan struct{}
 	// dialer opens all connections of this node.
 	dialer *links.Dialer
+	// network is names, or else the network of the application. names is then nil.
+	network Network
+	names   *dnscache.Cache
 	// callsHTTP is set once the application has connected to the HTTP port of another node.
 	callsHTTP atomic.Bool
 	// identity is nil without a Token.
@@ -210,6 +214,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.state = &state.Machine{Published: ck.published, Failed: ck.fail}
 	ck.watch = state.NewWatchers(ck.state.Map)
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
+	ck.cacheNames()
 	ck.dialer = links.NewDialer(ck.dialNetwork)
 	ck.links = newMonitor(ck)
 	ck.leadership = &leadership.Leadership{Links: ck.links}
@@ -395,6 +400,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	}
 	maps := ck.watch.Watch(ck.ctx)
 	ck.wg.Go(func() { ck.addresses.Follow(maps) })
+	ck.wg.Go(ck.keepNames)
 	ck.wg.Go(ck.recordProtocol)
 	ck.wg.Go(func() { ck.confirmDepartures(ck.inCluster) })
 	ck.session.Start(ck.inCluster, ck.fail)

@@ -74,7 +74,9 @@ func (ck *ClusterKit) briefing() companion.Briefing {
 	}
 	for _, id := range ck.addressBook.Voters() {
 		if addr, err := ck.addressBook.ServerAddr(id); err == nil && string(id) != ck.serverID() {
-			b.Voters = append(b.Voters, string(addr))
+			// With an IP address, the report of a crash does not depend on DNS.
+			server, hostPort := raftnode.SplitPeerAddr(string(addr))
+			b.Voters = append(b.Voters, raftnode.PeerAddr(server, ck.names.LastConnected(hostPort)))
 		}
 	}
 	slices.Sort(b.Voters)

@@ -77,6 +77,8 @@ type joiner struct {
 	http    *http.Client
 	addrs   []string
 	request admission.JoinRequest
+	// unresolved has the error for each of addrs that must not be dialed.
+	unresolved map[string]error
 }
 
 // attempt asks one address after the other until a cluster accepts or refuses this
@@ -109,6 +111,9 @@ func (e joinError) Error() string {
 }
 
 func (j *joiner) ask(ctx context.Context, addr string) (admission.JoinResponse, error) {
+	if err := j.unresolved[addr]; err != nil {
+		return admission.JoinResponse{}, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, admission.JoinTimeout)
 	defer cancel()
 	var answer admission.JoinResponse
@@ -161,7 +166,8 @@ func askNode(ctx context.Context, client *http.Client, addr, path string, reques
 }
 
 func (ck *ClusterKit) joiner(ctx context.Context) *joiner {
-	return &joiner{http: ck.http, addrs: ck.candidates(ctx), request: ck.joinRequest()}
+	unresolved := ck.resolveJoinAddrs(ctx)
+	return &joiner{http: ck.http, addrs: ck.candidatesExcept(ctx, unresolved), request: ck.joinRequest(), unresolved: unresolved}
 }
 
 func (ck *ClusterKit) joinRequest() admission.JoinRequest {
@@ -250,11 +256,19 @@ func (ck *ClusterKit) joinAddrs() []string {
 // candidates returns the addresses to ask now. A name in JoinAddr with several hosts is
 // replaced by all of them. A name that cannot be resolved stays, so that dialing it
 // returns the reason.
-func (ck *ClusterKit) candidates(ctx context.Context) []string {
+func (ck *ClusterKit) candidates(ctx context.Context) []string { return ck.candidatesExcept(ctx, nil) }
+
+// candidatesExcept is like candidates, but does not replace the unresolved names.
+func (ck *ClusterKit) candidatesExcept(ctx context.Context, unresolved map[string]error) []string {
+	ck.names.Prefetch(ck.joinAddrs()...) // so that slow lookups overlap
 	var out []string
 	self := ck.self.Load().IP
 	for _, addr := range ck.joinAddrs() {
-		for _, candidate := range ck.expand(ctx, addr) {
+		hosts := []string{addr}
+		if unresolved[addr] == nil {
+			hosts = ck.expand(ctx, addr)
+		}
+		for _, candidate := range hosts {
 			if candidate != self && !slices.Contains(out, candidate) {
 				out = append(out, candidate)
 			}
@@ -265,7 +279,7 @@ func (ck *ClusterKit) candidates(ctx context.Context) []string {
 
 func (ck *ClusterKit) expand(ctx context.Context, addr string) []string {
 	host, port, err := net.SplitHostPort(addr)
-	names, ok := ck.opts.Network.(resolver)
+	names, ok := ck.network.(resolver)
 	if err != nil || !ok || net.ParseIP(host) != nil {
 		return []string{addr}
 	}

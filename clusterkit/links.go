@@ -32,6 +32,7 @@ func newMonitor(ck *ClusterKit) *links.Monitor {
 		Connect: ck.connectForPings,
 		Dialer:  ck.dialer,
 
+		Unresolved:         ck.isUnresolved,
 		ReReplicationDelay: ck.opts.ReReplicationDelay,
 	})
 }

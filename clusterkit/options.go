@@ -447,6 +447,9 @@ func (s settings) storeOn(dir *datadir.Dir) string {
 //
 // A Network may also have the method LookupHost of [net.Resolver]. A name in JoinAddr
 // with several addresses then stands for all of them.
+//
+// A Network receives host names unresolved. Only the default network falls back to the last
+// known addresses of a name when DNS fails.
 type Network interface {
 	// Listen opens a listener on host:port. Port 0 selects a free port, which the
 	// address of the listener then contains.

@@ -40,14 +40,14 @@ const (
 
 // listen opens the ports. Nothing is answered yet.
 func listen(ck *ClusterKit) (*ports, error) {
-	raftListener, err := listenOn(ck.opts.Network, "RaftAddr", ck.opts.RaftAddr)
+	raftListener, err := listenOn(ck.network, "RaftAddr", ck.opts.RaftAddr)
 	if err != nil {
 		return nil, err
 	}
 	p := &ports{}
 	httpAddr := ck.opts.HTTPAddr
 	if !ck.opts.ExternalHTTP {
-		if p.apiListener, err = listenOn(ck.opts.Network, "HTTPAddr", ck.opts.HTTPAddr); err != nil {
+		if p.apiListener, err = listenOn(ck.network, "HTTPAddr", ck.opts.HTTPAddr); err != nil {
 			return nil, errors.Join(err, raftListener.Close())
 		}
 		httpAddr = p.apiListener.Addr().String()

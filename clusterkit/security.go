@@ -38,7 +38,7 @@ func (ck *ClusterKit) dialNetwork(ctx context.Context, network, address string) 
 	if addresses.IsErased(address) {
 		return nil, errAddressErased
 	}
-	return ck.opts.Network.DialContext(ctx, network, address)
+	return ck.network.DialContext(ctx, network, address)
 }
 
 // secure adds TLS to a connection to another node, if there is a Token.

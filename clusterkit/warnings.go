@@ -12,7 +12,7 @@ import (
 // created a second cluster, a disk that hangs, hooks that keep failing or hold up copies, and
 // replicas on which its writes fail.
 func (ck *ClusterKit) Warnings() []string {
-	return slices.Concat(ck.membershipWarnings(), ck.diskWarnings(), ck.storageWarnings(), ck.hooks.Warnings(), ck.failures.Warnings(ck.Map()), ck.certificates.Report().Warnings())
+	return slices.Concat(ck.membershipWarnings(), ck.dnsWarnings(), ck.diskWarnings(), ck.storageWarnings(), ck.hooks.Warnings(), ck.failures.Warnings(ck.Map()), ck.certificates.Report().Warnings())
 }
 
 func (ck *ClusterKit) membershipWarnings() []string {

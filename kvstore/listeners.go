@@ -2,9 +2,11 @@ package kvstore
 
 import (
 	"cmp"
+	"log/slog"
 	"net"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
@@ -89,8 +91,8 @@ func (p port) listen(control clusterkit.Options) (err error) {
 		return nil
 	}
 	network := control.Network
-	if network == nil {
-		network = tcp.Network{}
+	if network == nil || network == (tcp.Network{}) {
+		network = dnscache.Open(tcp.Network{}, control.DataDir, slog.New(slog.DiscardHandler))
 	}
 	l, err := network.Listen("tcp", p.listenAddr(control))
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
@@ -86,12 +87,13 @@ func (c *config) listenAddrs() []listenAddr {
 // checkListeners checks that the listen addresses belong to this machine, and differ.
 func (c *config) checkListeners() error {
 	taken := map[string]*net.TCPAddr{}
+	network := c.network()
 	for _, l := range c.listenAddrs() {
 		if *l.addr == "" {
 			continue
 		}
 		host, port, _ := net.SplitHostPort(*l.addr) // validate has split it before
-		addr, err := net.ResolveTCPAddr("tcp", net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port))
+		addr, err := resolveListenAddr(network, net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port))
 		if err != nil {
 			return fmt.Errorf("%s: %w; use an address of this machine, and a port up to 65535", l.name, err)
 		}
@@ -110,4 +112,12 @@ func (c *config) checkListeners() error {
 		}
 	}
 	return nil
+}
+
+func resolveListenAddr(network *dnscache.Cache, address string) (*net.TCPAddr, error) {
+	resolved, err := network.ListenAddr(address)
+	if err != nil {
+		return nil, err
+	}
+	return net.ResolveTCPAddr("tcp", resolved)
 }

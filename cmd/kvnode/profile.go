@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 // enables the mutex and block profiles. Responses have no deadline, because the
 // client chooses the duration of a profile.
 func serveProfiles(addr string) (stop func(), err error) {
-	listener, err := listen("PPROF_ADDR", addr)
+	listener, err := listen(tcp.Network{}, "PPROF_ADDR", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
@@ -41,20 +42,21 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	logged := logNew(log, nil, cfg.warnings(false))
 	// Listen before writing anything, because a used port is the most common
 	// mistake.
-	listener, err := listen("HTTP_ADDR", cfg.control.HTTPAddr)
+	network := cfg.network()
+	listener, err := listen(network, "HTTP_ADDR", cfg.control.HTTPAddr)
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
 	var respListener, clusterListener net.Listener
 	if cfg.store.RedisAddr != "" {
-		if respListener, err = listen("RESP_ADDR", cfg.store.RedisAddr); err != nil {
+		if respListener, err = listen(network, "RESP_ADDR", cfg.store.RedisAddr); err != nil {
 			return err
 		}
 		defer respListener.Close()
 	}
 	if cfg.store.RedisClusterAddr != "" {
-		if clusterListener, err = listen("RESP_CLUSTER_ADDR", cfg.store.RedisClusterAddr); err != nil {
+		if clusterListener, err = listen(network, "RESP_CLUSTER_ADDR", cfg.store.RedisClusterAddr); err != nil {
 			return err
 		}
 		defer clusterListener.Close()
@@ -149,9 +151,15 @@ func outcome(err error, store *kvstore.Store, log *slog.Logger) error {
 	}
 }
 
+// network returns the machine's network with the DNS answers of the node's last run. So the node can
+// listen on a host name while DNS is down.
+func (c *config) network() *dnscache.Cache {
+	return dnscache.Open(tcp.Network{}, c.control.DataDir, slog.New(slog.DiscardHandler))
+}
+
 // listen opens the listener for the address of a setting.
-func listen(setting, addr string) (net.Listener, error) {
-	l, err := tcp.Network{}.Listen("tcp", addr)
+func listen(network clusterkit.Network, setting, addr string) (net.Listener, error) {
+	l, err := network.Listen("tcp", addr)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return nil, usageError{fmt.Errorf("%s: %w; use an address of this machine", setting, err)}
 	} else if err != nil {

@@ -105,6 +105,7 @@ func (v *View) update(reports []report) {
 	v.mu.Lock()
 	d := v.knowledge.decide(reports)
 	v.knowledge.apply(d, reports)
+	v.prefetchMembers()
 	v.Ring.replace(v.knowledge.addresses(reports))
 	v.checkedAt = time.Now()
 	v.mu.Unlock()
@@ -148,6 +149,7 @@ func (v *View) sample(ctx context.Context, addr string) (r report, changed, heal
 	defer v.mu.Unlock()
 	k := &v.knowledge
 	k.learn(r)
+	v.prefetchMembers()
 	last := k.last[addr]
 	inRing := slices.Contains(v.Ring.All(), addr)
 	changed = r.uuid != last.uuid || identity.IsMismatch(r.err) != identity.IsMismatch(last.err)

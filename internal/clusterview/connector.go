@@ -10,7 +10,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
 const (
@@ -30,23 +32,40 @@ type connector struct {
 	dial identity.DialFunc
 	// reports has the connections on which the view asks for reports.
 	reports *http.Transport
+	// names is nil if the application supplies the dialer.
+	names *dnscache.Cache
 }
 
-func newConnector(dial identity.DialFunc, login identity.Login) (*connector, error) {
+func newConnector(cfg Config) (*connector, error) {
+	dial, login := cfg.Dial, cfg.Login
+	var names *dnscache.Cache
 	if dial == nil {
-		dial = new(net.Dialer).DialContext
+		names = dnscache.New(tcp.Network{}, cfg.Logger)
+		dial = names.DialContext
 	}
-	prepared := &http.Transport{DialContext: dial}
+	prepared := &http.Transport{DialContext: withTimeout(dial, cfg.DialTimeout)}
 	scheme, err := login.Prepare(prepared)
 	if err != nil {
 		return nil, err
 	}
-	c := &connector{login: login, scheme: scheme, dial: prepared.DialContext}
+	c := &connector{login: login, scheme: scheme, dial: prepared.DialContext, names: names}
 	if prepared.DialTLSContext != nil {
 		c.dial = prepared.DialTLSContext
 	}
 	c.reports = newHTTPTransport(c.dial)
 	return c, nil
+}
+
+// withTimeout limits each call of dial, unless the timeout is 0.
+func withTimeout(dial identity.DialFunc, timeout time.Duration) identity.DialFunc {
+	if timeout == 0 {
+		return dial
+	}
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return dial(ctx, network, addr)
+	}
 }
 
 // newHTTPTransport returns a transport that sends a write only once: it uses HTTP/1, and no proxy.

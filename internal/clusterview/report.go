@@ -50,9 +50,9 @@ func (v *View) ask(ctx context.Context, addr string) report {
 
 	r := v.connector.fetch(ctx, addr, pathCluster, keepAlive)
 	if r.err == nil && r.uuid == "" && r.status < http.StatusInternalServerError {
-		return v.connector.fetch(ctx, addr, pathStore, keepAlive)
+		r = v.connector.fetch(ctx, addr, pathStore, keepAlive)
 	}
-	return r
+	return v.confirmed(ctx, r)
 }
 
 // fetch requests a report from one path.

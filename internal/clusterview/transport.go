@@ -67,6 +67,9 @@ func (t *Transport) roundTrip(cluster *Cluster, req *http.Request) (*http.Respon
 	}
 	defer resp.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxReportBytes)) // the connection to a proxy can be reused
+	if t.view.isMember(req.URL.Host) {
+		pool.CloseIdleConnections() // the member's name may lead to its new address by now
+	}
 	return nil, errWrongAddress(req.URL.Host, found, cluster.UUID)
 }
 

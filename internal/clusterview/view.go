@@ -30,9 +30,11 @@ type Config struct {
 	// Endpoints are the addresses that the user has configured. At least one is required.
 	Endpoints []string
 	Login     identity.Login
-	// Dial opens the connections. Default: TCP.
+	// Dial opens the connections. Default: TCP, with the last known addresses of a name if DNS fails.
 	Dial identity.DialFunc
-	// Logger receives a warning when the endpoints lead to another cluster. Default: no logging.
+	// DialTimeout limits a call of Dial. Default: no limit.
+	DialTimeout time.Duration
+	// Logger receives a warning when the endpoints lead to another cluster, or DNS fails. Default: no logging.
 	Logger *slog.Logger
 }
 
@@ -63,7 +65,10 @@ type View struct {
 
 // New returns a view that has not connected yet. It returns an error if the token is malformed.
 func New(cfg Config) (*View, error) {
-	connector, err := newConnector(cfg.Dial, cfg.Login)
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	connector, err := newConnector(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -76,9 +81,6 @@ func New(cfg Config) (*View, error) {
 		identifying: map[string]chan struct{}{},
 		checking:    make(chan struct{}, 1),
 		knowledge:   newKnowledge(endpoints),
-	}
-	if v.log == nil {
-		v.log = slog.New(slog.DiscardHandler)
 	}
 	for _, addr := range endpoints {
 		v.identifying[addr] = make(chan struct{}, 1)
@@ -175,6 +177,7 @@ func (v *View) LearnMembers(uuid string, version uint64, members []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.knowledge.learn(report{uuid: uuid, version: version, members: members})
+	v.prefetchMembers()
 }
 
 // Start begins to follow the cluster in the background. [View.Resolve] does that too.
@@ -184,6 +187,7 @@ func (v *View) Start() { v.poller.start() }
 func (v *View) Close() {
 	v.poller.stop()
 	v.connector.reports.CloseIdleConnections()
+	v.connector.names.Close()
 }
 
 // distinct returns the addresses in their order, without duplicates.

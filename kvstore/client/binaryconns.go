@@ -151,7 +151,12 @@ func (s *binaryConns) toNode(cluster string, n binaryconn.Node) *binaryconn.Conn
 	if _, _, err := net.SplitHostPort(n.Addr); err != nil || !n.Alive {
 		return nil
 	}
-	return at(n.Addr)
+	conn := at(n.Addr)
+	if conn == nil {
+		// The connection may lead to another node, which has taken over the old address of this one.
+		s.pool.ReplaceIf(n.Addr, s.view.HasMoved)
+	}
+	return conn
 }
 
 // waiter lets a goroutine wait for its calls.

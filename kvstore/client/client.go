@@ -83,7 +83,7 @@ type Config struct {
 	// DialTimeout limits the time to open a connection. Default 1 s.
 	DialTimeout time.Duration
 	// Dial opens the connections to the nodes, like [net.Dialer.DialContext]. Its context ends
-	// after DialTimeout. Default: TCP.
+	// after DialTimeout. Default: TCP, with the last known addresses of a name if DNS fails.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// ReadTimeout limits one attempt of a read, so that a node that hangs does
 	// not use up Timeout. It does not apply to writes, because giving up on a
@@ -96,7 +96,7 @@ type Config struct {
 	// [WhereRepetitionShows].
 	RequestIDs RequestIDs
 	// Logger receives a debug message for each retry, and a warning if the endpoints lead to
-	// another cluster. Default: no logging.
+	// another cluster or DNS fails. Default: no logging.
 	Logger *slog.Logger
 	// ShouldRetry is called before the client repeats a request or reconnects a watch. If it
 	// returns false, the operation fails as if its time were up. It runs on the goroutine of
@@ -157,16 +157,6 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// dial opens a connection within DialTimeout.
-func (c Config) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if c.Dial == nil {
-		return (&net.Dialer{Timeout: c.DialTimeout}).DialContext(ctx, network, address)
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.DialTimeout)
-	defer cancel()
-	return c.Dial(ctx, network, address)
-}
-
 // addrs returns the endpoints as host:port. A token is what enables TLS, so https:// requires one.
 func (c Config) addrs() ([]string, error) {
 	list, err := endpoint.Parse(c.Endpoints)
@@ -225,7 +215,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	cfg.Endpoints, _ = cfg.addrs() // Validate has checked them
 	login := secured.Login{Token: cfg.Token, JoinToken: cfg.JoinToken}
-	view, err := clusterview.New(clusterview.Config{Endpoints: cfg.Endpoints, Login: login, Dial: cfg.dial, Logger: cfg.Logger})
+	view, err := clusterview.New(clusterview.Config{Endpoints: cfg.Endpoints, Login: login, Dial: cfg.Dial, DialTimeout: cfg.DialTimeout, Logger: cfg.Logger})
 	if err != nil {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}

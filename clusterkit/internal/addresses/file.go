@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
 )
 
 // File stores the addresses of all nodes for the next start, because a node has
@@ -33,8 +34,11 @@ const addressFileFormat = 1
 
 const fileName = "clusterkit-addresses.json"
 
-// RemoveFile removes the file from a data directory, if it is there.
+// RemoveFile removes the file from a data directory, if it is there, and the saved DNS answers too.
 func RemoveFile(dir string) error {
+	if err := dnscache.RemoveFile(dir); err != nil {
+		return err
+	}
 	if err := os.Remove(filepath.Join(dir, fileName)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

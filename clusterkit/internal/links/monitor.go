@@ -29,6 +29,8 @@ type Node struct {
 	Connect func(ctx context.Context, server string) (net.Conn, error)
 	// Dialer opens all connections of the node.
 	Dialer *Dialer
+	// Unresolved reports whether DNS fails for a server. It may be nil.
+	Unresolved func(server string) bool
 }
 
 // Cluster is the membership of a cluster.
@@ -157,6 +159,9 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 		}
 		if l.isUnreachable(now) {
 			s.own.Unreachable = append(s.own.Unreachable, server)
+			if m.node.Unresolved != nil && m.node.Unresolved(server) {
+				s.own.Unresolved = append(s.own.Unresolved, server)
+			}
 		} else if q := l.history.quality(now); q.known {
 			q.server = server
 			qualities = append(qualities, q)

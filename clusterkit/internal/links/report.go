@@ -30,6 +30,8 @@ type Report struct {
 	Role Role `json:"role,omitzero"`
 	// Unreachable are the servers that the node cannot connect to, including those that are down.
 	Unreachable []string `json:"unreachable,omitempty"`
+	// Unresolved are those of them for whose names DNS fails. It only chooses the advice in warnings.
+	Unresolved []string `json:"unresolved,omitempty"`
 	// Slow are the links that are much worse than the node's other links.
 	Slow []SlowLink `json:"slow,omitempty"`
 	// Distant is set if the node is far from the others on purpose.

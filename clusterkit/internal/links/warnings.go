@@ -65,7 +65,19 @@ func (v *View) describeCuts(server string, others servers) string {
 	if report.Role.Out || !v.hasSession(server) {
 		effect = name + staysOut
 	}
-	return fmt.Sprintf("the network is cut %s. %s: check routes and firewalls for the Raft and HTTP ports", strings.Join(links, ", and "), effect)
+	return fmt.Sprintf("the network is cut %s. %s: %s", strings.Join(links, ", and "), effect, v.fixForCuts(server, others))
+}
+
+// fixForCuts names DNS if one end of a broken link cannot resolve the other.
+func (v *View) fixForCuts(server string, others servers) string {
+	for _, other := range others {
+		for _, ends := range [][2]string{{server, other}, {other, server}} {
+			if from, to := ends[0], ends[1]; slices.Contains(v.Reports[from].Unresolved, to) {
+				return fmt.Sprintf("check DNS, because %s cannot resolve the name of %s", raftnode.NodeIDOf(from), raftnode.NodeIDOf(to))
+			}
+		}
+	}
+	return "check routes and firewalls for the Raft and HTTP ports"
 }
 
 func (v *View) describeSlow(server string, others servers, mixed bool) string {

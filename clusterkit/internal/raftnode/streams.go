@@ -260,8 +260,7 @@ func (s *Streams) SoughtWithAnotherDirectory() bool {
 	return time.Since(s.replaced) < 30*time.Second
 }
 
-// Dial connects to a peer, "serverID@host:port". Names are resolved each time.
-// The error is an unreachableError.
+// Dial connects to a peer, "serverID@host:port". The error is an unreachableError.
 func (s *Streams) Dial(ctx context.Context, peer string, kind streamKind) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
 	defer cancel()

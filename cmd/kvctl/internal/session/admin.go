@@ -63,7 +63,7 @@ func (k *Session) withLogin(ctx context.Context, login identity.Login, do func(c
 	if err := k.check(); err != nil {
 		return err
 	}
-	view, err := clusterview.New(clusterview.Config{Endpoints: k.Endpoints, Login: login, Dial: k.Dial})
+	view, err := clusterview.New(clusterview.Config{Endpoints: k.Endpoints, Login: login, Dial: k.customDial})
 	if err != nil {
 		return Usage(err)
 	}

@@ -47,7 +47,7 @@ func (k *Session) NewClientWith(cfg client.Config) (*client.Client, error) {
 		return nil, err
 	}
 	cfg.Endpoints, cfg.Token, cfg.JoinToken = k.Endpoints, login.Token, login.JoinToken
-	cfg.Dial = k.Dial
+	cfg.Dial = k.customDial
 	c, err := client.New(cfg)
 	if err != nil {
 		return nil, Usage(err)

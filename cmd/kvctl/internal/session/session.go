@@ -16,14 +16,17 @@ package session
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/base/endpoint"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 )
 
@@ -48,6 +51,9 @@ type Session struct {
 	Timeout   time.Duration
 	Database  DatabaseFlag
 
+	// customDial is the argument of [New]. If it is nil, a client of the cluster uses its own DNS cache,
+	// and so knows when an address is only the last known one.
+	customDial identity.DialFunc
 	// parsed holds the result of [Session.parseEndpoints].
 	parsed struct {
 		once       sync.Once
@@ -58,9 +64,13 @@ type Session struct {
 	behindLarge atomic.Int64
 }
 
-// New returns a session whose flags are not parsed yet.
+// New returns a session whose flags are not parsed yet. If dial is nil, it uses TCP.
 func New(getenv func(string) string, dial identity.DialFunc, stdin io.Reader, stdout, stderr io.Writer) *Session {
-	return &Session{Getenv: getenv, Dial: dial, Stdin: stdin, Stdout: stdout, Stderr: stderr, Notices: newNotices(stderr)}
+	k := &Session{Getenv: getenv, Dial: dial, Stdin: stdin, Stdout: stdout, Stderr: stderr, Notices: newNotices(stderr), customDial: dial}
+	if dial == nil {
+		k.Dial = dnscache.New(tcp.Network{}, slog.New(slog.DiscardHandler)).DialContext
+	}
+	return k
 }
 
 // parseEndpoints replaces the URLs in Endpoints with host:port on its first call. It runs on demand,

@@ -40,8 +40,9 @@ type Waker interface{ Wake() }
 //   - Only the goroutine that has the writer's claim writes to the socket.
 type Conn struct {
 	Identity
-	// Addr is the address that was dialled.
-	Addr string
+	// Addr is the address that was dialled, and remote the ip:port to which that has led.
+	Addr, remote string
+
 	out  writer
 	pool *Pool
 	// write wakes the goroutine that writes, and closed ends it.

@@ -87,6 +87,20 @@ func (p *Pool) Get(addr string) (*Conn, error) {
 	return nil, l.err
 }
 
+// ReplaceIf begins to replace the usable connection to an address if it is outdated. outdated
+// receives the address and the ip:port to which that has led.
+func (p *Pool) ReplaceIf(addr string, outdated func(addr, remote string) bool) {
+	c := p.usableConn(addr)
+	if c == nil || !outdated(addr, c.remote) {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if l := p.links[addr]; l != nil && l.conn == c && time.Now().After(l.nextDial) {
+		p.reconnect(addr, l)
+	}
+}
+
 // usableConn returns the connection to an address, or nil unless it is usable.
 func (p *Pool) usableConn(addr string) *Conn {
 	p.mu.RLock()
@@ -157,6 +171,9 @@ func (p *Pool) open(ctx context.Context, addr string) (*Conn, error) {
 	}
 	c := newConn(conn, id, p)
 	c.Addr = addr
+	if remote := conn.RemoteAddr(); remote != nil {
+		c.remote = remote.String()
+	}
 	return c, nil
 }
 
