@@ -57,6 +57,8 @@ type Node struct {
 	// Stopping is true when the node is about to stop. It is then not elected as a
 	// primary: see ClusterKit.PrepareStop.
 	Stopping bool `json:"stopping,omitempty"`
+	// Stopped is true while the node is down after a clean shutdown, and false after a crash.
+	Stopped bool `json:"stopped,omitempty"`
 	// Store identifies the data of the application on the node: its disk or, with
 	// VolatileStore, one run of its process. A node that lost its data returns with the
 	// same ID and another store.
@@ -77,6 +79,9 @@ type Node struct {
 	// RejoinedIn is the incarnation in which the node has entered the map with a used data directory, or 0.
 	// The cluster has then probably forgotten the node, because the others were restored from older disks.
 	RejoinedIn uint64 `json:"rejoined_in,omitempty"`
+	// ReReplicationDelay is the node's option of that name. It is 0 if the node has registered
+	// before the cluster used protocol 6.
+	ReReplicationDelay time.Duration `json:"re_replication_delay_ns,omitempty"`
 	// Alive is true while the session is open.
 	Alive bool `json:"alive"`
 }

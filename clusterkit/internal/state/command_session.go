@@ -78,6 +78,9 @@ func (c Register) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	node := c.Node
 	node.Weight = max(1, node.Weight)
 	node.Draining, node.Stopping = false, false
+	if m.Protocol < protocol.PlannedAbsences {
+		node.ReReplicationDelay = 0
+	}
 	if old := m.Node(c.Node.ID); old != nil {
 		// What operators decide of a node lasts longer than its process, and than
 		// its disk, until the node is removed.
@@ -214,7 +217,9 @@ func (c EndSession) apply(m *topology.Map, term uint64) (*topology.Map, Result) 
 	var names []string
 	for i, s := range c.Sessions {
 		if s.OpenIn(m) && !slices.Contains(c.Sessions[:i], s) {
-			nodes = append(nodes, *m.Node(s.Node))
+			node := *m.Node(s.Node)
+			node.Stopped = m.Protocol >= protocol.PlannedAbsences && (c.Term == 0 || node.Stopping)
+			nodes = append(nodes, node)
 			names = append(names, s.Node)
 		}
 	}

@@ -37,12 +37,15 @@ type Timeouts struct {
 	// Probation is how long a follower must stay before it becomes a voter. A node that
 	// leaves again soon then does not count for the quorum.
 	Probation time.Duration
-	// Loss is how long a voter may be away before another node votes in its place.
+	// Crash is how long a voter may be away before another node votes in its place, unless it is
+	// probably restarting: see dead.go.
+	Crash time.Duration
+	// Loss is how long any node may be away before the leader stops counting on it.
 	Loss time.Duration
 }
 
 // DefaultTimeouts are those of every node, except in tests.
-var DefaultTimeouts = Timeouts{Probation: 5 * time.Second, Loss: time.Minute}
+var DefaultTimeouts = Timeouts{Probation: 5 * time.Second, Crash: 5 * time.Second, Loss: time.Minute}
 
 // Server is a server of Raft's configuration, as the leader sees it.
 type Server struct {
@@ -59,10 +62,12 @@ type Server struct {
 	// the sessions of nodes that are down.
 	unconfirmed bool
 	// caughtUp is true if it is live and has nearly all entries. proven is true if it
-	// has also stayed for the probation.
+	// has also stayed for the probation, and is not about to stop.
 	caughtUp, proven bool
 	// lost is true if its node has been away for Timeouts.loss.
 	lost bool
+	// dead is true if it is a voter that is replaced before it is lost.
+	dead bool
 	// useless is true if its node now has another Raft ID, or was accepted and never
 	// registered.
 	useless bool
@@ -130,7 +135,7 @@ func (c Change) request(r *raft.Raft, prevIndex uint64) raft.Future {
 // the quorum. Only the removal or the drain of a node may lower it. This holds even if a voter
 // that counts as lost is still running. With an odd number of voters, one more voter raises
 // both the live voters and the quorum by one. With an even number, one voter less
-// lowers the quorum by one. So a lost voter is replaced by a promotion followed by a
+// lowers the quorum by one. So a lost or dead voter is replaced by a promotion followed by a
 // demotion. If no other node can vote, the lost voter keeps its vote, unless the number
 // of voters is even.
 //
@@ -166,6 +171,7 @@ func Next(servers []Server) (Change, bool) {
 		{Removal, servers, func(s Server) bool { return s.useless && canTake }},
 		{Removal, servers, func(s Server) bool { return s.removed && canTake && even }},
 		{Demotion, servers, func(s Server) bool { return s.voter && s.lost && canTake && even }},
+		{Demotion, servers, func(s Server) bool { return s.voter && s.dead && canTake && even && t.voters > fewVoters }},
 		{Demotion, servers, func(s Server) bool { return drainingVoter(s) && !s.live && canTake && even }},
 		{Demotion, fullest, func(s Server) bool { return drainingVoter(s) && t.live >= quorum(t.voters) && even }},
 		{Demotion, servers, func(s Server) bool { return s.voter && !s.self && !s.live && surplus }},
@@ -189,7 +195,7 @@ func Next(servers []Server) (Change, bool) {
 // votes counts the servers of a configuration.
 type votes struct {
 	// live, leaving and draining are subsets of the voters. The live ones are up. The leaving ones
-	// are lost, removed or draining.
+	// are lost, dead, removed or draining.
 	voters, live, leaving, draining int
 	// caughtUp counts the other servers that could vote immediately.
 	caughtUp int
@@ -283,6 +289,8 @@ type Watch struct {
 	Self     raft.ServerID
 	timeouts Timeouts
 	standing map[raft.ServerID]serverStanding
+	// hasObserved is set after the first call of Observe.
+	hasObserved bool
 }
 
 // serverStanding is the last known condition of a server, and since when it has lasted.
@@ -291,6 +299,8 @@ type serverStanding struct {
 	// incarnation is that of the current session, if the node has one.
 	incarnation uint64
 	since       time.Duration
+	// joinedAt is when the server has entered Raft's configuration, or [beforeTerm].
+	joinedAt time.Duration
 	// draining is set while its node is draining, and drainingSince is when this leader first saw that.
 	draining      bool
 	drainingSince time.Duration
@@ -321,6 +331,8 @@ func (w *Watch) Observe(servers []raft.Server, m *topology.Map, caughtUp func(to
 	for i, s := range servers {
 		out[i] = w.look(s, m, caughtUp, now)
 	}
+	w.hasObserved = true
+	w.markDead(out, m, now)
 	suspendDrains(out, m.Config.ReplicationFactor)
 	maps.DeleteFunc(w.standing, func(id raft.ServerID, _ serverStanding) bool {
 		return !slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == id })
@@ -334,7 +346,7 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 	caught := n != nil && n.Alive && caughtUp(*n)
 	before, known := w.standing[s.ID]
 
-	is := serverStanding{since: now}
+	is := serverStanding{since: now, joinedAt: w.joinedAt(s.ID, now)}
 	switch {
 	case !registered:
 		is.condition = unregistered
@@ -369,7 +381,7 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 	out.live = registered && n.Alive
 	out.unconfirmed = is.condition == behind
 	out.caughtUp = registered && caught
-	out.proven = out.caughtUp && lasts >= w.timeouts.Probation
+	out.proven = out.caughtUp && !n.Stopping && lasts >= w.timeouts.Probation
 	out.removed = WasRemoved(m, s.ID)
 	out.lost = !out.self && n != nil && !n.Alive && lasts >= w.timeouts.Loss
 	out.useless = !registered && (caught || !out.voter && lasts >= registrationTime)

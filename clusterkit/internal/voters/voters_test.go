@@ -30,7 +30,7 @@ func parseServers(text string) []Server {
 		out = append(out, Server{
 			member: !has("useless") && !has("removed"), zone: zone,
 			id: raft.ServerID(id), voter: has("voter"), self: has("self"), live: has("live") || has("caught-up") || has("proven"),
-			caughtUp: has("caught-up") || has("proven"), proven: has("proven"), lost: has("lost"), useless: has("useless"), removed: has("removed"),
+			caughtUp: has("caught-up") || has("proven"), proven: has("proven"), lost: has("lost"), dead: has("dead"), useless: has("useless"), removed: has("removed"),
 			draining: has("draining"), mayLead: !has("old"),
 		})
 	}
@@ -55,6 +55,12 @@ func TestServerChanges(t *testing.T) {
 		{"and loses its vote", "a: voter live self, b: voter live, c: voter lost, d: voter live, e: voter live, f: voter live", "demotion of c"},
 		{"it has returned meanwhile", "a: voter live self, b: voter live, c: voter live, d: voter live, e: voter live, f: voter live", "demotion of b"},
 		{"another one is away meanwhile", "a: voter live self, b: voter live, c: voter live, d: voter live, e: voter live, f: voter", "demotion of f"},
+		{"a dead one of four", "a: voter live self, b: voter live, c: voter dead, d: voter live", "demotion of c"},
+		{"a dead one of three, and nobody to replace it", "a: voter live self, b: voter live, c: voter dead, d: live", ""},
+		{"a dead one of two may still run", "a: voter live self, b: voter dead", ""},
+		{"a dead one of five", "a: voter live self, b: voter live, c: voter dead, d: voter live, e: voter live, f: proven", "promotion of f"},
+		{"its successor is behind", "a: voter live self, b: voter live, c: voter dead, d: voter live, e: voter live, f: live", ""},
+		{"its successor comes from its zone", "a.1: voter live self, a.2: voter live, b.1: voter live, b.2: voter live, c.1: voter dead, a.3: proven, c.2: proven", "promotion of c.2"},
 		{"no quorum is live", "a: voter live self, b: voter lost, c: voter lost, d: voter lost, e: proven", ""},
 		{"a lost disk goes first", "a: voter live self, b: voter live, c/old: voter useless, c: caught-up", "removal of c/old"},
 		{"not without a quorum", "a: voter live self, b: voter, c/old: voter useless, c: caught-up", ""},
@@ -117,7 +123,8 @@ func turnServer(t *rapid.T, s *Server) {
 	case condition == 0:
 		s.useless = true
 	case condition == 1:
-		s.lost = true
+		s.lost = rapid.Bool().Draw(t, "lost")
+		s.dead = !s.lost || rapid.Bool().Draw(t, "dead")
 	case condition == 2:
 		s.live = true
 	case condition == 3:
@@ -155,7 +162,7 @@ func changeChecked(t *rapid.T, before []Server, change Change) []Server {
 	}
 	for name, votes := range map[string]func(Server) bool{
 		"live":          func(s Server) bool { return s.live },
-		"live or taken": func(s Server) bool { return s.live || s.lost },
+		"live or taken": func(s Server) bool { return s.live || s.lost || s.dead },
 	} {
 		was, is := spareVoters(before, votes), spareVoters(after, votes)
 		if was >= 0 && is < was {
@@ -221,6 +228,10 @@ func TestServersAreWatched(t *testing.T) {
 			{0, joined, follower, true, "live caught-up"},
 			{probation, statetest.Apply(t, joined, statetest.Register("n3", "s3", 2)), follower, true, "live caught-up"},
 			{2 * probation, statetest.Apply(t, joined, statetest.Register("n3", "s3", 2)), follower, true, "live caught-up proven"},
+		}},
+		{"a follower that is about to stop", []look{
+			{0, joined, follower, true, "live caught-up"},
+			{probation, statetest.Apply(t, joined, state.PrepareStop{Session: state.Session{Node: "n3", Incarnation: 1}}), follower, true, "live caught-up"},
 		}},
 		{"a voter that goes and returns", []look{
 			{0, joined, voter, true, "voter live caught-up"},

@@ -47,7 +47,7 @@ func zonesOf(servers []Server, selected func(Server) bool) Zones {
 }
 
 // keepsVote reports whether the server is a voter that need not be replaced.
-func (s Server) keepsVote() bool { return s.voter && !s.lost && !s.removed && !s.draining }
+func (s Server) keepsVote() bool { return s.voter && !s.lost && !s.dead && !s.removed && !s.draining }
 
 // limitOf returns how many of the servers should vote at most.
 func limitOf(servers []Server) int {

@@ -68,7 +68,35 @@ func replaceMachine(e *episode) {
 		replaceAllMachines(e)
 		return
 	}
+	if mayGrow(e) && len(e.members) >= minNodes && e.rng.IntN(3) == 0 {
+		loseMachineAfterReplacement(e)
+		return
+	}
 	replaceLostMachine(e)
+}
+
+// loseMachineAfterReplacement adds a node for a dead one, which is not removed, and soon loses another.
+// The new node must have taken the vote by then, or a cluster of three would lose its quorum.
+func loseMachineAfterReplacement(e *episode) {
+	const pause = 20 * time.Second
+	first, second := e.take(), e.take()
+	e.now("power off "+e.name(first), func() { e.powerOff(first) })
+	e.now("add a node", func() {
+		e.story.tell("%s joins", e.join())
+		time.Sleep(pause)
+	})
+	e.now("power off "+e.name(second), func() {
+		e.powerOff(second)
+		// Only a quorum can record that a session has ended.
+		isRecorded := func() bool { return !e.cluster.Map().Node(second).Alive }
+		for deadline := time.Now().Add(pause); !isRecorded(); time.Sleep(time.Second) {
+			if time.Now().After(deadline) {
+				e.fail(Unhealthy, second, "the quorum is lost, although %s was replaced", first)
+			}
+		}
+	})
+	e.restartLater(first)
+	e.restartLater(second)
 }
 
 // replaceAllMachines adds a node for each old one, and drains the old ones. It stops them

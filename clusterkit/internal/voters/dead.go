@@ -1,0 +1,55 @@
+package voters
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+)
+
+// While a voter is down, the quorum survives one failure fewer. So the leader replaces it after
+// [Timeouts.Crash]. A wrong guess is safe, because [Next] keeps the number of voters that may fail
+// even if the replaced voter still runs. It only costs changes of the configuration.
+//
+// A rolling restart should not pay that for each node. A voter therefore keeps its vote for
+// [Timeouts.Loss] if its absence looks like one:
+//
+//   - It has stopped cleanly.
+//   - No other node is down, apart from non-voters that have long been lost.
+//   - No node has joined since it stopped. Such a node is probably its replacement.
+
+// beforeTerm is earlier than any time that a leader observes.
+const beforeTerm = time.Duration(math.MinInt64)
+
+// joinedAt returns when a server has entered Raft's configuration.
+func (w *Watch) joinedAt(id raft.ServerID, now time.Duration) time.Duration {
+	if standing, known := w.standing[id]; known {
+		return standing.joinedAt
+	}
+	if !w.hasObserved {
+		return beforeTerm
+	}
+	return now
+}
+
+// markDead marks the voters to replace. It expects the standing of all servers to be current.
+func (w *Watch) markDead(servers []Server, m *topology.Map, now time.Duration) {
+	for i, s := range servers {
+		standing := w.standing[s.id]
+		isOverdue := standing.condition == away && now-standing.since >= w.timeouts.Crash
+		servers[i].dead = s.voter && !s.self && isOverdue && !w.mayBeRestarting(s, servers, m)
+	}
+}
+
+// mayBeRestarting reports whether the absence of a voter looks like a step of a rolling restart.
+func (w *Watch) mayBeRestarting(absent Server, servers []Server, m *topology.Map) bool {
+	// An older map cannot tell a stop from a crash, and the cluster is then probably being upgraded.
+	stopped := nodeOfServer(m, absent.id).Stopped || m.Protocol < protocol.PlannedAbsences
+	isAlsoDown := func(s Server) bool { return s.id != absent.id && !s.live && (s.voter || !s.lost) }
+	hasJoinedSince := func(s Server) bool { return w.standing[s.id].joinedAt >= w.standing[absent.id].since }
+	return stopped && !slices.ContainsFunc(servers, isAlsoDown) && !slices.ContainsFunc(servers, hasJoinedSince)
+}
