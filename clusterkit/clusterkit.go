@@ -291,6 +291,8 @@ func (ck *ClusterKit) setAddresses(raftAddr, httpAddr string) {
 		Zone:     ck.opts.Zone,
 		Weight:   max(1, ck.opts.Weight),
 		Services: ck.opts.Services,
+
+		ReReplicationDelay: ck.opts.ReReplicationDelay,
 	})
 }
 

@@ -134,7 +134,8 @@ type Options struct {
 	// ReReplicationDelay is how long the cluster waits for a dead node before it makes
 	// the node's copies again on other nodes. If the node returns within this time, only
 	// its own copies have to be updated. A partition that stays below Config.MinInSync
-	// for five seconds gets temporary replicas meanwhile. Default one minute.
+	// for five seconds gets temporary replicas meanwhile. If the nodes have different
+	// delays, the longest applies. Default one minute.
 	ReReplicationDelay time.Duration
 
 	// Companion starts a small second process of this program, which proves to the other

@@ -76,6 +76,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.IntVar(&c.store.ScrubBytesPerSecond, "scrub-bytes-per-second", 0, "read rate of the daily scrub, which detects corrupted data; a negative value disables it (default 4194304)")
 	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", kvstore.DefaultMigration().BytesPerSecond, "rate limit for rebalancing and re-replication on this node, in each direction; 0: unlimited. kvctl migration throttle overrides it on all nodes")
 	f.IntVar(&c.store.Migration.Copies, "migration-copies", kvstore.DefaultMigration().Copies, "maximum concurrent replica migrations on this node, in each direction")
+	f.DurationVar(&c.control.ReReplicationDelay, "re-replication-delay", 0, "how long the cluster waits for a node that is down before it rebuilds the node's replicas elsewhere; the longest delay among the nodes applies (default 5m)")
 	f.Float64("migration-p99-multiple", 0, "deprecated: it has no effect")
 	f.IntVar(&c.store.CleanupKeysPerSecond, "cleanup-keys-per-second", 200_000, "rate limit for deleting replicas that have moved to other nodes")
 	f.Int64Var(&c.store.LogRetainBytes, "log-retain-bytes", 256<<20, "write-ahead log (WAL) to retain so that replicas can catch up; a replica that is further behind receives a snapshot")
@@ -121,6 +122,9 @@ func (c *config) validate(set func(flag string) bool) error {
 	}
 	if set("lease-duration") && c.control.Config.LeaseDuration == 0 {
 		return errors.New("LEASE_DURATION: 0s is out of range: use 100ms to 1m")
+	}
+	if set("re-replication-delay") && c.control.ReReplicationDelay <= 0 {
+		return fmt.Errorf("RE_REPLICATION_DELAY: %v is too short: use a positive duration, such as 30m, or 1ns for no delay", c.control.ReReplicationDelay)
 	}
 	if c.store.SlowRequest < 0 {
 		return fmt.Errorf("SLOW_REQUEST: %v is negative: use 0 to log no slow requests", c.store.SlowRequest)

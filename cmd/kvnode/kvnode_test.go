@@ -151,6 +151,7 @@ func TestBadConfiguration(t *testing.T) {
 		{"no duration", []string{"SLOW_REQUEST", "5"}, nil, []string{"SLOW_REQUEST", `"5"`, "like 1s"}},
 		{"budget without a unit", []string{"MEMORY_BUDGET", "512"}, nil, []string{"MEMORY_BUDGET", "512 bytes", "128MiB or more"}},
 		{"budget beyond the machine", []string{"MEMORY_BUDGET", "1000000GiB"}, nil, []string{"MEMORY_BUDGET", "lower it"}},
+		{"no re-replication delay", []string{"RE_REPLICATION_DELAY", "0"}, nil, []string{"RE_REPLICATION_DELAY", "0s", "positive"}},
 		{"negative duration", []string{"SLOW_REQUEST", "-5s"}, nil, []string{"SLOW_REQUEST", "-5s", "use 0"}},
 		{"number by flag", nil, []string{"--weight=heavy"}, []string{"WEIGHT", `"heavy"`, "use a whole number"}},
 		{"HTTP_ADDR", []string{"HTTP_ADDR", "8080"}, nil, []string{"HTTP_ADDR", `"8080"`, "host:port"}},
