@@ -3,8 +3,6 @@ package clusterkit
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 
@@ -33,7 +31,6 @@ func (ck *ClusterKit) keepNames() {
 	saving.Go(func() { ck.names.KeepSaved(ck.ctx, ck.opts.DataDir) })
 	for m := range ck.watch.Watch(ck.ctx) {
 		ck.names.Prefetch(ck.opts.RaftAddr, ck.opts.HTTPAddr)
-		ck.names.Prefetch(slices.Collect(maps.Values(ck.opts.Services))...)
 		for _, n := range m.Nodes {
 			if n.Alive {
 				ck.names.Prefetch(n.IP)

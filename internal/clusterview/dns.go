@@ -31,6 +31,9 @@ func (v *View) prefetchMembers() { v.connector.names.Prefetch(v.knowledge.member
 // It does not block.
 func (v *View) HasMoved(addr, remote string) bool { return v.connector.names.HasMoved(addr, remote) }
 
+// Unresolved returns an error if the name in addr has no known address, because DNS fails or is slow.
+func (v *View) Unresolved(addr string) error { return v.connector.names.Unresolved(addr) }
+
 func (v *View) isMember(addr string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()

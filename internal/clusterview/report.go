@@ -71,7 +71,7 @@ func (c *connector) fetch(ctx context.Context, addr, path string, keepAlive bool
 	req.Close = !keepAlive
 	resp, err := c.reports.RoundTrip(req)
 	if err != nil {
-		r.err = cmp.Or(context.Cause(ctx), err)
+		r.err = cmp.Or(c.names.Unresolved(addr), context.Cause(ctx), err)
 		return r
 	}
 	defer resp.Body.Close()

@@ -141,6 +141,9 @@ func (t *transport) probe(ctx context.Context, conns *clusterview.Transport, add
 		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxErrorBytes))
 		return resp.Body.Close()
 	case ctx.Err() == nil && probing.Err() != nil:
+		if err := t.view.Unresolved(addr); err != nil {
+			return err
+		}
 		err := fmt.Errorf("no answer to %s %s within %v", req.Method, pathLive, bound.Round(time.Millisecond))
 		if !listens.Load() {
 			return because{err, &net.OpError{Op: "dial", Net: "tcp", Err: errNoTimeLeft}}

@@ -2,7 +2,6 @@ package dnscache
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,8 +49,8 @@ func Open(network Network, dir string, log *slog.Logger) *Cache {
 		if !saved.isValid() {
 			continue
 		}
-		// A name that was never dialed is of use only if it is this machine's own, to listen on.
-		if c.isOwn(cmp.Or(saved.Local, saved.Addrs[0])) {
+		// A name of this machine itself may never have been dialed.
+		if saved.Local != "" && c.isOwn(saved.Local) || saved.Local == "" && slices.ContainsFunc(saved.Addrs, c.isOwn) {
 			c.names[host] = &entry{addrs: saved.Addrs, local: saved.Local, usedAt: time.Now()}
 		}
 	}

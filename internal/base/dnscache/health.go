@@ -3,6 +3,7 @@ package dnscache
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 )
@@ -16,6 +17,21 @@ func (c *Cache) IsFailing(address string) bool {
 	host, _, _ := splitName(address)
 	e := c.peek(host)
 	return e.isOverdue() || e.last != nil && e.last.err != nil
+}
+
+// Unresolved returns the error of a dial if DNS has never given an address for the name in host:port,
+// although it was asked. It explains a request that has timed out while its dial was pending.
+func (c *Cache) Unresolved(address string) error {
+	host, _, _ := splitName(address)
+	e := c.peek(host)
+	if e.addrs != nil || e.pending == nil && e.last == nil {
+		return nil
+	}
+	err := errAbandoned(host)
+	if e.last != nil {
+		err = e.last.err
+	}
+	return &net.OpError{Op: "dial", Net: "tcp", Err: err}
 }
 
 // Problem returns an error if the lookups of the name in host:port have been failing or slow for a

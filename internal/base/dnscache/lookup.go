@@ -82,7 +82,7 @@ func (c *Cache) begin(host string) *lookup {
 		defer cancel()
 		result := c.query(ctx, host)
 		if problem := c.finish(e, l, result); problem != nil {
-			c.log.Warn("DNS lookups fail or are slow: check the name servers", "name", host, "last_known", l.known, "error", problem)
+			c.log.Warn("DNS lookups fail or are slow: check the name servers, unless the host is down", "name", host, "last_known", l.known, "error", problem)
 		}
 	}()
 	return l

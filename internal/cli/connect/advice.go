@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 
@@ -36,6 +37,8 @@ func (e Environment) Advice(err error, endpoints []string) string {
 		return ""
 	case api.IsValueLost(err):
 		return "" // the node has responded, and a retry would fail too
+	case errors.As(err, new(*net.DNSError)):
+		return fmt.Sprintf("DNS does not resolve %s. Check the names and the name servers, or specify other nodes with --endpoints or %s.", at, EndpointsVar) + e.ignoredVariableAdvice()
 	case stall.NotConnected(err):
 		return fmt.Sprintf("No node listens at %s. Start one with kvnode or docker compose up, or specify other nodes with --endpoints or %s.", at, EndpointsVar) + e.ignoredVariableAdvice()
 	default:
