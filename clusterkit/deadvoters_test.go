@@ -1,12 +1,15 @@
 package clusterkit_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 // patientCluster has few partitions, and waits an hour before it re-replicates.
@@ -29,6 +32,18 @@ func awaitVoters(t *testing.T, c *clustertest.Cluster, count int) (voters []stri
 	return voters
 }
 
+// awaitReplacement waits ten seconds until this number of nodes vote, and none of those that are gone.
+func awaitReplacement(t *testing.T, c *clustertest.Cluster, count int, gone ...string) {
+	t.Helper()
+	await.Within(t, 10*time.Second, fmt.Sprint("the replacement of ", gone), func() error {
+		voters := votersSeenBy(t, c, c.Leader())
+		if len(voters) != count || slices.ContainsFunc(gone, func(id string) bool { return slices.Contains(voters, id) }) {
+			return fmt.Errorf("the voters are %v", voters)
+		}
+		return nil
+	})
+}
+
 func TestTwoNodesAreReplacedUnderNewIDs(t *testing.T) {
 	for name, end := range map[string]func(*clustertest.Cluster, string){
 		"killed":  (*clustertest.Cluster).Kill,
@@ -40,10 +55,7 @@ func TestTwoNodesAreReplacedUnderNewIDs(t *testing.T) {
 				for _, replacement := range [][2]string{{"node-1", "node-4"}, {"node-2", "node-5"}} {
 					end(c, replacement[0])
 					c.Add(replacement[1])
-					time.Sleep(10 * time.Second)
-				}
-				if got, want := awaitVoters(t, c, 3), []string{"node-3", "node-4", "node-5"}; !slices.Equal(got, want) {
-					t.Errorf("the voters are %v, want %v", got, want)
+					awaitReplacement(t, c, 3, replacement[0])
 				}
 			})
 		})
@@ -55,7 +67,7 @@ func TestASpareNodeTakesTheVoteAfterACrashButNotDuringARestart(t *testing.T) {
 		before := awaitVoters(t, c, 5)
 		restarted := c.Leader()
 		c.Stop(restarted)
-		time.Sleep(15 * time.Second)
+		_ = sleep.For(t.Context(), 15*time.Second) // a slow restart, on virtual time
 		if got := awaitVoters(t, c, 5); !slices.Equal(got, before) {
 			t.Errorf("a restart changes the voters from %v to %v", before, got)
 		}
@@ -64,10 +76,7 @@ func TestASpareNodeTakesTheVoteAfterACrashButNotDuringARestart(t *testing.T) {
 
 		crashed := c.Leader()
 		c.Kill(crashed)
-		time.Sleep(10 * time.Second)
-		if got := votersSeenBy(t, c, c.Leader()); len(got) != 5 || slices.Contains(got, crashed) {
-			t.Errorf("ten seconds after the crash of %s, the voters are %v", crashed, got)
-		}
+		awaitReplacement(t, c, 5, crashed)
 	})
 }
 
@@ -77,10 +86,6 @@ func TestTwoStoppedVotersAreNoRollingRestart(t *testing.T) {
 		for _, id := range stopped {
 			c.Stop(id)
 		}
-		time.Sleep(10 * time.Second)
-		got := votersSeenBy(t, c, c.Leader())
-		if len(got) != 5 || slices.Contains(got, stopped[0]) || slices.Contains(got, stopped[1]) {
-			t.Errorf("ten seconds after the stop of %v, the voters are %v", stopped, got)
-		}
+		awaitReplacement(t, c, 5, stopped...)
 	})
 }

@@ -117,8 +117,8 @@ var OrdinaryEvents = []Rule{
 		Name: "rebalance-at-once", Broken: "dead nodes lose their replicas as soon as one partition is below MinInSync",
 		Edits: []Edit{{
 			"clusterkit/internal/state/absences.go",
-			"< delay && !drainedSince {",
-			"< delay && !drainedSince && m.Health().Unavailable == 0 {",
+			"a.awaits(n, now, delay) {",
+			"a.awaits(n, now, delay) && m.Health().Unavailable == 0 {",
 		}},
 	},
 }

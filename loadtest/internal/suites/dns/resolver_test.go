@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -23,7 +22,7 @@ func TestMain(m *testing.M) {
 		go serveQuery(server)
 		return client, nil
 	}}
-	os.Exit(m.Run())
+	m.Run()
 }
 
 // removeZone makes the lookups of all names in a zone fail until the test ends, or restore is called.
