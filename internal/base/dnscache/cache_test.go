@@ -35,7 +35,7 @@ func TestDialsUseTheLastAddressDuringAnOutage(t *testing.T) {
 	inEachOutage(t, func(w *world) {
 		for range 100 {
 			w.mustReach(oldIP, briefly)
-			time.Sleep(time.Second)
+			w.advance(time.Second)
 		}
 		w.mustReach(oldIP, 0)
 		if w.cache.Problem(peer) == nil || !w.cache.IsFailing(peer) {
@@ -47,9 +47,9 @@ func TestDialsUseTheLastAddressDuringAnOutage(t *testing.T) {
 
 		w.setDNS(resolvesTo(oldIP))
 		w.mustReach(oldIP, briefly)
-		time.Sleep(2 * time.Second)
+		w.advance(2 * time.Second)
 		w.mustReach(oldIP, 0)
-		time.Sleep(briefly)
+		w.advance(briefly)
 		if err := w.cache.Problem(peer); err != nil {
 			w.t.Errorf("after the outage: %v", err)
 		}
@@ -62,7 +62,7 @@ func TestALostQueryIsNoProblem(t *testing.T) {
 		w.setDNS(outages()["silence"])
 		w.mustReach(oldIP, briefly)
 		w.setDNS(resolvesTo(oldIP))
-		time.Sleep(time.Minute)
+		w.advance(time.Minute)
 		if err := w.cache.Problem(peer); err != nil {
 			w.t.Error(err)
 		}
@@ -78,7 +78,7 @@ func TestAFirstLookupOutlivesItsDial(t *testing.T) {
 		if w.cache.Unresolved(peer) == nil {
 			w.t.Error("the name counts as resolved")
 		}
-		time.Sleep(2 * time.Second)
+		w.advance(2 * time.Second)
 		w.mustReach(oldIP, time.Second)
 	})
 }

@@ -84,6 +84,9 @@ func (w *world) setHost(ip string, h host) {
 	w.hosts[ip] = h
 }
 
+// advance lets virtual time pass.
+func (w *world) advance(d time.Duration) { _ = sleep.For(w.t.Context(), d) }
+
 // dial connects to the peer with the timeout of a node, and returns the IP address that it has reached.
 func (w *world) dial() (ip string, err error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
