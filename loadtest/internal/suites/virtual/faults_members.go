@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 // operatorWaits is how long an operator waits for a change while faults are under way.
@@ -83,16 +85,14 @@ func loseMachineAfterReplacement(e *episode) {
 	e.now("power off "+e.name(first), func() { e.powerOff(first) })
 	e.now("add a node", func() {
 		e.story.tell("%s joins", e.join())
-		time.Sleep(pause)
+		_ = sleep.For(e.t.Context(), pause)
 	})
 	e.now("power off "+e.name(second), func() {
 		e.powerOff(second)
 		// Only a quorum can record that a session has ended.
 		isRecorded := func() bool { return !e.cluster.Map().Node(second).Alive }
-		for deadline := time.Now().Add(pause); !isRecorded(); time.Sleep(time.Second) {
-			if time.Now().After(deadline) {
-				e.fail(Unhealthy, second, "the quorum is lost, although %s was replaced", first)
-			}
+		if await.Poll(pause, await.Check(isRecorded)) != nil {
+			e.fail(Unhealthy, second, "the quorum is lost, although %s was replaced", first)
 		}
 	})
 	e.restartLater(first)
