@@ -27,6 +27,7 @@ func newMonitor(ck *ClusterKit) *links.Monitor {
 		Dialer:  ck.dialer,
 
 		Degraded:           degraded.MonitorOf(ck),
+		Unresolved:         ck.isUnresolved,
 		ReReplicationDelay: ck.opts.ReReplicationDelay,
 	})
 }

@@ -134,7 +134,8 @@ type Options struct {
 	// ReReplicationDelay is how long the cluster waits for a dead node before it makes
 	// the node's copies again on other nodes. If the node returns within this time, only
 	// its own copies have to be updated. A partition that stays below Config.MinInSync
-	// for five seconds gets temporary replicas meanwhile. Default one minute.
+	// for five seconds gets temporary replicas meanwhile. If the nodes have different
+	// delays, the longest applies. Default one minute.
 	ReReplicationDelay time.Duration
 
 	// Companion starts a small second process of this program, which proves to the other
@@ -447,6 +448,9 @@ func (s settings) storeOn(dir *datadir.Dir) string {
 //
 // A Network may also have the method LookupHost of [net.Resolver]. A name in JoinAddr
 // with several addresses then stands for all of them.
+//
+// A Network receives host names unresolved. Only the default network falls back to the last
+// known addresses of a name when DNS fails.
 type Network interface {
 	// Listen opens a listener on host:port. Port 0 selects a free port, which the
 	// address of the listener then contains.

@@ -57,6 +57,8 @@ type Node struct {
 	// Stopping is true when the node is about to stop. It is then not elected as a
 	// primary: see ClusterKit.PrepareStop.
 	Stopping bool `json:"stopping,omitempty"`
+	// Stopped is true while the node is down after a clean shutdown, and false after a crash.
+	Stopped bool `json:"stopped,omitempty"`
 	// Store identifies the data of the application on the node: its disk or, with
 	// VolatileStore, one run of its process. A node that lost its data returns with the
 	// same ID and another store.
@@ -80,6 +82,9 @@ type Node struct {
 	// LostSessions counts the sessions that the node has not ended itself, because it crashed, hung or was
 	// cut off. It is 0 before protocol 6.
 	LostSessions uint64 `json:"lost_sessions,omitempty"`
+	// ReReplicationDelay is the node's option of that name. It is 0 if the node has registered
+	// before the cluster used protocol 6.
+	ReReplicationDelay time.Duration `json:"re_replication_delay_ns,omitempty"`
 	// Alive is true while the session is open.
 	Alive bool `json:"alive"`
 }

@@ -50,9 +50,9 @@ func (v *View) ask(ctx context.Context, addr string) report {
 
 	r := v.connector.fetch(ctx, addr, pathCluster, keepAlive)
 	if r.err == nil && r.uuid == "" && r.status < http.StatusInternalServerError {
-		return v.connector.fetch(ctx, addr, pathStore, keepAlive)
+		r = v.connector.fetch(ctx, addr, pathStore, keepAlive)
 	}
-	return r
+	return v.confirmed(ctx, r)
 }
 
 // fetch requests a report from one path.
@@ -71,7 +71,7 @@ func (c *connector) fetch(ctx context.Context, addr, path string, keepAlive bool
 	req.Close = !keepAlive
 	resp, err := c.reports.RoundTrip(req)
 	if err != nil {
-		r.err = cmp.Or(context.Cause(ctx), err)
+		r.err = cmp.Or(c.names.Unresolved(addr), context.Cause(ctx), err)
 		return r
 	}
 	defer resp.Body.Close()

@@ -61,8 +61,8 @@ type Monitor struct {
 	probation Probation
 	failures  failures
 	load      int64
-	// incarnation is that of this node in the last map.
-	incarnation uint64
+	// lostSessions is that of this node in the last map.
+	lostSessions uint64
 	// complaint is the last one that this node has accepted.
 	complaint Complaint
 	// knownFor is how long a verdict about this node has existed.
@@ -75,6 +75,7 @@ type Monitor struct {
 	acks                map[string]*ackWindows
 	late, starved, busy window
 	probes              window
+	hang                hang
 	diskLatency         time.Duration
 	olderPeers          func() []Verdict
 }
@@ -113,7 +114,6 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 	if in.Map == nil {
 		return Report{}, ""
 	}
-	m.forgetFailures(in.Map.Node(m.self))
 	report := Report{Verdicts: m.ownVerdicts(), Lateness: m.lateness(), Load: m.measureLoad()}
 	report.Complaints, report.Acks = m.compareAcks(in)
 	reports := map[string]Report{m.self: report}
@@ -145,7 +145,7 @@ func (m *Monitor) findings(in Input, reports map[string]Report) []Finding {
 	m.mu.Lock()
 	detectors := m.detectors
 	m.mu.Unlock()
-	findings := []Finding{in.Network}
+	findings := []Finding{in.Network, m.findHang(in.Map)}
 	for _, detect := range detectors {
 		findings = append(findings, detect())
 	}

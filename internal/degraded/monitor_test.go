@@ -24,7 +24,7 @@ type cluster struct {
 
 func inCluster(t *testing.T, test func(c *cluster)) {
 	synctest.Test(t, func(*testing.T) {
-		c := &cluster{m: &topology.Map{Protocol: protocol.Latest}, monitors: map[string]*Monitor{}, reports: map[string]Report{}}
+		c := &cluster{m: &topology.Map{Protocol: protocol.Latest, Config: topology.Config{LeaseDuration: time.Second}}, monitors: map[string]*Monitor{}, reports: map[string]Report{}}
 		for _, id := range []string{"a", "b", "c"} {
 			c.m.Nodes = append(c.m.Nodes, topology.Node{ID: id, Alive: true})
 			c.monitors[id] = NewMonitor(id)
@@ -88,6 +88,13 @@ func TestWhatDegradesANode(t *testing.T) {
 		"a stall every second": {func(c *cluster) { c.acks(ms, c.every(time.Second, 150*ms)) }, SlowAcks},
 		"a stall every 4 s":    {func(c *cluster) { c.acks(ms, c.every(4*time.Second, 700*ms)) }, SlowAcks},
 		"starved":              {func(c *cluster) { c.monitors["c"].RecordTick(250 * ms) }, Starved},
+
+		"a hang that ends the session": {func(c *cluster) {
+			if c.elapsed == Interval {
+				c.monitors["c"].RecordTick(4 * time.Second)
+				c.m.Node("c").LostSessions++
+			}
+		}, Starved},
 
 		"a little late":      {func(c *cluster) { c.acks(ms, 15*ms) }, ""},
 		"a stall every 15 s": {func(c *cluster) { c.acks(ms, c.every(15*time.Second, time.Second)) }, ""},

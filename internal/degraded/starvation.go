@@ -1,6 +1,7 @@
 package degraded
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -22,18 +23,32 @@ func (m *Monitor) RecordTick(late time.Duration) {
 	m.late.add(now, late)
 	m.busy.add(now, busy)
 	m.starved.add(now, late-busy)
+	if late-busy > m.hang.length || now-m.hang.ended > typicalSeconds {
+		m.hang = hang{ended: now, length: late - busy}
+	}
 }
 
-// forgetFailures clears the starvation of this node when it opens a new session. A hang that has cost it
-// the last one is a failure, which has its own detector.
-func (m *Monitor) forgetFailures(self *topology.Node) {
-	if self == nil || self.Incarnation == m.incarnation {
-		return
+// hang is a single long delay of this process.
+type hang struct {
+	ended  second
+	length time.Duration
+}
+
+// findHang is the detector of a hang that has just cost this node its session. Such a node is likely to hang
+// again, so it needs a probation at once, unlike one that has crashed or was cut off.
+func (m *Monitor) findHang(current *topology.Map) Finding {
+	self := current.Node(m.self)
+	if self == nil || self.LostSessions == m.lostSessions {
+		return Finding{}
 	}
-	m.incarnation = self.Incarnation
+	m.lostSessions = self.LostSessions
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.starved = window{}
+	m.starved = window{} // later stalls must not add to this one
+	if m.hang.length < current.Config.LeaseDuration/2 || m.now()-m.hang.ended > typicalSeconds {
+		return Finding{}
+	}
+	return Finding{Reason: Starved, Detail: fmt.Sprintf("its process did not run for %v", m.hang.length.Round(time.Millisecond))}
 }
 
 // lateness returns [Report.Lateness].

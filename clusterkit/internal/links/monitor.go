@@ -32,6 +32,8 @@ type Node struct {
 	Dialer *Dialer
 	// Degraded is advanced with each decision.
 	Degraded *degraded.Monitor
+	// Unresolved reports whether DNS fails for a server. It may be nil.
+	Unresolved func(server string) bool
 }
 
 // Cluster is the membership of a cluster.
@@ -160,6 +162,9 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 		}
 		if l.isUnreachable(now) {
 			s.own.Unreachable = append(s.own.Unreachable, server)
+			if m.node.Unresolved != nil && m.node.Unresolved(server) {
+				s.own.Unresolved = append(s.own.Unresolved, server)
+			}
 		} else if q := l.history.quality(now); q.known {
 			q.server = server
 			qualities = append(qualities, q)

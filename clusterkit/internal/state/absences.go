@@ -43,8 +43,25 @@ type Attendance struct {
 }
 
 // Observe records the nodes that are down, and those that are up but degraded. The cluster waits for
-// a node until the delay has passed, or until an operator drains it.
-func (a *Absences) Observe(m *topology.Map, degraded []string, now, delay time.Duration) (attendance Attendance) {
+// a node until the delay has passed, or until an operator drains it. ownDelay is that of the leader.
+func (a *Absences) Observe(m *topology.Map, degraded []string, now, ownDelay time.Duration) (attendance Attendance) {
+	a.record(m, degraded, now)
+	delay := a.longestDelay(m, ownDelay)
+	for _, n := range m.Nodes {
+		series := a.byNode[n.ID]
+		switch {
+		case !series.ongoing && series.servedFor >= min(delay, stableAfter):
+			delete(a.byNode, n.ID)
+		case series.isAwaited(&n, delay):
+			attendance.Awaited = append(attendance.Awaited, n.ID)
+		case series.ongoing, series.outages > 1 && series.total >= delay:
+			attendance.Overdue = append(attendance.Overdue, n.ID)
+		}
+	}
+	return attendance
+}
+
+func (a *Absences) record(m *topology.Map, degraded []string, now time.Duration) {
 	current := make(map[string]absence)
 	for _, n := range m.Nodes {
 		isAbsent := !n.Alive || slices.Contains(degraded, n.ID)
@@ -55,21 +72,30 @@ func (a *Absences) Observe(m *topology.Map, degraded []string, now, delay time.D
 			series = series.extend(now - a.observed)
 		}
 		series.ongoing = isAbsent
-		if series.outages == 0 || series.servedFor >= min(delay, stableAfter) {
-			continue
-		}
-		current[n.ID] = series
-		drainedSince := n.Draining && !series.draining
-		switch inTime := series.total < delay && !drainedSince; {
-		case isAbsent && inTime:
-			attendance.Awaited = append(attendance.Awaited, n.ID)
-		case isAbsent, series.outages > 1 && series.total >= delay:
-			attendance.Overdue = append(attendance.Overdue, n.ID)
+		if series.outages > 0 {
+			current[n.ID] = series
 		}
 	}
 	a.byNode = current
 	a.observed = now
-	return attendance
+}
+
+// longestDelay returns the longest delay among the nodes, so that it does not depend on which node leads.
+// A node that is down counts until its own delay has passed.
+func (a *Absences) longestDelay(m *topology.Map, ownDelay time.Duration) time.Duration {
+	delay := ownDelay
+	for _, n := range m.Nodes {
+		if n.Alive || a.byNode[n.ID].isAwaited(&n, n.ReReplicationDelay) {
+			delay = max(delay, n.ReReplicationDelay)
+		}
+	}
+	return delay
+}
+
+// isAwaited reports whether a node is absent, and the cluster would still wait for it, given a delay.
+func (s absence) isAwaited(n *topology.Node, delay time.Duration) bool {
+	drainedSince := n.Draining && !s.draining
+	return s.ongoing && s.total < delay && !drainedSince
 }
 
 // begin returns the series with a new outage.
