@@ -49,8 +49,10 @@ func (ck *ClusterKit) followVerdicts(mustFollow bool) {
 	isNewlyDegraded := set.Has(ck.opts.NodeID) && !d.last.Has(ck.opts.NodeID)
 	d.last = set
 	if hasChanged {
-		wake(d.checkPrimaries)
 		ck.ready.Notify()
+	}
+	if hasChanged || set.Has(ck.opts.NodeID) {
+		wake(d.checkPrimaries)
 	}
 	if mustFollow || (hasChanged || len(set) > 0) && !isNewlyDegraded {
 		wake(d.checkLeadership)

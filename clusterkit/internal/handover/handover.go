@@ -85,9 +85,12 @@ func (h *Handover) GiveUp(partition int, epoch uint64) {
 // handover waits for Raft, and such a node may be slow at every step.
 const concurrentReliefs = 64
 
-// Run handles each map until the channel is closed. It checks the last one again when the set of
-// degraded nodes has changed.
-func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, degradedChanges <-chan struct{}) {
+// Run handles each map until the channel is closed. verdicts is signalled when the set of degraded nodes
+// has changed, and periodically while it has this node.
+//
+// A new map starts no relief. A node that does not know the verdict yet hands the partition back at
+// once, so the two would exchange it as fast as Raft can commit.
+func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, verdicts <-chan struct{}) {
 	var m *topology.Map
 	for {
 		select {
@@ -96,12 +99,13 @@ func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, degrad
 				return
 			}
 			m = next
-		case <-degradedChanges:
-		}
-		if m != nil {
+		case <-verdicts:
+			if m == nil {
+				continue
+			}
 			h.relieve(ctx, m)
-			h.balance(ctx, m)
 		}
+		h.balance(ctx, m)
 	}
 }
 
