@@ -99,6 +99,9 @@ func (c *campaign) run(seed uint64) {
 		}
 		c.playScenario()
 		c.repairDisks()
+		c.Eventually("the end of all probations", func() bool {
+			return !slices.ContainsFunc(c.Nodes(), func(ck *clusterkit.ClusterKit) bool { return len(ck.SlowNodes()) > 0 })
+		})
 		c.WaitHealthy()
 		c.expectEqual(keyOf(c.newestKey()))
 		c.expectProgress("write", func(key string) error { return c.put("node-1", key, "value") })
@@ -229,7 +232,8 @@ func (c *campaign) pause(limit time.Duration) { <-time.After(c.upTo(limit)) }
 
 // repairDisks gives each disk its own latency, so that most faults hit a write in flight.
 func (c *campaign) repairDisks() {
+	base := time.Millisecond + c.upTo(40*time.Millisecond) // a disk that is much slower than the others would be a fault
 	for _, ck := range c.Nodes() {
-		c.diskOf(ck.StoreID()).set(diskFault{delay: c.upTo(80 * time.Millisecond), lag: c.upTo(20 * time.Millisecond)})
+		c.diskOf(ck.StoreID()).set(diskFault{delay: base + c.upTo(base), lag: c.upTo(base / 2)})
 	}
 }
