@@ -215,21 +215,23 @@ type crowd struct {
 	conduct conduct
 	// succeeds is set if all of them must get their response.
 	succeeds bool
+	// isSteady is set if they transfer enough to keep their Redis connections, however many they are.
+	isSteady bool
 	// delay is how long one request of another client may take meanwhile.
 	delay time.Duration
 }
 
-// A node needs a second to recognize a slow client. So that is what one may cost the others, if there are
+// A node disconnects a stalled client after two seconds. So that is what one may cost the others, if there are
 // more of them than fit into the memory.
 const (
 	noDelay      = 100 * time.Millisecond
-	crowdedDelay = 2 * time.Second
+	crowdedDelay = 2500 * time.Millisecond
 )
 
 var crowds = []crowd{
 	{name: "a few slow senders", clients: 6, writes: true, conduct: sendSlowly, succeeds: true, delay: noDelay},
 	{name: "a few slow readers", clients: 6, conduct: readSlowly, succeeds: true, delay: noDelay},
-	{name: "slow senders", clients: 200, writes: true, conduct: sendSlowly, delay: crowdedDelay},
+	{name: "slow senders", clients: 200, writes: true, conduct: sendSlowly, isSteady: true, delay: crowdedDelay},
 	{name: "stalled senders", clients: 200, writes: true, conduct: stallAfter(smallBytes - 1000), delay: crowdedDelay},
 	{name: "senders of only a length", clients: 200, writes: true, conduct: stallAfter(200), delay: noDelay},
 	{name: "slow readers", clients: 200, conduct: readSlowly, delay: crowdedDelay},
@@ -295,7 +297,7 @@ func (c crowd) start(w *world, protocol rawAPI, keys []string) (finish func()) {
 		})
 	}
 	return func() {
-		if c.succeeds {
+		if c.succeeds || c.isSteady && protocol.name == "Redis" {
 			clients.Wait()
 			if err := failure.Load(); err != nil {
 				w.t.Errorf("a client of the crowd has failed: %v", *err)

@@ -28,6 +28,8 @@ var (
 	fastPace = pace{fast, time.Second}
 	// The patience of slowPace covers the seconds for which a full socket accepts nothing, although its client reads.
 	slowPace = pace{slow, 5 * time.Second}
+	// keptPace keeps a client from being disconnected for the pool, however long others have to wait.
+	keptPace = pace{slow, 2 * time.Second}
 	// anyPace is for memory that can neither wait nor reject. Its slowest holder must go, however fast that is.
 	anyPace = pace{slow, 0}
 )

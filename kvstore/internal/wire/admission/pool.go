@@ -166,7 +166,9 @@ func (l *lane) isStuck(now time.Time) bool { return l.isShort() && now.Sub(l.adv
 // evictOne evicts the first of some holders that is still in the lane, if that helps. It evicts no further one
 // while an earlier one has yet to release its memory.
 func (l *lane) evictOne(late []*Reservation, now time.Time) {
-	late = slices.DeleteFunc(late, func(r *Reservation) bool { return r.lane != l })
+	late = slices.DeleteFunc(late, func(r *Reservation) bool {
+		return r.lane != l || !r.canReject && !r.meter.isBehind(keptPace, now)
+	})
 	if len(late) == 0 {
 		return
 	}

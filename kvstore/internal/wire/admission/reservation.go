@@ -49,6 +49,8 @@ type Reservation struct {
 	ticket uint64
 	// isSlow is set once the request belongs in the slow lane, and evicted once the pool has evicted it.
 	isSlow, evicted bool
+	// canReject is set while an eviction would only reject the request, with an error that asks for a retry.
+	canReject bool
 	// counted is its part of the buffers. It equals buffered, until an eviction sets dropped.
 	counted int
 	dropped bool
@@ -57,6 +59,7 @@ type Reservation struct {
 // ForRequest returns an empty reservation for one HTTP request. forwarded is set if another node may have sent it.
 func (c *Controller) ForRequest(client Client, forwarded bool) Reservation {
 	r := c.ForConnection(client, nil)
+	r.canReject = true
 	if forwarded {
 		r.home = c.pool.forwarded
 	}
@@ -180,6 +183,7 @@ func (r *Reservation) HoldResponse(bytes int) {
 	r.endExecution()
 	r.controller.mu.Lock()
 	defer r.controller.mu.Unlock()
+	r.canReject = false
 	r.controller.pool.hold(r, bytes, time.Now())
 }
 
