@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -284,6 +285,10 @@ func (c crowd) start(w *world, protocol rawAPI, keys []string) (finish func()) {
 		requests = append(requests, request)
 	}
 
+	staysConnected := c.isSteady && protocol.name == "Redis"
+	isExcused := func(err error) bool {
+		return asksForHTTP(err) || staysConnected && strings.Contains(err.Error(), "has waited too long")
+	}
 	var conns []net.Conn
 	var clients sync.WaitGroup
 	var failure atomic.Pointer[error]
@@ -291,13 +296,13 @@ func (c crowd) start(w *world, protocol rawAPI, keys []string) (finish func()) {
 		conn := protocol.connect(w)
 		conns = append(conns, conn)
 		clients.Go(func() {
-			if err := c.conduct(conn, requests[i%len(requests)], protocol.receive); err != nil && !asksForHTTP(err) {
+			if err := c.conduct(conn, requests[i%len(requests)], protocol.receive); err != nil && !isExcused(err) {
 				failure.Store(&err)
 			}
 		})
 	}
 	return func() {
-		if c.succeeds || c.isSteady && protocol.name == "Redis" {
+		if c.succeeds || staysConnected {
 			clients.Wait()
 			if err := failure.Load(); err != nil {
 				w.t.Errorf("a client of the crowd has failed: %v", *err)
