@@ -92,6 +92,12 @@ func (ck *ClusterKit) degradedWarnings() (warnings []string) {
 	return warnings
 }
 
+// isHeldBack reports whether this node could catch up, but its primaries do not let it because it is degraded.
+func (ck *ClusterKit) isHeldBack(m *Map) bool {
+	reason := degraded.MonitorOf(ck).SetForLibrary(m)[ck.opts.NodeID].Reason
+	return ck.db.Load() != nil && reason != "" && reason != degraded.FailingStorage
+}
+
 // recallSpared lets a node with a DB stop without stopping a partition, whose other replicas are out of sync
 // only because they are degraded. It announces the stop, and waits until they have caught up.
 func (ck *ClusterKit) recallSpared(ctx context.Context) {

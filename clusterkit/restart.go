@@ -11,7 +11,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // This file makes a rolling restart safe for data in memory. A node hands over its last replicas
@@ -123,16 +122,15 @@ func (ck *ClusterKit) checkData(m *Map) httpapi.Check {
 
 // missingReplicas counts the partitions that a restarted node still has to copy. It leaves out those
 // without a source, because an operator may start the next node only when this one is ready. Once
-// the node has caught up, later moves do not count. Neither does a node wait for its probation: a
-// supervisor would restart it, and so prolong the probation forever.
+// the node has caught up, later moves do not count. Neither does a degraded node wait: a supervisor
+// would keep restarting it.
 func (ck *ClusterKit) missingReplicas(m *Map) int {
 	if ck.caughtUp.Load() || m == nil || !ck.joined(m) {
 		return 0
 	}
 	copyable, blocked := state.MissingReplicas(m, ck.opts.NodeID, ck.storeID)
 	isNew := m.Node(ck.opts.NodeID).Incarnation == 1
-	isHeldBack := ck.db.Load() != nil && ck.degradedNodes()[ck.opts.NodeID].Reason == degraded.RepeatedFailures
-	if isNew || isHeldBack || copyable+blocked == 0 {
+	if isNew || ck.isHeldBack(m) || copyable+blocked == 0 {
 		ck.caughtUp.Store(true)
 		return 0
 	}

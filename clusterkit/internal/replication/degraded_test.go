@@ -152,6 +152,22 @@ func TestADrainEndsAlthoughANodeIsDegraded(t *testing.T) {
 	})
 }
 
+func TestARestartedNodeWithSlowLinksIsReady(t *testing.T) {
+	inWorld(t, setup{partitions: 4}, func(w *world) {
+		disk := w.disk("node-3")
+		w.Stop("node-3")
+		w.fill(400)
+		disk.set(diskFault{delay: 20 * time.Second}) // so that it is degraded before it has caught up
+		for _, other := range []string{"node-1", "node-2"} {
+			w.SetDelay(other, "node-3", 50*time.Millisecond)
+		}
+		ctx, cancel := context.WithTimeout(w.t.Context(), 15*time.Second)
+		defer cancel()
+		w.must(w.Restart("node-3").Ready(ctx))
+		w.setDisks(diskFault{})
+	})
+}
+
 // A supervisor restarts a program that is not ready in time, which would renew its probation forever.
 func TestANodeOnProbationIsReady(t *testing.T) {
 	inWorld(t, setup{partitions: 4}, func(w *world) {
