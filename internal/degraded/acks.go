@@ -1,6 +1,7 @@
 package degraded
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -87,13 +88,30 @@ func (m *Monitor) compareAcks(in Input) (complaints []Complaint, usual Latency) 
 
 // usualAcks returns the worst [Report.Acks] of the healthy nodes besides one. A node that is no worse is
 // not slow, even if it shares its partitions with a much faster one.
+// Neither is one whose storage is like that of half of the others, which stays known while they are idle.
 func usualAcks(node string, reports map[string]Report) (usual Latency) {
+	var storages []time.Duration
 	for id, report := range reports {
 		if id != node && !report.IsDegraded(id) {
 			usual = usual.atLeast(report.Acks)
 		}
+		if id != node && report.Storage > 0 {
+			storages = append(storages, report.Storage)
+		}
 	}
-	return usual
+	if len(storages) == 0 {
+		return usual
+	}
+	slices.Sort(storages)
+	return usual.atLeast(steady(storages[len(storages)/2]))
+}
+
+// RecordStore adds the duration of a write to the moving average of this node's storage. Concurrent
+// updates may be lost.
+func (m *Monitor) RecordStore(took time.Duration) {
+	const smoothing = 8
+	average := cmp.Or(time.Duration(m.storage.Load()), took)
+	m.storage.Store(int64(max(1, average+(took-average)/smoothing)))
 }
 
 // justComplaint returns a complaint about a node for which that node is to blame. reports has those of
@@ -179,6 +197,7 @@ func writesMuchMore(node string, reports map[string]Report) bool {
 // RecordProbe records how long the storage of this node has taken for a write that no client waits for.
 // A node that receives no other writes stays degraded as long as its probes are slow.
 func (m *Monitor) RecordProbe(took time.Duration) {
+	m.RecordStore(took)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.probes.add(m.now(), took)

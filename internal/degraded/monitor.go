@@ -52,6 +52,8 @@ type Monitor struct {
 	cpuTime func() time.Duration
 	set     atomic.Pointer[Set]
 	written atomic.Int64
+	// storage is [Report.Storage].
+	storage atomic.Int64
 
 	// cpuUsed is the CPU time at the last tick.
 	cpuUsed time.Duration
@@ -115,6 +117,7 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 		return Report{}, ""
 	}
 	report := Report{Verdicts: m.ownVerdicts(), Lateness: m.lateness(), Load: m.measureLoad()}
+	report.Storage = time.Duration(m.storage.Load())
 	report.Complaints, report.Acks = m.compareAcks(in)
 	reports := map[string]Report{m.self: report}
 	for id, peer := range in.Peers {

@@ -118,6 +118,11 @@ func TestWhatDegradesANode(t *testing.T) {
 			}
 			c.monitors["c"].RecordTick(250 * ms)
 		}, ""},
+		"a storage like that of an idle node": {func(c *cluster) {
+			c.monitors["a"].RecordAck("c", 40*ms, ms)
+			c.monitors["a"].RecordStore(ms)
+			c.monitors["b"].RecordStore(40 * ms)
+		}, ""},
 		"a hot key": {func(c *cluster) {
 			c.acks(ms, 50*ms)
 			c.monitors["c"].RecordWrite(10 << 20)

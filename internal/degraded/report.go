@@ -1,6 +1,9 @@
 package degraded
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // Report is what a node tells all others with each ping. It is empty while all is well.
 type Report struct {
@@ -10,6 +13,8 @@ type Report struct {
 	Complaints []Complaint `json:"complaints,omitempty"`
 	// Acks is the latency that at least half of the replicas of these primaries reach.
 	Acks Latency `json:"acks,omitzero"`
+	// Storage is how long the sender's storage has last taken for a write, or 0 if that is unknown.
+	Storage time.Duration `json:"storage_ns,omitempty"`
 	// Lateness is how late the timers of the sender's process fire.
 	Lateness Latency `json:"lateness,omitzero"`
 	// Load is the number of bytes per second that the sender stores, or 0 if these are few.

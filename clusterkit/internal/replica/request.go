@@ -189,9 +189,11 @@ func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Re
 	if h.GroupCommit != nil {
 		store = h.GroupCommit.Store
 	}
+	began := time.Now()
 	if err := store(ctx, partitionID, req.Items); err != nil {
 		return err
 	}
+	h.Degraded.RecordStore(time.Since(began))
 	if req.Verification { // it reads back all its items
 		return nil
 	}
