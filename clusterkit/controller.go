@@ -237,23 +237,26 @@ func (p *planner) desire(ctx context.Context, now time.Duration) error {
 
 // attendance returns the nodes that placement cannot count on.
 func (p *planner) attendance(m *Map, now time.Duration) state.Attendance {
-	return p.absences.Observe(m, p.degraded.SetForLibrary(m).Absent(m), now, p.reReplicationDelay)
+	set := p.degraded.SetForLibrary(m)
+	attendance := p.absences.Observe(m, set.Absent(m), now, p.reReplicationDelay)
+	attendance.Degraded = set.Nodes()
+	return attendance
 }
 
 func (p *planner) move(ctx context.Context, now time.Duration) error {
 	m := p.state.Map()
-	awaited := p.attendance(m, now).Awaited
+	attendance := p.attendance(m, now)
 	steps := p.shortages.Substitutes(m, now)
 	if evacuations := p.evacuations.Steps(m, now); len(evacuations) > 0 && !p.managed {
 		p.log.Info("adding temporary replicas to partitions whose last replica is stopping", "partitions", len(evacuations))
 		steps = evacuations
 	} else if len(steps) > 0 {
 		p.log.Info("adding temporary replicas to partitions below MinInSync", "partitions", len(steps))
-	} else if m != p.settled {
-		steps = state.NextMoves(m, awaited...)
+	} else if m != p.settled || len(attendance.Degraded) > 0 {
+		steps = state.NextMoves(m, attendance)
 	}
 	if len(steps) == 0 {
-		if len(awaited) == 0 { // otherwise the end of the delay may allow a step
+		if len(attendance.Awaited) == 0 { // otherwise the end of the delay may allow a step
 			p.settled = m
 		}
 		return nil

@@ -109,7 +109,7 @@ func TestEventsAddUp(t *testing.T) {
 					c = statetest.Register(id, m.Node(id).Store, incarnations[id])
 				}
 			case 1:
-				c = state.Move{Term: statetest.Term, Steps: state.NextMoves(m)}
+				c = state.Move{Term: statetest.Term, Steps: state.NextMoves(m, state.Attendance{})}
 			case 2:
 				if member, ok := m.Partitions[0].MemberOf(id); ok {
 					c = state.Acknowledge{Member: member}

@@ -30,11 +30,7 @@ type ackWindows struct{ own, fastest window }
 func (m *Monitor) RecordAck(node string, took, fastest time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	w := m.acks[node]
-	if w == nil {
-		w = new(ackWindows)
-		m.acks[node] = w
-	}
+	w := m.acksOf(node)
 	now := m.now()
 	w.own.add(now, took)
 	w.fastest.add(now, fastest)
@@ -43,8 +39,20 @@ func (m *Monitor) RecordAck(node string, took, fastest time.Duration) {
 // RecordLoneAck is like [Monitor.RecordAck] for the only follower of a partition, which can be compared only
 // with the primary's own storage. That sees none of the stalls of a network, so only a steady delay counts.
 func (m *Monitor) RecordLoneAck(node string, took, local time.Duration) {
-	took = min(took, minStall-1)
-	m.RecordAck(node, took, min(took, local))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	w := m.acksOf(node)
+	now := m.now()
+	w.own.addToMean(now, took)
+	w.fastest.addToMean(now, min(took, local))
+}
+
+// acksOf returns the windows of a node. The caller holds the lock.
+func (m *Monitor) acksOf(node string) *ackWindows {
+	if m.acks[node] == nil {
+		m.acks[node] = new(ackWindows)
+	}
+	return m.acks[node]
 }
 
 // RecordWrite adds to the bytes that this node has stored as a replica.

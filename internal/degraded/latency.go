@@ -18,11 +18,11 @@ const (
 	// A stall is a delay of at least minStall. Stalls recur if stallSeconds have at least minStalls of
 	// them, the last of which is recent, and stallSpan seconds after the first.
 	stallSeconds = 20
-	minStall     = 100 * time.Millisecond
+	minStall     = 40 * time.Millisecond
 	minStalls    = 3
 	stallSpan    = 4
 	// minStalled is the least time that recurring stalls must take in total.
-	minStalled = 600 * time.Millisecond
+	minStalled = 500 * time.Millisecond
 )
 
 // Latency summarizes the recent delays of a node. Delays that are too short to matter count as zero.
@@ -116,13 +116,19 @@ type delays struct {
 }
 
 func (w *window) add(now second, delay time.Duration) {
+	d := w.addToMean(now, delay)
+	d.longest = max(d.longest, delay)
+}
+
+// addToMean adds a delay that must not count as a stall.
+func (w *window) addToMean(now second, delay time.Duration) *delays {
 	d := &w[now%stallSeconds]
 	if d.second != now {
 		*d = delays{second: now}
 	}
 	d.count++
 	d.sum += delay
-	d.longest = max(d.longest, delay)
+	return d
 }
 
 func (w *window) isEmpty(now second) bool {

@@ -149,11 +149,15 @@ func (m *Monitor) findings(in Input, reports map[string]Report) []Finding {
 	detectors := m.detectors
 	m.mu.Unlock()
 	findings := []Finding{in.Network, m.findHang(in.Map)}
+	mayBeSlow := m.mayBeSlow(reports)
+	if mayBeSlow {
+		findings = append(findings, m.findStarvation(reports))
+	}
 	for _, detect := range detectors {
 		findings = append(findings, detect())
 	}
-	if m.mayBeSlow(reports) {
-		findings = append(findings, m.findStarvation(reports), m.findSlowAcks(reports))
+	if mayBeSlow {
+		findings = append(findings, m.findSlowAcks(reports))
 	}
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Reason == "" || !isKnownToAll(f.Reason, in) })
 }

@@ -86,6 +86,7 @@ func TestWhatDegradesANode(t *testing.T) {
 	}{
 		"steadily late":        {func(c *cluster) { c.acks(ms, 30*ms) }, SlowAcks},
 		"a stall every second": {func(c *cluster) { c.acks(ms, c.every(time.Second, 150*ms)) }, SlowAcks},
+		"short stalls":         {func(c *cluster) { c.acks(ms, c.every(time.Second, 80*ms)) }, SlowAcks},
 		"a stall every 4 s":    {func(c *cluster) { c.acks(ms, c.every(4*time.Second, 700*ms)) }, SlowAcks},
 		"starved":              {func(c *cluster) { c.monitors["c"].RecordTick(250 * ms) }, Starved},
 

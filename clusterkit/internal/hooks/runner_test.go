@@ -146,7 +146,7 @@ func restored(t *testing.T, m *topology.Map) *topology.Map {
 func withoutLearner(t *testing.T, learner *topology.Map) *topology.Map {
 	t.Helper()
 	planned := statetest.Apply(t, learner, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1"}}}})
-	return statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned)})
+	return statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned, state.Attendance{})})
 }
 
 func TestHooksFireOnceForEachCopy(t *testing.T) {
@@ -297,7 +297,7 @@ func TestBadHooksHarmNobodyElse(t *testing.T) {
 			m = statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: i, Nodes: []string{"n1"}}}})
 			m = statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: i, Nodes: []string{"n1", "n2"}}}})
 		}
-		m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m)})
+		m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m, state.Attendance{})})
 		release := make(chan struct{})
 		var log hookLog
 		r := newTestRunner(t, t.TempDir(), "n2", "s2", func(_ context.Context, c Change) error {
@@ -388,7 +388,7 @@ func TestARetryTakesTheNewestSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := statetest.Apply(t, statetest.ThreeNodes(t), statetest.Register("n4", "s4", 1))
 		planned := statetest.Apply(t, full, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1", "n2", "n3", "n4"}}}})
-		learner := statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned)})
+		learner := statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned, state.Attendance{})})
 		var changes []Change
 		r := newTestRunner(t, t.TempDir(), "n4", "s4", func(_ context.Context, c Change) error {
 			changes = append(changes, c)
@@ -559,7 +559,7 @@ func TestChangesOfAPartitionComeInOrder(t *testing.T) {
 		_, _, learner := statetest.WithLearner(t)
 		gone := withoutLearner(t, learner)
 		planned := statetest.Apply(t, gone, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1", "n2"}}}})
-		again := statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned)})
+		again := statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned, state.Attendance{})})
 		release := make(chan struct{})
 		var members []topology.Member
 		r := newTestRunner(t, t.TempDir(), "n2", "s2", func(_ context.Context, c Change) error {
@@ -592,7 +592,7 @@ func TestHooksSayThatAPartitionBeginsAnew(t *testing.T) {
 		m := statetest.Apply(t, statetest.NewMap(1, 2), statetest.Volatile(statetest.Register("n1", "s1", 1), "a"), statetest.Volatile(statetest.Register("n2", "s2", 1), "a"))
 		alone := statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1"}}}})
 		planned := statetest.Apply(t, alone, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1", "n2"}}}})
-		learner := statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned)})
+		learner := statetest.Apply(t, planned, state.Move{Term: statetest.Term, Steps: state.NextMoves(planned, state.Attendance{})})
 		anew := statetest.Apply(t, learner, statetest.Volatile(statetest.Register("n1", "s1", 2), "b"))
 
 		joined := func(m *topology.Map) bool { return m.Node("n1").Incarnation == 2 }

@@ -152,6 +152,27 @@ func TestADrainEndsAlthoughANodeIsDegraded(t *testing.T) {
 	})
 }
 
+// The slow node has lost its replicas, and now has to take more than it may copy at a time.
+func TestADrainOntoADegradedNodeEnds(t *testing.T) {
+	inWorld(t, setup{nodes: 4, partitions: 24, minInSync: 2}, func(w *world) {
+		w.fill(50)
+		for _, other := range []string{"node-1", "node-2", "node-4"} {
+			w.SetDelay(other, "node-3", 50*time.Millisecond)
+		}
+		stop := w.keepWriting("node-1")
+		w.WaitFor("its replicas to move", func(m *clusterkit.Map) bool {
+			return !slices.ContainsFunc(m.Partitions, func(p clusterkit.Partition) bool {
+				_, isMember := p.MemberOf("node-3")
+				return isMember
+			})
+		})
+		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+		defer cancel()
+		w.must(w.Node("node-1").Decommission(ctx, "node-4"))
+		stop()
+	})
+}
+
 func TestARestartedNodeWithSlowLinksIsReady(t *testing.T) {
 	inWorld(t, setup{partitions: 4}, func(w *world) {
 		disk := w.disk("node-3")

@@ -220,7 +220,7 @@ func (w *simWorld) unsettled() string {
 			return strings.Join([]string{p.ID, "does not rest: primary", p.Primary, "in sync", simMembers(p.InSync), "members", simMembers(p.Members), "wanted"}, " ") + " " + strings.Join(p.Desired, " ")
 		}
 	}
-	if steps := state.NextMoves(m); len(steps) > 0 {
+	if steps := state.NextMoves(m, state.Attendance{}); len(steps) > 0 {
 		return m.Partitions[steps[0].Partition].ID + " has a move left"
 	}
 	return ""

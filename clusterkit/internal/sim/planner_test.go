@@ -76,7 +76,7 @@ func (c *simControl) desire() {
 func (c *simControl) move() {
 	steps := c.shortages.Substitutes(c.n.m, c.n.clock())
 	if len(steps) == 0 {
-		steps = state.NextMoves(c.n.m, c.attendance().Awaited...)
+		steps = state.NextMoves(c.n.m, c.attendance())
 	}
 	if len(steps) == 0 {
 		c.changeServers()

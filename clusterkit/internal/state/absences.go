@@ -40,6 +40,8 @@ type Attendance struct {
 	Awaited []string
 	// Overdue nodes have been absent for too long, and get no replicas even while they are up.
 	Overdue []string
+	// Degraded has all degraded nodes, whether or not they count as absent.
+	Degraded []string
 }
 
 // Observe records the nodes that are down, and those that are up but degraded. The cluster waits for

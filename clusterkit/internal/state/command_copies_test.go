@@ -28,7 +28,7 @@ func TestMinInSyncRisesWithTheLastCopyAndStays(t *testing.T) {
 	both := []string{"n1", "n2"}
 	m := statetest.Apply(t, growingNode(t), statetest.Register("n2", "s2", 1),
 		state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: both}, {Partition: 1, Nodes: both}}})
-	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m)})
+	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m, state.Attendance{})})
 	for i := range 2 {
 		wantMinInSync(t, m, 1, 2)
 		m = statetest.Apply(t, m, state.Acknowledge{Partition: i, Member: statetest.Member(t, &m.Partitions[i], "n2")})
@@ -55,7 +55,7 @@ func TestARiseRefusesEarlierProposalsAndPlans(t *testing.T) {
 		t.Errorf("a proposal of two copies: %v", verdict.Err())
 	}
 	m = statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Nodes: []string{"n1", "n2"}}}})
-	if steps := state.NextMoves(m); len(steps) > 0 {
+	if steps := state.NextMoves(m, state.Attendance{}); len(steps) > 0 {
 		t.Errorf("a plan for two copies leads to %+v", steps)
 	}
 }

@@ -80,9 +80,9 @@ func isPlanned(m *topology.Map, nodeID string) bool {
 // NextMoves returns the steps that the controller can take now. It makes and releases
 // copies, while each primary hands itself over. Nothing is released if no complete copy
 // would be up. The awaited nodes are down, and keep each replica until it has a successor.
-func NextMoves(m *topology.Map, awaited ...string) []Step {
+func NextMoves(m *topology.Map, attendance Attendance) []Step {
 	var out []Step
-	s := topology.Situation(m)
+	s := situationOf(m, attendance.Degraded)
 	for _, step := range withShedReleases(m, placement.Next(s)) {
 		p := &m.Partitions[step.Partition]
 		next := Step{Partition: step.Partition, Epoch: p.Epoch, Version: p.Version}
@@ -98,7 +98,7 @@ func NextMoves(m *topology.Map, awaited ...string) []Step {
 			if m.Present(next.Release) && endangered(m, withoutMember(p.InSync, next.Release)) {
 				continue
 			}
-			if slices.Contains(awaited, next.Release.Node) && topology.LiveInSync(m, p) < len(p.Desired) {
+			if slices.Contains(attendance.Awaited, next.Release.Node) && topology.LiveInSync(m, p) < len(p.Desired) {
 				continue
 			}
 			if m.Present(next.Release) && p.IsInSync(next.Release) && len(p.InSync) <= m.Config.MinInSync {
@@ -110,6 +110,21 @@ func NextMoves(m *topology.Map, awaited ...string) []Step {
 		out = append(out, next)
 	}
 	return out
+}
+
+// situationOf is [topology.Situation], in which the replicas that degraded nodes already have take no
+// migration slots. They stay out of sync, so they would block all new copies to these nodes.
+func situationOf(m *topology.Map, degraded []string) placement.Situation {
+	s := topology.Situation(m)
+	for _, p := range s.Partitions {
+		for i, c := range p.Copies {
+			isSpared := !c.Ready && slices.Contains(degraded, c.Node) && slices.Contains(p.Wanted, c.Node)
+			if isSpared && len(p.Copies) == len(p.Wanted) {
+				p.Copies[i].Present = false
+			}
+		}
+	}
+	return s
 }
 
 // ReviewInterval is the longest time between two reviews of the map.

@@ -96,7 +96,7 @@ func TestMovesConverge(t *testing.T) {
 		if round > 20 {
 			t.Fatal("the moves do not end")
 		}
-		steps := state.NextMoves(m)
+		steps := state.NextMoves(m, state.Attendance{})
 		before := m
 		if len(steps) > 0 {
 			m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: steps})
@@ -138,7 +138,7 @@ func TestMovesAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	m = statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: changes})
-	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m)})
+	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m, state.Attendance{})})
 	learners := 0
 	for i := range m.Partitions {
 		learners += len(m.Partitions[i].Members) - len(m.Partitions[i].InSync)
@@ -146,7 +146,7 @@ func TestMovesAreBounded(t *testing.T) {
 	if learners != 8 {
 		t.Errorf("%d copies are made at once, want 8", learners)
 	}
-	if steps := state.NextMoves(m); len(steps) != 0 {
+	if steps := state.NextMoves(m, state.Attendance{}); len(steps) != 0 {
 		t.Errorf("further steps before one has ended: %+v", steps)
 	}
 }
@@ -157,26 +157,26 @@ func TestUnwantedCopiesStayUntilTheWantedAreThere(t *testing.T) {
 	kept := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(id string) bool { return id == p.Primary })
 	wanted := []string{p.Primary, kept[0], "n4"}
 	m = statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: wanted}}})
-	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m)})
+	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m, state.Attendance{})})
 	learner, ok := m.Partitions[0].MemberOf("n4")
 	if !ok {
 		t.Fatal("no copy was assigned to n4")
 	}
-	if steps := state.NextMoves(m); len(steps) != 0 {
+	if steps := state.NextMoves(m, state.Attendance{}); len(steps) != 0 {
 		t.Fatalf("steps while n4 copies: %+v", steps)
 	}
 	alone := statetest.Apply(t, statetest.Lose(m, t, wanted[0], kept[0], kept[1]), state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: wanted[:2]}}})
-	for _, step := range state.NextMoves(alone) {
+	for _, step := range state.NextMoves(alone, state.Attendance{}) {
 		if step.Release.Node == "n4" {
 			t.Fatal("a copy is to be released while no complete one is present, which is refused")
 		}
 	}
 	m = statetest.Apply(t, m, state.Acknowledge{Partition: 0, Member: learner})
 	dead := statetest.Lose(m, t, "n4")
-	if steps := state.NextMoves(dead); len(steps) != 0 {
+	if steps := state.NextMoves(dead, state.Attendance{}); len(steps) != 0 {
 		t.Fatalf("steps while a wanted copy is dead: %+v", steps)
 	}
-	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m)})
+	m = statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m, state.Attendance{})})
 	if _, ok := m.Partitions[0].MemberOf(kept[1]); ok || len(m.Partitions[0].InSync) != 3 {
 		t.Fatalf("the copy that is not wanted any more stays: %+v", m.Partitions[0])
 	}

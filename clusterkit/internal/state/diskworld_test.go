@@ -110,7 +110,7 @@ func (w *diskWorld) replan() int {
 // step runs one review of the leader, and lets the nodes follow it.
 func (w *diskWorld) step() {
 	w.apply(state.Plan{Term: statetest.Term, Desired: state.Divert(w.m, state.Placeable(w.m, state.Attendance{}))})
-	w.apply(state.Move{Term: statetest.Term, Steps: state.NextMoves(w.m)})
+	w.apply(state.Move{Term: statetest.Term, Steps: state.NextMoves(w.m, state.Attendance{})})
 	for i := range w.m.Partitions {
 		w.copyReplicas(i)
 		p := &w.m.Partitions[i]

@@ -308,7 +308,7 @@ func drawCommand(t *rapid.T, m *topology.Map) state.Command {
 		}
 		return state.Move{Term: statetest.Term, Steps: []state.Step{step}}
 	case 7:
-		if steps := state.NextMoves(m); len(steps) > 0 {
+		if steps := state.NextMoves(m, state.Attendance{}); len(steps) > 0 {
 			return state.Move{Term: statetest.Term, Steps: steps}
 		}
 		return state.Renew{Term: statetest.Term, Sessions: []state.Session{{Node: id, Incarnation: incarnation}}}

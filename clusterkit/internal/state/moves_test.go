@@ -58,7 +58,7 @@ func TestMovesSayWhyTheyWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	crowded = statetest.Apply(t, crowded, state.Plan{Term: statetest.Term, Desired: changes})
-	crowded = statetest.Apply(t, crowded, state.Move{Term: statetest.Term, Steps: state.NextMoves(crowded)})
+	crowded = statetest.Apply(t, crowded, state.Move{Term: statetest.Term, Steps: state.NextMoves(crowded, state.Attendance{})})
 	got := waits(crowded.Moves(), placement.StepCopy)
 	if got[""] != 8 || got["n2 has reached the limit of 8 concurrent migrations"] != 56 {
 		t.Errorf("a crowded node: %v", got)
@@ -71,7 +71,7 @@ func TestPausedMovesStandStill(t *testing.T) {
 	if again := statetest.Apply(t, paused, state.Pause{Paused: true}); again != paused {
 		t.Error("a repeated pause changes the map")
 	}
-	if steps := state.NextMoves(paused); len(steps) != 0 {
+	if steps := state.NextMoves(paused, state.Attendance{}); len(steps) != 0 {
 		t.Errorf("steps while paused: %+v", steps)
 	}
 	// The copies of a lost node are made again.
@@ -89,7 +89,7 @@ func TestPausedMovesStandStill(t *testing.T) {
 
 func TestCancelledMovesAreTakenBack(t *testing.T) {
 	before := statetest.Planned(t)
-	m := statetest.Apply(t, before, state.Move{Term: statetest.Term, Steps: state.NextMoves(before)})
+	m := statetest.Apply(t, before, state.Move{Term: statetest.Term, Steps: state.NextMoves(before, state.Attendance{})})
 	if state.CopiesOn(m, "n4") == 0 {
 		t.Fatal("nothing was begun")
 	}

@@ -31,7 +31,7 @@ func startMoves(t *testing.T, m *topology.Map, commands ...state.Command) *topol
 		t.Fatal(err)
 	}
 	m = statetest.Apply(t, m, state.Plan{Term: statetest.Term, Desired: changes})
-	return statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m)})
+	return statetest.Apply(t, m, state.Move{Term: statetest.Term, Steps: state.NextMoves(m, state.Attendance{})})
 }
 
 // finishCopies completes up to limit copies that no pause holds back.

@@ -24,7 +24,7 @@ func substitute(t *testing.T, m *topology.Map) *topology.Map {
 		t.Fatalf("substitutes too early: %+v", steps)
 	}
 	for range 10 {
-		steps := slices.Concat(shortages.Substitutes(m, state.SubstituteAfter), state.NextMoves(m))
+		steps := slices.Concat(shortages.Substitutes(m, state.SubstituteAfter), state.NextMoves(m, state.Attendance{}))
 		if len(steps) == 0 {
 			return m
 		}

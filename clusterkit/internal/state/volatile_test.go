@@ -32,7 +32,7 @@ func TestRestartLosesAVolatileStore(t *testing.T) {
 	if n := m.Node("n1"); !n.Alive || n.Incarnation != 2 {
 		t.Fatalf("n1 waits for the end of its own session: %+v", n)
 	}
-	if steps := state.NextMoves(m); len(steps) != 1 || steps[0].Learner != "n1" {
+	if steps := state.NextMoves(m, state.Attendance{}); len(steps) != 1 || steps[0].Learner != "n1" {
 		t.Fatalf("it does not copy anew: %+v", steps)
 	}
 	if next, verdict := state.Apply(statetest.Volatile(statetest.Register("n1", "another directory", 3), "c"), m, statetest.Term); next != m || verdict.Code != fault.CodeConflict {

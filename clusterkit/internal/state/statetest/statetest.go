@@ -73,7 +73,7 @@ func WithLearner(t *testing.T) (empty, alone, learner *topology.Map) {
 	empty = Apply(t, NewMap(1, 2), Register("n1", "s1", 1), Register("n2", "s2", 1))
 	alone = Apply(t, empty, state.Plan{Term: Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1"}}}})
 	planned := Apply(t, alone, state.Plan{Term: Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1", "n2"}}}})
-	learner = Apply(t, planned, state.Move{Term: Term, Steps: state.NextMoves(planned)})
+	learner = Apply(t, planned, state.Move{Term: Term, Steps: state.NextMoves(planned, state.Attendance{})})
 	return empty, alone, learner
 }
 
@@ -153,7 +153,7 @@ func repeat(t testing.TB, m *topology.Map, f func(*topology.Map) *topology.Map) 
 
 func step(t testing.TB, m *topology.Map) *topology.Map {
 	t.Helper()
-	m = Apply(t, m, state.Move{Term: Term, Steps: state.NextMoves(m)})
+	m = Apply(t, m, state.Move{Term: Term, Steps: state.NextMoves(m, state.Attendance{})})
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		for _, c := range p.Members {
