@@ -30,10 +30,20 @@ type ackWindows struct{ own, fastest window }
 func (m *Monitor) RecordAck(node string, took, fastest time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	w := m.acksOf(node)
 	now := m.now()
+	if now < m.acksResume {
+		return
+	}
+	w := m.acksOf(node)
 	w.own.add(now, took)
 	w.fastest.add(now, fastest)
+}
+
+// SuspendAcks ignores acknowledgements for about a second, because this node itself delays them.
+func (m *Monitor) SuspendAcks() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.acksResume = m.now() + 2
 }
 
 // RecordLoneAck is like [Monitor.RecordAck] for the only follower of a partition, which can be compared only

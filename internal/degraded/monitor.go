@@ -75,6 +75,7 @@ type Monitor struct {
 	mu                  sync.Mutex
 	detectors           []Detector
 	acks                map[string]*ackWindows
+	acksResume          second
 	late, starved, busy window
 	probes              window
 	hang                hang

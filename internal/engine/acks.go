@@ -8,8 +8,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
-// ackTimeout ends the wait of an [ackTimer] for replicas that do not respond.
-const ackTimeout = 2 * time.Second
+const (
+	// ackTimeout ends the wait of an [ackTimer] for replicas that do not respond.
+	ackTimeout = 2 * time.Second
+	// An entry of largeEntry bytes can fill the primary's link to one follower after the other, which
+	// delays the acknowledgements of all partitions.
+	largeEntry = 4 << 20
+)
 
 // ackTimer measures how long the followers of a partition take to acknowledge an entry, so that
 // package degraded can compare them. It times one entry at a time. The replica's lock guards it.
@@ -20,11 +25,16 @@ type ackTimer struct {
 	waiting []partition.Member
 	// fastest is the time of the first acknowledgement, or 0.
 	fastest time.Duration
+	// largeLSN is that of the last large entry, or 0.
+	largeLSN uint64
 }
 
 // timeAcks starts the timer for an entry that was just appended, unless it is running. The caller holds the lock.
-func (r *Replica) timeAcks(lsn uint64) {
+func (r *Replica) timeAcks(lsn uint64, size int) {
 	t := &r.acks
+	if size >= largeEntry {
+		t.largeLSN = lsn
+	}
 	if len(t.waiting) > 0 {
 		return
 	}
@@ -62,9 +72,12 @@ func (t *ackTimer) observe(m *partition.Message, to *degraded.Monitor) {
 	to.RecordAck(m.From.Node, took, t.fastest)
 }
 
-// expire stops a timer that has run for ackTimeout. The missing followers count as that slow, if
-// another one has responded.
-func (t *ackTimer) expire(to *degraded.Monitor) {
+// tick suspends all timing on this node while a large entry is in flight. It also stops a timer that has run
+// for ackTimeout. The missing followers count as that slow, if another one has responded.
+func (t *ackTimer) tick(committed uint64, to *degraded.Monitor) {
+	if committed < t.largeLSN {
+		to.SuspendAcks()
+	}
 	if len(t.waiting) == 0 || time.Since(t.began) < ackTimeout {
 		return
 	}
@@ -73,7 +86,8 @@ func (t *ackTimer) expire(to *degraded.Monitor) {
 			to.RecordAck(member.Node, ackTimeout, t.fastest)
 		}
 	}
-	t.stop()
+	t.waiting = t.waiting[:0]
 }
 
-func (t *ackTimer) stop() { t.waiting = t.waiting[:0] }
+// stop resets the timer when the replica is no longer the primary.
+func (t *ackTimer) stop() { *t = ackTimer{} }

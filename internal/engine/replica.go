@@ -122,7 +122,7 @@ func (r *Replica) Append(o *Outbox, data []byte) (partition.Position, error) {
 	if err != nil {
 		return at, ErrNotServing
 	}
-	r.timeAcks(at.LSN)
+	r.timeAcks(at.LSN, len(data))
 	r.carryOut(o, r.sm.Drain())
 	o.clients = 1
 	return at, nil
@@ -233,7 +233,7 @@ func (r *Replica) tick(o *Outbox, now time.Duration, leased bool) {
 	if now < r.nextTick && leased {
 		return
 	}
-	r.acks.expire(r.node.degraded)
+	r.acks.tick(r.sm.Commit(), r.node.degraded)
 	r.sm.Tick(now)
 	if !leased {
 		r.sm.SessionInDoubt()

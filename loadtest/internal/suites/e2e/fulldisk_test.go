@@ -121,10 +121,13 @@ func TestDrainFreesADiskThatWritesHaveFilled(t *testing.T) {
 	cl, err := client.New(client.Config{Endpoints: p.Endpoints(), Timeout: 5 * time.Second})
 	must(t, "client", err)
 	defer cl.Close()
+	harness.WaitBalanced(t, ctx, p.Cluster())
+	harness.Ctl(t, ctx, p.Cluster(), "migration", "pause") // or the node would shed its replicas in time
 	must(t, "fill", p.Fill(node.ID, engine.WriteReserve+room))
-	must(t, "write", writeUntilFull(ctx, cl))
+	must(t, "write", writeUntil(ctx, cl, func() bool { return free() < engine.WriteReserve }))
 
 	want := free() + room/2
+	harness.Ctl(t, ctx, p.Cluster(), "migration", "resume")
 	must(t, "drain", p.Drain(ctx, node.ID))
 	await.Within(t, 2*time.Minute, "free space", func() error {
 		if got := free(); got < want {
@@ -135,9 +138,9 @@ func TestDrainFreesADiskThatWritesHaveFilled(t *testing.T) {
 	setAll(t, ctx, cl, "key", "value")
 }
 
-// writeUntilFull writes values until a disk is full.
-func writeUntilFull(ctx context.Context, cl *client.Client) error {
-	for n := 0; ctx.Err() == nil; n++ {
+// writeUntil writes values until a disk is full.
+func writeUntil(ctx context.Context, cl *client.Client, isFull func() bool) error {
+	for n := 0; ctx.Err() == nil && !isFull(); n++ {
 		var batch []api.Command
 		for i := range 200 {
 			value := make([]byte, 900) // values of this size are in the tables of Badger

@@ -150,6 +150,11 @@ func (v *victim) suffer(t *testing.T, f fileFault) {
 		}
 		v.lead()
 		v.work()
+	} else if len(v.cluster.Nodes()) > 1 {
+		// A clean restart ends the probation, which would double with the crashes of each fault.
+		must(t, "stop", v.cluster.Stop(v.ctx, 0))
+		must(t, "restart", v.cluster.Restart(v.ctx, 0))
+		v.lead()
 	}
 	var hit string
 	await.True(t, "the fault fires", func() bool { hit = v.provoke(f.phase); return hit != "" })
