@@ -40,6 +40,7 @@ func (m *Monitor) RecordAck(node string, took, fastest time.Duration) {
 }
 
 // SuspendAcks ignores acknowledgements for about a second, because this node itself delays them.
+// Its own are late too, so it also ignores the complaints about that time.
 func (m *Monitor) SuspendAcks() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -229,9 +230,10 @@ func (m *Monitor) findSlowAcks(reports map[string]Report) Finding {
 	busy := m.busy.latency(now).times(factor)
 	disk := steady(2 * m.diskLatency)
 	probes := m.probes.latency(now)
+	isExcused := m.acksResume > 0 && now < m.acksResume+typicalSeconds
 	m.mu.Unlock()
 
-	if mostAreSlow(reports) {
+	if isExcused || mostAreSlow(reports) {
 		return Finding{}
 	}
 	probesAreSlow := probes.standsOut(m.complaint.Usual) && probes.standsOut(usualAcks(m.self, reports))
