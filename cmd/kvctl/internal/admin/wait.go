@@ -120,19 +120,6 @@ func (a *admin) healthy(ctx context.Context, c *client.Client) error {
 	return unhealthyIf(votes.WhyNoSpareVote())
 }
 
-// degradedNote names a degraded node, for which moves may be waiting, or returns "".
-func (a *admin) degradedNote(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	survey, _ := a.survey(ctx) // the note is optional
-	for _, n := range survey.Nodes {
-		if n.Degraded != "" {
-			return fmt.Sprintf(", and %s is degraded (%s)", n.Node, n.Degraded)
-		}
-	}
-	return ""
-}
-
 // balanced returns ErrUnhealthy while copies, primaries or votes still have to move, and while one
 // more stop would cost the Raft majority.
 func (a *admin) balanced(ctx context.Context) error {
@@ -144,7 +131,7 @@ func (a *admin) balanced(ctx context.Context) error {
 		return err
 	}
 	if stats.Moving > 0 {
-		return fmt.Errorf("%w: %d of %d partitions still have to move%s", session.ErrUnhealthy, stats.Moving, stats.Partitions, a.degradedNote(ctx))
+		return fmt.Errorf("%w: %d of %d partitions still have to move", session.ErrUnhealthy, stats.Moving, stats.Partitions)
 	}
 	survey, err := a.survey(ctx)
 	if err != nil {
@@ -163,7 +150,6 @@ func (a *admin) balanced(ctx context.Context) error {
 
 // surveyReasons are the reasons to wait that the map does not show. Nodes up to release 0.2.0 give none.
 type surveyReasons struct {
-	Nodes []api.NodeState `json:"nodes"`
 	// Unready names a node that counts as up, but is silent or holds no lease.
 	Unready string `json:"unready"`
 	// Unsettled is that, a pause that holds back a plan, or a vote that Raft cannot spare.
