@@ -76,7 +76,7 @@ func (l Latency) atLeast(other Latency) Latency {
 	return Latency{Typical: max(l.Typical, other.Typical), High: max(l.High, other.High), Stalled: max(l.Stalled, other.Stalled)}
 }
 
-// describe returns the figures by which the latency stands out, such as "by 60ms, compared with 1ms".
+// describe compares the latency with the usual one in words, such as "by 60ms, compared with 1ms".
 func (l Latency) describe(usual Latency) string {
 	if l.isSteadilyLate(usual) {
 		return fmt.Sprintf("by %v, compared with %v on other nodes", l.Typical.Round(time.Millisecond), usual.Typical.Round(time.Millisecond))
