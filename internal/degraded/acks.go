@@ -109,20 +109,13 @@ func (m *Monitor) compareAcks(in Input) (complaints []Complaint, usual Latency) 
 // not slow, even if it shares its partitions with a much faster one.
 // Neither is one whose storage is like that of half of the others, which stays known while they are idle.
 func usualAcks(node string, reports map[string]Report) (usual Latency) {
-	var storages []time.Duration
 	for id, report := range reports {
 		if id != node && !report.IsDegraded(id) {
 			usual = usual.atLeast(report.Acks)
 		}
-		if id != node && report.Storage > 0 {
-			storages = append(storages, report.Storage)
-		}
 	}
-	if len(storages) == 0 {
-		return usual
-	}
-	slices.Sort(storages)
-	return usual.atLeast(steady(storages[len(storages)/2]))
+	storage, _ := typicalOfOthers(node, reports, func(r Report) time.Duration { return r.Storage })
+	return usual.atLeast(steady(storage))
 }
 
 // RecordStore adds the duration of a write to the moving average of this node's storage. Concurrent

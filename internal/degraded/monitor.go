@@ -54,6 +54,7 @@ type Monitor struct {
 	written atomic.Int64
 	// storage is [Report.Storage].
 	storage atomic.Int64
+	reads   reads
 
 	// cpuUsed is the CPU time at the last tick.
 	cpuUsed time.Duration
@@ -119,6 +120,7 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 	}
 	report := Report{Verdicts: m.ownVerdicts(), Lateness: m.lateness(), Load: m.measureLoad()}
 	report.Storage = time.Duration(m.storage.Load())
+	_, report.Read, _ = m.reads.summarize(m.now())
 	report.Complaints, report.Acks = m.compareAcks(in)
 	reports := map[string]Report{m.self: report}
 	for id, peer := range in.Peers {
@@ -158,7 +160,7 @@ func (m *Monitor) findings(in Input, reports map[string]Report) []Finding {
 		findings = append(findings, detect())
 	}
 	if mayBeSlow {
-		findings = append(findings, m.findSlowAcks(reports))
+		findings = append(findings, m.findSlowAcks(reports), m.findSlowReads(reports))
 	}
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Reason == "" || !isKnownToAll(f.Reason, in) })
 }

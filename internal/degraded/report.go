@@ -15,6 +15,8 @@ type Report struct {
 	Acks Latency `json:"acks,omitzero"`
 	// Storage is how long the sender's storage has last taken for a write, or 0 if that is unknown.
 	Storage time.Duration `json:"storage_ns,omitempty"`
+	// Read is the same for a read.
+	Read time.Duration `json:"read_ns,omitempty"`
 	// Lateness is how late the timers of the sender's process fire.
 	Lateness Latency `json:"lateness,omitzero"`
 	// Load is the number of bytes per second that the sender stores, or 0 if these are few.

@@ -18,6 +18,7 @@ const (
 	SlowDisk         Reason = "slow_disk"
 	SlowNetwork      Reason = "slow_network"
 	SlowAcks         Reason = "slow_acknowledgements"
+	SlowReads        Reason = "slow_reads"
 	Starved          Reason = "cpu_starvation"
 	RepeatedFailures Reason = "repeated_failures"
 	LowSpace         Reason = "low_disk_space"
@@ -86,6 +87,8 @@ func (r Reason) fix() string {
 		return "look for crashes and hangs in its log; a clean restart ends its probation"
 	case LowSpace:
 		return "free up space, or enlarge its disk"
+	case SlowReads:
+		return "check its storage, and the memory that it has for caches"
 	case FailingStorage:
 		return "repair its storage"
 	default:

@@ -16,7 +16,8 @@
 // latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
 // the repairs of package verify with the batches.
 //
-// degraded.go keeps writes from waiting for degraded nodes, and storagehealth.go tests the storage of this one.
+// degraded.go keeps writes from waiting for degraded nodes. storagehealth.go and slowreads.go watch the
+// storage of this one.
 //
 // Two checks guard against a wrong deployment: versions.go finds a storage from another cluster, and
 // deletions.go keeps a node without a DB from bringing deleted keys back.
@@ -65,6 +66,7 @@ type DB struct {
 	// scanning is the lock of [term.scanPage], and recording that of [DB.recordDeletions].
 	scanning, recording *semaphore.Weighted
 	storageHealth       *storageHealth
+	readTimer           readTimer
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.
@@ -101,6 +103,7 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 	host.Handle(primaryRoute.Pattern(), db.limitIncoming(primaryRoute.Serve(db.serve)))
 	host.BetweenBatches = db.betweenBatches
 	host.Calls.Go(db.sweepLateCommits)
+	host.Calls.Go(db.repeatSlowReads)
 	host.Calls.KeepWorkers(host.Context, workers)
 	return db
 }

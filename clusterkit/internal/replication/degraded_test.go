@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -82,6 +83,69 @@ func TestWritesDoWithoutADegradedNode(t *testing.T) {
 				end()
 				w.WaitHealthy()
 				w.settle()
+			})
+		})
+	}
+}
+
+// slowestRead is like slowestWrite, for the keys of fill(50).
+func (w *world) slowestRead(nodeID string, d time.Duration) (slowest time.Duration) {
+	for i, end := 0, time.Now().Add(d); time.Now().Before(end); i++ {
+		began := time.Now()
+		w.get(nodeID, keyOf(i%50))
+		slowest = max(slowest, time.Since(began))
+		<-time.After(20 * time.Millisecond)
+	}
+	return slowest
+}
+
+func TestReadsDoWithoutANodeThatReadsSlowly(t *testing.T) {
+	for _, delay := range []time.Duration{40 * time.Millisecond, 400 * time.Millisecond} {
+		t.Run(delay.String(), func(t *testing.T) {
+			inWorld(t, setup{partitions: 6, minInSync: 2}, func(w *world) {
+				w.fill(50)
+				w.disk("node-3").set(diskFault{readDelay: delay})
+				w.slowestRead("node-1", 10*time.Second)
+				if took := w.slowestRead("node-1", 2*time.Minute); took >= delay {
+					w.t.Errorf("a read took %s:\n%s", took, w.Describe())
+				}
+				if _, health := w.request("GET", "node-1", "/health/detailed"); !strings.Contains(health, "node-3 is degraded (slow_reads)") {
+					w.t.Errorf("the status does not name it: %s", health)
+				}
+				w.setDisks(diskFault{})
+				w.Eventually("its primaries to return", func() bool { return w.leadsAny("node-1", "node-3") })
+				w.settle()
+			})
+		})
+	}
+}
+
+func TestReadsThatAreSlowEverywhereDegradeNoNode(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault         diskFault
+		clients, keys int
+	}{
+		"equally slow disks": {diskFault{readDelay: 60 * time.Millisecond}, 8, 50},
+		"a hot key":          {diskFault{readDelay: 5 * time.Millisecond, readsTakeTurns: true}, 64, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, setup{partitions: 6}, func(w *world) {
+				w.fill(50)
+				w.setDisks(tt.fault)
+				w.slowestRead("node-1", 10*time.Second)
+				before, end := w.Map().Version, time.Now().Add(20*time.Second)
+				var clients sync.WaitGroup
+				for range tt.clients {
+					clients.Go(func() {
+						for i := 0; time.Now().Before(end); i++ {
+							w.get("node-1", keyOf(i%tt.keys))
+						}
+					})
+				}
+				clients.Wait()
+				if w.Map().Version != before || len(w.Node("node-1").SlowNodes()) > 0 {
+					w.t.Errorf("the degraded nodes are %v:\n%s", w.Node("node-1").SlowNodes(), w.Describe())
+				}
 			})
 		})
 	}

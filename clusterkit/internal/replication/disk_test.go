@@ -25,6 +25,9 @@ type diskFault struct {
 	unreadable       bool
 	// delay passes before a Store takes effect, and lag afterwards.
 	delay, lag time.Duration
+	// readDelay passes in each Read. With readsTakeTurns, it does so under a lock.
+	readDelay      time.Duration
+	readsTakeTurns bool
 	// late makes each Store time out, and commit that much later, as a remote database can.
 	late time.Duration
 	// pausesUntil makes each Store before that time return a [pausingError].
@@ -50,6 +53,7 @@ type disk struct {
 	fault      diskFault
 	partitions map[string][]clusterkit.Item
 	commits    int
+	readsEnd   time.Time
 }
 
 func (d *disk) set(fault diskFault) {
@@ -80,6 +84,7 @@ func (d *disk) read(ctx context.Context, partitionID, after string, _ int, yield
 	for fault, _ := d.state(); fault.readHangs && ctx.Err() == nil; fault, _ = d.state() {
 		_ = sleep.For(ctx, 100*time.Millisecond)
 	}
+	_ = sleep.For(ctx, d.delayOfRead())
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.fault.unreadable || strings.HasPrefix(after, poison) {
@@ -93,6 +98,17 @@ func (d *disk) read(ctx context.Context, partitionID, after string, _ int, yield
 		}
 	}
 	return nil
+}
+
+func (d *disk) delayOfRead() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.fault.readsTakeTurns {
+		return d.fault.readDelay
+	}
+	delay := max(0, time.Until(d.readsEnd)) + d.fault.readDelay
+	d.readsEnd = time.Now().Add(delay)
+	return delay
 }
 
 func (d *disk) storeAll(ctx context.Context, byPartition map[string][]clusterkit.Item) error {

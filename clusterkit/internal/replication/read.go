@@ -86,7 +86,7 @@ func (t *term) get(ctx context.Context, key string) (appdata.Item, error) {
 	}
 	item, err := replica.Detached(ctx, t.host, func() (appdata.Item, error) {
 		defer time.AfterFunc(slowRead, suspect).Stop()
-		return t.host.Storage.Get(ctx, t.partition.ID, key)
+		return t.timedGet(ctx, t.partition.Index, key)
 	})
 	if err != nil {
 		suspect()
