@@ -55,7 +55,7 @@ func (k *kvctl) waitCommand() *cobra.Command {
 					}
 				}
 				if name == "balanced" {
-					return waitUntil(ctx, balancedLooks, func() error { return report(a.balanced(ctx)) })
+					return waitUntil(ctx, balancedLooks, func() error { return report(a.balanced(ctx, time.Since(start))) })
 				}
 				c, err := k.NewClient(k.Timeout)
 				if err != nil {
@@ -122,7 +122,7 @@ func (a *admin) healthy(ctx context.Context, c *client.Client) error {
 
 // balanced returns ErrUnhealthy while copies, primaries or votes still have to move, and while one
 // more stop would cost the Raft majority.
-func (a *admin) balanced(ctx context.Context) error {
+func (a *admin) balanced(ctx context.Context, waited time.Duration) error {
 	var stats struct {
 		Partitions int `json:"partitions"`
 		Moving     int `json:"moving"`
@@ -131,7 +131,11 @@ func (a *admin) balanced(ctx context.Context) error {
 		return err
 	}
 	if stats.Moving > 0 {
-		return fmt.Errorf("%w: %d of %d partitions still have to move", session.ErrUnhealthy, stats.Moving, stats.Partitions)
+		err := fmt.Errorf("%w: %d of %d partitions still have to move", session.ErrUnhealthy, stats.Moving, stats.Partitions)
+		if waited < session.NoticeDelay {
+			return err
+		}
+		return a.nameDegraded(ctx, err)
 	}
 	survey, err := a.survey(ctx)
 	if err != nil {
@@ -148,12 +152,28 @@ func (a *admin) balanced(ctx context.Context) error {
 	return unhealthyIf(votes.WhyNotStop())
 }
 
+// nameDegraded adds a degraded node to the reason for a wait, because moves wait for such a node.
+func (a *admin) nameDegraded(ctx context.Context, reason error) error {
+	survey, _ := a.survey(ctx) // the reason holds without it
+	for _, n := range survey.Nodes {
+		if n.Degraded != "" {
+			return fmt.Errorf("%w, and %s is degraded (%s)", reason, n.Node, n.Degraded)
+		}
+	}
+	return reason
+}
+
 // surveyReasons are the reasons to wait that the map does not show. Nodes up to release 0.2.0 give none.
 type surveyReasons struct {
 	// Unready names a node that counts as up, but is silent or holds no lease.
 	Unready string `json:"unready"`
 	// Unsettled is that, a pause that holds back a plan, or a vote that Raft cannot spare.
 	Unsettled string `json:"unsettled"`
+	// Nodes has the reason for which each node is degraded, or "".
+	Nodes []struct {
+		Node     string `json:"node"`
+		Degraded string `json:"degraded"`
+	} `json:"nodes"`
 }
 
 // survey has one node ask all others. It returns ErrUnhealthy if the map of that node may be outdated.
