@@ -16,6 +16,11 @@ func (p *Processes) Shape(s nemesis.Shape, links ...nemesis.Link) error {
 	return p.shape(wire.Shape{Delay: s.Delay, Loss: s.Loss, Reorder: s.Reorder}, links)
 }
 
+// Throttle limits each of the links to a rate in bytes per second.
+func (p *Processes) Throttle(rate int, links ...nemesis.Link) error {
+	return p.shape(wire.Shape{Rate: rate}, links)
+}
+
 func (p *Processes) shape(s wire.Shape, links []nemesis.Link) error {
 	for _, l := range links {
 		if err := p.network.Shape(l.From, l.To, s); err != nil {
@@ -71,7 +76,7 @@ func (p *Processes) around(node string) []nemesis.Link {
 	return links
 }
 
-// Mend ends the effects of Cut and Shape.
+// Mend ends the effects of Cut, Shape and Throttle.
 func (p *Processes) Mend() (int64, error) { return p.network.Mend(), nil }
 
 // NamespacesLack returns why nodes cannot have network namespaces, "" if they

@@ -32,7 +32,12 @@ type Shape struct {
 	// Loss is the share of packets that are dropped. Reorder is the share of
 	// packets that are not delayed. Both are from 0 to 1.
 	Loss, Reorder float64
+	// Rate limits the bytes per second, unless it is 0. Packets queue for up to maxQueued, and
+	// further ones are dropped.
+	Rate int
 }
+
+const maxQueued = 400 * time.Millisecond
 
 // link carries packets from one port to another, in one direction. It belongs
 // to the goroutine that reads from the first port.
@@ -44,6 +49,8 @@ type link struct {
 	random *rand.Rand
 	// late has the delayed packets. It is nil until there is one.
 	late chan packet
+	// busyUntil is when the queue of [Shape.Rate] is empty.
+	busyUntil time.Time
 }
 
 type packet struct {
@@ -67,7 +74,9 @@ func (l *link) carry(data []byte, delayed func(*link)) {
 	switch {
 	case s.Cut, goesToPort(data, s.ClosedPorts), s.Loss > 0 && l.random.Float64() < s.Loss:
 		return
-	case s.Delay == 0, s.Reorder > 0 && l.random.Float64() < s.Reorder:
+	case s.Rate > 0 && time.Until(l.busyUntil) > maxQueued:
+		return
+	case s.Delay == 0 && s.Rate == 0, s.Reorder > 0 && l.random.Float64() < s.Reorder:
 		l.to.send(data)
 		return
 	}
@@ -76,9 +85,22 @@ func (l *link) carry(data []byte, delayed func(*link)) {
 		delayed(l)
 	}
 	select {
-	case l.late <- packet{time.Now().Add(s.Delay), append([]byte(nil), data...)}:
+	case l.late <- packet{l.enqueue(len(data), s.Rate).Add(s.Delay), append([]byte(nil), data...)}:
 	default:
 	}
+}
+
+// enqueue returns when the link has sent a packet at a rate.
+func (l *link) enqueue(size, rate int) time.Time {
+	now := time.Now()
+	if rate == 0 {
+		return now
+	}
+	if l.busyUntil.Before(now) {
+		l.busyUntil = now
+	}
+	l.busyUntil = l.busyUntil.Add(time.Duration(size) * time.Second / time.Duration(rate))
+	return l.busyUntil
 }
 
 // goesToPort reports whether an IPv4 packet is for one of some TCP ports.

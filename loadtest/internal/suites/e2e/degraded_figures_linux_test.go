@@ -37,6 +37,8 @@ const (
 	// These are operations per second, half of which are writes. bbolt needs two fsyncs for each write.
 	kvRate = 200
 	dbRate = 60
+	// degradedValueBytes makes the writes of kvRate three times as much as narrowLinks can carry.
+	degradedValueBytes = 4 << 10
 )
 
 // testbed is a cluster of three nodes, one of which gets a fault.
@@ -153,6 +155,7 @@ var (
 		must(b.t, "kill", b.Kill9(b.ctx, b.index))
 		return func() { must(b.t, "restart", b.Restart(b.ctx, b.index)) }
 	}}
+	noFault = nodeFault{"none", func(*testbed) func() { return func() {} }}
 	starved = nodeFault{"starved", func(b *testbed) func() {
 		return starvation(b.Cluster, b.index).start(b.t)
 	}}
@@ -187,17 +190,26 @@ var (
 			links := []nemesis.Link{{From: n.ID, To: b.victim.ID}, {From: b.victim.ID, To: n.ID}}
 			must(b.t, "shape", b.processes.Shape(nemesis.Shape{Delay: 50 * time.Millisecond}, links...))
 		}
-		return func() {
-			_, err := b.processes.Mend()
-			must(b.t, "mend", err)
+		return b.mend
+	}}
+	narrowLinks = nodeFault{"1 Mbit inbound", func(b *testbed) func() {
+		b.skipWithout(nemesis.Shaping)
+		for _, n := range b.others {
+			must(b.t, "throttle", b.processes.Throttle(1e6/8/len(b.others), nemesis.Link{From: n.ID, To: b.victim.ID}))
 		}
+		return b.mend
 	}}
 )
 
-// storeFault returns a fault of testdata/boltcache, which looks for a file with that name.
-func storeFault(kind string) nodeFault {
-	return nodeFault{kind + " Store", func(b *testbed) func() {
-		file := filepath.Join(b.victim.DataDir, kind)
+func (b *testbed) mend() {
+	_, err := b.processes.Mend()
+	must(b.t, "mend", err)
+}
+
+// storageFault returns a fault of testdata/boltcache, which looks for a file with that name.
+func storageFault(name string) nodeFault {
+	return nodeFault{name, func(b *testbed) func() {
+		file := filepath.Join(b.victim.DataDir, name)
 		must(b.t, "begin the fault", os.WriteFile(file, nil, 0o600))
 		return func() { must(b.t, "end the fault", os.Remove(file)) }
 	}}
@@ -253,6 +265,7 @@ func (b *testbed) underLoad(warmup time.Duration, do func()) *load.Result {
 	cfg.Rate = b.rate
 	cfg.Clients = 256
 	cfg.Keys = 200
+	cfg.ValueSize = load.Fixed(degradedValueBytes)
 	cfg.Warmup = warmup
 	store := b.open(b.t, []string{b.others[0].HTTPAddr, b.others[1].HTTPAddr})
 	r, err := load.During(b.ctx, cfg, store, func(context.Context) error {
@@ -348,8 +361,8 @@ func TestDegradedFigures(t *testing.T) {
 		// faults begins with the reference.
 		faults []nodeFault
 	}{
-		{"kvnode", startKVTestbed, []nodeFault{killed, lowOnSpace, starved, hanging, crashing, slowDisk, slowLinks}},
-		{"NewDB", startDBTestbed, []nodeFault{killed, starved, hanging, storeFault("slow"), storeFault("failing")}},
+		{"kvnode", startKVTestbed, []nodeFault{killed, noFault, lowOnSpace, starved, hanging, crashing, slowDisk, slowLinks, narrowLinks}},
+		{"NewDB", startDBTestbed, []nodeFault{killed, starved, hanging, storageFault("slow Store"), storageFault("slow Read"), storageFault("failing Store")}},
 	}
 	table := []string{impactHeader}
 	for _, system := range systems {

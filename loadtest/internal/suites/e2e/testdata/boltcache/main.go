@@ -1,6 +1,6 @@
 // Command boltcache has the settings and routes of examples/cache, but is built on NewDB and bbolt. It
 // compiles with release 0.5.0. With TOMBSTONES=purge, its storage keeps no deleted items.
-// Its Store is slow while the working directory has a file "slow", and fails while it has a file "failing".
+// It has a fault while the working directory has a file "slow Store", "slow Read" or "failing Store".
 package main
 
 import (
@@ -110,6 +110,7 @@ type record struct {
 }
 
 func (s storage) read(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
+	delayIfExists("slow Read")
 	return s.file.View(func(tx *bbolt.Tx) error {
 		bucket := tx.Bucket([]byte(partitionID))
 		if bucket == nil {
@@ -147,11 +148,15 @@ func (s storage) store(_ context.Context, partitionID string, items []clusterkit
 	})
 }
 
-func injectFault() error {
-	if _, err := os.Stat("slow"); err == nil {
+func delayIfExists(file string) {
+	if _, err := os.Stat(file); err == nil {
 		<-time.After(100 * time.Millisecond)
 	}
-	if _, err := os.Stat("failing"); err == nil {
+}
+
+func injectFault() error {
+	delayIfExists("slow Store")
+	if _, err := os.Stat("failing Store"); err == nil {
 		return errors.New("injected storage failure")
 	}
 	return nil
