@@ -55,6 +55,7 @@ func busyProcessors(t *testing.T, ctx context.Context) overload {
 func busyProcessorsWithDB(t *testing.T, ctx context.Context) overload {
 	c := startBoltcaches(t, ctx)
 	o := newOverload(t, ctx, c, openCache(t, c.Endpoints()))
+	o.config.Mix = load.Even // the DB also times its reads
 	keepBusy(t)
 	return o
 }
@@ -131,7 +132,7 @@ func TestEqualOverloadFigures(t *testing.T) {
 			before := partitionVersions(t, ctx, o.cluster)
 			r, err := o.run(ctx)
 			must(t, "load", err)
-			t.Logf("%.0f writes a second for %v; %d failed", r.Rate(r.All.OK), *overloadFor, r.All.Failed+r.All.Unknown)
+			t.Logf("%.0f operations a second for %v; %d failed", r.Rate(r.All.OK), *overloadFor, r.All.Failed+r.All.Unknown)
 			if r.Verdict() != load.Passed {
 				t.Error(r.Finding())
 			}
