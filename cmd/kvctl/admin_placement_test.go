@@ -74,3 +74,16 @@ func TestStatusFailsWhileADiskIsSlow(t *testing.T) {
 		})
 	})
 }
+
+func TestAWaitForMovesNamesADegradedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 3}})
+		o, kv := operatorOf(t, c), c.Client()
+		c.Disk("node-1").SetDelay(100 * time.Millisecond)
+		c.Eventually("the wait to name the node", func() bool {
+			_, _ = kv.Set(t.Context(), "key", nil) // it may fail while the node steps aside
+			got := o.try(t.Context(), "", "cluster", "wait", "--for", "balanced", "--timeout", "2s")
+			return got.code == session.ExitUnhealthy && strings.Contains(got.stderr, "to move, and node-1 is degraded (slow_disk)")
+		})
+	})
+}

@@ -104,6 +104,21 @@ func TestDelayKeepsTheOrder(t *testing.T) {
 	})
 }
 
+func TestARateQueuesPacketsAndDropsTheRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ps := newPorts("a", "b")
+		defer ps.close()
+		ps.shape("a", "b", &Shape{Rate: 10 * (ipv4Header + 1)}) // ten packets a second
+		for b := range byte(9) {
+			ps.send("a", "b", b)
+		}
+		<-time.After(250 * time.Millisecond)
+		ps.expect(t, "b", 0, 1)
+		<-time.After(time.Second)
+		ps.expect(t, "b", 2, 3, 4)
+	})
+}
+
 func TestReorderOvertakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ps := newPorts("a", "b")
