@@ -151,7 +151,7 @@ func (m *Monitor) findings(in Input, reports map[string]Report) []Finding {
 	m.mu.Lock()
 	detectors := m.detectors
 	m.mu.Unlock()
-	findings := []Finding{in.Network, m.findHang(in.Map)}
+	findings := []Finding{in.Network, m.findHang(in.Map, reports)}
 	mayBeSlow := m.mayBeSlow(reports)
 	if mayBeSlow {
 		findings = append(findings, m.findStarvation(reports))

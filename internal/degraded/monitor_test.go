@@ -109,6 +109,15 @@ func TestWhatDegradesANode(t *testing.T) {
 				c.monitors[n.ID].RecordTick(noise())
 			}
 		}, ""},
+		"a hang while all are starved": {func(c *cluster) {
+			for _, n := range c.m.Nodes {
+				c.monitors[n.ID].RecordTick(200 * ms)
+			}
+			if c.elapsed == 10*time.Second {
+				c.monitors["c"].RecordTick(2 * time.Second)
+				c.m.Node("c").LostSessions++
+			}
+		}, ""},
 		"two of three starved": {func(c *cluster) {
 			c.monitors["b"].RecordTick(100 * ms)
 			c.monitors["c"].RecordTick(250 * ms)

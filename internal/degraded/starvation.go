@@ -36,7 +36,7 @@ type hang struct {
 
 // findHang is the detector of a hang that has just cost this node its session. Such a node is likely to hang
 // again, so it needs a probation at once, unlike one that has crashed or was cut off.
-func (m *Monitor) findHang(current *topology.Map) Finding {
+func (m *Monitor) findHang(current *topology.Map, reports map[string]Report) Finding {
 	self := current.Node(m.self)
 	if self == nil || self.LostSessions == m.lostSessions {
 		return Finding{}
@@ -48,7 +48,22 @@ func (m *Monitor) findHang(current *topology.Map) Finding {
 	if m.hang.length < current.Config.LeaseDuration/2 || m.now()-m.hang.ended > typicalSeconds {
 		return Finding{}
 	}
+	if m.mostOthersStall(min(m.hang.length/factor, time.Second), reports) {
+		return Finding{}
+	}
 	return Finding{Reason: Starved, Detail: fmt.Sprintf("its process did not run for %v", m.hang.length.Round(time.Millisecond))}
+}
+
+// mostOthersStall reports whether more than half of the other nodes have recently stalled for some
+// time in total, as they do if all share an overloaded host.
+func (m *Monitor) mostOthersStall(atLeast time.Duration, reports map[string]Report) bool {
+	var count int
+	for id, report := range reports {
+		if id != m.self && report.Lateness.Stalled >= atLeast {
+			count++
+		}
+	}
+	return 2*count > len(reports)-1
 }
 
 // lateness returns [Report.Lateness].
