@@ -106,6 +106,18 @@ func (o overload) run(ctx context.Context) (*load.Result, error) {
 	})
 }
 
+// settledVersions returns the versions of the partitions once they have lasted for a second. On a busy
+// machine, a node can report a balanced cluster before it has seen the last plan.
+func settledVersions(t *testing.T, ctx context.Context, c *localcluster.Cluster) []uint64 {
+	for {
+		versions := partitionVersions(t, ctx, c)
+		must(t, "wait", sleep.For(ctx, time.Second))
+		if slices.Equal(versions, partitionVersions(t, ctx, c)) {
+			return versions
+		}
+	}
+}
+
 // TestEqualOverloadFigures overloads a healthy cluster. No node may count as degraded, and no role may change.
 func TestEqualOverloadFigures(t *testing.T) {
 	if !*figures {
@@ -129,7 +141,7 @@ func TestEqualOverloadFigures(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			ctx := harness.Within(t, *overloadFor+3*time.Minute)
 			o := tc.start(t, ctx)
-			before := partitionVersions(t, ctx, o.cluster)
+			before := settledVersions(t, ctx, o.cluster)
 			r, err := o.run(ctx)
 			must(t, "load", err)
 			t.Logf("%.0f operations a second for %v; %d failed", r.Rate(r.All.OK), *overloadFor, r.All.Failed+r.All.Unknown)
