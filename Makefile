@@ -170,7 +170,7 @@ MAX_UNAVAILABLE ?= 7s
 INJECT = bin/loadtest faults --target $(TARGET) --faults $(FAULTS) --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json
 # docs/reference/faults.md sums up the table of the default target.
 FAULTS_TABLE = bin/faults-$(TARGET).md
-faults: build ## inject every fault three times under load, with all checks (ten minutes, FAULTS=all TARGET=client)
+faults: build ## inject every fault three times under load, with all checks (15 minutes, FAULTS=all TARGET=client)
 	$(INJECT) --rounds 3 --table $(FAULTS_TABLE)
 
 ROUNDS ?= 20

@@ -85,7 +85,7 @@ const belowReserve = 64 << 20
 func fill(_ context.Context, s *scene) error {
 	d, k, node := s.driver.(Space), s.driver.(Killer), s.busiest("")
 	s.hit(node)
-	s.window.Down = true // writes to its partitions are refused until there is space
+	s.window.Down = true // writes are rejected if a partition cannot spare the node
 	left := int64(belowReserve)
 	if s.spec.Variant == full {
 		left = 0
