@@ -36,7 +36,8 @@ type Config struct {
 	// Open creates the application of a node from its options, before each start. Package
 	// kvtest uses it to run the store. Default: a ClusterKit alone.
 	Open func(o clusterkit.Options) (Application, error)
-	// Timeout limits each wait, and the time that a node has to stop. Default 30 s.
+	// Timeout limits each wait, and the time that a node has to stop. Default 30 s. A wait
+	// takes up to five minutes longer while a node is degraded, so that its probation can end.
 	Timeout time.Duration
 }
 

@@ -145,6 +145,24 @@ func TestAnIsolatedPrimaryStepsDown(t *testing.T) {
 	})
 }
 
+// The sixth cut in a row has a probation of 80 s, which is longer than the timeout.
+func TestAWaitOutlastsAProbation(t *testing.T) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
+		var took time.Duration
+		for range 6 {
+			c.Isolate("node-3")
+			c.WaitFor("other primaries", primaryElsewhere("node-3"), "node-1", "node-2")
+			c.Heal()
+			began := time.Now()
+			c.WaitHealthy()
+			took = time.Since(began)
+		}
+		if took <= c.config.Timeout {
+			t.Errorf("the last wait took %v, so it has not reached the timeout", took)
+		}
+	})
+}
+
 // A leader that stops responding must not cost the other nodes their sessions.
 // When there is a new leader, they stop waiting for the old one, at whatever
 // moment it went silent.

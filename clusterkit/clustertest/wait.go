@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
@@ -98,13 +99,28 @@ func (c *Cluster) Leader() string {
 	return leader
 }
 
-// wait waits until there is no reason left why the condition does not hold.
+// wait waits until there is no reason left why the condition does not hold. The timeout begins again
+// if a node was degraded meanwhile, because repeated faults make its probation longer than any timeout.
 func (c *Cluster) wait(what string, whyNot func() string) {
 	c.tb.Helper()
-	err := await.Poll(c.config.Timeout, func() error { return asError(whyNot()) })
-	if err != nil {
-		c.tb.Fatalf("clustertest: waited %s for %s: %v\n%s", c.config.Timeout, what, err, c.Describe())
+	for waited := c.config.Timeout; ; waited += c.config.Timeout {
+		sawDegraded := false
+		err := await.Poll(c.config.Timeout, func() error {
+			sawDegraded = sawDegraded || c.hasDegradedNode()
+			return asError(whyNot())
+		})
+		if err == nil {
+			return
+		}
+		if !sawDegraded || waited >= degraded.MaxProbation+c.config.Timeout {
+			c.tb.Fatalf("clustertest: waited %s for %s: %v\n%s", waited, what, err, c.Describe())
+			return
+		}
 	}
+}
+
+func (c *Cluster) hasDegradedNode() bool {
+	return slices.ContainsFunc(c.Nodes(), func(node *clusterkit.ClusterKit) bool { return len(node.SlowNodes()) > 0 })
 }
 
 func asError(reason string) error {

@@ -31,7 +31,8 @@ type Config struct {
 	// for an application's own setup, such as its routes. It must pass the options on, and may add
 	// to them. Default [kvstore.New].
 	Open func(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error)
-	// Timeout limits each wait, and the time that a node has to stop. Default 30 s.
+	// Timeout limits each wait, and the time that a node has to stop. Default 30 s. A wait
+	// takes up to five minutes longer while a node is degraded, so that its probation can end.
 	Timeout time.Duration
 }
 
