@@ -103,7 +103,9 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 	added, err := c.Add()
 	must(t, "add", err)
 	c.Install(added, old)
-	must(t, "start", c.Restart(ctx, added))
+	if err := c.Restart(ctx, added); err != nil && !refusal.MatchString(err.Error()) { // it may end before its first probe
+		t.Fatalf("start: %v", err)
+	}
 	must(t, "wait", c.AwaitEnd(ctx, added))
 	if log := c.Nodes()[added].LogTail(); !strings.Contains(log, "start the newer program") {
 		t.Errorf("the old program was not refused:\n%s", log)
