@@ -154,6 +154,8 @@ func (a *admin) balanced(ctx context.Context, waited time.Duration) error {
 
 // nameDegraded adds a degraded node to the reason for a wait, because moves wait for such a node.
 func (a *admin) nameDegraded(ctx context.Context, reason error) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // a survey waits for a node that hangs
+	defer cancel()
 	survey, _ := a.survey(ctx) // the reason holds without it
 	for _, n := range survey.Nodes {
 		if n.Degraded != "" {
@@ -170,10 +172,7 @@ type surveyReasons struct {
 	// Unsettled is that, a pause that holds back a plan, or a vote that Raft cannot spare.
 	Unsettled string `json:"unsettled"`
 	// Nodes has the reason for which each node is degraded, or "".
-	Nodes []struct {
-		Node     string `json:"node"`
-		Degraded string `json:"degraded"`
-	} `json:"nodes"`
+	Nodes []api.NodeState `json:"nodes"`
 }
 
 // survey has one node ask all others. It returns ErrUnhealthy if the map of that node may be outdated.
