@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -147,6 +148,9 @@ func TestAnIsolatedPrimaryStepsDown(t *testing.T) {
 
 // The sixth cut in a row has a probation of 80 s, which is longer than the timeout.
 func TestAWaitOutlastsAProbation(t *testing.T) {
+	if longestProbation != degraded.MaxProbation {
+		t.Errorf("a wait allows for a probation of %v, but the longest is %v", longestProbation, degraded.MaxProbation)
+	}
 	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		var took time.Duration
 		for range 6 {

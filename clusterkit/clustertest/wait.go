@@ -4,14 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
+
+// longestProbation is how much longer than its timeout a wait may take while a node is degraded.
+const longestProbation = 5 * time.Minute
 
 // Eventually waits until the condition is true. After Config.Timeout it fails the test
 // with the description and the state of the cluster. The condition runs in the
@@ -112,7 +115,7 @@ func (c *Cluster) wait(what string, whyNot func() string) {
 		if err == nil {
 			return
 		}
-		if !sawDegraded || waited >= degraded.MaxProbation+c.config.Timeout {
+		if !sawDegraded || waited >= longestProbation+c.config.Timeout {
 			c.tb.Fatalf("clustertest: waited %s for %s: %v\n%s", waited, what, err, c.Describe())
 			return
 		}
