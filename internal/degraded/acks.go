@@ -215,8 +215,9 @@ func (m *Monitor) RecordProbe(took time.Duration) {
 	m.probes.add(m.now(), took)
 }
 
-// findSlowAcks is the detector of [SlowAcks].
-func (m *Monitor) findSlowAcks(reports map[string]Report) Finding {
+// findSlowAcks is the detector of [SlowAcks]. The complaints end when the node gives up its roles.
+// From then on, the finding lasts as long as its storage or its links still show a cause.
+func (m *Monitor) findSlowAcks(reports map[string]Report, suspectLinks bool) Finding {
 	m.mu.Lock()
 	now := m.now()
 	// An acknowledgement passes through the scheduler several times, and may wait for two fsyncs.
@@ -230,9 +231,10 @@ func (m *Monitor) findSlowAcks(reports map[string]Report) Finding {
 		return Finding{}
 	}
 	probesAreSlow := probes.standsOut(m.complaint.Usual) && probes.standsOut(usualAcks(m.self, reports))
+	causeRemains := probesAreSlow || suspectLinks
 	if c, ok := justComplaint(m.self, reports, busy, disk); ok {
 		m.complaint = c
-	} else if m.own.Reason != SlowAcks || !probesAreSlow {
+	} else if m.own.Reason != SlowAcks || !causeRemains {
 		return Finding{}
 	}
 	return Finding{Reason: SlowAcks, Detail: "it delays writes " + m.complaint.Latency.describe(m.complaint.Usual)}

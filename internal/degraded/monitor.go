@@ -30,6 +30,8 @@ type Input struct {
 	Peers map[string]Peer
 	// Network is the finding about the links of this node.
 	Network Finding
+	// SuspectLinks is set if its links look worse than those of other nodes, even before there is a finding.
+	SuspectLinks bool
 	// WithoutPings is set while a node runs a release that does not exchange reports.
 	WithoutPings bool
 }
@@ -160,7 +162,7 @@ func (m *Monitor) findings(in Input, reports map[string]Report) []Finding {
 		findings = append(findings, detect())
 	}
 	if mayBeSlow {
-		findings = append(findings, m.findSlowAcks(reports), m.findSlowReads(reports))
+		findings = append(findings, m.findSlowAcks(reports, in.SuspectLinks), m.findSlowReads(reports))
 	}
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Reason == "" || !isKnownToAll(f.Reason, in) })
 }

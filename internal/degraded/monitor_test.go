@@ -20,6 +20,8 @@ type cluster struct {
 	reports  map[string]Report
 	// elapsed is the time since the start.
 	elapsed time.Duration
+	// suspect is the node that has suspect links, or "".
+	suspect string
 }
 
 func inCluster(t *testing.T, test func(c *cluster)) {
@@ -45,7 +47,7 @@ func (c *cluster) step() {
 				peers[id] = Peer{Report: report}
 			}
 		}
-		c.reports[n.ID], _ = c.monitors[n.ID].Decide(Input{Map: c.m, Joined: true, Peers: peers})
+		c.reports[n.ID], _ = c.monitors[n.ID].Decide(Input{Map: c.m, Joined: true, Peers: peers, SuspectLinks: n.ID == c.suspect})
 	}
 }
 
@@ -201,6 +203,23 @@ func TestSlowProbesKeepANodeDegraded(t *testing.T) {
 		}
 		if took := c.until(false, func() { c.monitors["c"].RecordProbe(ms) }); took < 0 || took > 10*time.Second {
 			t.Errorf("with fast probes, it returns after %v", took)
+		}
+	})
+}
+
+func TestSuspectLinksOnlyKeepANodeDegraded(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.suspect = "c"
+		if took := c.until(true, func() { c.acks(ms, ms) }); took >= 0 {
+			t.Errorf("with fast writes, it is degraded after %v", took)
+		}
+		c.until(true, func() { c.acks(ms, 60*ms) })
+		if took := c.until(false, func() {}); took >= 0 {
+			t.Errorf("it has returned after %v", took)
+		}
+		c.suspect = ""
+		if took := c.until(false, func() {}); took < 0 || took > 10*time.Second {
+			t.Errorf("with good links, it returns after %v", took)
 		}
 	})
 }

@@ -193,6 +193,7 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	var role Role
 	if !m.joinedAt.IsZero() && now.Sub(m.joinedAt) >= addressGrace {
 		role, input.Network = m.judgeLinks(s, cluster)
+		input.SuspectLinks = m.judge.slowFor > 0 || s.standsOutByLoss()
 	}
 	health, reason := m.node.Degraded.Decide(input)
 	if reason == degraded.SlowNetwork {

@@ -78,6 +78,13 @@ func (s *State) Count() (cut, slow int) {
 	return len(s.view.cuts()[s.own.Server]), len(s.view.slowLinks()[s.own.Server])
 }
 
+// standsOutByLoss reports whether most links of this node lose packets, unlike those of most other nodes.
+func (s *State) standsOutByLoss() bool {
+	running := s.view.running()
+	lossy := running.only(func(server string) bool { return s.view.Reports[server].Lossy })
+	return s.own.Lossy && 2*len(lossy) < len(running)
+}
+
 // hasUselessLinkToLiveServer reports whether this node has one of [View.uselessLinks].
 // It ignores silent servers, because they may have failed with an outdated report.
 // For example, that report calls this node unreachable, although it has resumed since.

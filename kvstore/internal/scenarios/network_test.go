@@ -342,8 +342,9 @@ func TestANodeWithSlowLinksStepsAsideAndReturns(t *testing.T) {
 					t.Errorf("%s has stepped aside after %v", slow, took)
 				}
 				l.finish()
-				w.wantWarning(fast, slow, word)
+				// Slow writes may show a loss before the pings do. The node must stay out in between.
 				w.wantNoChangeFor(20 * time.Second)
+				w.wantWarning(fast, slow, word)
 
 				began = time.Now()
 				must(t, "serve", w.serves(fast))
