@@ -342,6 +342,9 @@ func TestANodeWithSlowLinksStepsAsideAndReturns(t *testing.T) {
 					t.Errorf("%s has stepped aside after %v", slow, took)
 				}
 				l.finish()
+				w.Eventually("the departures of "+slow+" to end", func() bool {
+					return !slices.ContainsFunc(w.Map().Partitions, func(p clusterkit.Partition) bool { return len(p.Departures) > 0 })
+				})
 				// Slow writes may show a loss before the pings do. The node must stay out in between.
 				w.wantNoChangeFor(20 * time.Second)
 				w.wantWarning(fast, slow, word)
