@@ -166,6 +166,7 @@ func TestPublishersWaitOnceForASilentNode(t *testing.T) {
 		cutOff := c.subscribe("b", "news")
 		other := c.subscribe("c", "news")
 		c.Network.Cut("a", "b")
+		c.Network.Cut("b", "a") // each poll that still arrives would reopen the link
 		if receivers, took := c.publish("a", "1"); receivers != 1 || took > 6*time.Second {
 			t.Errorf("the first message has %d receivers after %v", receivers, took)
 		}
