@@ -62,6 +62,30 @@ func TestTwoNodesAreReplacedUnderNewIDs(t *testing.T) {
 	}
 }
 
+// With four voters, the second stop would cost the quorum.
+func TestTwoNodesStopAfterANewOneHasJoined(t *testing.T) {
+	inCluster(t, patientCluster(3), func(t *testing.T, c *clustertest.Cluster) {
+		c.Add("node-4")
+		awaitVoters(t, c, 4)
+		c.Stop("node-1")
+		awaitReplacement(t, c, 3, "node-1")
+		c.Stop("node-2")
+		c.Add("node-5")
+		awaitReplacement(t, c, 3, "node-2")
+	})
+}
+
+func TestFourVotersKeepTheirQuorumInASlowRollingRestart(t *testing.T) {
+	inCluster(t, patientCluster(4), func(t *testing.T, c *clustertest.Cluster) {
+		for _, id := range awaitVoters(t, c, 4) {
+			c.Stop(id)
+			awaitReplacement(t, c, 3, id)
+			c.Restart(id)
+		}
+		awaitVoters(t, c, 4)
+	})
+}
+
 func TestASpareNodeTakesTheVoteAfterACrashButNotDuringARestart(t *testing.T) {
 	inCluster(t, patientCluster(6), func(t *testing.T, c *clustertest.Cluster) {
 		before := awaitVoters(t, c, 5)

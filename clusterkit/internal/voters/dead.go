@@ -21,16 +21,20 @@ import (
 //   - It has stopped cleanly.
 //   - No other node is down, apart from non-voters that have long been lost.
 //   - No node has joined since it stopped. Such a node is probably its replacement.
+//
+// Among an even number of voters, none is spared, because its vote only raises the quorum. For example,
+// three live voters of four survive no further failure, but three of three do.
 
 // beforeTerm is earlier than any time that a leader observes.
 const beforeTerm = time.Duration(math.MinInt64)
 
-// joinedAt returns when a server has entered Raft's configuration.
-func (w *Watch) joinedAt(id raft.ServerID, now time.Duration) time.Duration {
+// joinedAt returns when a server has entered Raft's configuration. One whose node has not registered
+// is still joining, even if it was accepted before the first review of this term.
+func (w *Watch) joinedAt(id raft.ServerID, registered bool, now time.Duration) time.Duration {
 	if standing, known := w.standing[id]; known {
 		return standing.joinedAt
 	}
-	if !w.hasObserved {
+	if !w.hasObserved && registered {
 		return beforeTerm
 	}
 	return now
@@ -41,12 +45,15 @@ func (w *Watch) markDead(servers []Server, m *topology.Map, now time.Duration) {
 	for i, s := range servers {
 		standing := w.standing[s.id]
 		isOverdue := standing.condition == away && now-standing.since >= w.timeouts.Crash
-		servers[i].dead = s.voter && !s.self && isOverdue && !w.mayBeRestarting(s, servers, m)
+		servers[i].dead = s.voter && !s.self && isOverdue && !w.isSpared(s, servers, m)
 	}
 }
 
-// mayBeRestarting reports whether the absence of a voter looks like a step of a rolling restart.
-func (w *Watch) mayBeRestarting(absent Server, servers []Server, m *topology.Map) bool {
+// isSpared reports whether an absent voter keeps its vote because it is probably restarting.
+func (w *Watch) isSpared(absent Server, servers []Server, m *topology.Map) bool {
+	if tally(servers).voters%2 == 0 {
+		return false
+	}
 	// An older map cannot tell a stop from a crash, and the cluster is then probably being upgraded.
 	stopped := nodeOfServer(m, absent.id).Stopped || m.Protocol < protocol.PlannedAbsences
 	isAlsoDown := func(s Server) bool { return s.id != absent.id && !s.live && (s.voter || !s.lost) }

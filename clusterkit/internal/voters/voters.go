@@ -346,7 +346,7 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 	caught := n != nil && n.Alive && caughtUp(*n)
 	before, known := w.standing[s.ID]
 
-	is := serverStanding{since: now, joinedAt: w.joinedAt(s.ID, now)}
+	is := serverStanding{since: now, joinedAt: w.joinedAt(s.ID, registered, now)}
 	switch {
 	case !registered:
 		is.condition = unregistered
