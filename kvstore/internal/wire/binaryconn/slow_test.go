@@ -92,6 +92,11 @@ func TestANodeStopsReadingFromAClientThatLeavesShortResponsesUnread(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		controller := admission.New(admission.Config{})
 		conn := pipeTo(t, new(timedNode), controller)
+		// A late response blocks the other goroutine in the write, so the one that reads can continue.
+		_, err := conn.Write(echoFrames(1, time.Millisecond))
+		must(t, err)
+		<-time.After(2 * time.Millisecond)
+
 		must(t, conn.SetWriteDeadline(time.Now().Add(time.Second)))
 		for err := error(nil); err == nil; <-time.After(time.Millisecond) {
 			_, err = conn.Write(bytes.Repeat(echoFrames(frameBytes/2, 0), 2))
