@@ -35,7 +35,7 @@ func (ck *ClusterKit) checkClaim(ctx context.Context, c admission.Claim) error {
 // renewed in this term, so that a cluster that restarts waits for none.
 func (c *controller) checkRegistration(ctx context.Context, n Node) error {
 	holder, sm := admission.Claim{Server: n.RaftID, Process: n.Process}.Holder(c.state.Map()), c.sessionManager.Load()
-	if holder == nil || sm == nil || sm.AppliedIndex(state.Session{Node: holder.ID, Incarnation: holder.Incarnation}) == 0 {
+	if holder == nil || sm == nil || !sm.HasRenewed(state.Session{Node: holder.ID, Incarnation: holder.Incarnation}) {
 		return nil
 	}
 	return checkHolder(ctx, c.proposer.client, holder, true)

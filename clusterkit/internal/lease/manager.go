@@ -82,6 +82,18 @@ func (sm *Manager) AppliedIndex(s state.Session) uint64 {
 	return sm.table.Applied[s]
 }
 
+// HasRenewed reports whether the session was renewed in this term. Its [Manager.AppliedIndex] may
+// still be 0 then, because Raft updates that index only after it has passed the entries on.
+func (sm *Manager) HasRenewed(s state.Session) bool {
+	sm.mu.Lock()
+	defer sm.mu.Unlock()
+	if sm.table == nil {
+		return false
+	}
+	_, renewed := sm.table.Applied[s]
+	return renewed
+}
+
 // KnowsOthers reports whether enough is known to register the node with DropCopies.
 func (sm *Manager) KnowsOthers(m *topology.Map, registering topology.Node) bool {
 	now := sm.clock.Now()

@@ -30,3 +30,16 @@ func TestANodeThatRunsGetsTimeToConnectToANewLeader(t *testing.T) {
 		t.Errorf("the session of a running node ends after %v", running)
 	}
 }
+
+func TestARenewalCountsBeforeTheNodeHasAppliedAnEntry(t *testing.T) {
+	m := statetest.ThreeNodes(t)
+	manager := Manager{table: NewTable(statetest.Term, m, 0, false)}
+	session := state.Session{Node: "n1", Incarnation: 1}
+	if manager.HasRenewed(session) {
+		t.Error("an inherited session counts as renewed")
+	}
+	manager.table.Renewed([]RenewRequest{{Session: session}}, nil, m, 0)
+	if !manager.HasRenewed(session) {
+		t.Error("the renewal does not count")
+	}
+}
