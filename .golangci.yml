@@ -52,7 +52,7 @@ linters:
           list-mode: strict
           allow: ["$gostd"]
         flags:
-          files: ["$all", "!**/cmd/**", "!**/internal/cli/notation/**", "!**/loadtest/**", "!**/examples/**", "!$test"]
+          files: ["$all", "!**/cmd/**", "!**/internal/cli/notation/**", "!**/loadtest/**", "!**/test/bench/**", "!**/examples/**", "!$test"]
           deny:
             - pkg: flag
               desc: only programs read flags
@@ -81,12 +81,12 @@ linters:
         text: os\.(Exit|Getenv)
       # These test binaries also run as helper programs, for example to keep the
       # processors busy.
-      - path: ^(loadtest/internal/suites/e2e/busy|clusterkit/(clustertest/seedprocess|internal/companion/companion))_test\.go$
+      - path: ^(test/e2e/busy|clusterkit/(clustertest/seedprocess|internal/companion/companion))_test\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|hooktraps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|loadtest/internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
+      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|hooktraps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails
@@ -111,7 +111,7 @@ linters:
         linters: [unparam]
         text: always receives
       # Redis servers before version 7 support only CLUSTER SLOTS.
-      - path: ^loadtest/internal/measure/target/respcluster\.go$
+      - path: ^internal/measure/target/respcluster\.go$
         linters: [staticcheck]
         text: ClusterSlots is deprecated
       # The retrier ends each attempt by operation.receive, which closes the

@@ -119,7 +119,7 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
 	for module in $(WORK_MODULES) $(MODULES); do $(GO) mod tidy -C $$module -diff || exit 1; done
 	$(WORK) $(GO) vet -tags compat $(PACKAGES)
-	$(GO) vet -tags convict ./loadtest/internal/suites/convict
+	$(GO) vet -tags convict ./test/convict
 	$(MAKE) lint test-race
 
 # Longer searches for faults.
@@ -131,7 +131,7 @@ sim: ## run many random schedules of the control plane, replication and transact
 
 CAMPAIGNS ?= 5000
 campaigns: ## run seeded campaigns of faults on virtual time (about a second each, CAMPAIGNS=5000 SEED=1)
-	$(GO) test ./loadtest/internal/suites/virtual -vet=off -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED) $(ARGS)
+	$(GO) test ./test/virtual -vet=off -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED) $(ARGS)
 
 COPIER_CAMPAIGNS ?= 500
 copier-campaigns: ## run seeded campaigns of an application on CopyPartitions (half a second each, COPIER_CAMPAIGNS=500 SEED=1)
@@ -159,10 +159,10 @@ planted: ## break one rule at a time, and record which check finds it and how so
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
 convict: ## test stores that are known to be wrong, and record which check finds it (ten minutes)
-	$(SUITE) convict ./loadtest/internal/suites/convict -v -timeout 30m -table ../../../CONVICTED.md
+	$(SUITE) convict ./test/convict -v -timeout 30m -table CONVICTED.md
 
 convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (20 minutes)
-	$(SUITE) convict ./loadtest/internal/suites/virtual -v -timeout 0 -table CONVICTED.md
+	$(SUITE) convict ./test/virtual -v -timeout 0 -table CONVICTED.md
 
 FAULTS ?= all
 TARGET ?= client
@@ -191,7 +191,7 @@ fuzz: ## fuzz every decoder for FUZZTIME each
 	done
 
 redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
-	loadtest/redis_suites.sh $(SUITES)
+	test/redis_suites.sh $(SUITES)
 
 # Measurements.
 

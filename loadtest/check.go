@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/history"
+	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/internal/measure/history"
 )
 
 // historyProblems describes each outcome that fails the command.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/history"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/measure/history"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
 func TestCheckExitCodes(t *testing.T) {

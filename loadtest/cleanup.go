@@ -16,8 +16,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/cli/shell"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
 // abandonedWriteGrace is how long --cleanup waits after Ctrl-C. The store may still apply the writes

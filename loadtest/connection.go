@@ -13,8 +13,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/endpoint"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 const defaultTimeout = 10 * time.Second

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/report"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/report"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 const (

@@ -17,11 +17,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/campaign"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/driver"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/nemesis"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/faults/campaign"
+	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
+	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
 // The values of --driver.

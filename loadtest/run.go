@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/report"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/report"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
 // loadRun has the settings of loadtest run.

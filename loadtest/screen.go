@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
 // screen shows the progress of a load. On a terminal, it updates a single line.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/report"
+	"github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/report"
 )
 
 // verdict is the last line of a command's output. The exit code alone chooses between PASS and

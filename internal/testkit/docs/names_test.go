@@ -25,7 +25,7 @@ var (
 	// testName matches the name of a test, or its beginning.
 	testName = regexp.MustCompile(`\bTest[A-Z]\w+`)
 	// codePath matches a directory or file of the repository in a code span or a command.
-	codePath = regexp.MustCompile("(?:`|\\./)((?:cmd|docker|examples|internal|kvstore|loadtest|packaging|replicated)/[\\w/-]*\\w(?:\\.(?:go|yaml|json))?)[` ]")
+	codePath = regexp.MustCompile("(?:`|\\./)((?:cmd|docker|examples|internal|kvstore|loadtest|packaging|replicated|test)/[\\w/-]*\\w(?:\\.(?:go|yaml|json))?)[` ]")
 
 	// pagesOfOtherNames name what is gone, foreign or internal.
 	pagesOfOtherNames = []string{releasesPage, glossary, "docs/store/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md"}

@@ -19,6 +19,11 @@ type layer struct {
 // The folders that all layers of the store above the disk may use.
 var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "internal/engine", "internal/degraded", "internal/migration", "internal/peer"}
 
+// toolFolders are those that the load tester and the system tests may use for their shared code.
+var toolFolders = []string{
+	"internal/measure", "internal/faults", "internal/localcluster", "internal/cli", "clusterkit", "kvstore/api", "kvstore/client",
+}
+
 // core has the packages of the core. Each may import those after it.
 var core = []string{"access", "batch", "route", "replica", "clean", "expiry", "primary", "txn", "execute", "command"}
 
@@ -44,6 +49,10 @@ func layers() []layer {
 		{"internal/clusterview", []string{"kvstore/api"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
 		{"replicated", []string{"replicated", "internal/engine", "internal/degraded", "internal/migration", "internal/peer", "clusterkit"}},
+
+		{"internal/measure", toolFolders},
+		{"internal/faults", toolFolders},
+		{"internal/localcluster", toolFolders},
 
 		{"kvstore/api", nil},
 		{store + "wire", []string{store + "wire", "kvstore/api", "internal/collection", "internal/engine/partition", "internal/peer/upgrade"}},
@@ -118,7 +127,9 @@ func TestLayers(t *testing.T) {
 func TestProgramsContainNoTestTools(t *testing.T) {
 	packages := builds(t)
 	for _, product := range []string{"", "/cmd/kvnode", "/cmd/kvctl", "/kvstore/objects", "/replicated", "/console"} {
-		tools := imported(packages[module+product].Deps, module+"/internal/testkit", module+"/"+store+"sim", module+"/"+store+"storetest")
+		tools := imported(packages[module+product].Deps,
+			module+"/internal/testkit", module+"/"+store+"sim", module+"/"+store+"storetest",
+			module+"/internal/measure", module+"/internal/faults", module+"/internal/localcluster", module+"/test")
 		if len(tools) > 0 {
 			t.Errorf("%s depends on %v", module+product, tools)
 		}

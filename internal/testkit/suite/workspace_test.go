@@ -13,8 +13,8 @@ import (
 
 // builtByTests are the modules with only a program, and the test file that builds each.
 var builtByTests = map[string]string{
-	"packaging/kubernetes/validate":                         "loadtest/internal/suites/kubernetes/kubernetes_test.go",
-	"loadtest/internal/suites/backlogs/testdata/goprograms": "loadtest/internal/suites/backlogs/program_test.go",
+	"packaging/kubernetes/validate":     "test/kubernetes/kubernetes_test.go",
+	"test/backlogs/testdata/goprograms": "test/backlogs/program_test.go",
 }
 
 func TestCICoversEveryModule(t *testing.T) {

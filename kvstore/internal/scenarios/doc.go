@@ -2,5 +2,5 @@
 // a full disk in the middle of a copy. They run in package kvtest, on virtual time, and use the
 // stores as clients and operators do.
 //
-// Tests that need signals, flags, sockets or failing system calls are in loadtest/internal/suites/e2e.
+// Tests that need signals, flags, sockets or failing system calls are in test/e2e.
 package scenarios

@@ -44,7 +44,7 @@ func TestPlanted(t *testing.T) {
 		"[large.go](../../../internal/testkit/mutation/large.go) and [reads.go](../../../internal/testkit/mutation/reads.go) have the rules, [world.go](world.go) the checks.\n\n" +
 		"The simulator runs the real packages `partition`, `primary`, `execute`, `clean` and `txn`, with a control plane, leases, storage, scans and clients of its own. " +
 		"An edit of the simulator shows that the checks notice such a fault. It does not show that the real code keeps the rule. " +
-		"An edit of `engine` takes effect only in [real clusters](../../../loadtest/CONVICTED.md).\n\n" +
+		"An edit of `engine` takes effect only in [real clusters](../../../test/convict/CONVICTED.md).\n\n" +
 		"| broken rule | edits | found by | after seeds |\n|---|---|---|---|\n" + rows.String()
 	if err := os.WriteFile(*table, []byte(text), 0o644); err != nil {
 		t.Fatal(err)

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	etcdclient "github.com/skshohagmiah/clusterkit/internal/measure/etcd"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	etcdclient "github.com/skshohagmiah/clusterkit/loadtest/internal/compare/etcd"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 )
 
 // Options configure a comparison.

@@ -10,7 +10,7 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 )
 
 const (

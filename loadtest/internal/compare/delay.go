@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 )
 
 // withCluster calls use with a new cluster, and then stops the cluster. If rtt is not 0, the nodes run

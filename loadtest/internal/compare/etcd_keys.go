@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	etcdclient "github.com/skshohagmiah/clusterkit/loadtest/internal/compare/etcd"
+	etcdclient "github.com/skshohagmiah/clusterkit/internal/measure/etcd"
 )
 
 // etcdClient returns a client of the leader, because the other members would forward each write.

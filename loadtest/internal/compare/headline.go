@@ -6,7 +6,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
 // headlineRows returns the rows of the published benchmarks for a command.

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
 
+	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
-	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
 )
 
 // Result has the measurements for one number of keys.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 const startWithin = time.Minute

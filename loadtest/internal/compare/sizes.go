@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
 // smallElements is the size of the collection with which a large one is compared.

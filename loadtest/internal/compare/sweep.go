@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
 const (

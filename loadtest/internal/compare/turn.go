@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
 const (

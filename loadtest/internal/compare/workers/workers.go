@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 )
 
 // ErrNotQueued is returned if the library has raised an error for a job. The job may still run.

@@ -1,0 +1,35 @@
+package driver
+
+import (
+	"context"
+
+	"github.com/skshohagmiah/clusterkit/internal/faults/failedtable"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// FailTable keeps a primary from creating one table of a compaction.
+func (p *Processes) FailTable(ctx context.Context, node string) (what string, err error) {
+	i, err := p.cluster.Index(node)
+	if err != nil {
+		return "", err
+	}
+	cl, err := client.New(client.Config{Endpoints: p.Endpoints()})
+	if err != nil {
+		return "", err
+	}
+	defer cl.Close()
+	f, err := failedtable.Inject(ctx, p.cluster, i, cl, failedtable.KeyBytes)
+	if err != nil {
+		return "", err
+	}
+	inSync := func(ctx context.Context) error { return f.Supervise(ctx, p.AwaitInSync) }
+	for _, step := range []func(context.Context) error{f.ReadBack, inSync, f.ReadBack, f.Clear} {
+		if err := step(ctx); err != nil {
+			return f.Table, err
+		}
+	}
+	if f.Ends > 0 {
+		return f.Table + "; the node ended", nil
+	}
+	return f.Table, nil
+}

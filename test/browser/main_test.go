@@ -1,0 +1,30 @@
+package browser
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/skshohagmiah/clusterkit/test/harness"
+)
+
+// kvnode and kvctl are the paths of the binaries under test.
+var kvnode, kvctl string
+
+func TestMain(m *testing.M) {
+	var err error
+	if kvnode, kvctl, err = harness.BuildPrograms(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	goleak.VerifyTestMain(m)
+}
+
+func must(t *testing.T, what string, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("%s: %v", what, err)
+	}
+}

@@ -1,0 +1,122 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+)
+
+const (
+	// blobBytes is the size of the values that make a copy take a while.
+	blobBytes = 64 << 10
+	// littleLog makes the nodes delete log entries as soon as these are in the
+	// storage. A new copy then needs a snapshot.
+	littleLog = "LOG_RETAIN_BYTES=1"
+)
+
+func blobKey(i int) string { return fmt.Sprint("blob ", i) }
+
+// blob returns value i, which cannot be compressed.
+func blob(i int) []byte {
+	value := make([]byte, blobBytes)
+	x := uint64(i)*0x9e3779b97f4a7c15 + 1
+	for j := range value {
+		x ^= x << 13
+		x ^= x >> 7
+		x ^= x << 17
+		value[j] = byte(x)
+	}
+	return value
+}
+
+// eachBlob calls do for the first n blobs, several at a time.
+func eachBlob(t *testing.T, n int, do func(i int) error) {
+	t.Helper()
+	next := make(chan int)
+	var wg sync.WaitGroup
+	for range 8 {
+		wg.Go(func() {
+			for i := range next {
+				if err := do(i); err != nil {
+					t.Errorf("%s: %v", blobKey(i), err)
+				}
+			}
+		})
+	}
+	for i := range n {
+		next <- i
+	}
+	close(next)
+	wg.Wait()
+}
+
+// setBlobs writes the first n blobs. Then it compares the copies of all partitions,
+// which also brings the blobs into the storage.
+func setBlobs(t *testing.T, ctx context.Context, cl *client.Client, n int) {
+	t.Helper()
+	eachBlob(t, n, func(i int) error { _, err := cl.Set(ctx, blobKey(i), blob(i)); return err })
+	s, err := cl.Status(ctx)
+	must(t, "status", err)
+	for _, found := range check.Copies(ctx, cl, s.PartitionCount) {
+		t.Error(found)
+	}
+}
+
+// twoCopiesBySnapshot are the settings of a cluster for [fillFirstNode].
+var twoCopiesBySnapshot = []string{"PARTITION_COUNT=1", "REPLICATION_FACTOR=2", "MIN_IN_SYNC=1", littleLog}
+
+// fillFirstNode starts only the first node, with n blobs that are no longer in its log.
+func fillFirstNode(t *testing.T, ctx context.Context, c *localcluster.Cluster, n int) {
+	t.Helper()
+	must(t, "start", c.Restart(ctx, 0))
+	must(t, "wait", c.WaitReady(ctx))
+	setBlobs(t, ctx, harness.ClientOf(t, c, 0), n)
+	// Each start begins a new segment of the log. So the node can delete those with the blobs.
+	must(t, "stop", c.Stop(ctx, 0))
+	must(t, "start", c.Restart(ctx, 0))
+	must(t, "wait", c.WaitReady(ctx))
+}
+
+// throttle limits the rate at which each node receives and sends copies. 0
+// means no limit.
+func throttle(t *testing.T, ctx context.Context, c *localcluster.Cluster, bytesPerSecond int) {
+	t.Helper()
+	nodes := c.Endpoints()
+	for i := 0; ; i++ {
+		// A node that has just started has no cluster map yet.
+		got := harness.Request(t, ctx, http.MethodPut, "http://"+nodes[i%len(nodes)]+api.PathThrottle, strings.NewReader(fmt.Sprintf(`{"bytes_per_second":%d}`, bytesPerSecond)))
+		if got.Status == http.StatusNoContent {
+			return
+		}
+		if got.Status != http.StatusServiceUnavailable || ctx.Err() != nil {
+			t.Fatalf("throttle: %+v", got)
+		}
+	}
+}
+
+// dataOnDisk returns the disk space that the committed data of node i takes.
+func dataOnDisk(t *testing.T, c *localcluster.Cluster, i int) (size int64) {
+	t.Helper()
+	dir := filepath.Join(c.Nodes()[i].DataDir, "kv", "data")
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		var s syscall.Stat_t
+		if err == nil && syscall.Lstat(path, &s) == nil {
+			size += s.Blocks * 512
+		}
+		return nil // ignore files that were deleted in the meantime
+	})
+	must(t, "size on disk", err)
+	return size
+}

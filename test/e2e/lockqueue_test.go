@@ -1,0 +1,257 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+)
+
+// lockQueue is a lock that the test holds, and its waiters. Their tokens show the order of their turns.
+type lockQueue struct {
+	t      *testing.T
+	ctx    context.Context
+	c      *localcluster.Cluster
+	name   string
+	holder *client.Lock
+	tokens []chan uint64
+}
+
+func newLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster, name string) *lockQueue {
+	t.Helper()
+	holder, err := harness.ClientOf(t, c, 0).Lock(ctx, name, time.Hour)
+	must(t, "lock", err)
+	return &lockQueue{t: t, ctx: ctx, c: c, name: name, holder: holder}
+}
+
+func (q *lockQueue) url(node int) string {
+	return "http://" + q.c.Nodes()[node].HTTPAddr + api.PathLocks + q.name
+}
+
+func (q *lockQueue) awaitWaiters(want int) {
+	q.t.Helper()
+	await.True(q.t, fmt.Sprint(q.name, " has ", want, " waiters"), func() bool {
+		var held api.Lock
+		body, err := get(q.ctx, q.url(slices.IndexFunc(q.c.Nodes(), (*localcluster.Node).Running)))
+		return err == nil && json.Unmarshal(body, &held) == nil && held.Token != 0 && held.Waiters == want
+	})
+}
+
+// add starts a waiter that returns its token, and returns when it is in the queue.
+func (q *lockQueue) add(wait func() (uint64, error)) {
+	q.t.Helper()
+	token := make(chan uint64, 1)
+	q.tokens = append(q.tokens, token)
+	go func() {
+		got, err := wait()
+		if err != nil && q.ctx.Err() == nil {
+			q.t.Errorf("a waiter for %s: %v", q.name, err)
+		}
+		token <- got
+	}()
+	q.awaitWaiters(len(q.tokens))
+}
+
+func (q *lockQueue) addClient(node int) {
+	q.t.Helper()
+	cl := harness.ClientOf(q.t, q.c, node)
+	q.add(func() (uint64, error) {
+		lock, err := cl.Lock(q.ctx, q.name, time.Hour)
+		if err != nil {
+			return 0, err
+		}
+		return lock.Token, lock.Unlock(q.ctx)
+	})
+}
+
+func (q *lockQueue) curl(node int) *exec.Cmd {
+	return exec.CommandContext(q.ctx, "curl", "-sSf", "--noproxy", "*", "-d", "ignored", q.url(node)+"?ttl=1h&wait=1h")
+}
+
+func (q *lockQueue) addCurl(node int) {
+	q.t.Helper()
+	q.add(func() (uint64, error) {
+		var held api.Lock
+		out, err := q.curl(node).Output()
+		if err := errors.Join(err, json.Unmarshal(out, &held)); err != nil {
+			return 0, err
+		}
+		return held.Token, exec.CommandContext(q.ctx, "curl", "-sSf", "--noproxy", "*", "-X", "DELETE", fmt.Sprint(q.url(node), "?token=", held.Token)).Run()
+	})
+}
+
+func (q *lockQueue) kvctl(program string, node int, flags ...string) *exec.Cmd {
+	args := slices.Concat([]string{"--endpoints", q.c.Nodes()[node].HTTPAddr, "lock", q.name, "--ttl", "1h"}, flags, []string{"--", "printenv", "LOCK_TOKEN"})
+	cmd := exec.CommandContext(q.ctx, program, args...)
+	cmd.Env = append(cmd.Environ(), harness.PromptExit)
+	return cmd
+}
+
+func printedToken(cmd *exec.Cmd) (token uint64, err error) {
+	out, err := cmd.Output()
+	if err == nil {
+		_, err = fmt.Sscan(string(out), &token)
+	}
+	return token, err
+}
+
+// expectOrder releases the lock and at once asks for it again. All waiters must come first, in order.
+func (q *lockQueue) expectOrder() {
+	q.t.Helper()
+	cl := harness.ClientOf(q.t, q.c, 0)
+	must(q.t, "unlock", q.holder.Unlock(q.ctx))
+	again, err := cl.TryLock(q.ctx, q.name, time.Hour)
+	if errors.Is(err, api.ErrConditionFailed) {
+		again, err = cl.Lock(q.ctx, q.name, time.Hour)
+	}
+	must(q.t, "lock again", err)
+	must(q.t, "unlock", again.Unlock(q.ctx))
+	tokens := []uint64{q.holder.Token}
+	for _, token := range q.tokens {
+		tokens = append(tokens, <-token)
+	}
+	if tokens = append(tokens, again.Token); !slices.IsSorted(tokens) {
+		q.t.Errorf("the tokens in the order of arrival are %v", tokens)
+	}
+}
+
+// primary returns the index of the node that keeps the queue.
+func (q *lockQueue) primary() int {
+	q.t.Helper()
+	for i, n := range q.c.Nodes() {
+		req, err := http.NewRequestWithContext(q.ctx, http.MethodGet, "http://"+n.HTTPAddr+api.PathKV+api.LockKey(q.name), http.NoBody)
+		must(q.t, "request", err)
+		req.Close, req.Header = true, http.Header{api.HeaderNoForward: {"1"}}
+		resp, err := http.DefaultTransport.RoundTrip(req)
+		must(q.t, "get", err)
+		if must(q.t, "close", resp.Body.Close()); resp.StatusCode == http.StatusOK {
+			return i
+		}
+	}
+	q.t.Fatal("the lock has no primary")
+	return 0
+}
+
+// checkLockQueue lets other programs wait for locks. The locks have a time to live of an hour, so a
+// grant that goes astray ends the test.
+func checkLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip(err)
+	}
+	t.Run("all kinds of clients on all nodes keep their order", func(t *testing.T) {
+		q := newLockQueue(t, ctx, c, "order")
+		for node := range 3 {
+			q.addCurl(node)
+			q.addClient((node + 1) % 3)
+			q.add(func() (uint64, error) { return printedToken(q.kvctl(kvctl, (node+2)%3)) })
+		}
+		q.expectOrder()
+	})
+	t.Run("waiters that are gone block no others", func(t *testing.T) {
+		q := newLockQueue(t, ctx, c, "gone")
+		for node, cmd := range []*exec.Cmd{q.curl(0), q.curl(1), q.kvctl(kvctl, 2)} {
+			must(t, "start", cmd.Start())
+			q.awaitWaiters(1)
+			must(t, fmt.Sprint("kill ", node), cmd.Process.Kill())
+			_ = cmd.Wait() // it was killed
+			q.awaitWaiters(0)
+		}
+		impatient := q.kvctl(kvctl, 1, "--wait", "500ms")
+		if out, _ := impatient.CombinedOutput(); impatient.ProcessState.ExitCode() != 3 || !strings.Contains(string(out), "is held") {
+			t.Errorf("kvctl ends with %v: %s", impatient.ProcessState, out)
+		}
+		q.awaitWaiters(0)
+
+		suspended := q.kvctl(kvctl, 0)
+		var printed strings.Builder
+		suspended.Stdout = &printed
+		must(t, "start", suspended.Start())
+		q.awaitWaiters(1)
+		must(t, "suspend", suspended.Process.Signal(syscall.SIGSTOP))
+		localcluster.AwaitStop(suspended.Process.Pid) // otherwise it may still take the lock for an hour
+		must(t, "unlock", q.holder.Unlock(ctx))
+		next, err := harness.ClientOf(t, c, 1).Lock(ctx, q.name, time.Hour)
+		must(t, "lock", err)
+		must(t, "continue", suspended.Process.Signal(syscall.SIGCONT))
+		q.awaitWaiters(1)
+		must(t, "unlock", next.Unlock(ctx))
+		must(t, "kvctl", suspended.Wait())
+		var token uint64
+		if _, err := fmt.Sscan(printed.String(), &token); err != nil || token <= next.Token {
+			t.Errorf("the suspended waiter ran with the token %q after %d", &printed, next.Token)
+		}
+	})
+}
+
+// TestLockFigures measures the turns of busy clients, and the cost of idle waiters.
+func TestLockFigures(t *testing.T) {
+	if !*figures {
+		t.Skip("it only measures: use -figures")
+	}
+	ctx := harness.Within(t, 2*time.Minute)
+	c := harness.StartCluster(t, ctx, 3)
+	const period = 5 * time.Second
+	turns := make([]int, 3)
+	var clients sync.WaitGroup
+	busy := harness.Within(t, period)
+	for i := range turns {
+		cl := harness.ClientOf(t, c, i)
+		clients.Go(func() {
+			for busy.Err() == nil {
+				if lock, err := cl.Lock(busy, "busy", 10*time.Second); err == nil && lock.Unlock(ctx) == nil {
+					turns[i]++
+				}
+			}
+		})
+	}
+	clients.Wait()
+	t.Logf("three clients got %v turns in %v", turns, period)
+	if slices.Min(turns) < slices.Max(turns)*9/10 {
+		t.Error("the turns are unequal")
+	}
+
+	const waiters = 1000
+	q := newLockQueue(t, ctx, c, "idle")
+	for node := range 3 {
+		cl := harness.ClientOf(t, c, node)
+		for range (waiters + node) / 3 {
+			clients.Go(func() {
+				lock, err := cl.Lock(ctx, q.name, 10*time.Second)
+				if err == nil {
+					err = lock.Unlock(ctx)
+				}
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+	}
+	q.awaitWaiters(waiters)
+	requests := func() (sum float64) {
+		for _, n := range c.Nodes() {
+			sum += counted(t, ctx, n, "kvstore_requests_total")
+		}
+		return sum
+	}
+	before := requests()
+	<-harness.Within(t, period).Done()
+	idle, began := requests(), time.Now()
+	must(t, "unlock", q.holder.Unlock(ctx))
+	clients.Wait()
+	t.Logf("%d waiters caused %.0f reads and writes in %v, and had their turns in %v with %.1f each",
+		waiters, idle-before, period, time.Since(began).Round(time.Millisecond), (requests()-idle)/waiters)
+}

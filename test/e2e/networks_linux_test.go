@@ -1,0 +1,62 @@
+package e2e
+
+import (
+	"net"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+)
+
+// TestClientsFromTheDefaultGateway runs the nodes like containers, whose host publishes their ports.
+// Only the first node knows a name of that host.
+func TestClientsFromTheDefaultGateway(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	needPrograms(t, "redis-cli")
+	if why := wire.Lacks(t.Context()); why != "" {
+		t.Skip(why)
+	}
+	ctx := harness.Within(t, 2*time.Minute)
+	network, err := wire.New(ctx, 1)
+	must(t, "network", err)
+	t.Cleanup(func() { must(t, "close", network.Close()) })
+	c, err := localcluster.New(localcluster.Options{
+		Binary: kvnode, Nodes: 2, Dir: t.TempDir(), JoinToken: identity.NewToken(),
+		Env: []string{"ANONYMOUS=true", "PARTITION_COUNT=4", "REPLICATION_FACTOR=2"},
+		Place: func(id string) (localcluster.Place, error) {
+			host, enter, err := network.Attach(ctx, id)
+			must(t, "attach", err)
+			out, err := runWith(ctx, nil, "ip", "-n", filepath.Base(network.Namespace(id)), "route", "add", "default", "via", network.HostAddress())
+			must(t, "route: "+out, err)
+			if id == "node-1" {
+				enter = append(enter, "env", "HOST_NAMES=127.0.0.1")
+			}
+			return localcluster.Place{Host: host, Enter: enter}, nil
+		},
+	})
+	must(t, "cluster", err)
+	t.Cleanup(func() {
+		c.Close()
+		harness.LogIfFailed(t, c)
+	})
+	var published []string
+	for _, n := range c.Nodes() {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, "listen", err)
+		host, _, _ := net.SplitHostPort(n.HTTPAddr)
+		_, port, _ := net.SplitHostPort(l.Addr().String())
+		n.RESPClusterAddr, published = net.JoinHostPort(host, port), append(published, l.Addr().String())
+		balance(t, l, n.RESPClusterAddr)
+		must(t, "start", n.Start(ctx))
+	}
+	must(t, "wait", c.WaitInSync(ctx))
+	for _, addr := range append(published, c.Nodes()[1].RESPClusterAddr) {
+		useAllSlots(t, ctx, addr, nil, "")
+	}
+}

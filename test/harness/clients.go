@@ -1,0 +1,64 @@
+package harness
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// ClientOf returns a client that starts with the i-th node that has not left
+// the cluster.
+func ClientOf(t *testing.T, c *localcluster.Cluster, i int) *client.Client {
+	t.Helper()
+	all := c.Endpoints()
+	cl, err := client.New(client.Config{Endpoints: slices.Concat(all[i:], all[:i])})
+	must(t, "client", err)
+	t.Cleanup(cl.Close)
+	return cl
+}
+
+// Answer is the response to one request.
+type Answer struct {
+	Status int
+	Header http.Header
+	Body   string
+}
+
+// Request sends one request without retries. It sends the body only after the
+// node has asked for it. Otherwise the node could close the connection before
+// the client has read the error.
+func Request(t *testing.T, ctx context.Context, method, url string, body io.Reader) Answer {
+	t.Helper()
+	req, err := http.NewRequestWithContext(ctx, method, url, body)
+	must(t, "request", err)
+	if body != nil {
+		req.Header.Set("Expect", "100-continue")
+	}
+	transport := &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: 10 * time.Second}
+	resp, err := (&http.Client{Transport: transport, Timeout: 15 * time.Second}).Do(req)
+	must(t, method+" "+url, err)
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	must(t, "read the answer", err)
+	return Answer{resp.StatusCode, resp.Header, string(b)}
+}
+
+// Ctl runs kvctl and returns its output.
+func Ctl(t *testing.T, ctx context.Context, c *localcluster.Cluster, args ...string) string {
+	t.Helper()
+	args = append(args, "--endpoints", strings.Join(c.Endpoints(), ","), "--timeout", "2m")
+	out, err := exec.CommandContext(ctx, gobuild.Program(t, "cmd/kvctl"), args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("kvctl %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+	return string(out)
+}
