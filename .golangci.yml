@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [compat]
+  build-tags: [compat, bench]
 
 linters:
   default: none
@@ -79,9 +79,8 @@ linters:
       - path: ^clusterkit/internal/companion/process\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
-      # These test binaries also run as helper programs, for example to keep the
-      # processors busy.
-      - path: ^(test/e2e/busy|clusterkit/(clustertest/seedprocess|internal/companion/companion))_test\.go$
+      # These test binaries also run as helper programs.
+      - path: ^clusterkit/(clustertest/seedprocess|internal/companion/companion)_test\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the

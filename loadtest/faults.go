@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/faults/campaign"
 	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
 	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -249,7 +249,7 @@ func printFault(say func(string, string, ...any), w nemesis.Window) {
 	case w.Healed.IsZero():
 		say("fault", "%s on %s%s", w.Fault, nodes, detail)
 	default:
-		say("recovered", "from %s, %v after the fault ended%s", w.Fault, load.Round(w.Recovered.Sub(w.Healed)), detail)
+		say("recovered", "from %s, %v after the fault ended%s", w.Fault, bench.Round(w.Recovered.Sub(w.Healed)), detail)
 	}
 }
 

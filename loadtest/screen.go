@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
@@ -79,7 +80,7 @@ func line(p load.Progress, withBar bool) string {
 	}
 	l := p.Last
 	fmt.Fprintf(&b, " %3.0fs  %8.0f ops/s  p50 %-7v p99 %-7v max %-7v", p.Done.Seconds(), l.Rate(),
-		load.Round(l.Latency.P50), load.Round(l.Latency.P99), load.Round(l.Latency.Max))
+		bench.Round(l.Latency.P50), bench.Round(l.Latency.P99), bench.Round(l.Latency.Max))
 	if l.Failed+l.Unknown > 0 {
 		fmt.Fprintf(&b, "  %d failed, %d unknown", l.Failed, l.Unknown)
 	}

@@ -8,23 +8,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // store is what the programs run on: three nodes with their default settings, or with -redis one Redis.
 type store struct {
 	cluster *localcluster.Cluster
-	redis   *localcluster.Redis
+	redis   *realredis.Server
 }
 
 func startStore(t *testing.T) store {
 	if !*onRedis {
 		return store{cluster: harness.StartCluster(t, t.Context(), 3)}
 	}
-	redis, err := localcluster.StartRedis(t.Context(), "redis-server", t.TempDir())
-	must(t, "start Redis", err)
-	t.Cleanup(redis.Close)
-	return store{redis: redis}
+	return store{redis: realredis.Start(t)}
 }
 
 // place returns the node that is the primary of a key, and the Redis port of another node. It first
@@ -32,7 +30,7 @@ func startStore(t *testing.T) store {
 func (s store) place(t *testing.T, ctx context.Context, key string) (primary int, otherAddr string) {
 	t.Helper()
 	if s.redis != nil {
-		return -1, s.redis.Addr()
+		return -1, s.redis.Addr
 	}
 	nodes := s.cluster.Nodes()
 	for i, n := range nodes {

@@ -1,8 +1,6 @@
 package browser
 
 import (
-	"fmt"
-	"os"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -14,11 +12,7 @@ import (
 var kvnode, kvctl string
 
 func TestMain(m *testing.M) {
-	var err error
-	if kvnode, kvctl, err = harness.BuildPrograms(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	kvnode, kvctl = harness.Prepare()
 	goleak.VerifyTestMain(m)
 }
 

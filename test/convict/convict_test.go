@@ -47,7 +47,6 @@ type suspect interface {
 	// finish adds findings that do not come from the history, for example from
 	// logs.
 	finish(v *check.Verdict) error
-	close()
 }
 
 // charge is a store to test, with the description of its error.
@@ -60,7 +59,7 @@ type charge struct {
 	// needs, if not nil, returns why this machine cannot run the store, or "" if
 	// it can.
 	needs func(context.Context) string
-	start func(ctx context.Context, dir string) (suspect, error)
+	start func(t *testing.T) suspect
 }
 
 // TestConvict runs each wrong store until it is convicted, and each correct
@@ -90,11 +89,7 @@ func (c charge) try(t *testing.T) string {
 		}
 	}
 	dir := t.TempDir()
-	s, err := c.start(t.Context(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.close()
+	s := c.start(t)
 	begun := time.Now()
 	rounds := maxRounds
 	if c.right {

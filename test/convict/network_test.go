@@ -4,6 +4,7 @@ package convict
 
 import (
 	"context"
+	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
@@ -11,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // parted is a cluster whose faults a nemesis injects. For example, it cuts the
@@ -26,23 +28,15 @@ type parted struct {
 var severed = nemesis.Span{Min: 1500 * time.Millisecond, Max: 2200 * time.Millisecond}
 
 // startParted sets the binary in o, and starts the cluster.
-func startParted(ctx context.Context, rule, faults string, o driver.Options) (*parted, error) {
+func startParted(t *testing.T, rule, faults string, o driver.Options) *parted {
+	t.Helper()
 	strikes, err := nemesis.Parse(faults)
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
-	o.Binary, err = build(ctx, o.Dir, rule)
-	if err != nil {
-		return nil, err
-	}
-	p, err := driver.Start(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	return &parted{p, strikes}, nil
+	o.Binary = build(t, rule)
+	return &parted{harness.StartFaultable(t, t.Context(), o), strikes}
 }
-
-func (p parted) close() { _ = p.Close() }
 
 func (p parted) redisAddrs() []string { return p.RedisEndpoints() }
 

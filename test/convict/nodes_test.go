@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
@@ -16,23 +17,27 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
-// build builds a kvnode in dir that breaks a rule of package mutation, or none
+// build builds a kvnode that breaks a rule of package mutation, or none
 // if rule is "". It returns the path of the binary.
-func build(ctx context.Context, dir, rule string) (string, error) {
-	binary, overlay := filepath.Join(dir, "kvnode"), ""
-	if rule != "" {
-		var err error
-		if overlay, err = mutation.Overlay(dir, rule); err != nil {
-			return "", err
-		}
+func build(t *testing.T, rule string) string {
+	t.Helper()
+	if rule == "" {
+		return harness.Program(t, "kvnode")
 	}
-	out, err := gobuild.Command(ctx, binary, "-overlay", overlay, "github.com/skshohagmiah/clusterkit/cmd/kvnode").CombinedOutput()
+	dir := t.TempDir()
+	overlay, err := mutation.Overlay(dir, rule)
 	if err != nil {
-		return "", fmt.Errorf("build kvnode: %w\n%s", err, out)
+		t.Fatal(err)
 	}
-	return binary, nil
+	binary := filepath.Join(dir, "kvnode")
+	out, err := gobuild.Command(t.Context(), binary, "-overlay", overlay, "github.com/skshohagmiah/clusterkit/cmd/kvnode").CombinedOutput()
+	if err != nil {
+		t.Fatalf("build kvnode: %v\n%s", err, out)
+	}
+	return binary
 }
 
 // act is a fault that a test injects into a cluster under load.
@@ -41,13 +46,13 @@ type act func(ctx context.Context, c *localcluster.Cluster) error
 // nodes returns the tests with clusters of kvnode.
 func nodes() []charge {
 	kvnode := func(what, faults, rule string, acts ...act) charge {
-		return charge{what: what, faults: faults, right: rule == "", start: func(ctx context.Context, dir string) (suspect, error) {
-			return startCluster(ctx, rule, dir, acts)
+		return charge{what: what, faults: faults, right: rule == "", start: func(t *testing.T) suspect {
+			return startCluster(t, rule, acts)
 		}}
 	}
 	network := func(what, faults, rule, strikes string) charge {
-		return charge{what: what, faults: faults, right: rule == "", needs: driver.NamespacesLack, start: func(ctx context.Context, dir string) (suspect, error) {
-			return startParted(ctx, rule, strikes, driver.Options{Dir: dir, Namespaces: true})
+		return charge{what: what, faults: faults, right: rule == "", needs: driver.NamespacesLack, start: func(t *testing.T) suspect {
+			return startParted(t, rule, strikes, driver.Options{Namespaces: true})
 		}}
 	}
 	return []charge{
@@ -72,24 +77,14 @@ type cluster struct {
 	acts []act
 }
 
-func startCluster(ctx context.Context, rule, dir string, acts []act, env ...string) (*cluster, error) {
-	binary, err := build(ctx, dir, rule)
-	if err != nil {
-		return nil, err
+func startCluster(t *testing.T, rule string, acts []act, env ...string) *cluster {
+	t.Helper()
+	c := &cluster{harness.Start(t, t.Context(), localcluster.Options{Binary: build(t, rule), Env: env}), acts}
+	if err := c.heal(t.Context()); err != nil {
+		t.Fatal(err)
 	}
-	c, err := localcluster.Start(ctx, localcluster.Options{Binary: binary, Dir: dir, Env: env})
-	if err != nil {
-		return nil, err
-	}
-	s := &cluster{c, acts}
-	if err := s.heal(ctx); err != nil {
-		c.Close()
-		return nil, err
-	}
-	return s, nil
+	return c
 }
-
-func (c *cluster) close() { c.Close() }
 
 func (c *cluster) open(ctx context.Context) (target.Target, error) {
 	return target.Open(ctx, target.HTTP, target.Options{Endpoints: c.Endpoints(), Timeout: opTimeout})
@@ -222,9 +217,8 @@ func strandPrimary(ctx context.Context, c *localcluster.Cluster) error {
 
 // behindClient returns the test of a correct cluster whose clients are wrong.
 func behindClient(what, faults string, fault act, wrap func(target.Target) target.Target) charge {
-	return charge{what: what, faults: faults, start: func(ctx context.Context, dir string) (suspect, error) {
-		c, err := startCluster(ctx, "", dir, []act{fault})
-		return wrapped{c, wrap}, err
+	return charge{what: what, faults: faults, start: func(t *testing.T) suspect {
+		return wrapped{startCluster(t, "", []act{fault}), wrap}
 	}}
 }
 

@@ -5,22 +5,24 @@ package convict
 import (
 	"context"
 	"fmt"
+	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/faults/jobs"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 )
 
 // queues returns the stores for the checks of job queues.
 func queues() []charge {
-	kvnodes := func(rule string, acts ...act) func(context.Context, string) (suspect, error) {
-		return func(ctx context.Context, dir string) (suspect, error) { return startCluster(ctx, rule, dir, acts) }
+	kvnodes := func(rule string, acts ...act) func(*testing.T) suspect {
+		return func(t *testing.T) suspect { return startCluster(t, rule, acts) }
 	}
 	return []charge{
 		{
 			what: "nothing: queues on one Redis 7.0 server", faults: "none", right: true, queues: true,
-			start: startRedis(1, func(_ *redisServers, ctx context.Context, _ int) error { return sleep.ForCause(ctx, time.Second) }),
+			start: startRedis(1, func(ctx context.Context, _ *realredis.Server) error { return sleep.ForCause(ctx, time.Second) }),
 		},
 		{
 			what: "nothing: queues on kvnodes", faults: "kill a primary, kill all", right: true, queues: true,
@@ -36,7 +38,7 @@ func queues() []charge {
 		},
 		{
 			what: "queues on one Redis 7.0 server with snapshots, and no log", faults: "kill it, start it again at once", queues: true,
-			start: startRedis(1, (*redisServers).restart),
+			start: startRedis(1, restartRedis),
 		},
 	}
 }

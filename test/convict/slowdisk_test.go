@@ -4,20 +4,17 @@ package convict
 
 import (
 	"context"
-	"errors"
-	"log"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
 	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 func TestMain(m *testing.M) {
-	if err := filefault.Launch(); err != nil {
-		log.Fatal(err)
-	}
+	harness.Prepare()
 	os.Exit(m.Run())
 }
 
@@ -32,17 +29,14 @@ func onSlowDisks(what, rule string) charge {
 		faults: "kill all, on slow disks",
 		right:  rule == "",
 		needs:  func(context.Context) string { return filefault.Lacks() },
-		start: func(ctx context.Context, dir string) (suspect, error) {
-			s, err := startParted(ctx, rule, "kill:all", driver.Options{Dir: dir, DelayableDisks: true})
-			if err != nil {
-				return nil, err
-			}
+		start: func(t *testing.T) suspect {
+			s := startParted(t, rule, "kill:all", driver.Options{DelayableDisks: true})
 			for _, node := range s.Nodes() {
 				if _, err := s.Delay(node, diskDelay); err != nil {
-					return nil, errors.Join(err, s.Close())
+					t.Fatal(err)
 				}
 			}
-			return s, nil
+			return s
 		},
 	}
 }

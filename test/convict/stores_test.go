@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
@@ -20,21 +21,21 @@ func stores() []charge {
 	return []charge{
 		{
 			what: "a kvnode cluster with one copy of each partition", faults: "kill a primary and wipe its disk, accept the data loss",
-			start: func(ctx context.Context, dir string) (suspect, error) {
-				return startCluster(ctx, "", dir, []act{wipe}, "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
+			start: func(t *testing.T) suspect {
+				return startCluster(t, "", []act{wipe}, "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
 			},
 		},
 		{
 			what: "one Redis 7.0 server, persistence as it comes: snapshots, and no log", faults: "kill it, start it again at once",
-			start: startRedis(1, (*redisServers).restart),
+			start: startRedis(1, restartRedis),
 		},
 		{
 			what: "Redis Cluster 7.0, 3 primaries and 3 replicas, replication and persistence as they come", faults: "kill a primary, start it again at once",
-			start: startRedis(redisNodes, (*redisServers).restart),
+			start: startRedis(redisNodes, restartRedis),
 		},
 		{
 			what: "the same Redis Cluster", faults: "pause a primary until its replica has taken over",
-			start: startRedis(redisNodes, (*redisServers).pause),
+			start: startRedis(redisNodes, pauseRedis),
 		},
 	}
 }

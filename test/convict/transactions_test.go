@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/history"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 )
 
 // transactions returns the stores for the checks of transactions. The wrong ones are correct
@@ -21,7 +22,7 @@ func transactions() []charge {
 	return []charge{
 		{
 			what: "nothing: transactions on one Redis 7.0 server", faults: "none", right: true,
-			start: startRedis(1, func(_ *redisServers, ctx context.Context, _ int) error { return sleep.ForCause(ctx, time.Second) }),
+			start: startRedis(1, func(ctx context.Context, _ *realredis.Server) error { return sleep.ForCause(ctx, time.Second) }),
 		},
 		behindClient("a transaction locks its keys and writes one after the other, so a fault leaves half of it", "kill a primary", killPrimary,
 			func(t target.Target) target.Target { return &stepwise{Target: t} }),

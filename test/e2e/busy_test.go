@@ -4,9 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
-	"runtime"
 	"testing"
 	"time"
 
@@ -18,35 +15,6 @@ import (
 )
 
 var busyFor = flag.Duration("busy", 4*time.Second, "how long TestNoFalseFailover keeps the machine busy")
-
-// spinVariable makes the test binary a process that only uses CPU time.
-const spinVariable = "CLUSTERKIT_E2E_SPIN"
-
-// spin uses CPU time until its parent process ends.
-func spin() {
-	for parent := os.Getppid(); os.Getppid() == parent; {
-		for range 1 << 28 {
-		}
-	}
-	os.Exit(0)
-}
-
-// keepBusy runs twice as many busy processes as there are processors, until the
-// test ends.
-func keepBusy(t *testing.T) {
-	t.Helper()
-	self, err := os.Executable()
-	must(t, "own path", err)
-	for range 2 * runtime.NumCPU() {
-		cmd := exec.Command(self)
-		cmd.Env = append(os.Environ(), spinVariable+"=1")
-		must(t, "spin", cmd.Start())
-		t.Cleanup(func() {
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait()
-		})
-	}
-}
 
 // roles returns the state that a failover changes: the sessions of the nodes,
 // and the primary and the epoch of each partition.
@@ -87,9 +55,9 @@ func TestNoFalseFailover(t *testing.T) {
 	before, err := c.Status(ctx)
 	must(t, "status", err)
 	term := raftTerm(t, ctx, c)
-	keepBusy(t)
+	harness.KeepBusy(t)
 	p := new(progress)
-	result, err := load.During(ctx, writers(), p.over(storeOf(t, c)), func(ctx context.Context) error {
+	result, err := load.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -94,7 +94,7 @@ func TestCapacityWarnsBeforeTheDiskIsFull(t *testing.T) {
 	if got := harness.Ctl(t, ctx, c, "status"); !strings.Contains(got, "MiB LOW") || !strings.Contains(got, "the disk is filling up") {
 		t.Errorf("with 500 MiB free, the status is:\n%s", got)
 	}
-	if free := counted(t, ctx, n, "kvstore_disk_free_bytes"); free > 510<<20 || free < 400<<20 {
+	if free := harness.Metric(t, ctx, n, "kvstore_disk_free_bytes"); free > 510<<20 || free < 400<<20 {
 		t.Errorf("with 500 MiB free, the metric is %v", free)
 	}
 }

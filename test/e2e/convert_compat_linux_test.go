@@ -24,14 +24,9 @@ import (
 // crashedOldNode returns a single killed node of release 0.0.1, with keys in tables and in its log.
 func crashedOldNode(t *testing.T, place localcluster.Place) *oldCluster {
 	t.Helper()
-	c, err := localcluster.New(localcluster.Options{
-		Binary: kvnode, Nodes: 1, Dir: harness.NodesDir(t), Env: []string{"PARTITION_COUNT=2", "COMPANION=false"},
+	c := harness.New(t, localcluster.Options{
+		Nodes: 1, Env: []string{"PARTITION_COUNT=2", "COMPANION=false"},
 		Place: func(string) (localcluster.Place, error) { return place, nil },
-	})
-	must(t, "cluster", err)
-	t.Cleanup(func() {
-		c.Close()
-		harness.LogIfFailed(t, c)
 	})
 	o := startOld(t, c)
 	o.flush()

@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // copierSince is the protocol version of the first release with CopyPartitions.
@@ -23,8 +24,8 @@ const copierSince = 4
 type kvContents map[string]string
 
 // grow stores values from a few bytes to half a megabyte through one node, and deletes one of them.
-func (c kvContents) grow(n *cacheNode) {
-	n.t.Helper()
+func (c kvContents) grow(n *harness.App) {
+	n.Test().Helper()
 	first := len(c)
 	for i := range 18 {
 		key := fmt.Sprintf("k%03d", first+i)
@@ -36,23 +37,23 @@ func (c kvContents) grow(n *cacheNode) {
 	awaitKV(n, http.MethodDelete, deleted, "", http.StatusOK)
 }
 
-func (c kvContents) check(n *cacheNode) {
-	n.t.Helper()
+func (c kvContents) check(n *harness.App) {
+	n.Test().Helper()
 	for key, want := range c {
 		if want == "" {
 			awaitKV(n, http.MethodGet, key, "", http.StatusNotFound)
 			continue
 		}
-		await.True(n.t, "the value of "+key, func() bool { return nodehttp.Get(n.addr, "/kv/"+key) == want })
+		await.True(n.Test(), "the value of "+key, func() bool { return nodehttp.Get(n.Addr, "/kv/"+key) == want })
 	}
 }
 
 // awaitKV retries a request to examples/kv until the response has the status.
-func awaitKV(n *cacheNode, method, key, body string, status int) {
-	n.t.Helper()
-	await.NoError(n.t, method+" "+key, func() error {
-		req, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.addr+"/kv/"+key, strings.NewReader(body))
-		must(n.t, "create the request", err)
+func awaitKV(n *harness.App, method, key, body string, status int) {
+	n.Test().Helper()
+	await.NoError(n.Test(), method+" "+key, func() error {
+		req, err := http.NewRequestWithContext(n.Test().Context(), method, "http://"+n.Addr+"/kv/"+key, strings.NewReader(body))
+		must(n.Test(), "create the request", err)
 		req.Close = true
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
@@ -85,7 +86,7 @@ func TestCompatCopyPartitions(t *testing.T) {
 	eachRelease(t, copierSince, func(t *testing.T, r release.Release) {
 		old := release.Build(t, r.Commit, "examples/kv")
 		today := rebuild(t, r, "examples/kv")
-		nodes, _ := startCaches(t, old)
+		nodes, _ := harness.StartApps(t, old)
 		contents := kvContents{}
 		contents.grow(nodes[0])
 		for _, step := range upgradeSteps {

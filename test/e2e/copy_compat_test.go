@@ -36,10 +36,10 @@ func TestCompatSnapshotsAreCopiedInBothDirections(t *testing.T) {
 			must(t, "start", c.Restart(ctx, 1))
 			must(t, "wait", c.WaitInSync(ctx))
 			target := c.Nodes()[1]
-			if got := counted(t, ctx, target, `kvstore_migration_bytes_total{direction="in"}`); got < blobs*blobBytes {
+			if got := harness.Metric(t, ctx, target, `kvstore_migration_bytes_total{direction="in"}`); got < blobs*blobBytes {
 				t.Errorf("the snapshot had %v bytes, want at least %d", got, blobs*blobBytes)
 			}
-			if got := counted(t, ctx, target, "kvstore_migration_repeated_chunks_total"); got != 0 {
+			if got := harness.Metric(t, ctx, target, "kvstore_migration_repeated_chunks_total"); got != 0 {
 				t.Errorf("%v chunks were requested again", got)
 			}
 		})

@@ -53,7 +53,7 @@ func TestCompatDatabasesNeedAnUpgrade(t *testing.T) {
 					t.Errorf("node %d: scan: %v", i, err)
 				}
 			}
-			if got := scanned(t, ctx, cl, "", client.ScanOptions{AllDatabases: i == 2}); len(got) > 0 {
+			if got := harness.ScanKeys(t, ctx, cl, "", client.ScanOptions{AllDatabases: i == 2}); len(got) > 0 {
 				t.Errorf("node %d has %v", i, got)
 			}
 		}

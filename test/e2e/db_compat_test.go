@@ -13,11 +13,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // dbCluster is three nodes of testdata/boltcache, an application on NewDB.
 type dbCluster struct {
-	nodes    []*cacheNode
+	nodes    []*harness.App
 	contents cacheContents
 	// old and today are the same source, built with a release and with this tree.
 	old, today string
@@ -31,7 +32,7 @@ func eachDBCluster(t *testing.T, test func(*testing.T, dbCluster)) {
 		for _, setting := range []string{"TOMBSTONES=keep", "TOMBSTONES=purge"} {
 			t.Run(setting, func(t *testing.T) {
 				t.Parallel()
-				nodes, store := startCaches(t, old, setting)
+				nodes, store := harness.StartApps(t, old, setting)
 				contents := cacheContents{t, store, map[string][]byte{}}
 				contents.grow()
 				test(t, dbCluster{nodes: nodes, contents: contents, old: old, today: today})
@@ -45,7 +46,7 @@ func (c dbCluster) checkUpgraded(t *testing.T) {
 	t.Helper()
 	await.True(t, "the latest protocol version", func() bool {
 		var cluster struct{ Protocol int }
-		err := json.Unmarshal([]byte(nodehttp.Get(c.nodes[0].addr, "/cluster")), &cluster)
+		err := json.Unmarshal([]byte(nodehttp.Get(c.nodes[0].Addr, "/cluster")), &cluster)
 		return err == nil && cluster.Protocol == protocol.Latest
 	})
 	c.contents.check()
@@ -72,7 +73,7 @@ func TestCompatDBOpensAfterAShutdown(t *testing.T) {
 func TestCompatDBOpensAfterACrash(t *testing.T) {
 	eachDBCluster(t, func(t *testing.T, c dbCluster) {
 		staysLinearizable(t, c.contents.store, 50*time.Millisecond, func(answered func(int)) {
-			c.nodes[2].end(syscall.SIGTERM)
+			c.nodes[2].End(syscall.SIGTERM)
 			c.contents.grow()
 			answered(50)
 			replaceProgram(c.today, syscall.SIGKILL, c.nodes...)

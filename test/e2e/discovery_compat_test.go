@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
@@ -26,7 +27,7 @@ func TestCompatWatchesAcrossReleases(t *testing.T) {
 		must(t, "wait", c.WaitInSync(ctx))
 		harness.WaitBalanced(t, ctx, c)
 		writer, cursor := harness.ClientOf(t, c, 1), ""
-		newRegistry(t, ctx, writer) // so the feeds of this node have two prefixes
+		harness.Watch(t, ctx, writer, "service/", func(client.Change) {}) // so the feeds of this node have two prefixes
 		write := func(round int) {
 			for key := range keys {
 				_, err := writer.Set(ctx, fmt.Sprintf("app/%d", key), fmt.Append(nil, round))

@@ -30,12 +30,7 @@ import (
 // startOnOwnDisks starts a cluster in which each node has a file system of its own.
 func startOnOwnDisks(t *testing.T, ctx context.Context, nodes int, env ...string) *driver.Processes {
 	t.Helper()
-	p, err := driver.Start(ctx, driver.Options{Binary: kvnode, Dir: t.TempDir(), Nodes: nodes, Env: append(env, littleLog)})
-	must(t, "start", err)
-	t.Cleanup(func() {
-		must(t, "close", p.Close())
-		harness.LogIfFailed(t, p.Cluster())
-	})
+	p := harness.StartFaultable(t, ctx, driver.Options{Nodes: nodes, Env: append(env, littleLog)})
 	if why := p.Lacks(nemesis.Filling); why != "" {
 		t.Skip(why)
 	}

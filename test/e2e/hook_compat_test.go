@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // TestCompatPlainHookInABusyService joins two nodes of testdata/shop to one of release 0.3.0. Their
@@ -28,13 +29,13 @@ func TestCompatPlainHookInABusyService(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			nodes := addCache(t, nil, old)
-			await.True(t, "the first node", func() bool { return nodehttp.Get(nodes[0].addr, "/readyz") != "" })
-			nodes = addCache(t, nodes, tc.binary, tc.env...)
-			nodes = addCache(t, nodes, tc.binary, tc.env...)
-			nodehttp.AwaitSettled(t, nodes[0].addr, 3)
+			nodes := harness.AddApp(t, nil, old)
+			await.True(t, "the first node", func() bool { return nodehttp.Get(nodes[0].Addr, "/readyz") != "" })
+			nodes = harness.AddApp(t, nodes, tc.binary, tc.env...)
+			nodes = harness.AddApp(t, nodes, tc.binary, tc.env...)
+			nodehttp.AwaitSettled(t, nodes[0].Addr, 3)
 			for _, n := range nodes[1:] {
-				if got := nodehttp.Get(n.addr, "/copied"); got != "16" {
+				if got := nodehttp.Get(n.Addr, "/copied"); got != "16" {
 					t.Errorf("%q of 16 copies had their data when they counted as complete", got)
 				}
 			}

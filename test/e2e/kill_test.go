@@ -85,7 +85,7 @@ func TestPrimaryKilled(t *testing.T) {
 	c := harness.StartCluster(t, ctx, 3)
 	p := new(progress)
 	failovers := make(map[bool][]time.Duration)
-	result, err := load.During(ctx, writers(), p.over(storeOf(t, c)), func(ctx context.Context) error {
+	result, err := load.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
 		for i := range *kills {
 			leads := i%2 == 1
 			failover, err := killPrimary(ctx, t, c, p, leads)
@@ -157,7 +157,7 @@ func TestAllKilledAtOnce(t *testing.T) {
 	must(t, "set", err)
 	p, busy := new(progress), writers()
 	busy.Rate = 2000 // so that each kill meets writes in flight
-	result, err := load.During(ctx, busy, p.over(storeOf(t, c)), func(ctx context.Context) error {
+	result, err := load.During(ctx, busy, p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
 		for _, writes := range []int64{0, 2 * each, 2 * each} {
 			if err := p.wait(ctx, writes); err != nil {
 				return err

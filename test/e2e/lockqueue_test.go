@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -46,7 +45,7 @@ func (q *lockQueue) awaitWaiters(want int) {
 	q.t.Helper()
 	await.True(q.t, fmt.Sprint(q.name, " has ", want, " waiters"), func() bool {
 		var held api.Lock
-		body, err := get(q.ctx, q.url(slices.IndexFunc(q.c.Nodes(), (*localcluster.Node).Running)))
+		body, err := harness.Get(q.ctx, q.url(slices.IndexFunc(q.c.Nodes(), (*localcluster.Node).Running)))
 		return err == nil && json.Unmarshal(body, &held) == nil && held.Token != 0 && held.Waiters == want
 	})
 }
@@ -195,63 +194,4 @@ func checkLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster) 
 			t.Errorf("the suspended waiter ran with the token %q after %d", &printed, next.Token)
 		}
 	})
-}
-
-// TestLockFigures measures the turns of busy clients, and the cost of idle waiters.
-func TestLockFigures(t *testing.T) {
-	if !*figures {
-		t.Skip("it only measures: use -figures")
-	}
-	ctx := harness.Within(t, 2*time.Minute)
-	c := harness.StartCluster(t, ctx, 3)
-	const period = 5 * time.Second
-	turns := make([]int, 3)
-	var clients sync.WaitGroup
-	busy := harness.Within(t, period)
-	for i := range turns {
-		cl := harness.ClientOf(t, c, i)
-		clients.Go(func() {
-			for busy.Err() == nil {
-				if lock, err := cl.Lock(busy, "busy", 10*time.Second); err == nil && lock.Unlock(ctx) == nil {
-					turns[i]++
-				}
-			}
-		})
-	}
-	clients.Wait()
-	t.Logf("three clients got %v turns in %v", turns, period)
-	if slices.Min(turns) < slices.Max(turns)*9/10 {
-		t.Error("the turns are unequal")
-	}
-
-	const waiters = 1000
-	q := newLockQueue(t, ctx, c, "idle")
-	for node := range 3 {
-		cl := harness.ClientOf(t, c, node)
-		for range (waiters + node) / 3 {
-			clients.Go(func() {
-				lock, err := cl.Lock(ctx, q.name, 10*time.Second)
-				if err == nil {
-					err = lock.Unlock(ctx)
-				}
-				if err != nil {
-					t.Error(err)
-				}
-			})
-		}
-	}
-	q.awaitWaiters(waiters)
-	requests := func() (sum float64) {
-		for _, n := range c.Nodes() {
-			sum += counted(t, ctx, n, "kvstore_requests_total")
-		}
-		return sum
-	}
-	before := requests()
-	<-harness.Within(t, period).Done()
-	idle, began := requests(), time.Now()
-	must(t, "unlock", q.holder.Unlock(ctx))
-	clients.Wait()
-	t.Logf("%d waiters caused %.0f reads and writes in %v, and had their turns in %v with %.1f each",
-		waiters, idle-before, period, time.Since(began).Round(time.Millisecond), (requests()-idle)/waiters)
 }

@@ -1,13 +1,10 @@
 package e2e
 
 import (
-	"fmt"
-	"os"
 	"testing"
 
 	"go.uber.org/goleak"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
@@ -18,20 +15,6 @@ var kvnode, kvctl string
 const testdata = "test/e2e/testdata/"
 
 func TestMain(m *testing.M) {
-	if err := filefault.Launch(); err != nil {
-		fatal(err)
-	}
-	if os.Getenv(spinVariable) != "" {
-		spin()
-	}
-	var err error
-	if kvnode, kvctl, err = harness.BuildPrograms(); err != nil {
-		fatal(err)
-	}
+	kvnode, kvctl = harness.Prepare()
 	goleak.VerifyTestMain(m)
-}
-
-func fatal(err error) {
-	fmt.Fprintln(os.Stderr, err)
-	os.Exit(1)
 }

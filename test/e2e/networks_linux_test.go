@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -19,15 +18,10 @@ func TestClientsFromTheDefaultGateway(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	needPrograms(t, "redis-cli")
-	if why := wire.Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
 	ctx := harness.Within(t, 2*time.Minute)
-	network, err := wire.New(ctx, 1)
-	must(t, "network", err)
-	t.Cleanup(func() { must(t, "close", network.Close()) })
-	c, err := localcluster.New(localcluster.Options{
-		Binary: kvnode, Nodes: 2, Dir: t.TempDir(), JoinToken: identity.NewToken(),
+	network := harness.NewNetwork(t, ctx)
+	c := harness.New(t, localcluster.Options{
+		Nodes: 2, JoinToken: identity.NewToken(),
 		Env: []string{"ANONYMOUS=true", "PARTITION_COUNT=4", "REPLICATION_FACTOR=2"},
 		Place: func(id string) (localcluster.Place, error) {
 			host, enter, err := network.Attach(ctx, id)
@@ -39,11 +33,6 @@ func TestClientsFromTheDefaultGateway(t *testing.T) {
 			}
 			return localcluster.Place{Host: host, Enter: enter}, nil
 		},
-	})
-	must(t, "cluster", err)
-	t.Cleanup(func() {
-		c.Close()
-		harness.LogIfFailed(t, c)
 	})
 	var published []string
 	for _, n := range c.Nodes() {

@@ -215,12 +215,10 @@ func TestClusterBehindALoadBalancer(t *testing.T) {
 		t.Skip(err)
 	}
 	ctx, token := harness.Within(t, 2*time.Minute), identity.NewToken()
-	c, err := localcluster.Start(ctx, localcluster.Options{
-		Binary: kvnode, Nodes: 2, Dir: t.TempDir(), JoinToken: token,
+	c := harness.Start(t, ctx, localcluster.Options{
+		Nodes: 2, JoinToken: token,
 		Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4", "REPLICATION_FACTOR=2", "RESP_ADVERTISE_ADDR=" + front.Addr().String()},
 	})
-	must(t, "start", err)
-	t.Cleanup(c.Close)
 	must(t, "wait", c.WaitInSync(ctx))
 	login, err := c.CreateUser(ctx, "ann")
 	must(t, "create a user", err)

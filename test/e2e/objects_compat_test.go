@@ -99,7 +99,7 @@ func TestCompatObjects(t *testing.T) {
 			out, err := exec.CommandContext(t.Context(), programsOf(t, r).kvctl, "backup", dir, "--endpoints", strings.Join(b.addrs, ",")).CombinedOutput()
 			must(t, string(out), err)
 			for _, n := range b.nodes {
-				n.end(syscall.SIGKILL)
+				n.End(syscall.SIGKILL)
 			}
 			b.start(today)
 			b.kvctl("restore", dir)

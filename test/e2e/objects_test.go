@@ -20,12 +20,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // application is an example on package objects, as processes.
 type application struct {
 	t        *testing.T
-	nodes    []*cacheNode
+	nodes    []*harness.App
 	addrs    []string
 	http     *http.Client
 	store    *client.Client
@@ -33,12 +34,12 @@ type application struct {
 }
 
 func (a *application) start(binary string) {
-	nodes, target := startCaches(a.t, binary)
-	store, err := client.New(client.Config{Endpoints: target.addrs})
+	nodes, target := harness.StartApps(a.t, binary)
+	store, err := client.New(client.Config{Endpoints: target.Addrs})
 	must(a.t, "client", err)
 	a.t.Cleanup(store.Close)
-	a.t.Cleanup(target.http.CloseIdleConnections)
-	a.nodes, a.addrs, a.http, a.store = nodes, target.addrs, target.http, store
+	a.t.Cleanup(target.HTTP.CloseIdleConnections)
+	a.nodes, a.addrs, a.http, a.store = nodes, target.Addrs, target.HTTP, store
 }
 
 // post repeats a request on any node until its method has accepted or refused it.
@@ -123,9 +124,9 @@ func TestARestoredBankKeepsItsSum(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	a.kvctl("backup", backup)
 	for _, n := range a.nodes {
-		n.end(syscall.SIGKILL)
+		n.End(syscall.SIGKILL)
 	}
-	a.start(a.nodes[0].binary)
+	a.start(a.nodes[0].Binary)
 	a.kvctl("restore", backup)
 	check()
 	a.kvctl("restore", backup, "--continue")

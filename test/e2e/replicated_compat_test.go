@@ -21,12 +21,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/replicated"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // cacheContents is what examples/cache must hold. A deleted key has the value nil.
 type cacheContents struct {
 	t      *testing.T
-	store  cacheTarget
+	store  harness.CacheTarget
 	values map[string][]byte
 }
 
@@ -68,10 +69,10 @@ func (c cacheContents) check() {
 }
 
 // haveSnapshots reports whether every node has a snapshot with more than minBytes.
-func haveSnapshots(t *testing.T, nodes []*cacheNode, minBytes int64) bool {
+func haveSnapshots(t *testing.T, nodes []*harness.App, minBytes int64) bool {
 	t.Helper()
 	for _, n := range nodes {
-		files, err := filepath.Glob(filepath.Join(n.dir, "*", "replicated", "state", "*.snapshot"))
+		files, err := filepath.Glob(filepath.Join(n.Dir, "*", "replicated", "state", "*.snapshot"))
 		must(t, "list the snapshots", err)
 		if !slices.ContainsFunc(files, func(file string) bool {
 			info, err := os.Stat(file)
@@ -85,25 +86,25 @@ func haveSnapshots(t *testing.T, nodes []*cacheNode, minBytes int64) bool {
 
 // replaceProgram ends the nodes, starts them with another program, and waits until their
 // cluster of three has settled.
-func replaceProgram(binary string, signal syscall.Signal, nodes ...*cacheNode) {
+func replaceProgram(binary string, signal syscall.Signal, nodes ...*harness.App) {
 	var ending sync.WaitGroup
 	for _, n := range nodes {
-		ending.Go(func() { n.end(signal) })
+		ending.Go(func() { n.End(signal) })
 	}
 	ending.Wait()
 	for _, n := range nodes {
-		n.binary = binary
-		n.start()
+		n.Binary = binary
+		n.Start()
 	}
 	for _, n := range nodes {
-		nodehttp.AwaitSettled(n.t, n.addr, 3)
+		nodehttp.AwaitSettled(n.Test(), n.Addr, 3)
 	}
 }
 
 // startFilledCaches starts examples/cache with data in its snapshots and in its logs.
-func startFilledCaches(t *testing.T, binary string) ([]*cacheNode, cacheContents) {
+func startFilledCaches(t *testing.T, binary string) ([]*harness.App, cacheContents) {
 	t.Helper()
-	nodes, store := startCaches(t, binary)
+	nodes, store := harness.StartApps(t, binary)
 	contents := cacheContents{t, store, map[string][]byte{}}
 	contents.grow()
 	await.True(t, "snapshots", func() bool { return haveSnapshots(t, nodes, replicated.MaxDataBytes) })
@@ -119,7 +120,7 @@ func TestCompatCacheRollingUpgrade(t *testing.T) {
 }
 
 // upgradeRunningCaches takes the nodes through upgradeSteps under load.
-func upgradeRunningCaches(t *testing.T, nodes []*cacheNode, contents cacheContents, old, today string) {
+func upgradeRunningCaches(t *testing.T, nodes []*harness.App, contents cacheContents, old, today string) {
 	staysLinearizable(t, contents.store, 50*time.Millisecond, func(answered func(int)) {
 		for _, step := range upgradeSteps {
 			binary := old
@@ -162,9 +163,9 @@ func upgradeStoppedCaches(t *testing.T, r release.Release, signal syscall.Signal
 func TestCompatUpdateOnceKeepsItsAnswers(t *testing.T) {
 	eachRelease(t, 1, func(t *testing.T, r release.Release) {
 		today := gobuild.Program(t, testdata+"dated")
-		nodes, _ := startCaches(t, release.BuildAgainst(t, r.Commit, "testdata/dated/main.go"))
+		nodes, _ := harness.StartApps(t, release.BuildAgainst(t, r.Commit, "testdata/dated/main.go"))
 		executed := func(id string) (at string) {
-			await.True(t, "an answer", func() bool { at = nodehttp.Get(nodes[0].addr, "/once/"+id); return at != "" })
+			await.True(t, "an answer", func() bool { at = nodehttp.Get(nodes[0].Addr, "/once/"+id); return at != "" })
 			return at
 		}
 		// Each repetition goes into the log, so a long ID soon causes a snapshot.
@@ -173,7 +174,7 @@ func TestCompatUpdateOnceKeepsItsAnswers(t *testing.T) {
 		await.True(t, "snapshots", func() bool {
 			var requests sync.WaitGroup
 			for range 32 {
-				requests.Go(func() { nodehttp.Get(nodes[0].addr, "/once/"+saved) })
+				requests.Go(func() { nodehttp.Get(nodes[0].Addr, "/once/"+saved) })
 			}
 			requests.Wait()
 			return haveSnapshots(t, nodes, replicated.MaxKeyBytes)

@@ -28,7 +28,7 @@ func TestCompatSlowDiskStepsAsideAfterTheUpgrade(t *testing.T) {
 		counters, cl := startCounting(t, ctx, d.Cluster), harness.ClientOf(t, d.Cluster, 0)
 		d.disks[slow].Set(50 * time.Millisecond)
 		warns := func() bool { // the status of the old node has no warnings
-			health, err := get(ctx, "http://"+d.Nodes()[2].HTTPAddr+"/health/detailed")
+			health, err := harness.Get(ctx, "http://"+d.Nodes()[2].HTTPAddr+"/health/detailed")
 			return err == nil && strings.Contains(string(health), "Writes wait for it until all nodes are upgraded")
 		}
 		await.True(t, "the warning of "+slow, warns)
@@ -38,7 +38,7 @@ func TestCompatSlowDiskStepsAsideAfterTheUpgrade(t *testing.T) {
 			for range 4 {
 				writeEverywhere(t, ctx, cl)
 			}
-			return warns() && hasAllRoles(d.status(), slow) && slices.Equal(d.versions(), before)
+			return warns() && harness.HasAllRoles(d.status(), slow) && slices.Equal(d.versions(), before)
 		})
 		counters.finish(ctx)
 		must(t, "stop", d.Stop(ctx, 0))

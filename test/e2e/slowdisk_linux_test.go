@@ -5,8 +5,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -28,29 +26,8 @@ type delayable struct {
 // newDelayable prepares a cluster without starting it.
 func newDelayable(t *testing.T, ctx context.Context, nodes int, env ...string) *delayable {
 	t.Helper()
-	if why := filefault.Lacks(); why != "" {
-		t.Skip(why)
-	}
-	d := &delayable{t: t, ctx: ctx, disks: map[string]*filefault.Delayer{}}
-	var err error
-	d.Cluster, err = localcluster.New(localcluster.Options{
-		Binary: kvnode, Nodes: nodes, Dir: t.TempDir(), Env: env,
-		Place: func(id string) (localcluster.Place, error) {
-			disk, err := filefault.NewDelayer()
-			if err != nil {
-				return localcluster.Place{}, err
-			}
-			t.Cleanup(func() { must(t, "close the delayer", disk.Close()) })
-			d.disks[id] = disk
-			return localcluster.Place{Enter: disk.Enter()}, nil
-		},
-	})
-	must(t, "cluster", err)
-	t.Cleanup(func() {
-		d.Close()
-		harness.LogIfFailed(t, d.Cluster)
-	})
-	return d
+	c, disks := harness.NewSlowDisks(t, nodes, env...)
+	return &delayable{Cluster: c, t: t, ctx: ctx, disks: disks}
 }
 
 func (d *delayable) start() *delayable {
@@ -77,41 +54,14 @@ func (d *delayable) status() *client.Status {
 }
 
 // versions returns the version of each partition. It rises with each change of a role.
-func (d *delayable) versions() []uint64 { return partitionVersions(d.t, d.ctx, d.Cluster) }
-
-func partitionVersions(t *testing.T, ctx context.Context, c *localcluster.Cluster) (versions []uint64) {
-	var list struct{ Partitions []struct{ Version uint64 } }
-	decode(t, harness.Request(t, ctx, http.MethodGet, "http://"+c.Endpoints()[0]+"/partitions", nil), &list)
-	for _, p := range list.Partitions {
-		versions = append(versions, p.Version)
-	}
-	if len(versions) == 0 || versions[0] == 0 {
-		t.Fatalf("the partitions have the versions %v", versions)
-	}
-	return versions
-}
+func (d *delayable) versions() []uint64 { return harness.PartitionVersions(d.t, d.ctx, d.Cluster) }
 
 // awaitAside waits until a node has no role left, and the status names it.
 func (d *delayable) awaitAside(node string) *client.Status {
 	d.t.Helper()
 	return d.await(node+" has stepped aside", func(s *client.Status) bool {
-		return s.Leader != node && inSyncSets(s, node) == 0 && calledSlow(s, node)
+		return s.Leader != node && harness.InSyncSets(s, node) == 0 && calledSlow(s, node)
 	})
-}
-
-// inSyncSets returns the number of in-sync sets that contain a node.
-func inSyncSets(s *client.Status, node string) (sets int) {
-	for _, p := range s.Partitions {
-		if slices.ContainsFunc(p.InSync, func(m client.Member) bool { return m.Node == node }) {
-			sets++
-		}
-	}
-	return sets
-}
-
-// hasAllRoles reports whether a node leads a partition, and is in all in-sync sets.
-func hasAllRoles(s *client.Status, node string) bool {
-	return inSyncSets(s, node) == len(s.Partitions) && slices.ContainsFunc(s.Partitions, func(p client.Partition) bool { return p.Primary == node })
 }
 
 func calledSlow(s *client.Status, node string) bool {

@@ -36,7 +36,7 @@ func TestCompatRangesNeedAnUpgrade(t *testing.T) {
 		ctx := harness.Within(t, 3*time.Minute)
 		c := startOneUpgraded(t, ctx, r)
 		const keys = 100
-		setOrdered(t, ctx, harness.ClientOf(t, c, 0), "k/", keys, nil, 0)
+		harness.SetOrdered(t, ctx, harness.ClientOf(t, c, 0), "k/", keys, nil, 0)
 		for _, i := range []int{0, 2} {
 			cl := harness.ClientOf(t, c, i)
 			_, count := cl.Count(ctx, client.Range{})
@@ -50,7 +50,7 @@ func TestCompatRangesNeedAnUpgrade(t *testing.T) {
 					t.Errorf("node %d: %v", i, err)
 				}
 			}
-			if n := len(scanned(t, ctx, cl, "k/", client.ScanOptions{})); n != keys {
+			if n := len(harness.ScanKeys(t, ctx, cl, "k/", client.ScanOptions{})); n != keys {
 				t.Errorf("node %d has %d of %d keys", i, n, keys)
 			}
 		}

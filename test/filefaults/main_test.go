@@ -1,12 +1,10 @@
 package filefaults
 
 import (
-	"log"
 	"testing"
 
 	"go.uber.org/goleak"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
@@ -14,13 +12,7 @@ import (
 var kvctl string
 
 func TestMain(m *testing.M) {
-	err := filefault.Launch()
-	if err != nil {
-		log.Fatal(err)
-	}
-	if _, kvctl, err = harness.BuildPrograms(); err != nil {
-		log.Fatal(err)
-	}
+	_, kvctl = harness.Prepare()
 	goleak.VerifyTestMain(m)
 }
 

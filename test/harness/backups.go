@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 )
 
 // Backups runs kvctl with an environment.
@@ -30,7 +29,7 @@ func (b Backups) Run(c *localcluster.Cluster, args ...string) string {
 
 // Kvctl is like [Backups.Run], for a command that may fail.
 func (b Backups) Kvctl(c *localcluster.Cluster, args []string) (string, error) {
-	cmd := exec.CommandContext(b.Ctx, gobuild.Program(b.T, "cmd/kvctl"), append(args, "--endpoints", strings.Join(c.Endpoints(), ","))...)
+	cmd := exec.CommandContext(b.Ctx, Program(b.T, "kvctl"), append(args, "--endpoints", strings.Join(c.Endpoints(), ","))...)
 	cmd.Env = append(os.Environ(), b.Env...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err

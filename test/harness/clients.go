@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -56,9 +56,24 @@ func Request(t *testing.T, ctx context.Context, method, url string, body io.Read
 func Ctl(t *testing.T, ctx context.Context, c *localcluster.Cluster, args ...string) string {
 	t.Helper()
 	args = append(args, "--endpoints", strings.Join(c.Endpoints(), ","), "--timeout", "2m")
-	out, err := exec.CommandContext(ctx, gobuild.Program(t, "cmd/kvctl"), args...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, Program(t, "kvctl"), args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("kvctl %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return string(out)
+}
+
+// TargetOf returns the cluster as a target for a load. It uses the Go client with all nodes.
+func TargetOf(t *testing.T, c *localcluster.Cluster) target.Target {
+	t.Helper()
+	return OpenTarget(t, target.Client, c.Endpoints())
+}
+
+// OpenTarget returns a target that uses a protocol and some endpoints.
+func OpenTarget(t *testing.T, protocol string, endpoints []string) target.Target {
+	t.Helper()
+	store, err := target.Open(t.Context(), protocol, target.Options{Endpoints: endpoints})
+	must(t, "open", err)
+	t.Cleanup(func() { must(t, "close", store.Close()) })
+	return store
 }

@@ -1,14 +1,13 @@
-// Package harness starts clusters of real kvnode processes for tests, and talks to them. The
-// packages e2e, browser, backlogs, filefaults and kubernetes share it.
 package harness
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 )
 
 // Within returns a context with a timeout for the test.
@@ -22,19 +21,48 @@ func Within(t *testing.T, d time.Duration) context.Context {
 // NodesDir returns a directory for the data of nodes. With the tag compat, it is in memory.
 var NodesDir = testing.TB.TempDir
 
-// NewCluster prepares a cluster that is removed when the test ends. If the test
-// fails, it prints the last log lines of the nodes.
-func NewCluster(t *testing.T, nodes int, env ...string) *localcluster.Cluster {
+// New prepares a cluster that is removed when the test ends. If the test fails, it prints the
+// last log lines of the nodes. By default, the nodes run the kvnode of this tree in [NodesDir].
+func New(t *testing.T, o localcluster.Options) *localcluster.Cluster {
 	t.Helper()
-	c, err := localcluster.New(localcluster.Options{Binary: gobuild.Program(t, "cmd/kvnode"), Nodes: nodes, Dir: NodesDir(t), Env: env})
-	if err != nil {
-		t.Fatal(err)
+	c, err := localcluster.New(withDefaults(t, o))
+	must(t, "prepare the cluster", err)
+	closeWithTest(t, c)
+	return c
+}
+
+// Start is like [New], and starts the nodes. It does not wait until they are ready.
+func Start(t *testing.T, ctx context.Context, o localcluster.Options) *localcluster.Cluster {
+	t.Helper()
+	c, err := localcluster.Start(ctx, withDefaults(t, o))
+	must(t, "start the cluster", err)
+	closeWithTest(t, c)
+	return c
+}
+
+func withDefaults(t *testing.T, o localcluster.Options) localcluster.Options {
+	t.Helper()
+	if o.Binary == "" {
+		o.Binary = Program(t, "kvnode")
 	}
+	if o.Dir == "" {
+		o.Dir = NodesDir(t)
+	}
+	o.Env = slices.Concat(o.Env, Env)
+	return o
+}
+
+func closeWithTest(t *testing.T, c *localcluster.Cluster) {
 	t.Cleanup(func() {
 		c.Close()
 		LogIfFailed(t, c)
 	})
-	return c
+}
+
+// NewCluster is [New] for a number of nodes with some settings.
+func NewCluster(t *testing.T, nodes int, env ...string) *localcluster.Cluster {
+	t.Helper()
+	return New(t, localcluster.Options{Nodes: nodes, Env: env})
 }
 
 // LogIfFailed prints the last log lines of the nodes if the test has failed.
@@ -49,12 +77,27 @@ func LogIfFailed(t *testing.T, c *localcluster.Cluster) {
 // StartCluster starts a cluster and waits until it is in sync.
 func StartCluster(t *testing.T, ctx context.Context, nodes int, env ...string) *localcluster.Cluster {
 	t.Helper()
-	c := NewCluster(t, nodes, env...)
-	for _, n := range c.Nodes() {
-		must(t, "start", n.Start(ctx))
-	}
+	c := Start(t, ctx, localcluster.Options{Nodes: nodes, Env: env})
 	must(t, "wait", c.WaitInSync(ctx))
 	return c
+}
+
+// StartFaultable starts a cluster with the driver of the load tester, which can inject all its faults.
+// It is removed like that of [New].
+func StartFaultable(t *testing.T, ctx context.Context, o driver.Options) *driver.Processes {
+	t.Helper()
+	if o.Binary == "" {
+		o.Binary = Program(t, "kvnode")
+	}
+	o.Dir = t.TempDir()
+	o.Env = slices.Concat(o.Env, Env)
+	p, err := driver.Start(ctx, o)
+	must(t, "start the cluster", err)
+	t.Cleanup(func() {
+		must(t, "close the cluster", p.Close())
+		LogIfFailed(t, p.Cluster())
+	})
+	return p
 }
 
 func must(t *testing.T, what string, err error) {

@@ -17,15 +17,7 @@ import (
 func StartSecure(t *testing.T, ctx context.Context, binary string) (c *localcluster.Cluster, token string) {
 	t.Helper()
 	token = identity.NewToken()
-	c, err := localcluster.New(localcluster.Options{Binary: binary, Dir: NodesDir(t), JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
-	must(t, "cluster", err)
-	t.Cleanup(func() {
-		c.Close()
-		LogIfFailed(t, c)
-	})
-	for _, n := range c.Nodes() {
-		must(t, "start", n.Start(ctx))
-	}
+	c = Start(t, ctx, localcluster.Options{Binary: binary, JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
 	must(t, "wait", c.WaitInSync(ctx))
 	return c, token
 }

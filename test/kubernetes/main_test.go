@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"log"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -13,9 +12,6 @@ import (
 var kvnode, kvctl string
 
 func TestMain(m *testing.M) {
-	var err error
-	if kvnode, kvctl, err = harness.BuildPrograms(); err != nil {
-		log.Fatal(err)
-	}
+	kvnode, kvctl = harness.Prepare()
 	goleak.VerifyTestMain(m)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/internal/measure/report"
 )
@@ -61,9 +62,9 @@ func (r *Result) WriteMarkdown(w io.Writer, driver, command string) error {
 		}
 		var remark string
 		if row.down > 0 {
-			remark = fmt.Sprintf("unavailable for up to %v while the fault lasted; counted from its end", load.Round(row.down))
+			remark = fmt.Sprintf("unavailable for up to %v while the fault lasted; counted from its end", bench.Round(row.down))
 		}
-		fmt.Fprintf(w, "| %s | %d | %v | %v | %s |\n", row.fault, row.times, load.FormatStall(row.unavailable), load.Round(row.recovery), remark)
+		fmt.Fprintf(w, "| %s | %d | %v | %v | %s |\n", row.fault, row.times, load.FormatStall(row.unavailable), bench.Round(row.recovery), remark)
 	}
 	fmt.Fprintf(w, "| none | | %v | | between faults |\n\n", load.FormatStall(r.Calm))
 	fmt.Fprintf(w, "A write stall is a period without a successful write to one of 16 hash slot ranges. The limit is %v.\n\n", r.Budget)
@@ -93,7 +94,7 @@ func (r *Result) WriteText(w io.Writer) error {
 			fmt.Fprintf(w, "%-34s NOT RUN: %s\n", row.fault, row.notRun)
 			continue
 		}
-		fmt.Fprintf(w, "%-34s %5d  %-12v  %-12v\n", row.fault, row.times, load.Round(row.unavailable), load.Round(row.recovery))
+		fmt.Fprintf(w, "%-34s %5d  %-12v  %-12v\n", row.fault, row.times, bench.Round(row.unavailable), bench.Round(row.recovery))
 	}
 	fmt.Fprintln(w)
 	for _, c := range r.Checks() {

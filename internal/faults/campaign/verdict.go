@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/internal/measure/report"
 )
 
@@ -86,9 +86,9 @@ func (r *Result) Checks() []report.Check {
 			Name:    fmt.Sprintf("unavailable for at most %v because of a fault", r.Budget),
 			Label:   "longest write stall",
 			Passed:  worst <= r.Budget,
-			Detail:  fmt.Sprintf("%v, %s", load.Round(worst), which),
+			Detail:  fmt.Sprintf("%v, %s", bench.Round(worst), which),
 			Limit:   r.Budget.String(),
-			Problem: fmt.Sprintf("%v exceeds the limit of %v (%s)", load.Round(worst), r.Budget, which),
+			Problem: fmt.Sprintf("%v exceeds the limit of %v (%s)", bench.Round(worst), r.Budget, which),
 		}.RequireWrites(r.Load))
 	}
 	return checks

@@ -18,14 +18,15 @@ type client struct {
 	random *rand.Rand
 	// served is the total time for which operations were in flight.
 	served time.Duration
-	// wrote is when a write of this client last succeeded.
-	wrote time.Time
-	gap   time.Duration
+	// wrote is when a write of this client last succeeded, or else when it began. ended is when its
+	// last operation ended.
+	wrote, ended time.Time
+	gap          time.Duration
 }
 
 func newClient(l *load, id int) *client {
 	pcg := rand.NewPCG(0, 0)
-	return &client{load: l, id: id, pcg: pcg, random: rand.New(pcg), wrote: time.Now()}
+	return &client{load: l, id: id, pcg: pcg, random: rand.New(pcg)}
 }
 
 // do executes operation i of the load, which was due at intended.

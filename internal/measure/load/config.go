@@ -60,7 +60,7 @@ type Config struct {
 	// returns, also after an error or an interruption.
 	Written func(KeyRange)
 
-	// pause sleeps for at most a few milliseconds.
+	// pause is the [bench.Loop].Sleep of tests on virtual time.
 	pause func(time.Duration)
 }
 
@@ -81,7 +81,6 @@ func Defaults() Config {
 		FillTimeout:   time.Minute,
 		VerifyTimeout: time.Minute,
 		Seed:          1,
-		pause:         pause,
 	}
 }
 

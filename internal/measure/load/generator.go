@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -24,7 +25,7 @@ type Generator struct {
 	// Reached is the rate that an open loop has sent on average, apart from its ramp.
 	Reached float64 `json:"reached_per_second"`
 	// Late is how late operations started although a client was idle.
-	Late Summary `json:"late"`
+	Late bench.Summary `json:"late"`
 	// Behind is the share of all operations that started more than tooLate after
 	// they were due, although a client was idle.
 	Behind float64 `json:"behind"`
@@ -118,19 +119,19 @@ func (l *load) capacity() float64 {
 func (l *load) generator(o offer, elapsed, processor time.Duration) Generator {
 	g := Generator{
 		Asked:      l.Rate,
-		Sent:       o.sent,
-		Unsent:     o.unsent,
-		Late:       o.late.Summary(),
-		Behind:     o.late.above(tooLate),
+		Sent:       o.Sent,
+		Unsent:     o.Unsent,
+		Late:       o.Late.Summary(),
+		Behind:     o.Late.Above(tooLate),
 		Busy:       o.served.Seconds() / (elapsed.Seconds() * float64(l.Clients)),
 		Processors: processor.Seconds() / elapsed.Seconds(),
 		Cores:      runtime.GOMAXPROCS(0),
 	}
-	if o.sent > 0 {
-		g.Behind *= float64(o.late.Count()) / float64(o.sent)
+	if o.Sent > 0 {
+		g.Behind *= float64(o.Late.Count()) / float64(o.Sent)
 	}
-	sent, due := float64(o.sent), float64(o.sent+o.unsent)
-	g.judge(l.Rate*sent/max(1, due)*o.onTime, l.capacity)
+	sent, due := float64(o.Sent), float64(o.Sent+o.Unsent)
+	g.judge(l.Rate*sent/max(1, due)*o.OnTime, l.capacity)
 	return g
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -96,7 +97,7 @@ func deleteKey(ctx context.Context, store target.Target, key string, timeout tim
 		if err == nil {
 			return nil
 		}
-		if target.Denial(err) != nil || !wait(ctx.Done(), refusedPause) {
+		if target.Denial(err) != nil || !bench.Wait(ctx.Done(), refusedPause) {
 			return fmt.Errorf("delete %s: %w", key, err)
 		}
 	}

@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -78,35 +76,17 @@ func TestOpenLoopTiming(t *testing.T) {
 		if r.Generator.Sent != want || r.All.OK != 300 || r.Measured != cfg.Duration {
 			t.Fatalf("%d were sent, %d measured in %v", r.Generator.Sent, r.All.OK, r.Measured)
 		}
-		s := schedule{cfg.Rate, cfg.Ramp}
 		for i, at := range sent[:want] {
-			if got := at.Sub(r.Start); got != s.at(uint64(i)) {
-				t.Fatalf("operation %d began at %v, want %v", i, got, s.at(uint64(i)))
+			due := 2 + float64(i-100)/100
+			if i < 100 { // the ramp
+				due = math.Sqrt(float64(i) / 25)
+			}
+			if got := at.Sub(r.Start); math.Abs(got.Seconds()-due) > 2e-9 {
+				t.Fatalf("operation %d began at %v, want %v s", i, got, due)
 			}
 		}
 		if i := r.Intervals[0]; i.Measured || i.OK < 25 || i.OK > 26 {
 			t.Errorf("the first second of the ramp: %+v", i)
-		}
-	})
-}
-
-func TestSchedule(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		s := schedule{rapid.Float64Range(10, 1e7).Draw(t, "rate"), time.Duration(rapid.Int64Range(0, int64(time.Minute)).Draw(t, "ramp"))}
-		i := rapid.Uint64Range(0, 1e9).Draw(t, "i")
-		at, next := s.at(i), s.at(i+1)
-		if at < 0 || next < at {
-			t.Fatalf("operation %d at %v, the next at %v", i, at, next)
-		}
-		if at >= s.ramp && math.Abs((next-at).Seconds()-1/s.rate) > 1e-6 {
-			t.Fatalf("%v between two operations, at %v a second", next-at, s.rate)
-		}
-		const rounding = 2 * time.Microsecond
-		if n := s.before(at - rounding); float64(n) > float64(i)+1 {
-			t.Fatalf("%d operations before that of number %d", n, i)
-		}
-		if n := s.before(next + rounding); n < i+1 {
-			t.Fatalf("%d operations after that of number %d", n, i)
 		}
 	})
 }

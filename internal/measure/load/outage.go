@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -126,5 +127,5 @@ func FormatStall(d time.Duration) string {
 	if d == 0 {
 		return "under " + notable.String()
 	}
-	return Round(d).String()
+	return bench.Round(d).String()
 }

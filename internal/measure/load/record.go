@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -30,12 +31,12 @@ func (c *Counts) add(other Counts) {
 // that succeeded.
 type Statistics struct {
 	Counts
-	Latencies Latencies `json:"latencies"`
+	Latencies bench.Latencies `json:"latencies"`
 }
 
 func (s *Statistics) merge(other *Statistics) {
 	s.add(other.Counts)
-	s.Latencies.merge(other.Latencies)
+	s.Latencies.Merge(other.Latencies)
 }
 
 // Interval has the figures of the operations that ended within about a second.
@@ -47,7 +48,7 @@ type Interval struct {
 	Measured bool `json:"measured"`
 	Counts
 	Operations map[Operation]Counts `json:"operations"`
-	Latency    Summary              `json:"latency"`
+	Latency    bench.Summary        `json:"latency"`
 }
 
 // Rate returns the number of successful operations per second.
@@ -104,7 +105,7 @@ func (r *recorder) record(client int, o Operation, latency time.Duration, err er
 	switch outcome {
 	case target.OK:
 		s.OK++
-		s.Latencies.record(latency)
+		s.Latencies.Record(latency)
 	case target.Failed:
 		s.Failed++
 	default:
@@ -152,12 +153,12 @@ func (r *recorder) cut(measured bool) Interval {
 	defer r.mu.Unlock()
 	i := Interval{From: r.last, To: now, Measured: measured, Operations: map[Operation]Counts{}}
 	r.last = now
-	var latencies Latencies
+	var latencies bench.Latencies
 	for p := range r.parts {
 		part := &r.parts[p]
 		part.Lock()
 		for o, s := range part.current {
-			latencies.merge(s.Latencies)
+			latencies.Merge(s.Latencies)
 			if measured {
 				of(r.measured, o).merge(s)
 			}
@@ -166,7 +167,7 @@ func (r *recorder) cut(measured bool) Interval {
 			i.Operations[o] = counts
 			i.add(s.Counts)
 			s.Counts = Counts{}
-			s.Latencies.reset()
+			s.Latencies.Reset()
 		}
 		part.Unlock()
 	}

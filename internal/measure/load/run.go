@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -48,7 +49,7 @@ func During(ctx context.Context, cfg Config, store target.Target, do func(contex
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var failure error
-	cfg.Duration = forever
+	cfg.Duration = bench.Forever
 	r, err := run(ctx, cfg, store, func(ctx context.Context) {
 		if failure = do(ctx); failure != nil {
 			cancel()
@@ -59,9 +60,6 @@ func During(ctx context.Context, cfg Config, store target.Target, do func(contex
 	}
 	return r, nil
 }
-
-// forever is longer than any run.
-const forever = 10 * 365 * 24 * time.Hour
 
 func run(ctx context.Context, cfg Config, store target.Target, wait func(context.Context)) (*Result, error) {
 	if err := cfg.Validate(); err != nil {
@@ -107,13 +105,7 @@ func (l *load) measure(ctx context.Context, r *Result, wait func(context.Context
 	watcher.Go(func() { l.watch(watching) })
 	var offered offer
 	var clients sync.WaitGroup
-	clients.Go(func() {
-		if l.Rate > 0 {
-			offered = l.open(ctx, stop)
-		} else {
-			offered = l.closed(ctx, stop)
-		}
-	})
+	clients.Go(func() { offered = l.send(ctx, stop) })
 	wait(ctx)
 	close(stop)
 	clients.Wait()
@@ -189,7 +181,7 @@ func (l *load) tell(i Interval) {
 	if i.OK == 0 {
 		p.Failure = l.recorder.lastFailed()
 	}
-	if l.Duration == forever {
+	if l.Duration == bench.Forever {
 		p.Total = 0
 	}
 	l.recorder.mu.Lock()
@@ -264,7 +256,7 @@ func (l *load) fill(ctx context.Context) (Fill, error) {
 			if outcome != target.Failed {
 				return bounded.Err() == nil
 			}
-			wait(bounded.Done(), refusedPause)
+			bench.Wait(bounded.Done(), refusedPause)
 		}
 		return false
 	})
@@ -303,7 +295,7 @@ func (l *load) verify(ctx context.Context) (verified, unreadable int) {
 				return true
 			}
 			l.recorder.fail(target.Failed, err)
-			if !wait(ctx.Done(), refusedPause) {
+			if !bench.Wait(ctx.Done(), refusedPause) {
 				return false
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
@@ -93,7 +94,7 @@ func (r *Report) successReason() string {
 		reason += fmt.Sprintf(", %d failed, %d had an unknown outcome", all.Failed, all.Unknown)
 	}
 	if stall := r.Load.Unavailable(); stall >= longStall {
-		reason += fmt.Sprintf("; writes stalled for up to %v", load.Round(stall))
+		reason += fmt.Sprintf("; writes stalled for up to %v", bench.Round(stall))
 	}
 	return reason
 }
@@ -199,9 +200,9 @@ func durationCheck(name, label string, got, limit time.Duration) Check {
 		Name:    fmt.Sprintf("%s at most %v", name, limit),
 		Label:   label,
 		Passed:  got <= limit,
-		Detail:  load.Round(got).String(),
+		Detail:  bench.Round(got).String(),
 		Limit:   limit.String(),
-		Problem: fmt.Sprintf("%v exceeds the limit of %v", load.Round(got), limit),
+		Problem: fmt.Sprintf("%v exceeds the limit of %v", bench.Round(got), limit),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
@@ -25,7 +26,7 @@ var pageScript string
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
 	"count":    grouped,
 	"rate":     func(r float64) string { return grouped(int64(r + 0.5)) },
-	"duration": func(d time.Duration) string { return load.Round(d).String() },
+	"duration": func(d time.Duration) string { return bench.Round(d).String() },
 	"stall":    load.FormatStall,
 	"moment":   func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 }).Parse(pageSource))
@@ -56,7 +57,7 @@ type row struct {
 	Name string
 	Rate float64
 	load.Counts
-	load.Summary
+	bench.Summary
 }
 
 func (r *Report) rows() []row {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"text/tabwriter"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
 
@@ -30,7 +31,7 @@ func (r *Report) WriteText(w io.Writer) error {
 		line("not sent", "%d scheduled operations", l.Generator.Unsent)
 	}
 	if r.showsStalls() {
-		line("write stall", "writes to some or all keys stalled for up to %v", load.Round(l.Unavailable()))
+		line("write stall", "writes to some or all keys stalled for up to %v", bench.Round(l.Unavailable()))
 	}
 	if l.Failures.Failed != nil {
 		line("failed", "last error: %v", l.Failures.Failed)
@@ -39,7 +40,7 @@ func (r *Report) WriteText(w io.Writer) error {
 		line("unknown", "last error: %v", l.Failures.Unknown)
 	}
 	for _, f := range r.Faults {
-		line("fault", "%s, %v after the start, for %v", f.Name, load.Round(f.From.Sub(l.Start)), load.Round(f.To.Sub(f.From)))
+		line("fault", "%s, %v after the start, for %v", f.Name, bench.Round(f.From.Sub(l.Start)), bench.Round(f.To.Sub(f.From)))
 	}
 	line("read back", "%s", l.Finding())
 	for i, v := range l.Violations.First {
@@ -62,9 +63,9 @@ func (r *Report) WriteText(w io.Writer) error {
 // writeTable writes the figures of each operation.
 func (r *Report) writeTable(w io.Writer) error {
 	l := r.Load
-	fmt.Fprintf(w, "%-11s %v", "measured", load.Round(l.Measured))
+	fmt.Fprintf(w, "%-11s %v", "measured", bench.Round(l.Measured))
 	if l.Fill.Elapsed > 0 {
-		fmt.Fprintf(w, ", after %d keys were written in %v", l.Fill.Keys, load.Round(l.Fill.Elapsed))
+		fmt.Fprintf(w, ", after %d keys were written in %v", l.Fill.Keys, bench.Round(l.Fill.Elapsed))
 	}
 	fmt.Fprintln(w)
 	t := tabwriter.NewWriter(w, 0, 0, 3, ' ', tabwriter.AlignRight)
@@ -72,7 +73,7 @@ func (r *Report) writeTable(w io.Writer) error {
 	row := func(name string, s *load.Statistics) {
 		f := s.Latencies.Summary()
 		fmt.Fprintf(t, "%s\t%.0f\t%d\t%d\t%d\t%v\t%v\t%v\t%v\t%v\t%v\t\n", name, l.Rate(s.OK), s.OK, s.Failed, s.Unknown,
-			load.Round(f.Mean), load.Round(f.P50), load.Round(f.P90), load.Round(f.P99), load.Round(f.P999), load.Round(f.Max))
+			bench.Round(f.Mean), bench.Round(f.P50), bench.Round(f.P90), bench.Round(f.P99), bench.Round(f.P999), bench.Round(f.Max))
 	}
 	for _, o := range load.Operations {
 		if s := l.Operations[o]; s != nil {

@@ -4,10 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -62,16 +59,12 @@ func TestCluster(t *testing.T) {
 }
 
 func TestRedis(t *testing.T) {
-	binary, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed")
-	}
 	t.Run(RESP, func(t *testing.T) {
-		addr := startRedis(t, binary, "no")
+		addr := realredis.Start(t).Addr
 		accept(t, open(t, RESP, Options{Endpoints: []string{addr}}))
 	})
 	t.Run(RESPCluster, func(t *testing.T) {
-		addr := startRedis(t, binary, "yes")
+		addr := realredis.Start(t, realredis.ClusterSettings(t)...).Addr
 		cl := redis.NewClient(&redis.Options{Addr: addr})
 		if err := cl.ClusterAddSlotsRange(t.Context(), 0, slotCount-1).Err(); err != nil {
 			t.Fatal(err)
@@ -96,51 +89,6 @@ func open(t *testing.T, protocol string, o Options) Target {
 		}
 	})
 	return target
-}
-
-// startRedis starts a Redis server that stops when the test ends.
-func startRedis(t *testing.T, binary, clustered string) (addr string) {
-	t.Helper()
-	dir := t.TempDir()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr = l.Addr().String()
-	l.Close()
-	port := addr[strings.LastIndex(addr, ":")+1:]
-	bus, _ := strconv.Atoi(port)
-	log, err := os.Create(filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(binary, "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--save", "", "--cluster-enabled", clustered, "--cluster-port", strconv.Itoa(busPort(bus)))
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		_ = log.Close()
-	})
-	await.NoError(t, "the Redis server", func() error {
-		conn, err := net.Dial("tcp", addr)
-		if err == nil {
-			conn.Close()
-		}
-		return err
-	})
-	return addr
-}
-
-// busPort returns a port for the Redis cluster bus. It is not used, because the
-// cluster has only one node.
-func busPort(port int) int {
-	if port > 40000 {
-		return port - 10000
-	}
-	return port + 10000
 }
 
 // accept is the acceptance test for targets.

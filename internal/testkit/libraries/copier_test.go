@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/postgres"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 )
 
 func must(t testing.TB, err error) {
@@ -32,7 +33,7 @@ var databases atomic.Int32
 func placesFor(t *testing.T, kind string) func() string {
 	switch kind {
 	case "Redis":
-		return func() string { return "redis://" + startRedis(t) }
+		return func() string { return "redis://" + realredis.Start(t).Addr }
 	case "PostgreSQL":
 		server := postgres.Start(t)
 		return func() string { return server.NewDatabase(fmt.Sprint("node", databases.Add(1))) }

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -28,6 +27,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/postgres"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 )
 
 // servers has the addresses at which the hooks find their servers. Their clients stay open until
@@ -43,27 +43,8 @@ func (s servers) check(err error) {
 	}
 }
 
-// startRedis returns the address of a new server.
-func startRedis(t *testing.T) string {
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("redis-server is not installed")
-	}
-	addr := freeport.Addr(t)
-	host, port, _ := net.SplitHostPort(addr)
-	server := exec.Command("redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
-	must(t, server.Start())
-	t.Cleanup(func() {
-		_ = server.Process.Kill()
-		_ = server.Wait()
-	})
-	client := redis.NewClient(&redis.Options{Addr: addr})
-	defer client.Close()
-	await.NoError(t, "Redis to start", func() error { return client.Ping(t.Context()).Err() })
-	return addr
-}
-
 func startServers(t *testing.T) servers {
-	s := servers{t: t, redis: startRedis(t), postgres: postgres.Start(t).NewDatabase("hooks"), grpc: freeport.Addr(t)}
+	s := servers{t: t, redis: realredis.Start(t).Addr, postgres: postgres.Start(t).NewDatabase("hooks"), grpc: freeport.Addr(t)}
 	listener, err := net.Listen("tcp", s.grpc)
 	must(t, err)
 	grpcServer := grpc.NewServer()

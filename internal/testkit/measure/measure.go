@@ -1,16 +1,16 @@
-// Package measure reports throughput, latency and CPU time of benchmarks. The
-// CPU time is that of the whole process. It limits the throughput of a machine
+// Package measure runs a Go benchmark with concurrent clients. It reports their throughput and
+// latency, and the CPU time of the whole process. That limits the throughput of a machine
 // once nothing else does.
 package measure
 
 import (
-	"sync"
+	"fmt"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/HdrHistogram/hdrhistogram-go"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // Clients calls do b.N times from the given number of concurrent clients, and
@@ -20,39 +20,32 @@ import (
 func Clients(b *testing.B, clients, operations int, do func(client, call int) error) {
 	b.Helper()
 	var next atomic.Int64
-	histograms := make([]*hdrhistogram.Histogram, clients)
+	load := bench.Load{ToCompletion: true}
+	for client := range clients {
+		load.Clients = append(load.Clients, func() (int, error) {
+			call := int(next.Add(1))
+			if call > b.N {
+				return 0, bench.ErrBroken // no operation has failed, but this client is done
+			}
+			if err := do(client, call); err != nil {
+				b.Error(err)
+				return operations, fmt.Errorf("%w: %w", bench.ErrBroken, err)
+			}
+			return operations, nil
+		})
+	}
 	before := cpu(b)
 	b.ReportAllocs()
 	b.ResetTimer()
-	var wg sync.WaitGroup
-	for c := range clients {
-		histograms[c] = hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
-		wg.Go(func() {
-			for {
-				call := int(next.Add(1))
-				if call > b.N {
-					return
-				}
-				start := time.Now()
-				if err := do(c, call); err != nil {
-					b.Error(err)
-					return
-				}
-				_ = histograms[c].RecordValue(time.Since(start).Microseconds())
-			}
-		})
-	}
-	wg.Wait()
+	result, err := load.Start(b.Context()).Wait()
 	b.StopTimer()
-	total := histograms[0]
-	for _, h := range histograms[1:] {
-		total.Merge(h)
+	if err != nil {
+		b.Fatal(err)
 	}
-	done := float64(b.N * operations)
-	b.ReportMetric(done/b.Elapsed().Seconds(), "ops/s")
-	b.ReportMetric(float64(total.ValueAtQuantile(50)), "p50-us")
-	b.ReportMetric(float64(total.ValueAtQuantile(99)), "p99-us")
-	b.ReportMetric((cpu(b)-before).Seconds()*100_000/done, "cpu-s/100k")
+	b.ReportMetric(result.Rate(), "ops/s")
+	b.ReportMetric(float64(result.Latency.P50.Microseconds()), "p50-us")
+	b.ReportMetric(float64(result.Latency.P99.Microseconds()), "p99-us")
+	b.ReportMetric(result.Per100k((cpu(b) - before).Seconds()), "cpu-s/100k")
 }
 
 func cpu(b *testing.B) time.Duration {

@@ -3,7 +3,6 @@ package conformance_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"runtime"
 	"slices"
 	"strconv"
@@ -11,8 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
@@ -38,9 +37,7 @@ func TestAgainstRedisBriefly(t *testing.T) {
 // startRedis starts redis-server and returns its address, or skips the test.
 func startRedis(t *testing.T) string {
 	t.Helper()
-	addr := freeport.Addr(t)
-	host, port, _ := net.SplitHostPort(addr)
-	testworld.RunServer(t, addr, "redis-server", "--bind", host, "--port", port, "--save", "")
+	addr := realredis.Start(t).Addr
 	if info := rawredis.Dial(t, addr).Do(rawredis.Steps("INFO server"))[0].Text; !strings.Contains(info, "redis_version:7.0.") || runtime.GOARCH != "amd64" {
 		t.Skip("the store answers like Redis 7.0 on amd64; other builds differ in error texts, floats and patterns")
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // Both scripts count a job, and store it in a new key. They differ only in who names that key.
@@ -107,7 +109,7 @@ func jobKey(id int) string { return jobPrefix + strconv.Itoa(id) }
 
 // audit deletes the keys that a turn has written. It returns an error unless each
 // acknowledged operation took effect once, and each failed one completely or not at all.
-func (b busyKeys) audit(c *conn, cmd command, t turn) error {
+func (b busyKeys) audit(c *conn, cmd command, t bench.Result) error {
 	var counts []int
 	for _, key := range b.counters(cmd) {
 		count, err := c.number("GETDEL", key)
@@ -116,7 +118,7 @@ func (b busyKeys) audit(c *conn, cmd command, t turn) error {
 		}
 		counts = append(counts, count)
 	}
-	sent := t.acknowledged + t.failed
+	sent := t.Acknowledged + t.Failed
 	if cmd.runsScript() {
 		jobs, err := deleteJobs(c, sent)
 		if err != nil {
@@ -124,8 +126,8 @@ func (b busyKeys) audit(c *conn, cmd command, t turn) error {
 		}
 		counts = append(counts, jobs)
 	}
-	if counts[0] != counts[1] || counts[0] < t.acknowledged || counts[0] > sent {
-		return fmt.Errorf("the busy keys count %d and %d operations, but %d were acknowledged and %d failed", counts[0], counts[1], t.acknowledged, t.failed)
+	if counts[0] != counts[1] || counts[0] < t.Acknowledged || counts[0] > sent {
+		return fmt.Errorf("the busy keys count %d and %d operations, but %d were acknowledged and %d failed", counts[0], counts[1], t.Acknowledged, t.Failed)
 	}
 	return nil
 }

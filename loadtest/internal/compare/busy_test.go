@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 func TestBusyKeysAreOnTheOtherNodes(t *testing.T) {
@@ -30,7 +31,7 @@ func TestBusyKeysAreOnTheOtherNodes(t *testing.T) {
 }
 
 func TestBusyKeysMustCountEachOperationOnce(t *testing.T) {
-	sent := turn{counts: counts{acknowledged: 5, failed: 1}}
+	sent := bench.Result{Counts: bench.Counts{Acknowledged: 5, Failed: 1}}
 	for _, tc := range []struct {
 		name    string
 		command command

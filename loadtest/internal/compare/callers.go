@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// caller executes one request of a load, and checks the reply. It returns the number
-// of operations in the request, even if they failed.
-type caller func() (operations int, err error)
+// caller executes one request of a load, and checks the reply.
+type caller = bench.Client
 
 // connect returns the callers of a load. Their connections close when ctx ends.
 func connect(ctx context.Context, l load, count int, s *servers, keys *keySpace) ([]caller, error) {
@@ -248,7 +248,7 @@ func readValues(c *conn, keys *keySpace, asked []string) error {
 	for _, key := range asked {
 		value, err := c.reply()
 		switch {
-		case errors.Is(err, errBroken):
+		case errors.Is(err, bench.ErrBroken):
 			return err
 		case err != nil:
 			failure = cmp.Or(failure, err)

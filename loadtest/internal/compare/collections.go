@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -107,20 +109,20 @@ func (c command) collections() *collections {
 }
 
 // collectionTurn is like [comparison.turn] for a load on collections.
-func (c *comparison) collectionTurn(ctx context.Context, l load, all *collections, d time.Duration, begin func()) (turn, error) {
+func (c *comparison) collectionTurn(ctx context.Context, l load, all *collections, d time.Duration, begin func()) (bench.Result, error) {
 	s := c.servers[l.system]
 	r, err := s.primaries(ctx)
 	if err != nil {
-		return turn{}, err
+		return bench.Result{}, err
 	}
 	bytesBefore, err := s.storedBytes(ctx)
 	if err != nil {
-		return turn{}, err
+		return bench.Result{}, err
 	}
 	if all.pops {
 		pops := int(c.popsPerSecond()*(c.WarmUp+d).Seconds()) + 2*c.Callers
 		if err := all.fillEvenly(ctx, s, r, pops, c.keys); err != nil {
-			return turn{}, err
+			return bench.Result{}, err
 		}
 	}
 	var requests atomic.Int64
@@ -131,7 +133,7 @@ func (c *comparison) collectionTurn(ctx context.Context, l load, all *collection
 		})
 	})
 	if err := all.audit(ctx, s, r, t); err != nil {
-		t.add(counts{failed: 1, firstError: err})
+		t.Add(bench.Counts{Failed: 1, FirstError: err})
 	}
 	if err != nil {
 		return t, err
@@ -144,7 +146,7 @@ func (c *comparison) popsPerSecond() float64 {
 	const margin = 3
 	rate := float64(leastPopsPerSecond)
 	for _, t := range c.result.turns[load{kvstore, clusterClient, set}] {
-		rate = max(rate, margin*t.rate())
+		rate = max(rate, margin*t.Rate())
 	}
 	return rate
 }
@@ -209,7 +211,7 @@ func popValue(c *conn, key string, values valueBuffer) error {
 }
 
 // audit deletes the collections, and checks their lengths.
-func (all *collections) audit(ctx context.Context, s *servers, r routes, t turn) error {
+func (all *collections) audit(ctx context.Context, s *servers, r routes, t bench.Result) error {
 	var total atomic.Int64
 	err := all.each(ctx, s, r, 0, func(c *conn, key string) error {
 		length, err := c.number(all.length, key)
@@ -227,13 +229,13 @@ func (all *collections) audit(ctx context.Context, s *servers, r routes, t turn)
 }
 
 // checkLength returns an error unless each acknowledged operation has added or removed one element.
-func (all *collections) checkLength(length int, t turn) error {
+func (all *collections) checkLength(length int, t bench.Result) error {
 	changed := length
 	if all.pops {
 		changed = all.filled - length
 	}
-	if changed < t.acknowledged || changed > t.acknowledged+t.failed {
-		return fmt.Errorf("the collections have changed by %d elements, but %d operations were acknowledged and %d failed", changed, t.acknowledged, t.failed)
+	if changed < t.Acknowledged || changed > t.Acknowledged+t.Failed {
+		return fmt.Errorf("the collections have changed by %d elements, but %d operations were acknowledged and %d failed", changed, t.Acknowledged, t.Failed)
 	}
 	return nil
 }

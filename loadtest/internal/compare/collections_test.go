@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
 )
 
 func TestCollectionsMustChangeOnceForEachOperation(t *testing.T) {
-	sent := turn{counts: counts{acknowledged: 5, failed: 1}}
+	sent := bench.Result{Counts: bench.Counts{Acknowledged: 5, Failed: 1}}
 	for length, holds := range map[int]bool{4: false, 5: true, 6: true, 7: false} {
 		if err := command("HSET").collections().checkLength(length, sent); (err == nil) != holds {
 			t.Errorf("%d fields: %v", length, err)
@@ -26,11 +27,9 @@ func TestCollectionsMustChangeOnceForEachOperation(t *testing.T) {
 func TestAPopOfAnEmptyListDoesNotCount(t *testing.T) {
 	values := newKeySpace(1, MinValueBytes).newValueBuffer()
 	replies := string(appendWord(nil, values.of(""))) + "$-1\r\n"
-	var d driver
-	d.measuring.Store(true)
-	got := d.repeat(command("RPOP").collections().caller(new(atomic.Int64), values, scripted(replies, false)))
-	if got.measured != 1 || !errors.Is(got.firstError, errEmptyList) {
-		t.Errorf("%d succeeded, error %v", got.measured, got.firstError)
+	got := untilBroken(t, command("RPOP").collections().caller(new(atomic.Int64), values, scripted(replies, false)))
+	if got.Measured != 1 || !errors.Is(got.FirstError, errEmptyList) {
+		t.Errorf("%d succeeded, error %v", got.Measured, got.FirstError)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // Options configure a comparison.
@@ -144,13 +145,26 @@ func (c *comparison) run(ctx context.Context) error {
 	return c.profileAll(ctx, loads)
 }
 
-// rounds lets some loads take their turns.
+// rounds lets some loads take their turns. It records the memory of the servers after each round.
 func (c *comparison) rounds(ctx context.Context, loads []load) error {
-	for round := range c.Rounds {
-		if err := c.round(ctx, round, loads); err != nil {
+	if len(loads) == 0 {
+		return c.recordMemory()
+	}
+	turns := 0
+	for round, l := range bench.Alternate(c.Rounds, loads...) {
+		t, err := c.turn(ctx, l, c.Duration, nil)
+		if err != nil {
+			return fmt.Errorf("%s: %w", l, err)
+		}
+		c.result.turns[l] = append(c.result.turns[l], t)
+		fmt.Fprintf(c.Progress, "round %d of %d  %-40s %s\n", round+1, c.Rounds, l, describe(t))
+		turns++
+		if turns%len(loads) != 0 {
+			continue
+		}
+		if err := c.recordMemory(); err != nil {
 			return err
 		}
-		slices.Reverse(loads) // no load always follows the same one
 	}
 	return nil
 }
@@ -260,18 +274,10 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 	return nil
 }
 
-// round gives each load one turn, and then records the memory of the servers.
-func (c *comparison) round(ctx context.Context, round int, loads []load) error {
-	for _, l := range loads {
-		t, err := c.turn(ctx, l, c.Duration, nil)
-		if err != nil {
-			return fmt.Errorf("%s: %w", l, err)
-		}
-		c.result.turns[l] = append(c.result.turns[l], t)
-		fmt.Fprintf(c.Progress, "round %d of %d  %-40s %s\n", round+1, c.Rounds, l, t)
-	}
+// recordMemory records the memory that each system has now.
+func (c *comparison) recordMemory() error {
 	for sys, s := range c.servers {
-		m, err := memoryOf(s.pids)
+		m, err := bench.MemoryOf(s.pids...)
 		if err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // sink is a socket that accepts all commands.
@@ -24,13 +26,21 @@ func scripted(replies string, needsWait bool) func(string) *conn {
 	return func(string) *conn { return c }
 }
 
+// untilBroken repeats a caller until its connection ends.
+func untilBroken(t *testing.T, call caller) bench.Result {
+	t.Helper()
+	result, err := bench.Load{Clients: []caller{call}, ToCompletion: true}.Start(t.Context()).Wait()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return result
+}
+
 func TestOnlyCorrectRepliesCount(t *testing.T) {
 	const execBegins = "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n"
 	keys := newKeySpace(1, 32)
 	valueOf := func(key string) string { return string(appendWord(nil, keys.newValueBuffer().of(key))) }
 	value := valueOf(keys.at(0))
-	var d driver
-	d.measuring.Store(true)
 	for _, tc := range []struct {
 		name      string
 		call      caller
@@ -50,9 +60,9 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 		{"a refused transfer, then one that works", multiCaller(newAccounts(2), scripted("+OK\r\n+QUEUED\r\n-CROSSSLOT\r\n-EXECABORT\r\n"+execBegins+":1\r\n:2\r\n", false)), 1, "EXECABORT"},
 		{"half a transfer", multiCaller(newAccounts(2), scripted(execBegins+"-ERR no number\r\n:2\r\n", false)), 0, "no number"},
 	} {
-		got := d.repeat(tc.call)
-		if got.measured != tc.succeeded || !strings.Contains(got.firstError.Error(), tc.want) {
-			t.Errorf("%s: %d succeeded, error %v; want %d and %s", tc.name, got.measured, got.firstError, tc.succeeded, tc.want)
+		got := untilBroken(t, tc.call)
+		if got.Measured != tc.succeeded || !strings.Contains(got.FirstError.Error(), tc.want) {
+			t.Errorf("%s: %d succeeded, error %v; want %d and %s", tc.name, got.Measured, got.FirstError, tc.succeeded, tc.want)
 		}
 	}
 }
@@ -69,7 +79,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	r := newResult(Options{Groups: []string{"pipeline", "valkey", "plain-valkey", "etcd", "counter"}, Rounds: 3}, 1)
 	record := func(l load, rates ...int) {
 		for _, rate := range rates {
-			r.turns[l] = append(r.turns[l], turn{counts: counts{measured: rate, acknowledged: rate}, elapsed: time.Second, serverCPU: 1})
+			r.turns[l] = append(r.turns[l], bench.Result{Counts: bench.Counts{Measured: rate, Acknowledged: rate}, Elapsed: time.Second, ServerCPU: 1})
 		}
 	}
 	record(load{kvstore, pipelined, set}, 9000, 1000, 5000)
@@ -78,7 +88,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	record(load{kvstore, oneConnection, get}, 1, 1, 1)
 	record(load{kvstore, clusterClient, incr}, 100, 100, 100)
 	record(load{kvstore, clusterClient, incrByFloat}, 100, 100, 100)
-	r.turns[load{kvstore, clusterClient, incrByFloat}][2].add(counts{failed: 7, firstError: errors.New("TRYAGAIN")})
+	r.turns[load{kvstore, clusterClient, incrByFloat}][2].Add(bench.Counts{Failed: 7, FirstError: errors.New("TRYAGAIN")})
 	if !r.Failed() {
 		t.Error("the result has not failed")
 	}
@@ -93,11 +103,11 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 
 func TestMemoryAndLatencyFollowTheTable(t *testing.T) {
 	r := newResult(Options{Groups: []string{memoryGroup, latencyGroup}}, 1)
-	r.memory[kvstore] = []memory{{resident: 300 << 20, anonymous: 200 << 20}}
-	r.memory[valkey] = []memory{{resident: 600 << 20, anonymous: 500 << 20}}
+	r.memory[kvstore] = []bench.Memory{{Resident: 300 << 20, Anonymous: 200 << 20}}
+	r.memory[valkey] = []bench.Memory{{Resident: 600 << 20, Anonymous: 500 << 20}}
 	for _, d := range []time.Duration{time.Millisecond, 3 * time.Millisecond, 2 * time.Millisecond} {
 		l := load{kvstore, goClient, get}
-		r.turns[l] = append(r.turns[l], turn{latency: latency{median: d, p999: 10 * d, longest: 100 * d}})
+		r.turns[l] = append(r.turns[l], bench.Result{Latency: bench.Summary{P50: d, P999: 10 * d, Max: 100 * d}})
 	}
 	checkText(t, r,
 		"kvstore-go-GET 2ms 20ms 300ms",

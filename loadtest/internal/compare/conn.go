@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -20,11 +21,7 @@ const (
 	readAheadBytes = 32 << 10
 )
 
-var (
-	// errBroken marks errors after which a connection cannot be used.
-	errBroken     = errors.New("the connection is broken")
-	errNotOnDisks = errors.New("WAIT reports that a write is not on three disks")
-)
+var errNotOnDisks = errors.New("WAIT reports that a write is not on three disks")
 
 // conn is a connection with the Redis protocol, for one goroutine. It allocates
 // nothing for a command that succeeds.
@@ -117,14 +114,14 @@ func (c *conn) commit() error {
 		c.queue(waitForReplicas...)
 	}
 	failure := c.send()
-	for ; c.sets > 0 && !errors.Is(failure, errBroken); c.sets-- {
+	for ; c.sets > 0 && !errors.Is(failure, bench.ErrBroken); c.sets-- {
 		if reply, err := c.reply(); err != nil {
 			failure = err
 		} else if string(reply) != "OK" {
 			failure = fmt.Errorf("the reply to SET is %.40q", reply)
 		}
 	}
-	if c.needsWait && !errors.Is(failure, errBroken) {
+	if c.needsWait && !errors.Is(failure, bench.ErrBroken) {
 		if err := c.readWait(); err != nil {
 			return err
 		}
@@ -207,14 +204,14 @@ func (c *conn) reply() ([]byte, error) {
 		_, _ = c.in.Discard(len(data)) // the bytes are in the buffer
 		return data[:size], nil
 	default:
-		return nil, fmt.Errorf("%w: the reply %.40q is invalid", errBroken, line)
+		return nil, fmt.Errorf("%w: the reply %.40q is invalid", bench.ErrBroken, line)
 	}
 }
 
-// broken marks an error with errBroken. It returns nil for nil.
+// broken marks an error with [bench.ErrBroken]. It returns nil for nil.
 func broken(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", errBroken, err)
+	return fmt.Errorf("%w: %w", bench.ErrBroken, err)
 }

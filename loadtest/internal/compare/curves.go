@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // curveCallers has the number of callers at each point of a curve.
@@ -17,7 +19,7 @@ type curve struct {
 	color string
 	load  load
 	// turns has the rounds for each entry of curveCallers.
-	turns [len(curveCallers)][]turn
+	turns [len(curveCallers)][]bench.Result
 }
 
 // newCurves returns an empty curve for each store of the plot.
@@ -45,11 +47,11 @@ func (c *comparison) measureCurves(ctx context.Context) error {
 					return connect(connected, cv.load, callers, c.servers[cv.load.system], c.keys)
 				})
 				name := fmt.Sprintf("%s × %d", cv.load, callers)
-				if err := cmp.Or(err, t.firstError); err != nil {
+				if err := cmp.Or(err, t.FirstError); err != nil {
 					return fmt.Errorf("%s: %w", name, err)
 				}
 				cv.turns[i] = append(cv.turns[i], t)
-				fmt.Fprintf(c.Progress, "round %d of %d  %-40s %s\n", round+1, c.Rounds, name, t)
+				fmt.Fprintf(c.Progress, "round %d of %d  %-40s %s\n", round+1, c.Rounds, name, describe(t))
 			}
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // backlogMetric is the size of a node's committed writes that are not in its storage yet.
@@ -35,11 +37,11 @@ func measureFlush(ctx context.Context, s *servers, writes int) (requestCost, err
 		return requestCost{}, nil
 	}
 
-	cpuBefore, errBefore := cpuSeconds(s.pids...)
+	cpuBefore, errBefore := bench.CPUSeconds(s.pids...)
 	began := time.Now()
 	_, errFlush := c.do(string(dbSize))
 	elapsed := time.Since(began)
-	cpuAfter, errAfter := cpuSeconds(s.pids...)
+	cpuAfter, errAfter := bench.CPUSeconds(s.pids...)
 	remaining, errBacklog := s.totalBacklog(ctx)
 	if err := cmp.Or(errBefore, errFlush, errAfter, errBacklog); err != nil {
 		return requestCost{}, err

@@ -6,7 +6,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // headlineRows returns the rows of the published benchmarks for a command.
@@ -52,18 +52,18 @@ type turnSummary struct {
 	cpuMicros float64
 }
 
-func summarizeTurns(turns []turn) turnSummary {
+func summarizeTurns(turns []bench.Result) turnSummary {
 	var rates, p50s, p99s, cpuMicros []float64
 	for _, t := range turns {
-		rates = append(rates, t.rate())
-		p50s = append(p50s, float64(t.median))
-		p99s = append(p99s, float64(t.p99))
-		cpuMicros = append(cpuMicros, 1e6*t.serverCPU/float64(t.measured))
+		rates = append(rates, t.Rate())
+		p50s = append(p50s, float64(t.Latency.P50))
+		p99s = append(p99s, float64(t.Latency.P99))
+		cpuMicros = append(cpuMicros, 1e6*t.ServerCPU/float64(t.Measured))
 	}
 	return turnSummary{
-		rate:      median(rates),
-		p50:       loadgen.Round(time.Duration(median(p50s))),
-		p99:       loadgen.Round(time.Duration(median(p99s))),
-		cpuMicros: median(cpuMicros),
+		rate:      bench.Median(rates),
+		p50:       bench.Round(time.Duration(bench.Median(p50s))),
+		p99:       bench.Round(time.Duration(bench.Median(p99s))),
+		cpuMicros: bench.Median(cpuMicros),
 	}
 }

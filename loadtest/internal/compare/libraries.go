@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
 )
 
@@ -41,24 +42,24 @@ type foundLibrary struct {
 
 // libraryTurn is like [comparison.turn] for the jobs of a library. Each caller has the producer
 // enqueue an empty job, and waits until the worker has run it.
-func (c *comparison) libraryTurn(ctx context.Context, l load, d time.Duration, begin func()) (turn, error) {
+func (c *comparison) libraryTurn(ctx context.Context, l load, d time.Duration, begin func()) (bench.Result, error) {
 	dir, err := os.MkdirTemp(c.dir, l.String()+"-")
 	if err != nil {
-		return turn{}, err
+		return bench.Result{}, err
 	}
 	starting, cancel := context.WithTimeout(ctx, startWithin)
 	defer cancel()
 	library := c.result.libraries[l.command.library()].Installed
 	queue, err := workers.Start(starting, workers.Options{Library: library, Addr: c.servers[l.system].redisAddr, Dir: dir})
 	if err != nil {
-		return turn{}, err
+		return bench.Result{}, err
 	}
 	defer queue.Close()
 	t, err := c.drive(ctx, l, d, begin, func(connected context.Context) ([]caller, error) {
 		return slices.Repeat([]caller{jobCaller(connected, queue)}, c.Callers), nil
 	})
 	if repeated := queue.Tally().Repeated; repeated > 0 {
-		t.add(counts{failed: repeated, firstError: fmt.Errorf("%d jobs have run twice", repeated)})
+		t.Add(bench.Counts{Failed: repeated, FirstError: fmt.Errorf("%d jobs have run twice", repeated)})
 	}
 	return t, err
 }

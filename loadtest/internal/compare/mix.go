@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -67,7 +68,7 @@ func readMix(c *conn, keys *keySpace, asked []string) (failure error) {
 		} else {
 			err = readValues(c, keys, asked[i:i+1])
 		}
-		if errors.Is(err, errBroken) {
+		if errors.Is(err, bench.ErrBroken) {
 			return err
 		}
 		failure = cmp.Or(failure, err)

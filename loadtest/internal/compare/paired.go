@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -50,24 +52,21 @@ type runCosts struct{ set, storedSet, get requestCost }
 // speed favors neither program. A failed request ends the comparison with an error.
 func RunPaired(ctx context.Context, o PairedOptions) (*PairedResult, error) {
 	result := &PairedResult{options: o}
-	sides := []struct {
+	type side struct {
 		name   string
 		binary string
 		runs   *[]runCosts
-	}{
-		{"baseline", o.Baseline, &result.baseline},
-		{"candidate", o.Candidate, &result.candidate},
 	}
-	for pair := 1; pair <= o.Pairs; pair++ {
-		for _, side := range sides {
-			costs, err := o.runOnce(ctx, side.binary)
-			if err != nil {
-				return nil, fmt.Errorf("pair %d, %s: %w", pair, side.name, err)
-			}
-			*side.runs = append(*side.runs, costs)
-			fmt.Fprintf(o.Progress, "pair %d of %d  %-9s  SET %v  with storage %v  GET %v\n", pair, o.Pairs, side.name, costs.set, costs.storedSet, costs.get)
+	baseline := side{"baseline", o.Baseline, &result.baseline}
+	candidate := side{"candidate", o.Candidate, &result.candidate}
+	for round, side := range bench.Alternate(o.Pairs, baseline, candidate) {
+		pair := round + 1
+		costs, err := o.runOnce(ctx, side.binary)
+		if err != nil {
+			return nil, fmt.Errorf("pair %d, %s: %w", pair, side.name, err)
 		}
-		sides[0], sides[1] = sides[1], sides[0]
+		*side.runs = append(*side.runs, costs)
+		fmt.Fprintf(o.Progress, "pair %d of %d  %-9s  SET %v  with storage %v  GET %v\n", pair, o.Pairs, side.name, costs.set, costs.storedSet, costs.get)
 	}
 	return result, nil
 }
@@ -102,7 +101,7 @@ func (o PairedOptions) measureCluster(ctx context.Context, s *servers) (runCosts
 		return runCosts{}, err
 	}
 	// The flush also stores the writes of the fill and the warm-up, so they share its cost.
-	flush, err := measureFlush(ctx, s, getKeys.count()+sets.acknowledged)
+	flush, err := measureFlush(ctx, s, getKeys.count()+sets.Acknowledged)
 	if err != nil {
 		return runCosts{}, fmt.Errorf("flush the writes: %w", err)
 	}
@@ -110,7 +109,7 @@ func (o PairedOptions) measureCluster(ctx context.Context, s *servers) (runCosts
 	if err != nil {
 		return runCosts{}, err
 	}
-	costs := runCosts{set: sets.requestCost(), get: gets.requestCost()}
+	costs := runCosts{set: requestCostOf(sets), get: requestCostOf(gets)}
 	costs.storedSet = requestCost{
 		seconds:    costs.set.seconds + flush.seconds,
 		cpuSeconds: costs.set.cpuSeconds + flush.cpuSeconds,
@@ -119,7 +118,7 @@ func (o PairedOptions) measureCluster(ctx context.Context, s *servers) (runCosts
 }
 
 // measureLoad runs Redis Cluster clients with one command. It returns an error if a request fails.
-func (o PairedOptions) measureLoad(ctx context.Context, s *servers, cmd command, keys *keySpace) (turn, error) {
+func (o PairedOptions) measureLoad(ctx context.Context, s *servers, cmd command, keys *keySpace) (bench.Result, error) {
 	c := comparison{
 		Options: Options{Callers: pairedClients, WarmUp: o.Duration / 5},
 		keys:    keys,
@@ -129,17 +128,17 @@ func (o PairedOptions) measureLoad(ctx context.Context, s *servers, cmd command,
 	switch {
 	case err != nil:
 		return t, fmt.Errorf("%s: %w", cmd, err)
-	case t.failed > 0:
-		return t, fmt.Errorf("%d %s requests failed: %w", t.failed, cmd, t.firstError)
-	case t.measured == 0 || t.serverCPU == 0:
+	case t.Failed > 0:
+		return t, fmt.Errorf("%d %s requests failed: %w", t.Failed, cmd, t.FirstError)
+	case t.Measured == 0 || t.ServerCPU == 0:
 		return t, fmt.Errorf("too few %s requests completed in %v: use a longer --duration", cmd, o.Duration)
 	default:
 		return t, nil
 	}
 }
 
-func (t turn) requestCost() requestCost {
-	return costPerRequest(t.elapsed, t.serverCPU, float64(t.measured))
+func requestCostOf(t bench.Result) requestCost {
+	return costPerRequest(t.Elapsed, t.ServerCPU, float64(t.Measured))
 }
 
 func costPerRequest(elapsed time.Duration, cpu, requests float64) requestCost {

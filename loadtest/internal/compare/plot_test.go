@@ -4,13 +4,15 @@ import (
 	"encoding/xml"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 func TestPlotHasLinearThroughputAndLogarithmicLatency(t *testing.T) {
 	r := newResult(Options{Plot: "plot.svg"}, 1)
 	for i := range curveCallers {
-		times := latency{median: 10 * time.Millisecond, p99: 100 * time.Millisecond}
-		r.curves[0].turns[i] = []turn{{counts: counts{measured: 1000 * (i + 1)}, latency: times, elapsed: time.Second}}
+		times := bench.Summary{P50: 10 * time.Millisecond, P99: 100 * time.Millisecond}
+		r.curves[0].turns[i] = []bench.Result{{Counts: bench.Counts{Measured: 1000 * (i + 1)}, Latency: times, Elapsed: time.Second}}
 	}
 	var svg struct {
 		Lines []struct {

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
 
-	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
 )
 
@@ -24,8 +24,8 @@ type Result struct {
 	keys    int
 	rows    []row
 	// turns and memory have one entry for each round.
-	turns  map[load][]turn
-	memory map[system][]memory
+	turns  map[load][]bench.Result
+	memory map[system][]bench.Memory
 	// idleCores is the CPU use of kvstore without requests.
 	idleCores float64
 	// valkeyVersion is empty unless Valkey has run.
@@ -47,7 +47,7 @@ func newResult(o Options, keys int) *Result {
 	}
 	return &Result{
 		options: o, keys: keys, rows: selected, curves: newCurves(o),
-		turns: map[load][]turn{}, memory: map[system][]memory{}, libraries: map[*workers.Library]foundLibrary{},
+		turns: map[load][]bench.Result{}, memory: map[system][]bench.Memory{}, libraries: map[*workers.Library]foundLibrary{},
 	}
 }
 
@@ -78,10 +78,10 @@ func (r *Result) Failed() bool { return len(r.failures()) > 0 }
 func (r *Result) failures() []string {
 	var lines []string
 	for l := range r.turns {
-		if t := r.total(l); t.failed > 0 {
-			sent := t.acknowledged + t.failed
-			percent := 100 * float64(t.failed) / float64(sent)
-			lines = append(lines, printer.Sprintf("FAILED %s: %d of %d operations (%.1f %%), first: %v", l, t.failed, sent, percent, t.firstError))
+		if t := r.total(l); t.Failed > 0 {
+			sent := t.Acknowledged + t.Failed
+			percent := 100 * float64(t.Failed) / float64(sent)
+			lines = append(lines, printer.Sprintf("FAILED %s: %d of %d operations (%.1f %%), first: %v", l, t.Failed, sent, percent, t.FirstError))
 		}
 	}
 	slices.Sort(lines)
@@ -89,10 +89,10 @@ func (r *Result) failures() []string {
 }
 
 // total returns the operations of a load in all rounds.
-func (r *Result) total(l load) counts {
-	var sum counts
+func (r *Result) total(l load) bench.Counts {
+	var sum bench.Counts
 	for _, t := range r.turns[l] {
-		sum.add(t.counts)
+		sum.Add(t.Counts)
 	}
 	return sum
 }
@@ -173,27 +173,27 @@ func (r *Result) conditions() []string {
 
 // cells returns the figures of a row. A row with failures has no ratio.
 func (r *Result) cells(row row) []string {
-	a, b := r.each(row.load, turn.rate), r.each(row.baseline, turn.rate)
+	a, b := r.each(row.load, bench.Result.Rate), r.each(row.baseline, bench.Result.Rate)
 	ratio, spread := "FAILED", "-"
-	if r.total(row.load).failed+r.total(row.baseline).failed == 0 {
+	if r.total(row.load).Failed+r.total(row.baseline).Failed == 0 {
 		ratios := make([]float64, len(a))
 		for i := range a {
 			ratios[i] = a[i] / b[i]
 		}
-		ratio, spread = format("%.2f", median(a)/median(b)), format("%.2f", slices.Min(ratios))+" to "+format("%.2f", slices.Max(ratios))
+		ratio, spread = format("%.2f", bench.Median(a)/bench.Median(b)), format("%.2f", slices.Min(ratios))+" to "+format("%.2f", slices.Max(ratios))
 	}
-	cpu := func(t turn) float64 { return t.per100k(t.serverCPU) }
-	cpuA := median(r.each(row.load, cpu))
-	cpuB := median(r.each(row.baseline, cpu))
-	return []string{number(median(a)), number(median(b)), ratio, spread, seconds(cpuA), seconds(cpuB), format("%.2f", cpuA/cpuB)}
+	cpu := func(t bench.Result) float64 { return t.Per100k(t.ServerCPU) }
+	cpuA := bench.Median(r.each(row.load, cpu))
+	cpuB := bench.Median(r.each(row.baseline, cpu))
+	return []string{number(bench.Median(a)), number(bench.Median(b)), ratio, spread, seconds(cpuA), seconds(cpuB), format("%.2f", cpuA/cpuB)}
 }
 
 // meanTime returns the mean time of an operation of a load with one caller.
 func (r *Result) meanTime(l load) string {
-	if r.total(l).failed > 0 {
+	if r.total(l).Failed > 0 {
 		return "FAILED"
 	}
-	return loadgen.Round(time.Duration(float64(time.Second) / median(r.each(l, turn.rate)))).String()
+	return bench.Round(time.Duration(float64(time.Second) / bench.Median(r.each(l, bench.Result.Rate)))).String()
 }
 
 // writeLatencies writes a table with the times of the requests of each load.
@@ -201,11 +201,11 @@ func (r *Result) writeLatencies(b *strings.Builder) {
 	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nrequest latency\tp50\tp99.9\tmax")
 	byName := func(a, b load) int { return cmp.Compare(a.String(), b.String()) }
-	round := func(nanos float64) time.Duration { return loadgen.Round(time.Duration(nanos)) }
+	round := func(nanos float64) time.Duration { return bench.Round(time.Duration(nanos)) }
 	for _, l := range slices.SortedFunc(maps.Keys(r.turns), byName) {
-		p50 := median(r.each(l, func(t turn) float64 { return float64(t.median) }))
-		p999 := median(r.each(l, func(t turn) float64 { return float64(t.p999) }))
-		longest := slices.Max(r.each(l, func(t turn) float64 { return float64(t.longest) }))
+		p50 := bench.Median(r.each(l, func(t bench.Result) float64 { return float64(t.Latency.P50) }))
+		p999 := bench.Median(r.each(l, func(t bench.Result) float64 { return float64(t.Latency.P999) }))
+		longest := slices.Max(r.each(l, func(t bench.Result) float64 { return float64(t.Latency.Max) }))
 		fmt.Fprintf(table, "%s\t%v\t%v\t%v\n", l, round(p50), round(p999), round(longest))
 	}
 	_ = table.Flush() // writing to memory cannot fail
@@ -219,7 +219,7 @@ func (r *Result) memoryLines() []string {
 	for _, sys := range []system{kvstore, secured, valkey} {
 		if resident, anonymous := r.mebibytes(sys); len(resident) > 0 {
 			lines = append(lines, printer.Sprintf("resident memory of %s: %.0f MiB (%.0f to %.0f), %.0f MiB without mapped files",
-				sys, median(resident), slices.Min(resident), slices.Max(resident), median(anonymous)))
+				sys, bench.Median(resident), slices.Min(resident), slices.Max(resident), bench.Median(anonymous)))
 		}
 	}
 	ours, _ := r.mebibytes(kvstore)
@@ -227,30 +227,25 @@ func (r *Result) memoryLines() []string {
 	if len(theirs) == 0 {
 		return append(lines, "resident memory of valkey: "+noValkey)
 	}
-	return append(lines, "resident memory, kvstore to valkey: "+format("%.2f", median(ours)/median(theirs)))
+	return append(lines, "resident memory, kvstore to valkey: "+format("%.2f", bench.Median(ours)/bench.Median(theirs)))
 }
 
 // mebibytes returns the memory of a system after each round.
 func (r *Result) mebibytes(sys system) (resident, anonymous []float64) {
 	for _, m := range r.memory[sys] {
-		resident = append(resident, float64(m.resident)/(1<<20))
-		anonymous = append(anonymous, float64(m.anonymous)/(1<<20))
+		resident = append(resident, float64(m.Resident)/(1<<20))
+		anonymous = append(anonymous, float64(m.Anonymous)/(1<<20))
 	}
 	return resident, anonymous
 }
 
 // each returns a figure of each turn of a load.
-func (r *Result) each(l load, figure func(turn) float64) []float64 {
+func (r *Result) each(l load, figure func(bench.Result) float64) []float64 {
 	var figures []float64
 	for _, t := range r.turns[l] {
 		figures = append(figures, figure(t))
 	}
 	return figures
-}
-
-func median(values []float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
 // printer writes numbers with commas between the thousands.

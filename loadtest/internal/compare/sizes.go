@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // smallElements is the size of the collection with which a large one is compared.
@@ -162,10 +162,10 @@ func (r *Result) writeSizes(b *strings.Builder) {
 	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprint(table, printer.Sprintf("\nmedian time with\t%d elements\t%d elements\tratio\tsamples\n", smallElements, r.options.Elements))
 	for _, row := range r.sizes {
-		small := median(row.times[0])
-		large := median(row.times[1])
+		small := bench.Median(row.times[0])
+		large := bench.Median(row.times[1])
 		fmt.Fprintf(table, "%s\t%v\t%v\t%s\t%d\n", row.title,
-			loadgen.Round(time.Duration(small)), loadgen.Round(time.Duration(large)), format("%.2f", large/small), len(row.times[1]))
+			bench.Round(time.Duration(small)), bench.Round(time.Duration(large)), format("%.2f", large/small), len(row.times[1]))
 	}
 	_ = table.Flush() // writing to memory cannot fail
 }

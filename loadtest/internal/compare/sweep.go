@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	loadgen "github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -149,7 +149,7 @@ func (w *sweep) remeasure(ctx context.Context, s series, best, current *scoredPo
 				return err
 			}
 			scores[i] = append(scores[i], score)
-			p.score = median(scores[i])
+			p.score = bench.Median(scores[i])
 		}
 	}
 	return nil
@@ -162,23 +162,23 @@ func (w *sweep) runPoint(ctx context.Context, s series, p point, prefix string) 
 		return 0, fmt.Errorf("%s: %w", p.label, err)
 	}
 	var failures string
-	if m.failed > 0 {
-		failures = printer.Sprintf("  %d of %d failed, first: %v", m.failed, m.failed+m.acknowledged, m.firstError)
+	if m.Failed > 0 {
+		failures = printer.Sprintf("  %d of %d failed, first: %v", m.Failed, m.Failed+m.Acknowledged, m.FirstError)
 	}
-	if m.acknowledged+m.failed == 0 {
+	if m.Acknowledged+m.Failed == 0 {
 		w.findings = append(w.findings, fmt.Sprintf("FAILED %s: %s  no request was measured: raise --duration", s.title, p.label))
 	}
 	// In an open loop, a node may shed load, and the time of a caller includes its wait for the schedule.
 	p50, p99 := "-", "-"
 	if p.offeredRate == 0 {
-		p50 = loadgen.Round(m.median).String()
-		p99 = loadgen.Round(m.p99).String()
-		if m.failed > 0 {
+		p50 = bench.Round(m.Latency.P50).String()
+		p99 = bench.Round(m.Latency.P99).String()
+		if m.Failed > 0 {
 			w.findings = append(w.findings, fmt.Sprintf("FAILED %s: %s%s", s.title, p.label, failures))
 		}
 	}
-	megabytes := m.rate() * float64(p.valueBytes) / 1e6
-	fmt.Fprintf(w.out, sweepColumns, prefix+p.label, number(m.rate()), number(megabytes), p50, p99,
-		printer.Sprint(m.peak.resident>>20), printer.Sprint(m.peak.anonymous>>20), failures)
+	megabytes := m.Rate() * float64(p.valueBytes) / 1e6
+	fmt.Fprintf(w.out, sweepColumns, prefix+p.label, number(m.Rate()), number(megabytes), p50, p99,
+		printer.Sprint(m.peak.Resident>>20), printer.Sprint(m.peak.Anonymous>>20), failures)
 	return s.score(p, m), nil
 }

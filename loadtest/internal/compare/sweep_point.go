@@ -5,12 +5,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -24,8 +23,6 @@ const (
 	maxInFlight = 2000
 	// concurrentDials shortens the time to connect thousands of clients over delayed links.
 	concurrentDials = 64
-	// memoryInterval is the time between two samples of the nodes' memory.
-	memoryInterval = 50 * time.Millisecond
 )
 
 // point is one load of a sweep.
@@ -45,8 +42,8 @@ type point struct {
 
 // sample is one measurement of a point.
 type sample struct {
-	turn
-	peak memory
+	bench.Result
+	peak bench.Memory
 }
 
 // overloaded returns the same load as an open loop at twice a peak throughput.
@@ -88,16 +85,13 @@ func (p point) run(ctx context.Context, s *servers) (sample, error) {
 	if err != nil {
 		return sample{}, err
 	}
-	warmUp, err := runToCompletion(ctx, s, callers, p.duration/4)
+	warmUp, err := runToCompletion(ctx, s, bench.Load{Clients: callers}, p.duration/4)
 	if err != nil {
 		return sample{}, err
 	}
-	if p.offeredRate > 0 {
-		callers = paced(ctx, callers, p.offeredRate)
-	}
-	m, err := runToCompletion(ctx, s, callers, p.duration)
-	warmUp.measured = 0 // but its failures count
-	m.add(warmUp.counts)
+	m, err := runToCompletion(ctx, s, bench.Load{Clients: callers, Rate: p.offeredRate}, p.duration)
+	warmUp.Measured = 0 // but its failures count
+	m.Add(warmUp.Counts)
 	return m, err
 }
 
@@ -138,54 +132,18 @@ func (p point) connect(ctx context.Context, s *servers, keys *keySpace) ([]calle
 
 // runToCompletion starts requests for d, and measures until the last one has completed. A fixed
 // window would be imprecise, because a large batch can take longer than d.
-func runToCompletion(ctx context.Context, s *servers, callers []caller, d time.Duration) (sample, error) {
-	drv := driver{countLast: true}
-	drv.measuring.Store(true)
-	began := time.Now()
-	drv.start(callers)
+func runToCompletion(ctx context.Context, s *servers, l bench.Load, d time.Duration) (sample, error) {
 	var m sample
-	running, completed := context.WithCancel(context.WithoutCancel(ctx))
-	go func() {
-		defer completed()
-		_ = sleep.For(ctx, d)
-		drv.stopped.Store(true)
-		drv.running.Wait()
-		m.elapsed = time.Since(began)
-	}()
-	peak, err := peakMemory(running, s.pids)
-	<-running.Done()
-	m.peak = peak
-	m.counts, m.latency = drv.wait()
-	return m, cmp.Or(context.Cause(ctx), err)
-}
-
-// peakMemory samples the memory of some processes until ctx ends, and returns the maximum.
-func peakMemory(ctx context.Context, pids []int) (memory, error) {
-	var peak memory
-	for {
-		now, err := memoryOf(pids)
-		peak.resident = max(peak.resident, now.resident)
-		peak.anonymous = max(peak.anonymous, now.anonymous)
-		if err != nil || sleep.For(ctx, memoryInterval) != nil {
-			return peak, err
-		}
-	}
-}
-
-// paced returns callers that share one schedule of rate requests per second. A request starts when it
-// is due, regardless of earlier responses, unless all callers have a request in flight.
-func paced(ctx context.Context, callers []caller, rate float64) []caller {
-	began := time.Now()
-	var scheduled atomic.Int64
-	wrapped := make([]caller, len(callers))
-	for i, call := range callers {
-		wrapped[i] = func() (int, error) {
-			due := time.Duration(float64(scheduled.Add(1)) / rate * float64(time.Second))
-			if err := sleep.For(ctx, due-time.Since(began)); err != nil {
-				return 0, broken(err)
-			}
-			return call()
-		}
-	}
-	return wrapped
+	var sampler errgroup.Group
+	running, completed := context.WithCancel(ctx)
+	sampler.Go(func() (err error) {
+		m.peak, err = bench.PeakMemory(running, s.pids...)
+		return err
+	})
+	l.ToCompletion = true
+	var err error
+	m.Result, err = l.For(ctx, 0, d)
+	completed()
+	errMemory := sampler.Wait()
+	return m, cmp.Or(err, errMemory)
 }

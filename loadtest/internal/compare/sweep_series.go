@@ -62,9 +62,9 @@ type series struct {
 // score returns what must not fall along the axis: bytes per second for sizes, or else throughput.
 func (s series) score(p point, m sample) float64 {
 	if s.axis == sizeAxis || s.axis == batchSizeAxis {
-		return m.rate() * float64(p.valueBytes)
+		return m.Rate() * float64(p.valueBytes)
 	}
-	return m.rate()
+	return m.Rate()
 }
 
 func (o SweepOptions) allSeries() []series {

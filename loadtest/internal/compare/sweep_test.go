@@ -6,8 +6,9 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 func TestSweepReportsOnlyConfirmedCliffs(t *testing.T) {
@@ -32,12 +33,12 @@ func TestSweepReportsOnlyConfirmedCliffs(t *testing.T) {
 	} {
 		runs := 0
 		w := sweep{out: io.Discard, measure: func(context.Context, point) (sample, error) {
-			result := turn{counts: counts{measured: tc.rates[runs], acknowledged: tc.rates[runs]}, elapsed: time.Second}
+			result := bench.Result{Counts: bench.Counts{Measured: tc.rates[runs], Acknowledged: tc.rates[runs]}, Elapsed: time.Second}
 			runs++
 			if runs == tc.failedRun {
-				result.add(counts{failed: 1, firstError: errors.New("rejected")})
+				result.Add(bench.Counts{Failed: 1, FirstError: errors.New("rejected")})
 			}
-			return sample{turn: result}, nil
+			return sample{Result: result}, nil
 		}}
 		if err := w.runSeries(t.Context(), o.newSeries(redisAPI, tc.axis, 0)); err != nil {
 			t.Fatal(err)
@@ -47,20 +48,4 @@ func TestSweepReportsOnlyConfirmedCliffs(t *testing.T) {
 			t.Errorf("%s: %q after %d runs, want %q after %d", tc.name, got, runs, tc.want, len(tc.rates))
 		}
 	}
-}
-
-func TestOpenLoopDoesNotWaitForResponses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		callers := make([]caller, 100)
-		for i := range callers {
-			callers[i] = func() (int, error) {
-				<-time.After(50 * time.Millisecond)
-				return 1, nil
-			}
-		}
-		m, err := runToCompletion(t.Context(), &servers{}, paced(t.Context(), callers, 1000), 10*time.Second)
-		if err != nil || m.rate() < 990 || m.rate() > 1000 {
-			t.Errorf("%.0f requests per second, want 1000; error %v", m.rate(), err)
-		}
-	})
 }

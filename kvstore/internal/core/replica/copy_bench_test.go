@@ -16,8 +16,6 @@ import (
 // over HTTP. It reports the time until the snapshot is installed, and until the
 // copy is in sync. BenchmarkBadgerAlone in package storage moves the same
 // bytes.
-//
-//suite:copy-bench
 func BenchmarkCopy(b *testing.B) {
 	for _, size := range []int{256, 4096} {
 		b.Run(fmt.Sprintf("values=%d", size), func(b *testing.B) { benchmarkCopy(b, 64<<20/size, size) })

@@ -62,8 +62,6 @@ func BenchmarkGet(b *testing.B) {
 
 // BenchmarkBadgerAlone copies a store with Badger to another one in the same
 // process. It is the reference for BenchmarkCopy in package engine.
-//
-//suite:copy-bench
 func BenchmarkBadgerAlone(b *testing.B) {
 	for _, size := range []int{256, 4096} {
 		b.Run(fmt.Sprintf("values=%d", size), func(b *testing.B) {

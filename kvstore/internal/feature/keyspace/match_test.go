@@ -3,8 +3,6 @@ package keyspace
 import (
 	"bytes"
 	"math/rand/v2"
-	"net"
-	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -12,8 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 )
 
 func TestMatch(t *testing.T) {
@@ -37,20 +34,7 @@ func TestMatch(t *testing.T) {
 // startRedis starts a Redis server that ends with the test.
 func startRedis(t *testing.T) *redis.Client {
 	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip(err)
-	}
-	addr := freeport.Addr(t)
-	host, port, _ := net.SplitHostPort(addr)
-	cmd := exec.CommandContext(t.Context(), "redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() })
-	await.True(t, "redis-server", func() bool {
-		conn, err := net.Dial("tcp", addr)
-		return err == nil && conn.Close() == nil
-	})
+	addr := realredis.Start(t).Addr
 	c := redis.NewClient(&redis.Options{Addr: addr})
 	t.Cleanup(func() { _ = c.Close() })
 	return c

@@ -3,8 +3,6 @@ package script
 import (
 	"flag"
 	"fmt"
-	"net"
-	"os/exec"
 	"runtime"
 	"strings"
 	"testing"
@@ -12,8 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -35,22 +32,7 @@ func skipUnlessAmd64(t *testing.T) {
 func startRedis(t *testing.T) *redis.Client {
 	t.Helper()
 	skipUnlessAmd64(t)
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip(err)
-	}
-	addr := freeport.Addr(t)
-	host, port, _ := net.SplitHostPort(addr)
-	server := exec.CommandContext(t.Context(), "redis-server", "--bind", host, "--port", port, "--save", "")
-	server.Dir = t.TempDir()
-	server.Env = []string{"LC_ALL=C"} // the locale decides how Redis compares strings
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Wait() }) // the context kills it
-	await.True(t, "redis-server", func() bool {
-		conn, err := net.Dial("tcp", addr)
-		return err == nil && conn.Close() == nil
-	})
+	addr := realredis.Start(t).Addr
 	client := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})
 	t.Cleanup(func() { _ = client.Close() })
 	if info := client.Info(t.Context(), "server").Val(); !strings.Contains(info, "redis_version:7.") {

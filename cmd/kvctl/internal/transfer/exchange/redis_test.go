@@ -2,35 +2,25 @@ package exchange
 
 import (
 	"maps"
-	"net"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 const redisPassword = "se/cr#et@%"
 
-// startRedis returns a client for a new server. Its first command waits for the server.
+// startRedis returns a client for a new server.
 func startRedis(t *testing.T, db int) *redis.Client {
 	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("redis-server is not installed")
-	}
 	silenceRedis()
-	addr := freeport.Addr(t)
-	host, port, _ := net.SplitHostPort(addr)
-	server := exec.CommandContext(t.Context(), "redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir(), "--requirepass", redisPassword)
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	addr := realredis.Start(t, "--requirepass", redisPassword).Addr
 	c := redis.NewClient(&redis.Options{Addr: addr, Password: redisPassword, DB: db, MaxRetries: 50})
-	t.Cleanup(func() { _, _ = c.Close(), server.Wait() })
+	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
 

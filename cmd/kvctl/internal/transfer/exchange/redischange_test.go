@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -16,7 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -26,44 +25,29 @@ const severalPages = 4 * redisScanKeys
 // redisProcess is a real Redis without a password, which a test can restart.
 type redisProcess struct {
 	*redis.Client
-	t    *testing.T
-	addr string
-	args []string
-	cmd  *exec.Cmd
+	t      *testing.T
+	addr   string
+	server *realredis.Server
 }
 
 func startRedisProcess(t *testing.T, settings ...string) *redisProcess {
 	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("redis-server is not installed")
-	}
 	silenceRedis()
-	p := &redisProcess{t: t, addr: freeport.Addr(t)}
-	host, port, _ := net.SplitHostPort(p.addr)
-	p.args = []string{"--bind", host, "--port", port, "--dir", t.TempDir(), "--save", "", "--repl-diskless-sync-delay", "0"}
-	p.args = append(p.args, settings...)
+	server := realredis.Start(t, append([]string{"--repl-diskless-sync-delay", "0"}, settings...)...)
+	p := &redisProcess{t: t, addr: server.Addr, server: server}
 	p.Client = redis.NewClient(&redis.Options{Addr: p.addr, ReadTimeout: time.Minute})
-	p.start()
-	t.Cleanup(func() {
-		_ = p.Close()
-		p.kill()
-	})
+	t.Cleanup(func() { _ = p.Close() })
+	p.await("loading:0", "info")
 	return p
 }
 
 func (p *redisProcess) start() {
 	p.t.Helper()
-	p.cmd = exec.CommandContext(p.t.Context(), "redis-server", p.args...)
-	if err := p.cmd.Start(); err != nil {
-		p.t.Fatal(err)
-	}
+	p.server.Restart()
 	p.await("loading:0", "info")
 }
 
-func (p *redisProcess) kill() {
-	_ = p.cmd.Process.Kill()
-	_ = p.cmd.Wait()
-}
+func (p *redisProcess) kill() { p.server.Kill() }
 
 // do runs a command that must succeed, and returns its answer as text.
 func (p *redisProcess) do(command ...any) string {

@@ -1,0 +1,18 @@
+// Package bench is the benchmark driver of the load tester, the system benchmarks and the
+// microbenchmarks. It knows no store and no protocol.
+//
+//   - A [Loop] decides when requests start: in a closed loop, or at the fixed rate of an open loop.
+//   - A [Load] runs clients in such a loop. It measures their throughput, their [Latencies] and
+//     the CPU time of the servers.
+//   - [Alternate] orders the runs of a comparison, so that a drift in the machine's speed favors no side.
+//   - A [Table] collects the results of the runs, and prints their medians and ratios.
+//
+// A comparison of two servers looks like this:
+//
+//	for _, server := range bench.Alternate(3, "old", "new") {
+//		load := bench.Load{Clients: bench.Clients(64, clientOf(server))}
+//		result, err := load.For(ctx, time.Second, 5*time.Second)
+//		...
+//		table.Add("SET on "+server, result.Rate(), "requests/s")
+//	}
+package bench

@@ -1,0 +1,69 @@
+//go:build compat
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+)
+
+func TestCompatPartitionsMoveInBothDirections(t *testing.T) {
+	t.Parallel()
+	const partitions = 16
+	old := release.Build(t, release.Protocol4, "cmd/kvnode")
+	for name, data := range map[string]harness.Dataset{
+		"tiny values":  {Keys: 20_000, ValueBytes: 8},
+		"small values": {Keys: 20_000, ValueBytes: 256},
+		"large values": {Keys: 100, ValueBytes: 200 << 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ctx := harness.Within(t, 3*time.Minute)
+			c := harness.Start(t, ctx, localcluster.Options{Binary: old, Nodes: 1, Env: []string{littleLog, fmt.Sprint("PARTITION_COUNT=", partitions)}})
+			must(t, "wait", c.WaitEven(ctx))
+			cl := harness.ClientOf(t, c, 0)
+			data.Write(t, ctx, cl, partitions, 0, data.Keys)
+			// Each start begins a new segment of the log. So the node can delete those with the data.
+			must(t, "stop", c.Stop(ctx, 0))
+			must(t, "start", c.Restart(ctx, 0))
+			must(t, "wait", c.WaitEven(ctx))
+
+			for _, binary := range []string{kvnode, old} {
+				added := moveAllToANewNode(t, ctx, c, binary)
+				if got := harness.Metric(t, ctx, added, `kvstore_migration_bytes_total{direction="in"}`) / (1 << 20); got < data.Mebibytes()/2 {
+					t.Errorf("%s has received %.1f of %.1f MiB as snapshots", added.ID, got, data.Mebibytes())
+				}
+				if failures := harness.Metric(t, ctx, added, "kvstore_migration_repeated_chunks_total"); failures > 0 {
+					t.Errorf("%s has requested %v chunks again", added.ID, failures)
+				}
+				data.Check(t, ctx, cl)
+			}
+		})
+	}
+}
+
+// moveAllToANewNode adds a node that runs a program, and drains the node that was added before it.
+func moveAllToANewNode(t *testing.T, ctx context.Context, c *localcluster.Cluster, binary string) *localcluster.Node {
+	t.Helper()
+	harness.Ctl(t, ctx, c, "migration", "pause")
+	i, err := c.Add()
+	must(t, "add a node", err)
+	c.Install(i, binary)
+	must(t, "start", c.Restart(ctx, i))
+	must(t, "wait", c.WaitReady(ctx))
+	source := c.Nodes()[i-1]
+	harness.Ctl(t, ctx, c, "node", "drain", source.ID)
+	harness.Ctl(t, ctx, c, "migration", "resume")
+	await.Within(t, 2*time.Minute, source.ID+" to be empty", await.Check(func() bool {
+		s, err := c.Status(ctx)
+		return err == nil && len(copiesOf(s)[source.ID]) == 0
+	}))
+	return c.Nodes()[i]
+}

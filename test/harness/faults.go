@@ -1,0 +1,98 @@
+package harness
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+)
+
+// KeepBusy runs twice as many busy processes as there are processors, until the
+// test ends.
+func KeepBusy(t *testing.T) {
+	t.Helper()
+	self, err := os.Executable()
+	must(t, "own path", err)
+	for range 2 * runtime.NumCPU() {
+		cmd := exec.Command(self)
+		cmd.Env = append(os.Environ(), spinVariable+"=1")
+		must(t, "spin", cmd.Start())
+		t.Cleanup(func() {
+			_ = cmd.Process.Kill()
+			_ = cmd.Wait()
+		})
+	}
+}
+
+// Intermittent is a fault that comes and goes.
+type Intermittent struct {
+	Begin, End func() error
+	// Down is the time from Begin to End, and Up is the time until the next Begin.
+	Down, Up time.Duration
+}
+
+// Start repeats the fault until stop is called or the test ends. The node then runs again.
+func (f Intermittent) Start(t *testing.T) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var repeating sync.WaitGroup
+	repeating.Go(func() {
+		for ctx.Err() == nil {
+			err := f.Begin()
+			_ = sleep.For(ctx, f.Down)
+			if err := errors.Join(err, f.End()); err != nil && t.Context().Err() == nil {
+				t.Errorf("fault: %v", err)
+				return
+			}
+			_ = sleep.For(ctx, f.Up)
+		}
+	})
+	stop = func() {
+		cancel()
+		repeating.Wait()
+	}
+	t.Cleanup(stop)
+	return stop
+}
+
+// Suspension suspends the process of a node again and again.
+func Suspension(c *localcluster.Cluster, node int, down, up time.Duration) Intermittent {
+	return Intermittent{
+		Begin: func() error { return c.Pause(node) },
+		End:   func() error { return c.Continue(node) },
+		Down:  down,
+		Up:    up,
+	}
+}
+
+// Starvation lets a node run for 50 of every 300 ms, as on an overcommitted host.
+func Starvation(c *localcluster.Cluster, node int) Intermittent {
+	return Suspension(c, node, 250*time.Millisecond, 50*time.Millisecond)
+}
+
+// NewSlowDisks is like [NewCluster], for nodes whose disks the test can delay. It returns their disks
+// by node ID, and skips the test if this machine cannot delay them.
+func NewSlowDisks(t *testing.T, nodes int, env ...string) (*localcluster.Cluster, map[string]*filefault.Delayer) {
+	t.Helper()
+	if why := filefault.Lacks(); why != "" {
+		t.Skip(why)
+	}
+	disks := map[string]*filefault.Delayer{}
+	place := func(id string) (localcluster.Place, error) {
+		disk, err := filefault.NewDelayer()
+		if err != nil {
+			return localcluster.Place{}, err
+		}
+		t.Cleanup(func() { must(t, "close the delayer", disk.Close()) })
+		disks[id] = disk
+		return localcluster.Place{Enter: disk.Enter()}, nil
+	}
+	return New(t, localcluster.Options{Nodes: nodes, Dir: t.TempDir(), Env: env, Place: place}), disks
+}
