@@ -52,7 +52,7 @@ func checkPairedOptions(o *compare.PairedOptions) (err error) {
 	case o.Duration < minPairedDuration:
 		return fmt.Errorf("--duration is %v: use at least %v", o.Duration, minPairedDuration)
 	case o.Baseline == "":
-		return errors.New("--baseline is missing: use the path of a kvnode binary, or let make compare-release build one")
+		return errors.New("--baseline is missing: use the path of a kvnode binary, or let make bench NAME=release build one")
 	}
 	if o.Baseline, err = findPeer("baseline", o.Baseline, "kvnode"); err != nil {
 		return err

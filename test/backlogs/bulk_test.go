@@ -14,7 +14,7 @@ var (
 )
 
 // bulkOperations are further requests that grow with the data. Each is one step, which creates its data,
-// runs the operation, and checks the result. unit is a tenth of the size in make backlogs.
+// runs the operation, and checks the result. unit is a tenth of the size in make campaigns SUITE=backlogs.
 var bulkOperations = []struct {
 	name    string
 	program program
@@ -46,7 +46,7 @@ var bulkOperations = []struct {
 func TestBulkOperations(t *testing.T) {
 	short.Heavy(t)
 	if !*all {
-		t.Skip("make backlogs runs them")
+		t.Skip("make campaigns SUITE=backlogs runs them")
 	}
 	s := startStore(t)
 	_, addr := s.place(t, t.Context(), "any key")

@@ -31,7 +31,7 @@ func (p program) command(t *testing.T) []string {
 		return []string{buildGoPrograms(t), p.name}
 	}
 	if !*all {
-		t.Skip("make backlogs runs this library")
+		t.Skip("make campaigns SUITE=backlogs runs this library")
 	}
 	// Debian's libraries are for Debian's interpreter, which may not be the first in PATH.
 	file := filepath.Join("testdata", p.name)

@@ -73,7 +73,7 @@ func TestConvict(t *testing.T) {
 		return
 	}
 	text := "# Wrong stores, and what finds them\n\n" +
-		"Written by `make convict`. Each row is a store of real processes under load and faults, round after round, each with a history that is read back and checked, until a check fails. " +
+		"Written by `make planted SUITE=processes`. Each row is a store of real processes under load and faults, round after round, each with a history that is read back and checked, until a check fails. " +
 		"[rules.go](../../internal/testkit/mutation/rules.go) has the rules that are broken.\n\n" +
 		"| what is wrong | faults | found | in round | after seconds |\n|---|---|---|---|---|\n" + rows.String()
 	if err := os.WriteFile(*table, []byte(text), 0o644); err != nil {

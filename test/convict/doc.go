@@ -4,5 +4,5 @@
 // protocol rule, a configuration with a single copy, and Redis Cluster with its
 // asynchronous replication.
 //
-// The tests need the build tag "convict"; see make convict.
+// The tests need the build tag "convict"; see make planted SUITE=processes.
 package convict

@@ -64,12 +64,16 @@ func update(dir string, edits []mutation.Edit) (binary string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	overlay, err := mutation.OverlayFor(root, cache, edits)
-	if err != nil {
-		return "", err
+	args := []string{"./" + dir}
+	if len(edits) > 0 { // otherwise an overlay in GOFLAGS applies
+		overlay, err := mutation.OverlayFor(root, cache, edits)
+		if err != nil {
+			return "", err
+		}
+		args = append([]string{"-overlay", overlay}, args...)
 	}
 	binary = filepath.Join(cache, "bin", dir, filepath.Base(dir))
-	cmd := Command(context.Background(), binary, "-overlay", overlay, "./"+dir)
+	cmd := Command(context.Background(), binary, args...)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s: %w\n%s", dir, err, out)

@@ -9,8 +9,8 @@
 //	long      a test that calls short.Skip
 //	heavy     a test that calls short.Heavy
 //	repeats   a test that -short only shortens, because it calls testing.Short or rapid.Check
-//	compat    a test whose file needs this build tag; likewise planted and convict
-//	any name  a test or benchmark with the line //suite:NAME in its doc comment
+//	compat    a test whose file needs this build tag; likewise planted, convict and bench
+//	any name  a test with the line //suite:NAME in its doc comment
 //
 // A call in a helper of the same package counts too. The command fails if a test would run in
 // no suite. The Makefile has the flags of each suite. With -v, the output of the tests replaces
@@ -129,7 +129,7 @@ func runBinary(suite, cgoSetting, binary string, args []string) error {
 		if err != nil {
 			return err
 		}
-		cmd.Args = append(cmd.Args, selectFlags(namesIn(suite, tests))...)
+		cmd.Args = append(cmd.Args, "-test.run=^("+strings.Join(namesIn(suite, tests), "|")+")$")
 	}
 	cmd.Args = append(cmd.Args, args...)
 	cmd.Stdout = os.Stdout
@@ -143,15 +143,6 @@ func runBinary(suite, cgoSetting, binary string, args []string) error {
 	return err
 }
 
-// selectFlags returns the flags that make a test binary run only the named tests and benchmarks.
-func selectFlags(names []string) []string {
-	pattern := "^(" + strings.Join(names, "|") + ")$"
-	flags := []string{"-test.run=" + pattern}
-	if slices.ContainsFunc(names, isBenchmark) {
-		flags = append(flags, "-test.bench="+pattern)
-	}
-	return flags
-}
 
 // cpuSeconds returns the CPU time of an ended command, and of the processes that it waited for.
 func cpuSeconds(cmd *exec.Cmd) float64 {

@@ -19,9 +19,9 @@ const (
 )
 
 // buildTags are the suites whose files need the build tag of the same name.
-var buildTags = []string{"compat", "planted", "convict"}
+var buildTags = []string{"compat", "planted", "convict", "bench"}
 
-// test is a test, a fuzz test or a benchmark.
+// test is a test or a fuzz test.
 type test struct {
 	name   string
 	suites []string

@@ -38,7 +38,6 @@ func TestTheSourceOfATestChoosesItsSuites(t *testing.T) {
 		header + `func TestA() {}; func TestMain() { testing.Short() }`:                "[short repeats]",
 		header + `func TestA() {}; func unused() { short.Skip(t) }`:                    "[short]",
 		header + "\n// TestA measures.\n//\n//suite:soak\nfunc TestA() {}":             "[short soak]",
-		header + "\n//suite:speed\nfunc BenchmarkA() {}":                               "[speed]",
 		`package p; import slow "` + shortPackage + `"; func TestA() { slow.Skip(t) }`: "[short long]",
 		"//go:build compat\n\n" + header + `func TestA() { short.Skip(t) }`:            "[compat]",
 		"//go:build !race\n\n" + header + `func TestA() {}`:                            "[heavy]",
@@ -70,16 +69,6 @@ func TestAnEmptySuiteIsAnError(t *testing.T) {
 	}
 }
 
-func TestOnlyNamedTestsAndBenchmarksRun(t *testing.T) {
-	for names, want := range map[string]string{
-		"TestA TestB": "[-test.run=^(TestA|TestB)$]",
-		"BenchmarkA":  "[-test.run=^(BenchmarkA)$ -test.bench=^(BenchmarkA)$]",
-	} {
-		if got := fmt.Sprint(selectFlags(strings.Fields(names))); got != want {
-			t.Errorf("%s: %s, want %s", names, got, want)
-		}
-	}
-}
 
 func TestTheMakefileRunsEverySuite(t *testing.T) {
 	dirs, err := directoriesOfWorkspace(repository)

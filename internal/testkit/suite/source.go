@@ -99,16 +99,11 @@ func testsOf(file *ast.File, builds builds, g *graph) []test {
 	var tests []test
 	for _, decl := range file.Decls {
 		f, ok := decl.(*ast.FuncDecl)
-		if !ok || f.Recv != nil {
+		if !ok || f.Recv != nil || !isTest(f.Name.Name) {
 			continue
 		}
 		t := test{name: f.Name.Name}
-		switch {
-		case isTest(t.name):
-			t.suites = suitesOf(builds, g.marksOf(t.name, "TestMain", "init"))
-		case !isBenchmark(t.name):
-			continue
-		}
+		t.suites = suitesOf(builds, g.marksOf(t.name, "TestMain", "init"))
 		if builds.plain {
 			t.suites = append(t.suites, directives(f.Doc)...)
 		}
@@ -121,7 +116,6 @@ func isTest(name string) bool {
 	return strings.HasPrefix(name, "Test") && name != "TestMain" || strings.HasPrefix(name, "Fuzz")
 }
 
-func isBenchmark(name string) bool { return strings.HasPrefix(name, "Benchmark") }
 
 // directives returns the suites that a doc comment names.
 func directives(doc *ast.CommentGroup) []string {

@@ -1,4 +1,4 @@
-// Command buildnode builds a kvnode for "make compare-release". It runs in the root of the repository.
+// Command buildnode builds a kvnode for "make bench NAME=release". It runs in the root of the repository.
 //
 //	go run ./internal/testkit/release/buildnode VERSION OUTPUT
 //
