@@ -9,10 +9,10 @@ RACE = CGO_ENABLED=1 GOFLAGS="$(GOFLAGS) -race"
 export RAPID_SEED = $(SEED)
 
 # Marks in the source of a test choose its suites: see internal/testkit/suite.
-# ARGS may hold directories and then flags of go test, as in: make test-race ARGS="./clusterkit -v"
+# ARGS may hold directories and flags of go test, as in: make test-race ARGS="./clusterkit -v"
 RUN = $(GO) run ./internal/testkit/suite
 # Three packages at a time keep two processors busy, because some tests wait.
-TESTFLAGS = $(ARGS) -p 3 -shuffle=on -timeout 20m
+TESTFLAGS = $(filter ./%,$(ARGS)) -p 3 -shuffle=on -timeout 20m $(filter-out ./%,$(ARGS))
 
 # The suites also cover the other modules in tools.work. With WORK and PACKAGES, so does any command.
 WORK = GOWORK="$(CURDIR)/tools.work"
@@ -111,7 +111,7 @@ lint: $(LINTER) ## run the linters on the code that is new since 0.1.0
 	$(RACE) $(WORK) $(LINTER) run --enable-only govet $(PACKAGES)
 	for module in $(MODULES); do (cd $$module && $(RACE) "$(CURDIR)/$(LINTER)" run) || exit 1; done
 
-check: ## format, tidy, vet, lint and test-race: run it before a commit
+check: ## before a commit: format, tidy, vet, lint and test-race
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
 	for module in $(WORK_MODULES) $(MODULES); do $(GO) mod tidy -C $$module -diff || exit 1; done
 	$(WORK) $(GO) vet -tags compat,convict,bench $(PACKAGES)
@@ -121,7 +121,6 @@ check: ## format, tidy, vet, lint and test-race: run it before a commit
 
 # chosen returns the variable PREFIX.SUITE. Its arguments are the prefix and the default suite.
 chosen = $(or $($(1).$(or $(SUITE),$(2))),$(error SUITE is "$(SUITE)": use one of $(sort $(patsubst $(1).%,%,$(filter $(1).%,$(.VARIABLES))))))
-# The flags of a test program must follow those of go test.
 SEARCH = -v -p 1 -timeout 0
 
 campaigns.cluster = $(GO) test ./test/virtual -vet=off -count 1 -timeout 0 -seeds $(or $(SEEDS),5000) -seed $(SEED)
@@ -143,7 +142,7 @@ planted.virtual = $(RUN) convict ./test/virtual -v -timeout 0 -table CONVICTED.m
 planted.processes = $(RUN) convict ./test/convict -v -timeout 30m -table CONVICTED.md
 
 .PHONY: campaigns planted faults fuzz
-campaigns: ## seeded searches for faults (SUITE=cluster SEED=1 SEEDS=5000)
+campaigns: ## seeded faults (SUITE=cluster SEED=1 SEEDS=5000)
 	$(call chosen,campaigns,cluster) $(ARGS)
 
 planted: ## check that the tests detect planted bugs (SUITE=sim)

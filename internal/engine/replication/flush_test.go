@@ -319,8 +319,8 @@ func TestNobodySendsForOthersWithoutEnd(t *testing.T) {
 		}
 	}
 	idle(t, s)
-	if flusherAsked != 2*flushRounds {
-		t.Errorf("the one who flushed first has asked %d times, want %d", flusherAsked, 2*flushRounds)
+	if flusherAsked != 2*promptRounds {
+		t.Errorf("the one who flushed first has asked %d times, want %d", flusherAsked, 2*promptRounds)
 	}
 }
 

@@ -16,6 +16,9 @@ const (
 	moreThanABuffer = 32 * bufferBytes
 )
 
+// promptRounds is the number of frames that a flusher takes while the socket accepts all of them.
+const promptRounds = flushRounds
+
 // socketPair returns both ends of a connection with small buffers.
 func socketPair(t *testing.T) (near, far net.Conn) {
 	t.Helper()

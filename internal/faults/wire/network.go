@@ -186,6 +186,9 @@ func (n *Network) Close() error {
 // Lacks returns why this machine cannot create networks, "" if it can. It does
 // not call New, because a failure of New is not a property of the machine.
 func Lacks(ctx context.Context) string {
+	if !hasTUN {
+		return "network namespaces need Linux"
+	}
 	if os.Geteuid() != 0 {
 		return "network namespaces need root"
 	}

@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+const hasTUN = true
+
 // openTUN creates a TUN device that exists as long as the file is open.
 func openTUN(name string) (*os.File, error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)

@@ -7,4 +7,6 @@ import (
 	"os"
 )
 
+const hasTUN = false
+
 func openTUN(string) (*os.File, error) { return nil, errors.ErrUnsupported }

@@ -21,6 +21,31 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
+// A published result must keep a command that reproduces it.
+func TestMakeCommandsOfTheDocumentationExist(t *testing.T) {
+	makefile := read(t, repository, "Makefile")
+	benchmarks := read(t, repository, "test/bench/run")
+	command := regexp.MustCompile("(?m)(?:^|`)make ([a-z-]+)(?: (NAME|SUITE)=([a-z-]+))?")
+	for _, page := range pagesBelow(t, repository, ".") {
+		if page == "CHANGELOG.md" {
+			continue
+		}
+		for _, found := range command.FindAllStringSubmatch(read(t, repository, page), -1) {
+			target, variable, value := found[1], found[2], found[3]
+			exists := strings.Contains(makefile, "\n"+target+":")
+			switch variable {
+			case "NAME":
+				exists = exists && strings.Contains(benchmarks, "\trow "+value+" ")
+			case "SUITE":
+				exists = exists && strings.Contains(makefile, target+"."+value)
+			}
+			if !exists {
+				t.Errorf("%s: %s does not exist", page, found[0])
+			}
+		}
+	}
+}
+
 func TestPagesThatTheCodeNamesExist(t *testing.T) {
 	for _, file := range filesBelow(t, repository, ".") {
 		switch path.Ext(file) {

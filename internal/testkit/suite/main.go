@@ -30,9 +30,15 @@ import (
 // wrapFlag makes this program run one test binary: see [runBinary].
 const wrapFlag = "-wrap"
 
-// raceOptions only save time. By default, a process waits a second before it exits, and remaps the
-// detector's memory for each allocation above 64 KiB, which causes page faults.
-const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=4000000"
+// These options only save time, mostly by avoiding page faults. Those take a quarter of the CPU time
+// of a test whose nodes each allocate a memtable of Badger.
+const (
+	// By default, a process waits a second before it exits. The detector also remaps its own memory for
+	// each allocation above 64 KiB, and uses no huge pages for it.
+	raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=100000000 no_huge_pages_for_shadow=0"
+	// With this, the kernel takes free pages of the heap only when it needs them.
+	runtimeOptions = "madvdontneed=0"
+)
 
 func main() {
 	var err error
@@ -42,7 +48,7 @@ func main() {
 	case args[0] == wrapFlag:
 		err = runBinary(args[1], args[2], args[3], args[4:])
 	default:
-		err = runSuite(args[0], args[1:], os.Getenv("GOFLAGS"), os.Getenv("CGO_ENABLED"))
+		err = runSuite(args[0], args[1:], os.Getenv("GOFLAGS"), os.Getenv("GODEBUG"), os.Getenv("CGO_ENABLED"))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "suite:", err)
@@ -50,9 +56,9 @@ func main() {
 	}
 }
 
-// runSuite runs `go test` on the packages that have tests of the suite. goflags and cgo are the
-// caller's GOFLAGS and CGO_ENABLED.
-func runSuite(suite string, args []string, goflags, cgo string) error {
+// runSuite runs `go test` on the packages that have tests of the suite. goflags, godebug and cgo are the
+// caller's GOFLAGS, GODEBUG and CGO_ENABLED.
+func runSuite(suite string, args []string, goflags, godebug, cgo string) error {
 	var roots []string
 	for len(args) > 0 && strings.HasPrefix(args[0], ".") {
 		roots = append(roots, args[0])
@@ -81,6 +87,7 @@ func runSuite(suite string, args []string, goflags, cgo string) error {
 	cmd.Env = append(os.Environ(),
 		"GOFLAGS=-ldflags=-w "+goflags, // the programs that tests build link faster without DWARF
 		"GORACE="+raceOptions,
+		"GODEBUG="+runtimeOptions+","+godebug,
 		"GOWORK="+workspace,
 	)
 	if slices.Contains(args, "-race") {
@@ -142,7 +149,6 @@ func runBinary(suite, cgoSetting, binary string, args []string) error {
 	}
 	return err
 }
-
 
 // cpuSeconds returns the CPU time of an ended command, and of the processes that it waited for.
 func cpuSeconds(cmd *exec.Cmd) float64 {

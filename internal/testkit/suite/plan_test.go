@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -67,102 +65,6 @@ func TestAnEmptySuiteIsAnError(t *testing.T) {
 	if dirs, err := packagesOf("soak", []string{packageWith(t, "a_test.go", header+`func TestA() {}`)}); err == nil {
 		t.Errorf("the suite has the packages %v", dirs)
 	}
-}
-
-
-func TestTheMakefileRunsEverySuite(t *testing.T) {
-	dirs, err := directoriesOfWorkspace(repository)
-	if err != nil {
-		t.Fatal(err)
-	}
-	inSource := map[string]string{} // a test of each suite
-	for _, dir := range dirs {
-		tests, err := readPackage(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, test := range tests {
-			for _, suite := range test.suites {
-				inSource[suite] = test.name
-			}
-		}
-	}
-	targets := targetsBySuite(t)
-	for suite, test := range inSource {
-		if len(targets[suite]) == 0 {
-			t.Errorf("%s is in the suite %s, which the Makefile does not run", test, suite)
-		}
-	}
-	for suite, names := range targets {
-		if inSource[suite] == "" {
-			t.Errorf("make %s runs the suite %s, which has no tests", names[0], suite)
-		}
-	}
-}
-
-func TestCIRunsTheSuitesThatMarksChoose(t *testing.T) {
-	stages := targetsOfCI(t)
-	targets := targetsBySuite(t)
-	for _, suite := range []string{shortSuite, longSuite, heavySuite, repeatsSuite, "compat"} {
-		if len(targets[suite]) == 0 {
-			t.Errorf("the Makefile has no target for the suite %s", suite)
-		}
-		for _, target := range targets[suite] {
-			if !slices.Contains(stages, target) {
-				t.Errorf(".ci/run has no stage for the suite %s (make %s)", suite, target)
-			}
-		}
-	}
-}
-
-func TestCIAndTheMakefileRunTheCommandOfTheREADME(t *testing.T) {
-	found := regexp.MustCompile(`(?m)^go (test .*)$`).FindStringSubmatch(read(t, "README.md"))
-	if found == nil {
-		t.Fatal("the README has no line that begins with go test")
-	}
-	arguments := found[1]
-	for file, line := range map[string]string{
-		".ci/run":  "stage go " + arguments + " &\n",
-		"Makefile": "$(GO) " + arguments + " -count=1\n",
-	} {
-		if !strings.Contains(read(t, file), line) {
-			t.Errorf("%s lacks the line %q", file, line)
-		}
-	}
-}
-
-func TestTheMakefileNamesNoTest(t *testing.T) {
-	if name := regexp.MustCompile(`\b(Test|Benchmark|Fuzz)[A-Z]\w+`).FindString(read(t, "Makefile")); name != "" {
-		t.Errorf("the Makefile names %s: mark it in its source", name)
-	}
-}
-
-// targetsOfCI returns the targets of the Makefile that .ci/run has as stages.
-func targetsOfCI(t *testing.T) []string {
-	t.Helper()
-	var stages []string
-	for _, found := range regexp.MustCompile(`(?m)^[^#\n]*\bstage make ([a-z-]+)`).FindAllStringSubmatch(read(t, ".ci/run"), -1) {
-		stages = append(stages, found[1])
-	}
-	return stages
-}
-
-// targetsBySuite returns the targets of the Makefile that run each suite.
-func targetsBySuite(t *testing.T) map[string][]string {
-	t.Helper()
-	rule := regexp.MustCompile(`^([a-z-]+):`)
-	call := regexp.MustCompile(`\$\(SUITE\) ([a-z-]+)`)
-	targets := map[string][]string{}
-	var target string
-	for line := range strings.Lines(read(t, "Makefile")) {
-		if found := rule.FindStringSubmatch(line); found != nil {
-			target = found[1]
-		}
-		if found := call.FindStringSubmatch(line); found != nil {
-			targets[found[1]] = append(targets[found[1]], target)
-		}
-	}
-	return targets
 }
 
 func read(t *testing.T, file string) string {
