@@ -220,6 +220,9 @@ type crowd struct {
 	isSteady bool
 	// delay is how long one request of another client may take meanwhile.
 	delay time.Duration
+	// queues is set if some of them first wait for the memory of the others. The node needs a little more than a
+	// second to recognize a slow client, and that time begins only when the client has its memory.
+	queues bool
 }
 
 // A node disconnects a stalled client after two seconds. So that is what one may cost the others, if there are
@@ -230,7 +233,7 @@ const (
 )
 
 var crowds = []crowd{
-	{name: "a few slow senders", clients: 6, writes: true, conduct: sendSlowly, succeeds: true, delay: noDelay},
+	{name: "a few slow senders", clients: 6, writes: true, conduct: sendSlowly, succeeds: true, delay: noDelay, queues: true},
 	{name: "a few slow readers", clients: 6, conduct: readSlowly, succeeds: true, delay: noDelay},
 	{name: "slow senders", clients: 200, writes: true, conduct: sendSlowly, isSteady: true, delay: crowdedDelay},
 	{name: "stalled senders", clients: 200, writes: true, conduct: stallAfter(smallBytes - 1000), delay: crowdedDelay},
@@ -254,6 +257,11 @@ func TestASlowClientDelaysOnlyItself(t *testing.T) {
 					keys := []string{w.World("node-1").OwnKey(), w.World("node-2").OwnKey()}
 					finish := crowd.start(w, protocol, keys)
 					must(t, "wait", sleep.For(t.Context(), 1500*time.Millisecond))
+					if crowd.queues && protocol.valueBytes == largeBytes { // a smaller value has arrived by now
+						recognized := time.After(time.Second)
+						w.checkPromptClients(keys, time.Second)
+						<-recognized
+					}
 					w.checkPromptClients(keys, crowd.delay)
 					finish()
 				})
