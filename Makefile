@@ -85,7 +85,7 @@ OVERLAY = $(CURDIR)/bin/portable/overlay.json
 test-portable: ## the code for other systems than Linux, such as macOS
 	@$(WORK) $(PORTABLE) typecheck darwin/arm64 $(PACKAGES)
 	@affected=$$($(PORTABLE) overlay "$(OVERLAY)") && \
-		GOFLAGS="$(GOFLAGS) '-overlay=$(OVERLAY)'" $(RUN) short $$affected ./test/e2e $(TESTFLAGS) -short
+		GOFLAGS="$(GOFLAGS) '-overlay=$(OVERLAY)'" $(RUN) short $$affected ./kvstore/internal/scenarios ./test/e2e $(TESTFLAGS) -short
 
 compat: ## the data and programs of every release, with this tree
 	@# With cold caches, the tests first compile every release.

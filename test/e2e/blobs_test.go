@@ -3,12 +3,9 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
@@ -104,19 +101,4 @@ func throttle(t *testing.T, ctx context.Context, c *localcluster.Cluster, bytesP
 			t.Fatalf("throttle: %+v", got)
 		}
 	}
-}
-
-// dataOnDisk returns the disk space that the committed data of node i takes.
-func dataOnDisk(t *testing.T, c *localcluster.Cluster, i int) (size int64) {
-	t.Helper()
-	dir := filepath.Join(c.Nodes()[i].DataDir, "kv", "data")
-	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		var s syscall.Stat_t
-		if err == nil && syscall.Lstat(path, &s) == nil {
-			size += s.Blocks * 512
-		}
-		return nil // ignore files that were deleted in the meantime
-	})
-	must(t, "size on disk", err)
-	return size
 }

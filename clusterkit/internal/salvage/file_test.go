@@ -3,11 +3,11 @@ package salvage
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 )
 
 func TestEachItemHasOneLineAfterAnyCut(t *testing.T) {
@@ -37,7 +37,7 @@ func TestEachItemHasOneLineAfterAnyCut(t *testing.T) {
 }
 
 func TestTheFileLeavesFreeSpace(t *testing.T) {
-	if runtime.GOOS != "linux" {
+	if !testdisk.KnowsFreeSpace() {
 		t.Skip("the free space is unknown")
 	}
 	huge := &file{path: filepath.Join(t.TempDir(), "items"), size: 1 << 62}

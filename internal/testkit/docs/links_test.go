@@ -70,9 +70,24 @@ func resolves(t *testing.T, files fs.FS, page, target string) bool {
 	if _, err := fs.Stat(files, page); err != nil {
 		return false
 	}
-	return anchor == "" || slices.ContainsFunc(heading.FindAllStringSubmatch(prose(t, files, page), -1), func(found []string) bool {
-		return anchor == strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(found[1]), ""), " ", "-")
-	})
+	return anchor == "" || slices.Contains(anchorsOf(t, files, page), anchor)
+}
+
+// anchorsByText has the results of anchorsOf by the text of a page, because many links lead to the same pages.
+var anchorsByText = map[string][]string{}
+
+func anchorsOf(t *testing.T, files fs.FS, page string) []string {
+	t.Helper()
+	text := read(t, files, page)
+	anchors, known := anchorsByText[text]
+	if known {
+		return anchors
+	}
+	for _, found := range heading.FindAllStringSubmatch(prose(t, files, page), -1) {
+		anchors = append(anchors, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(found[1]), ""), " ", "-"))
+	}
+	anchorsByText[text] = anchors
+	return anchors
 }
 
 // prose returns a page without its code blocks.

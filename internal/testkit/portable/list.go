@@ -16,6 +16,7 @@ type goPackage struct {
 	Dir        string
 	// GoFiles are relative to Dir, unless they are generated.
 	GoFiles, TestGoFiles, XTestGoFiles []string
+	Imports                            []string
 	// ImportMap has the ImportPath of those imports in the source that differ from it.
 	ImportMap map[string]string
 	// DepOnly is set if no pattern names the package.
@@ -24,9 +25,9 @@ type goPackage struct {
 
 // list runs go list in a directory, for a platform such as "darwin/arm64".
 func list(dir, platform string, args ...string) ([]goPackage, error) {
-	const fields = "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,ImportMap,DepOnly"
+	const fields = "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports,ImportMap,DepOnly"
 	goos, goarch, _ := strings.Cut(platform, "/")
-	cmd := exec.Command("go", append([]string{"list", fields}, args...)...)
+	cmd := exec.Command("go", append([]string{"list", "-race=false", fields}, args...)...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0")
 	var stderr bytes.Buffer

@@ -8,7 +8,7 @@
 //
 // overlay writes a file for the flag -overlay of the go command. With it, a build for Linux uses the
 // same files as one for macOS, such as loop_other.go instead of loop_linux.go. It prints the
-// directories whose code changes.
+// directories of the packages whose code changes, and of those that import them.
 package main
 
 import (

@@ -13,10 +13,9 @@ import (
 
 var buildConstraint = regexp.MustCompile(`(?m)^//go:build .*$`)
 
-// writeOverlay writes the overlay for the module in root. It returns the directories whose code
-// changes, not counting their tests.
-func writeOverlay(root, file string) (changed []string, err error) {
-	root, err = filepath.Abs(root)
+// writeOverlay writes the overlay for the module in root. It returns the directories of the affected packages.
+func writeOverlay(root, file string) ([]string, error) {
+	root, err := filepath.Abs(root)
 	if err != nil {
 		return nil, err
 	}
@@ -29,6 +28,7 @@ func writeOverlay(root, file string) (changed []string, err error) {
 		return nil, err
 	}
 	o := overlay{Replace: map[string]string{}, file: file}
+	var changed []string
 	for _, mac := range onMac {
 		i := slices.IndexFunc(here, func(p goPackage) bool { return p.Dir == mac.Dir })
 		if i < 0 || needsMacOS(mac) {
@@ -38,14 +38,25 @@ func writeOverlay(root, file string) (changed []string, err error) {
 			return nil, err
 		}
 		if !slices.Equal(here[i].GoFiles, mac.GoFiles) {
-			changed = append(changed, "."+strings.TrimPrefix(mac.Dir, root))
+			changed = append(changed, mac.ImportPath)
 		}
 	}
 	text, err := json.Marshal(o)
 	if err != nil {
 		return nil, err
 	}
-	return changed, write(file, text)
+	return affected(root, onMac, changed), write(file, text)
+}
+
+// affected returns the directories of the packages that have changed, or that import such a package directly.
+func affected(root string, packages []goPackage, changed []string) (dirs []string) {
+	hasChanged := func(path string) bool { return slices.Contains(changed, path) }
+	for _, p := range packages {
+		if hasChanged(p.ImportPath) || slices.ContainsFunc(p.Imports, hasChanged) {
+			dirs = append(dirs, "."+strings.TrimPrefix(p.Dir, root))
+		}
+	}
+	return dirs
 }
 
 // needsMacOS reports whether a package has a file that no other system can compile. Only the type check covers it.

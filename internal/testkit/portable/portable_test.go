@@ -49,11 +49,11 @@ func TestTheOverlaySwapsInTheFallbacks(t *testing.T) {
 		"a/a_other.go":      "//go:build !linux\n\npackage a",
 		"b/b_linux.go":      "package b",
 		"b/b_darwin.go":     "package b",
-		"c/c.go":            "package c",
+		"c/c.go":            "package c\nimport _ \"m/a\"",
 	})
 	file := filepath.Join(dir, "bin", "overlay.json")
 	changed, err := writeOverlay(dir, file)
-	if err != nil || !slices.Equal(changed, []string{"./a"}) {
+	if err != nil || !slices.Equal(changed, []string{"./a", "./c"}) {
 		t.Fatalf("the overlay changes %v, error %v", changed, err)
 	}
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-overlay", file, "-f", "{{.GoFiles}}{{.TestGoFiles}}", "./...")

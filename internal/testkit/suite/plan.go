@@ -36,6 +36,7 @@ func packagesOf(suite string, dirs []string) ([]string, error) {
 			return nil, err
 		}
 	}
+	dirs = slices.Compact(slices.Sorted(slices.Values(dirs))) // a caller may name one twice
 	var found []string
 	count := map[string]int{}
 	for _, dir := range dirs {

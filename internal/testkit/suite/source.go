@@ -116,7 +116,6 @@ func isTest(name string) bool {
 	return strings.HasPrefix(name, "Test") && name != "TestMain" || strings.HasPrefix(name, "Fuzz")
 }
 
-
 // directives returns the suites that a doc comment names.
 func directives(doc *ast.CommentGroup) []string {
 	if doc == nil {

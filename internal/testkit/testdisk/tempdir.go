@@ -1,6 +1,7 @@
 package testdisk
 
 import (
+	"math"
 	"os"
 	"testing"
 
@@ -31,4 +32,11 @@ func TempDir(tb testing.TB) string {
 		}
 	})
 	return dir
+}
+
+// KnowsFreeSpace reports whether the product can read the free space of a disk. On other systems
+// than Linux, it assumes unlimited space, and has no metrics about it.
+func KnowsFreeSpace() bool {
+	free, err := durable.OS.Free(os.TempDir())
+	return err == nil && free != math.MaxUint64
 }

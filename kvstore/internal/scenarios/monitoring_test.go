@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects"
@@ -38,6 +39,9 @@ func TestAlertsAndDashboard(t *testing.T) {
 		t.Errorf("only %d metrics were found", len(used))
 	}
 	for _, use := range used {
+		if strings.HasPrefix(use[1], "kvstore_disk_") && !testdisk.KnowsFreeSpace() {
+			continue
+		}
 		if !slices.ContainsFunc(series, func(line string) bool {
 			rest, found := strings.CutPrefix(line, use[1])
 			return found && strings.ContainsAny(rest[:1], "{ ") && (use[2] == "" || strings.Contains(rest, use[2]+`="`+use[3]+`"`))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -333,6 +334,9 @@ func TestPartitionOutOfRange(t *testing.T) {
 
 func TestNoSpace(t *testing.T) {
 	dir := t.TempDir()
+	if !testdisk.KnowsFreeSpace() {
+		t.Skip("the free space is unknown")
+	}
 	s := mustOpen(t, Options{Dir: dir, ReserveBytes: 1 << 62})
 	if err := s.Apply([]Batch{batch(1, set(1, "a", "b"))}); !errors.Is(err, ErrNoSpace) || errors.Is(err, ErrFailed) {
 		t.Errorf("Apply = %v, want ErrNoSpace", err)
