@@ -13,12 +13,17 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // TestMain runs a fake kvnode if NODE_ID is set, and the tests otherwise.
 func TestMain(m *testing.M) {
+	if os.Args[0] == companionCommand {
+		<-time.After(10 * time.Minute) // unlike a real one, it does not end with its node
+		os.Exit(0)
+	}
 	if id := os.Getenv("NODE_ID"); id != "" {
 		if err := fakeNode(id); err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -34,6 +39,11 @@ func TestMain(m *testing.M) {
 func fakeNode(id string) error {
 	if os.Getenv("FAKE_BROKEN") == id {
 		return errors.New("RAFT_ADDR: address already in use")
+	}
+	if program := os.Getenv("FAKE_COMPANION"); program != "" {
+		if _, err := os.StartProcess(program, []string{companionCommand}, &os.ProcAttr{}); err != nil {
+			return err
+		}
 	}
 	dir := os.Getenv("DATA_DIR")
 	counter := filepath.Join(dir, "starts")

@@ -337,7 +337,7 @@ const endsWithin = 30 * time.Second
 func (n *Node) release() {
 	if n.Running() {
 		select {
-		case <-n.end(syscall.SIGKILL).done:
+		case <-n.killWithCompanion().done:
 		case <-time.After(endsWithin):
 			n.log.Warn("killed, but has not ended yet", "node", n.ID, "pid", n.PID())
 		}
