@@ -7,60 +7,36 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"syscall"
-	"testing"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
 // A node may close a subscriber that might have missed a message, and a busy machine gives it reasons.
-// So these tests try again after an error. A subscriber that stays connected and lacks a message ends them.
+// So these checks try again after an error. A subscriber that stays connected and lacks a message ends the test.
 
 const newsChannel = "news"
 
-// TestCompatSubscribersLast keeps subscribers on the other nodes while one restarts.
-func TestCompatSubscribersLast(t *testing.T) {
-	eachRelease(t, protocol.Collections, func(t *testing.T, r release.Release) {
-		m := startMixed(t, r)
-		lasted := 0
-		for _, step := range upgradeSteps {
-			var lasting *subscribers
-			await.NoError(t, "the subscriptions", func() (err error) {
-				lasting, err = m.subscribe(nodesExcept(step.node))
-				return err
-			})
-			m.restart(step.node, step.signal, step.upgraded)
-			if err := lasting.exchange(publishAlone); err != nil {
-				t.Log("the subscribers have not lasted:", err)
-			} else {
-				lasted++
-			}
-		}
-		if lasted == 0 {
-			t.Error("every restart has closed the subscribers of other nodes")
-		}
+// keepSubscribers returns subscribers on the nodes, which are to last while another node restarts.
+func (m *mixedCluster) keepSubscribers(nodes []int) (lasting *subscribers) {
+	m.t.Helper()
+	await.NoError(m.t, "the subscriptions", func() (err error) {
+		lasting, err = m.subscribe(nodes)
+		return err
 	})
+	return lasting
 }
 
-// TestCompatMessagesCrossReleases publishes in every way on every node, with one, two and three
-// upgraded nodes.
-func TestCompatMessagesCrossReleases(t *testing.T) {
-	eachRelease(t, protocol.Collections, func(t *testing.T, r release.Release) {
-		m := startMixed(t, r)
-		for _, node := range allNodes {
-			m.restart(node, syscall.SIGTERM, true)
-			await.NoError(t, "the messages", func() error {
-				s, err := m.subscribe(allNodes)
-				if err != nil {
-					return err
-				}
-				return s.exchange(publishAlone, publishInTransaction, publishInScript)
-			})
+// expectMessages publishes in every way on every node, for subscribers on every node.
+func (m *mixedCluster) expectMessages() {
+	m.t.Helper()
+	await.NoError(m.t, "the messages", func() error {
+		s, err := m.subscribe(allNodes)
+		if err != nil {
+			return err
 		}
+		return s.exchange(publishAlone, publishInTransaction, publishInScript)
 	})
 }
 

@@ -19,20 +19,28 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
-// TestCompatWaiters takes blocking commands and waiters for locks through a rolling upgrade. Some
-// wait while a node restarts, and others begin and end between two restarts.
-func TestCompatWaiters(t *testing.T) {
+// TestCompatWaitersAndSubscribers takes blocking commands, waiters for locks and subscribers through
+// a rolling upgrade. Some wait while a node restarts, and others begin and end between two restarts.
+func TestCompatWaitersAndSubscribers(t *testing.T) {
 	eachRelease(t, protocol.Collections, func(t *testing.T, r release.Release) {
 		m := startMixed(t, r)
 		// The Go client keeps its place when its node ends, so these last through all restarts.
 		lastingLocks := m.queueForLocks("lasting")
+		subscribersHaveLasted := false
 		for i, step := range upgradeSteps {
-			lasting := m.block(fmt.Sprint("lasting", i), nodesExcept(step.node))
+			waiters := m.block(fmt.Sprint("lasting", i), nodesExcept(step.node))
+			subscribers := m.keepSubscribers(nodesExcept(step.node))
 			m.restart(step.node, step.signal, step.upgraded)
-			lasting.serve()
+			waiters.serve()
+			if err := subscribers.exchange(publishAlone); err != nil {
+				t.Log("the subscribers have not lasted:", err)
+			} else {
+				subscribersHaveLasted = true
+			}
 
 			m.block(fmt.Sprint("brief", i), allNodes).serve()
 			m.expectEmptyPops()
+			m.expectMessages()
 			for _, q := range m.queueForLocks(fmt.Sprint("brief", i)) {
 				q.expectOrder()
 			}
@@ -40,6 +48,9 @@ func TestCompatWaiters(t *testing.T) {
 		for _, q := range lastingLocks {
 			q.awaitWaiters(len(q.tokens))
 			q.expectOrder()
+		}
+		if !subscribersHaveLasted {
+			t.Error("every restart has closed the subscribers of other nodes")
 		}
 	})
 }

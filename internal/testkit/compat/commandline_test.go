@@ -135,9 +135,13 @@ func TestCompatVariablesOfTools(t *testing.T) {
 	})
 }
 
+// variablesIn returns the variables that the code in a directory reads, without its tests and their programs.
 func variablesIn(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Base(path) == "testdata" {
+			return fs.SkipDir
+		}
 		if filepath.Ext(path) == ".go" && !strings.HasSuffix(path, "_test.go") {
 			names = append(names, find(`(?:etenv\(|variable\(|Var += )"([A-Z_]+)"`, readFile(t, path))...)
 		}
