@@ -31,44 +31,51 @@ func timed(t *testing.T, name string, limit time.Duration, check func() error) {
 	}
 }
 
-// TestNetworkCuts measures the time from a cut until all keys are served again.
-func TestNetworkCuts(t *testing.T) {
-	closePorts := func(ports ...uint16) func(*testing.T, *harness.Wired) func() error {
-		return func(_ *testing.T, w *harness.Wired) func() error { return w.ClosePorts(ports...) }
-	}
-	for _, tc := range []struct {
-		name string
-		// cut begins the fault, and returns a check that passes once the cluster has coped with it.
-		cut func(*testing.T, *harness.Wired) (check func() error)
-	}{
-		{"both ports of the leader are closed", closePorts(8080, 9001)},
-		{"the Raft port of the leader is closed", closePorts(9001)},
-		{"the HTTP port of the leader is closed", closePorts(8080)},
-		{"a cut from one follower to the other", cutFollowers},
-		{"go-redis uses an isolated node", isolateNodeOfGoRedis},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			w := harness.StartWired(t, harness.Within(t, testTimeout), threeNodes)
-			timed(t, tc.name+": all keys are served after", 10*time.Second, tc.cut(t, w))
+// servedAgain is the limit for the time from a cut until all keys are served again.
+const servedAgain = 10 * time.Second
+
+func startThreeWired(t *testing.T) *harness.Wired {
+	t.Helper()
+	return harness.StartWired(t, harness.Within(t, testTimeout), threeNodes)
+}
+
+func TestNetworkClosedPorts(t *testing.T) {
+	for name, ports := range map[string][]uint16{"both ports": {8080, 9001}, "the Raft port": {9001}, "the HTTP port": {8080}} {
+		t.Run(name, func(t *testing.T) {
+			w := startThreeWired(t)
+			leader, followers := w.Roles()
+			timed(t, "a firewall blocks "+name+" of the leader: all keys are served after", servedAgain, w.ClosePorts(ports...))
+			w.WantWarning(followers[0], "the network is cut", "to "+leader.ID)
 		})
 	}
 }
 
-func cutFollowers(t *testing.T, w *harness.Wired) func() error {
-	_, followers := w.Roles()
+func TestNetworkCutBetweenFollowers(t *testing.T) {
+	const name = "a cut from one follower to the other: "
+	w := startThreeWired(t)
+	leader, followers := w.Roles()
 	must(t, "shape", w.Network.Shape(followers[0].ID, followers[1].ID, wire.Shape{Cut: true}))
-	return func() error { return w.CheckService(w.Nodes(), 2) }
+	timed(t, name+"all keys are served after", servedAgain, func() error { return w.CheckService(w.Nodes(), 2) })
+	w.WantWarning(leader, "the network is cut", followers[0].ID, followers[1].ID)
+	for _, n := range w.Nodes() {
+		if w.Ask(n, http.MethodGet, "/readyz") == nil {
+			timed(t, name+"MULTI then takes", time.Second, func() error { return w.Transact(n, leader) })
+		}
+	}
 }
 
-func isolateNodeOfGoRedis(t *testing.T, w *harness.Wired) func() error {
+func TestNetworkIsolatedNode(t *testing.T) {
+	const name = "go-redis uses an isolated node: "
+	w := startThreeWired(t)
 	setAll := w.RedisClusterWriter()
 	await.NoError(t, "writes", setAll)
 	w.Shape(wire.Shape{Cut: true}, w.Nodes()[:1], w.Nodes())
-	return setAll
+	timed(t, name+"it writes all keys after", servedAgain, setAll)
+	timed(t, name+"writing them again takes", time.Second, setAll)
 }
 
 func TestNetworkOutages(t *testing.T) {
-	w := harness.StartWired(t, harness.Within(t, testTimeout), threeNodes)
+	w := startThreeWired(t)
 	for _, outage := range []time.Duration{4 * time.Second, 3200 * time.Millisecond, 7 * time.Second, 14 * time.Second, 33 * time.Second} {
 		w.Outage(outage)
 		timed(t, fmt.Sprint("writes resume after an outage of ", outage), 3*time.Second, func() error { return w.Serves(w.Nodes()...) })
@@ -79,7 +86,7 @@ func TestNetworkOutages(t *testing.T) {
 func TestNetworkSlowLink(t *testing.T) {
 	for name, shape := range map[string]wire.Shape{"delay": {Delay: 50 * time.Millisecond}, "loss": {Loss: 0.05}} {
 		t.Run(name, func(t *testing.T) {
-			w := harness.StartWired(t, harness.Within(t, testTimeout), threeNodes)
+			w := startThreeWired(t)
 			slow, others := w.Roles()
 			writes := bench.Load{Clients: setters(t, harness.ClientOf(t, w.Cluster, 0), 1, 1000)}
 			before := measureFor(t, writes, 0, 5*time.Second).Latency
@@ -162,7 +169,7 @@ func TestNetworkLostZone(t *testing.T) {
 			}
 		}
 		w.Shape(wire.Shape{Cut: true}, lost, others)
-		timed(t, "one of three zones fails: all keys are served after", 10*time.Second, func() error { return w.CheckService(others, 6) })
+		timed(t, "one of three zones fails: all keys are served after", servedAgain, func() error { return w.CheckService(others, 6) })
 		w.Network.Mend()
 	}
 }

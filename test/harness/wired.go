@@ -176,6 +176,31 @@ func (w *Wired) Outage(duration time.Duration) {
 	w.Network.Mend()
 }
 
+// Transact writes keys of all partitions in one transaction of a plain Redis client, and reads them back.
+func (w *Wired) Transact(writer, reader *localcluster.Node) error {
+	connect := func(n *localcluster.Node) *redis.Client {
+		plain := redis.NewClient(&redis.Options{Addr: n.RESPAddr, ReadTimeout: time.Minute, MaxRetries: -1})
+		w.t.Cleanup(func() { must(w.t, "close", plain.Close()) })
+		return plain
+	}
+	var keys []string
+	_, err := connect(writer).TxPipelined(w.ctx, func(multi redis.Pipeliner) error {
+		for i := range 48 {
+			keys = append(keys, fmt.Sprint("key-", i))
+			multi.Set(w.ctx, keys[i], writer.ID, 0)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	values, err := connect(reader).MGet(w.ctx, keys...).Result()
+	if slices.ContainsFunc(values, func(value any) bool { return value != writer.ID }) {
+		w.t.Errorf("after the transaction through %s, the values are %v", writer.ID, values)
+	}
+	return err
+}
+
 // RedisClusterWriter returns a function that writes keys of all partitions with go-redis, which starts with the first node.
 func (w *Wired) RedisClusterWriter() func() error {
 	cluster := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{w.Nodes()[0].RESPAddr}})
