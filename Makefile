@@ -1,5 +1,7 @@
 GO ?= go
 SEED ?= 1
+# ARGS reaches the shell as it was typed. Otherwise make would swallow the $ of -run 'Open$'.
+override ARGS := $(value ARGS)
 
 # The targets compile with Go's default flags, so they share their compiled packages with each other
 # and with a plain go run or go test. Only the race detector needs a second set, and a C compiler.
@@ -12,7 +14,7 @@ export RAPID_SEED = $(SEED)
 # ARGS may hold directories and flags of go test, as in: make test-race ARGS="./clusterkit -v"
 RUN = $(GO) run ./internal/testkit/suite
 # Three packages at a time keep two processors busy, because some tests wait.
-TESTFLAGS = $(filter ./%,$(ARGS)) -p 3 -shuffle=on -timeout 20m $(filter-out ./%,$(ARGS))
+TESTFLAGS = -p 3 -shuffle=on -timeout 20m $(ARGS)
 
 # The suites also cover the other modules in tools.work. With WORK and PACKAGES, so does any command.
 WORK = GOWORK="$(CURDIR)/tools.work"
@@ -123,7 +125,7 @@ check: ## before a commit: format, tidy, vet, lint and test-race
 chosen = $(or $($(1).$(or $(SUITE),$(2))),$(error SUITE is "$(SUITE)": use one of $(sort $(patsubst $(1).%,%,$(filter $(1).%,$(.VARIABLES))))))
 SEARCH = -v -p 1 -timeout 0
 
-campaigns.cluster = $(GO) test ./test/virtual -vet=off -count 1 -timeout 0 -seeds $(or $(SEEDS),5000) -seed $(SEED)
+campaigns.cluster = $(RUN) short ./test/virtual -timeout 0 -seeds $(or $(SEEDS),5000) -seed $(SEED)
 campaigns.sim = $(RUN) sim $(SEARCH) -seeds $(or $(SEEDS),100000) -seed $(SEED)
 campaigns.copier = $(RUN) copier-campaigns -timeout 0 -seeds $(or $(SEEDS),500) -seed $(SEED)
 campaigns.db = $(RUN) db-campaigns -timeout 0 -seeds $(or $(SEEDS),500) -seed $(SEED)
@@ -143,6 +145,7 @@ planted.processes = $(RUN) convict ./test/convict -v -timeout 30m -table CONVICT
 
 .PHONY: campaigns planted faults fuzz
 campaigns: ## seeded faults (SUITE=cluster SEED=1 SEEDS=5000)
+	$(if $(filter 0,$(SEEDS)),$(error SEEDS is 0: use at least 1))
 	$(call chosen,campaigns,cluster) $(ARGS)
 
 planted: ## check that the tests detect planted bugs (SUITE=sim)

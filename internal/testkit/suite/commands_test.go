@@ -41,6 +41,7 @@ func TestCIRunsTheSuitesThatMarksChoose(t *testing.T) {
 			t.Errorf("the Makefile has no target for the suite %s", suite)
 		}
 		for _, target := range targets[suite] {
+			target, _, _ = strings.Cut(target, ".") // campaigns.cluster is a part of make campaigns
 			if !slices.Contains(stages, target) {
 				t.Errorf(".ci/run has no stage for the suite %s (make %s)", suite, target)
 			}

@@ -13,8 +13,8 @@
 //	any name  a test with the line //suite:NAME in its doc comment
 //
 // A call in a helper of the same package counts too. The command fails if a test would run in
-// no suite. The Makefile has the flags of each suite. With -v, the output of the tests replaces
-// the summary.
+// no suite, or if no test runs. The Makefile has the flags of each suite. With -v, the output of
+// the tests replaces the summary.
 package main
 
 import (
@@ -59,11 +59,7 @@ func main() {
 // runSuite runs `go test` on the packages that have tests of the suite. goflags, godebug and cgo are the
 // caller's GOFLAGS, GODEBUG and CGO_ENABLED.
 func runSuite(suite string, args []string, goflags, godebug, cgo string) error {
-	var roots []string
-	for len(args) > 0 && strings.HasPrefix(args[0], ".") {
-		roots = append(roots, args[0])
-		args = args[1:]
-	}
+	roots, args := splitDirectories(args)
 	dirs, err := packagesOf(suite, roots)
 	if err != nil {
 		return err
@@ -95,11 +91,39 @@ func runSuite(suite string, args []string, goflags, godebug, cgo string) error {
 	}
 	if slices.Contains(args, "-v") {
 		cmd.Args = slices.Concat(cmd.Args, dirs, args)
-		cmd.Stdout = os.Stdout
-		return cmd.Run()
+		return relay(cmd)
 	}
 	cmd.Args = slices.Concat(cmd.Args, []string{"-json"}, dirs, args)
 	return summarize(cmd)
+}
+
+// splitDirectories separates the arguments that name directories from the flags.
+func splitDirectories(args []string) (dirs, flags []string) {
+	for i, arg := range args {
+		isPattern := i > 0 && (args[i-1] == "-run" || args[i-1] == "-skip")
+		if !isPattern && (arg == "." || strings.HasPrefix(arg, "./")) {
+			dirs = append(dirs, arg)
+		} else {
+			flags = append(flags, arg)
+		}
+	}
+	return dirs, flags
+}
+
+// relay runs `go test -v`, and prints its output.
+func relay(cmd *exec.Cmd) error {
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	var a activity
+	if err := errors.Join(a.copyLines(os.Stdout, output), output.Close(), cmd.Wait()); err != nil {
+		return err
+	}
+	return a.check()
 }
 
 // summarize runs `go test -json`, and prints its results.

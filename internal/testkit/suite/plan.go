@@ -40,6 +40,9 @@ func packagesOf(suite string, dirs []string) ([]string, error) {
 	var found []string
 	count := map[string]int{}
 	for _, dir := range dirs {
+		if _, err := os.Stat(dir); err != nil {
+			return nil, fmt.Errorf("name the directory of each package, without \"...\": %w", err)
+		}
 		tests, err := readPackage(dir)
 		if err != nil {
 			return nil, err
@@ -50,7 +53,7 @@ func packagesOf(suite string, dirs []string) ([]string, error) {
 		}
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("the suite %s has no tests", suite)
+		return nil, fmt.Errorf("the suite %s has no tests there: test/README.md says which suite has which test", suite)
 	}
 	slices.SortStableFunc(found, func(a, b string) int { return count[b] - count[a] })
 	return found, nil

@@ -75,3 +75,10 @@ func read(t *testing.T, file string) string {
 	}
 	return string(text)
 }
+
+func TestDirectoriesMayStandAmongTheFlags(t *testing.T) {
+	dirs, flags := splitDirectories(strings.Fields("./a -v ./b -run ./sub . -count 2"))
+	if got := fmt.Sprint(dirs, flags); got != "[./a ./b .] [-v -run ./sub -count 2]" {
+		t.Errorf("got %s", got)
+	}
+}

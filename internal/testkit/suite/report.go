@@ -14,6 +14,8 @@ import (
 // cpuLine is the line that [runBinary] adds to the output of a package.
 const cpuLine = "the tests used %f CPU seconds\n"
 
+const mainModule = "github.com/skshohagmiah/clusterkit"
+
 // slowestTests is the number of tests whose time a report shows.
 const slowestTests = 15
 
@@ -40,6 +42,7 @@ type report struct {
 	shown    []string
 	failures []string // keys
 	races    []string // keys
+	activity activity
 }
 
 func newReport(out io.Writer) *report {
@@ -98,6 +101,7 @@ func (r *report) addOutput(e event) {
 		return
 	}
 	r.output[e.key()] += e.Output
+	r.activity.read(e.Output)
 	// The detector's report can appear in the output of a parallel test that passes.
 	if strings.HasPrefix(e.Output, "WARNING: DATA RACE") && !slices.Contains(r.races, e.key()) {
 		r.races = append(r.races, e.key())
@@ -150,7 +154,7 @@ func (r *report) printTimes(total float64) {
 }
 
 // printResult prints a summary, or the output of all failed tests. It returns true if at least one
-// package ran and all packages passed.
+// test ran and all packages passed.
 func (r *report) printResult() bool {
 	for _, name := range slices.Sorted(maps.Keys(r.running)) {
 		r.failures = append(r.failures, name)
@@ -160,18 +164,19 @@ func (r *report) printResult() bool {
 		r.printFailures()
 		return false
 	}
-	if r.packages == 0 {
-		fmt.Fprintln(r.out, "\nFAILED: no tests ran")
-		return false
+	idle := r.activity.check()
+	if idle != nil {
+		fmt.Fprintf(r.out, "\nFAILED: %v\n", idle)
+	} else {
+		fmt.Fprintf(r.out, "\nPASSED: %d tests in %d packages.\n", len(r.passed), r.packages)
 	}
-	fmt.Fprintf(r.out, "\nPASSED: %d tests in %d packages.\n", len(r.passed), r.packages)
 	for _, line := range r.shown {
 		fmt.Fprintf(r.out, "  %s\n", line)
 	}
 	for _, why := range slices.Sorted(maps.Keys(r.skipped)) {
 		fmt.Fprintf(r.out, "  %d skipped: %s\n", r.skipped[why], why)
 	}
-	return true
+	return idle == nil
 }
 
 func (r *report) printFailures() {
@@ -181,8 +186,14 @@ func (r *report) printFailures() {
 	}
 	fmt.Fprintf(r.out, "\nFAILED: %d tests passed, but not\n", len(r.passed))
 	for _, key := range r.failures {
-		fmt.Fprintf(r.out, "  %s\n", key)
+		fmt.Fprintf(r.out, "  %s\n", asArguments(key))
 	}
+}
+
+// asArguments turns a key into the arguments that run its test again, such as "./kvstore -run TestOpen".
+func asArguments(key string) string {
+	key = strings.Replace(key, mainModule, ".", 1)
+	return strings.Replace(key, " Test", " -run Test", 1)
 }
 
 // reason returns the message of t.Skip from the output of a test. It follows

@@ -9,6 +9,7 @@ func TestReport(t *testing.T) {
 	const passing = `{"Action":"start","Package":"a"}
 {"Action":"attr","Package":"a","Test":"TestA","Key":"shown","Value":"two and two are four"}
 {"Action":"pass","Package":"a","Test":"TestA/sub"}
+{"Action":"output","Package":"a","Test":"TestA","Output":"--- PASS: TestA (0.00s)\n"}
 {"Action":"pass","Package":"a","Test":"TestA"}
 {"Action":"output","Package":"a","Test":"TestB","Output":"    a_test.go:4: slow: later\n"}
 {"Action":"output","Package":"a","Test":"TestB","Output":"--- SKIP: TestB (0.00s)\n"}
@@ -28,24 +29,24 @@ func TestReport(t *testing.T) {
 {"Action":"output","Package":"b","Test":"TestC","Output":"panic: wrong\n"}
 {"Action":"output","Package":"b","Output":"FAIL\tb\t0.1s\n"}
 {"Action":"fail","Package":"b"}
-`, false, "ok  \ta\t0.1s\t2.5s CPU\nFAIL\tb\t0.1s\t0.0s CPU\n\nFAIL\tb\t0.1s\n\npanic: wrong\n\nFAILED: 1 tests passed, but not\n  b\n  b TestC\n"},
+`, false, "ok  \ta\t0.1s\t2.5s CPU\nFAIL\tb\t0.1s\t0.0s CPU\n\nFAIL\tb\t0.1s\n\npanic: wrong\n\nFAILED: 1 tests passed, but not\n  b\n  b -run TestC\n"},
 		{"a test fails", passing + `{"Action":"start","Package":"b"}
 {"Action":"output","Package":"b","Test":"TestC","Output":"    b_test.go:7: wrong\n"}
 {"Action":"fail","Package":"b","Test":"TestC"}
 {"Action":"output","Package":"b","Output":"FAIL\tb\t0.1s\n"}
 {"Action":"fail","Package":"b"}
-`, false, "ok  \ta\t0.1s\t2.5s CPU\nFAIL\tb\t0.1s\t0.0s CPU\n\n    b_test.go:7: wrong\n\nFAIL\tb\t0.1s\n\nFAILED: 1 tests passed, but not\n  b TestC\n  b\n"},
+`, false, "ok  \ta\t0.1s\t2.5s CPU\nFAIL\tb\t0.1s\t0.0s CPU\n\n    b_test.go:7: wrong\n\nFAIL\tb\t0.1s\n\nFAILED: 1 tests passed, but not\n  b -run TestC\n  b\n"},
 		{"a race is reported in a test that passes", `{"Action":"output","Package":"b","Test":"TestC","Output":"WARNING: DATA RACE\n"}
 {"Action":"pass","Package":"b","Test":"TestC"}
 {"Action":"fail","Package":"b","Test":"TestD"}
-`, false, "\nWARNING: DATA RACE\n\n\nFAILED: 1 tests passed, but not\n  b TestD\n"},
+`, false, "\nWARNING: DATA RACE\n\n\nFAILED: 1 tests passed, but not\n  b -run TestD\n"},
 		{"a package does not build", `{"ImportPath":"c","Action":"build-output","Output":"c.go:1: undefined\n"}
 {"ImportPath":"c","Action":"build-fail"}
 `, false, "\nc.go:1: undefined\n\nFAILED: 0 tests passed, but not\n  c\n"},
 		{"go test is killed", passing + `{"Action":"start","Package":"b"}
 {"Action":"skip","Package":"b","Test":"TestC"}
 `, false, "ok  \ta\t0.1s\t2.5s CPU\n\nb did not finish\n\nFAILED: 1 tests passed, but not\n  b\n"},
-		{"nothing runs", "", false, "\nFAILED: no tests ran\n"},
+		{"nothing runs", "", false, "\nFAILED: " + errIdle.Error() + "\n"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var out strings.Builder
@@ -74,5 +75,11 @@ CPU time: 7s in the tests, 3s to compile and link them.
 `
 	if out.String() != want {
 		t.Errorf("got %s\nwant %s", &out, want)
+	}
+}
+
+func TestAFailureIsNamedByItsArguments(t *testing.T) {
+	if got := asArguments(mainModule + "/kvstore TestOpen/again"); got != "./kvstore -run TestOpen/again" {
+		t.Errorf("got %q", got)
 	}
 }

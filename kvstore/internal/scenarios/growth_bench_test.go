@@ -4,6 +4,7 @@ package scenarios
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -13,10 +14,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
+var growthNodes = flag.Int("nodes", 0, "the only size of TestGrowthCounts; 100 needs over 5 GB and many minutes")
+
 // TestGrowthCounts measures the frames and log writes of a SET, in clusters of several sizes.
 // On virtual time, the nodes do not compete for processors, as if each had a machine of its own.
 func TestGrowthCounts(t *testing.T) {
-	for _, nodes := range []int{3, 12, 24, 100} {
+	sizes := []int{3, 12, 24}
+	if *growthNodes > 0 {
+		sizes = []int{*growthNodes}
+	}
+	for _, nodes := range sizes {
 		t.Run(fmt.Sprint(nodes, "_nodes"), func(t *testing.T) {
 			var counts ioCounts
 			config := partitions(256)
