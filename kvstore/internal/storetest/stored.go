@@ -64,13 +64,19 @@ func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := storage.Batch{Through: partition.Position{Epoch: 1, LSN: uint64(n)}}
+	const batchWrites = 5000 // twice as many would barely fit into one transaction
+	var batch storage.Batch
 	for i := range n {
 		set := effect.Effect{Kind: effect.Set, Key: command.UserKey(fmt.Append(nil, "old ", i)), Value: value(i)}
-		batch.Writes = append(batch.Writes, storage.Write{Effect: set, Epoch: 1, LSN: uint64(i) + 1})
-	}
-	if err := store.Apply([]storage.Batch{batch}); err != nil {
-		t.Fatal(err)
+		batch.Through = partition.Position{Epoch: 1, LSN: uint64(i) + 1}
+		batch.Writes = append(batch.Writes, storage.Write{Effect: set, Epoch: 1, LSN: batch.Through.LSN})
+		if len(batch.Writes) < batchWrites && i < n-1 {
+			continue
+		}
+		if err := store.Apply([]storage.Batch{batch}); err != nil {
+			t.Fatal(err)
+		}
+		batch.Writes = nil
 	}
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
