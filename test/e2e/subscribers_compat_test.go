@@ -7,10 +7,14 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"syscall"
+	"testing"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
 // A node may close a subscriber that might have missed a message, and a busy machine gives it reasons.
@@ -28,15 +32,22 @@ func (m *mixedCluster) keepSubscribers(nodes []int) (lasting *subscribers) {
 	return lasting
 }
 
-// expectMessages publishes in every way on every node, for subscribers on every node.
-func (m *mixedCluster) expectMessages() {
-	m.t.Helper()
-	await.NoError(m.t, "the messages", func() error {
-		s, err := m.subscribe(allNodes)
-		if err != nil {
-			return err
+// TestCompatMessagesCrossReleases publishes in every way on every node, with one, two and three
+// upgraded nodes. It cannot share its cluster with subscribers that must last: for a minute after
+// a transaction or script has published, the end of its node closes them.
+func TestCompatMessagesCrossReleases(t *testing.T) {
+	eachRelease(t, protocol.Collections, func(t *testing.T, r release.Release) {
+		m := startMixed(t, r)
+		for _, node := range allNodes {
+			m.restart(node, syscall.SIGTERM, true)
+			await.NoError(t, "the messages", func() error {
+				s, err := m.subscribe(allNodes)
+				if err != nil {
+					return err
+				}
+				return s.exchange(publishAlone, publishInTransaction, publishInScript)
+			})
 		}
-		return s.exchange(publishAlone, publishInTransaction, publishInScript)
 	})
 }
 

@@ -31,16 +31,15 @@ func TestCompatWaitersAndSubscribers(t *testing.T) {
 			waiters := m.block(fmt.Sprint("lasting", i), nodesExcept(step.node))
 			subscribers := m.keepSubscribers(nodesExcept(step.node))
 			m.restart(step.node, step.signal, step.upgraded)
-			waiters.serve()
 			if err := subscribers.exchange(publishAlone); err != nil {
 				t.Log("the subscribers have not lasted:", err)
 			} else {
 				subscribersHaveLasted = true
 			}
+			waiters.serve()
 
 			m.block(fmt.Sprint("brief", i), allNodes).serve()
 			m.expectEmptyPops()
-			m.expectMessages()
 			for _, q := range m.queueForLocks(fmt.Sprint("brief", i)) {
 				q.expectOrder()
 			}
