@@ -61,16 +61,17 @@ func BenchmarkGet(b *testing.B) {
 }
 
 // BenchmarkBadgerAlone copies a store with Badger to another one in the same
-// process. It is the reference for BenchmarkCopy in package engine.
+// process. It is the reference for BenchmarkCopy in package replica.
 func BenchmarkBadgerAlone(b *testing.B) {
 	for _, size := range []int{256, 4096} {
 		b.Run(fmt.Sprintf("values=%d", size), func(b *testing.B) {
-			source := mustOpen(b, Options{Dir: b.TempDir(), ScrubBytesPerSecond: -1})
+			// The values stay out of the value log. Otherwise Badger would copy only pointers to them.
+			source := mustOpen(b, Options{Dir: b.TempDir(), ScrubBytesPerSecond: -1, LargeValue: maxLargeValue})
 			value := strings.Repeat("v", size)
 			items := 64 << 20 / size
-			for from := 0; from < items; from += 4096 {
+			for from := 0; from < items; from += 256 {
 				var writes []Write
-				for i := range 4096 {
+				for i := range 256 {
 					writes = append(writes, set(uint64(from+i+1), fmt.Sprintf("key %09d", from+i), value))
 				}
 				mustApply(b, source, batch(1, writes...))
