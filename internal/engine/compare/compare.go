@@ -7,6 +7,7 @@ package compare
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,8 +26,10 @@ import (
 const Path = "/internal/copies/"
 
 const (
-	// compareTimeout limits one comparison.
+	// compareTimeout limits one attempt of a comparison.
 	compareTimeout = 5 * time.Second
+	// stallTimeout is how long a storage may make no progress with entries that it should store.
+	stallTimeout   = time.Minute
 	maxComparisons = 16
 )
 
@@ -50,7 +53,10 @@ var (
 	}
 )
 
-var errNoCopy = peer.Refuse(http.StatusNotFound, "there is no such copy here")
+var (
+	errNoCopy = peer.Refuse(http.StatusNotFound, "there is no such copy here")
+	errSlow   = fmt.Errorf("a digest was not ready within %v", compareTimeout)
+)
 
 // digestRequest asks for the digest of a copy after the entry At.
 type digestRequest struct {
@@ -121,12 +127,6 @@ func (c *Comparer) Close() { c.wg.Wait() }
 // Begin compares in a new goroutine. The caller holds the replica's lock.
 func (c *Comparer) Begin(r Replica, v partition.Verify) {
 	c.wg.Go(func() {
-		select {
-		case c.slots <- struct{}{}:
-			defer func() { <-c.slots }()
-		case <-c.ctx.Done():
-			return
-		}
 		verdict, err := c.compare(r, v)
 		if c.ctx.Err() != nil {
 			return
@@ -146,16 +146,18 @@ func (c *Comparer) compare(r Replica, v partition.Verify) (partition.Verdict, er
 		c.opts.Logger.Warn("a copy is accepted without comparison, because the copy of the primary is damaged", "partition", r.ID(), "node", v.Member.Node)
 		return partition.Equal, nil
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, compareTimeout)
-	defer cancel()
-	own, err := r.DigestAt(ctx, v.At)
+	// A storage with a backlog reaches v.At only after several attempts. They must all ask for
+	// that entry, because the storage may always be as far behind a newer one.
+	var digests digestPair
+	err := c.fetch(r, v, &digests)
+	for errors.Is(err, errSlow) && awaitsVerdict(r, v) {
+		c.opts.Logger.Info("a comparison waits for the storage of a replica", "partition", r.ID(), "node", v.Member.Node, "lsn", v.At)
+		err = c.fetch(r, v, &digests)
+	}
 	if err != nil {
 		return partition.Undecided, err
 	}
-	other, err := ask(ctx, c, v.Member.Node, &digestCall, digestRequest{Partition: r.ID(), Member: v.Member, At: v.At})
-	if err != nil {
-		return partition.Undecided, err
-	}
+	own, other := digests.primary, digests.learner
 	got := copies.Sum{Count: other.Count, Digest: other.Digest}
 	if got == own.Sum {
 		return partition.Equal, nil
@@ -167,6 +169,48 @@ func (c *Comparer) compare(r Replica, v partition.Verify) (partition.Verdict, er
 	c.refuted[copyKey{r.ID(), v.Member}] = refutation{Partition: r.ID(), Member: v.Member, Generation: other.Generation, Why: why}
 	c.mu.Unlock()
 	return partition.Different, nil
+}
+
+// digestPair collects the two digests of a comparison over its attempts.
+type digestPair struct {
+	primary *copies.Checkpoint
+	learner digestAnswer
+}
+
+// fetch makes one attempt to get the missing digests. It returns errSlow if its time runs out.
+func (c *Comparer) fetch(r Replica, v partition.Verify, digests *digestPair) error {
+	select {
+	case c.slots <- struct{}{}:
+		defer func() { <-c.slots }()
+	case <-c.ctx.Done():
+		return c.ctx.Err()
+	}
+	ctx, cancel := context.WithTimeoutCause(c.ctx, compareTimeout, errSlow)
+	defer cancel()
+	if digests.primary == nil {
+		own, err := r.DigestAt(ctx, v.At)
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		digests.primary = &own
+	}
+	other, err := ask(ctx, c, v.Member.Node, &digestCall, digestRequest{Partition: r.ID(), Member: v.Member, At: v.At})
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	digests.learner = other
+	return nil
+}
+
+// awaitsVerdict reports whether the primary is still assigned to this node, and still needs the result of v.
+func awaitsVerdict(r Replica, v partition.Verify) bool {
+	var self partition.Member
+	awaited := false
+	r.Do(func(sm *partition.Replica) {
+		self = sm.Self()
+		awaited = sm.AwaitsVerdict(v)
+	})
+	return awaited && r.Is(self)
 }
 
 // Refuse tells a member that its copy was found different, unless it has been

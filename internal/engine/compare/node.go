@@ -54,6 +54,7 @@ type Replica interface {
 
 // Storage is the part of the engine's Storage that a [Comparer] uses.
 type Storage interface {
+	Checkpoint(partition uint32) (copies.Checkpoint, bool)
 	Damaged(partition uint32) error
 	Verify(ctx context.Context, partition uint32) (bytes uint64, err error)
 	MarkCorrupt(partition uint32, generation uint64, why string)

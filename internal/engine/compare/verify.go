@@ -173,9 +173,7 @@ func (c *Comparer) digest(ctx context.Context, r Replica, q digestRequest) (dige
 	} else if err != nil && health != repair.LostValues {
 		return digestAnswer{}, err
 	}
-	wait, cancel := context.WithTimeout(ctx, compareTimeout)
-	defer cancel()
-	checkpoint, err := r.DigestAt(wait, q.At)
+	checkpoint, err := c.awaitDigest(ctx, r, q.At)
 	if err != nil {
 		return digestAnswer{}, err
 	}
@@ -189,4 +187,33 @@ func (c *Comparer) digest(ctx context.Context, r Replica, q digestRequest) (dige
 		return a, nil
 	}
 	return a, err
+}
+
+// awaitDigest returns the digest of a replica after an entry. It waits as long as the replica comes
+// closer to that entry.
+func (c *Comparer) awaitDigest(ctx context.Context, r Replica, lsn uint64) (copies.Checkpoint, error) {
+	for {
+		before := c.progressTo(r, lsn)
+		timeout := compareTimeout
+		if before.committed == lsn {
+			timeout = stallTimeout
+		}
+		wait, cancel := context.WithTimeout(ctx, timeout)
+		checkpoint, err := r.DigestAt(wait, lsn)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || c.progressTo(r, lsn) == before {
+			return checkpoint, err
+		}
+	}
+}
+
+// progress has the LSNs through which a replica has committed and stored its entries.
+type progress struct{ committed, stored uint64 }
+
+// progressTo returns the progress of a replica, without the entries after lsn.
+func (c *Comparer) progressTo(r Replica, lsn uint64) progress {
+	var committed uint64
+	r.Do(func(sm *partition.Replica) { committed = sm.Commit() })
+	stored, _ := c.opts.Storage.Checkpoint(r.ID())
+	return progress{committed: min(committed, lsn), stored: min(stored.LSN, lsn)}
 }

@@ -90,14 +90,20 @@ func (r *Replica) Mark() (lsn uint64, err error) {
 	}
 }
 
+// AwaitsVerdict reports whether [Replica.Verified] would still accept a result for v.
+func (r *Replica) AwaitsVerdict(v Verify) bool {
+	p := r.peer(v.Member)
+	return p != nil && p.joined && p.comparison.ticket == v.Ticket
+}
+
 // Verified reports the result of a comparison that [Output.Verify] requested. It
 // ignores a late result for a member that has left the acknowledgement set or has
 // another copy.
 func (r *Replica) Verified(v Verify, verdict Verdict) {
-	p := r.peer(v.Member)
-	if p == nil || !p.joined || p.comparison.ticket != v.Ticket {
+	if !r.AwaitsVerdict(v) {
 		return
 	}
+	p := r.peer(v.Member)
 	c := &p.comparison
 	c.ticket = 0
 	switch verdict {

@@ -30,7 +30,7 @@ type Disk struct {
 	unsynced map[string][]entryChange
 	trashed  int
 
-	delay             time.Duration
+	delay, syncDelay  time.Duration
 	free              uint64
 	writeErr, syncErr error
 }
@@ -53,6 +53,13 @@ func (d *Disk) SetDelay(delay time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.delay = delay
+}
+
+// SetSyncDelay sets the time that each separate sync takes. That slows the storage down, and hardly the log.
+func (d *Disk) SetSyncDelay(delay time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.syncDelay = delay
 }
 
 // SetFree sets the free space that the disk reports. With 0, it reports plenty.

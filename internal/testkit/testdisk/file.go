@@ -104,6 +104,16 @@ func (f *file) Truncate(size int64) error {
 }
 
 func (f *file) Sync() error {
+	f.fs.disk.mu.Lock()
+	delay := f.fs.disk.syncDelay
+	f.fs.disk.mu.Unlock()
+	if delay > 0 {
+		<-time.After(delay)
+	}
+	return f.syncNow()
+}
+
+func (f *file) syncNow() error {
 	return f.fs.change(func() error {
 		if err := f.fs.disk.syncErr; err != nil {
 			return err
@@ -123,5 +133,5 @@ func (f *file) WriteSync(p []byte, off int64) error {
 	if delay > 0 {
 		<-time.After(delay)
 	}
-	return f.Sync()
+	return f.syncNow()
 }
