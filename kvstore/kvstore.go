@@ -275,6 +275,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 			ScrubBytesPerSecond: o.ScrubBytesPerSecond,
 			CollectPerSecond:    o.CleanupKeysPerSecond,
 			RecentBytes:         budget.WriteCache(),
+			Stripes:             budget.Appliers(sysmon.Processors()),
 			ReadAheadBytes:      budget.ReadAhead(),
 			MaxValueFiles:       int(min(connlimit.Descriptors()/descriptorsPerValueFile, math.MaxInt32)),
 			PageCacheBytes:      (limits.Usable - int64(budget.Caches())) / 2,

@@ -38,6 +38,9 @@ const (
 	// garbagePart is the part of the rest that Go's garbage may take, up to maxGarbage.
 	garbagePart = 16
 	maxGarbage  = 96 << 20
+	// An applier needs applierBudget of the budget. With more than maxAppliers, they would only wait for Badger.
+	applierBudget = 128 << 20
+	maxAppliers   = 8
 	// sharedPart is the part of the memory that a node takes if other programs may need the rest.
 	sharedPart = 4
 )
@@ -66,6 +69,12 @@ func (b Budget) WriteCache() int { return b.Caches() / 3 }
 // Overlay returns the size of the committed writes that wait in Go's heap to be stored. Twice as much
 // piles up while the storage is behind, which a small node could not afford with maxOverlay.
 func (b Budget) Overlay() int64 { return min(int64(b)/overlayPart, maxOverlay) }
+
+// Appliers returns how many goroutines may store writes at the same time. Storing is less than half of the
+// work for a write, so they need no more than half of the processors.
+func (b Budget) Appliers(processors int) int {
+	return max(1, min(processors/2, int(b/applierBudget), maxAppliers))
+}
 
 // ReadAhead returns the memory in which a copy, a backup or a verification gathers scattered values.
 func (b Budget) ReadAhead() int { return int(min(max(b, MinBudget)/readAheadPart, maxReadAhead)) }

@@ -89,7 +89,7 @@ func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 
 // StorageOptions returns the options to open the storage in the directory of a node that is down.
 func StorageOptions(dir, id string) storage.Options {
-	return storage.Options{Dir: replica.DataDir(dir), StoreID: "disk-" + id, MemTableBytes: smallMemTable}
+	return storage.Options{Dir: replica.DataDir(dir), StoreID: "disk-" + id, MemTableBytes: smallMemTable, Stripes: 2}
 }
 
 // AppendToLog adds a few records to the log of a node that is down.

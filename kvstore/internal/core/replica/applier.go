@@ -29,9 +29,6 @@ const (
 	// Heavy writes wait at heavyTables times these limits. That leaves room for the entries of other
 	// primaries, which would have to send them again.
 	heavyTables = 1.25
-	// stepMemory is about how much of the queued tables is stored at once. Their memory is free
-	// only after the step, so writes that are held back wait that long.
-	stepMemory = 8 << 20
 	// longValue is the average size of values above which [applier.warmsCache] may skip a table.
 	longValue = 16 << 10
 	// gatherDelay is how long the applier waits after a commit, so that it handles
@@ -43,7 +40,7 @@ const (
 
 // applier moves the tables of all replicas into the storage in the background, so that
 // no client waits for the storage. It also runs functions that must be ordered with
-// these writes.
+// these writes. Each stripe of the storage has a queue and a goroutine of its own.
 type applier struct {
 	node *Node
 	// maxAge is how long a table may be active.
@@ -59,13 +56,13 @@ type applier struct {
 
 	mu sync.Mutex
 	// begun are the active tables, and perhaps some earlier ones, oldest first.
-	begun []begunTable
-	queue []applyJob
+	begun  []begunTable
+	queues []*applyQueue
 	// committed are the replicas that have committed entries since the last round.
 	committed []*Replica
 
-	wake   chan struct{} // one slot: there is work after gatherDelay
-	urgent chan struct{} // one slot: the queue is not empty
+	wake chan struct{} // one slot: there is work after gatherDelay
+	full chan struct{} // one slot: the active tables have reached their limit
 }
 
 // tablesSize is the size of some tables: about how much memory they take, and how many
@@ -88,22 +85,24 @@ type begunTable struct {
 	since   time.Time
 }
 
-// applyJob holds either a table of a replica, or a function to run between tables.
-type applyJob struct {
-	replica *Replica
-	table   *table
-	run     func()
-}
-
 func newApplier(n *Node, maxAge time.Duration, tablesMemory int64) *applier {
+	queues := make([]*applyQueue, n.storage.Stripes())
+	for i := range queues {
+		queues[i] = &applyQueue{ready: make(chan struct{}, 1)}
+	}
 	return &applier{
 		node:         n,
 		maxAge:       maxAge,
 		tablesMemory: tablesMemory,
 		share:        0.75 + rand.Float64()/4,
+		queues:       queues,
 		wake:         make(chan struct{}, 1),
-		urgent:       make(chan struct{}, 1),
+		full:         make(chan struct{}, 1),
 	}
+}
+
+func (a *applier) queueOf(r *Replica) *applyQueue {
+	return a.queues[a.node.storage.StripeIndex(r.ID())]
 }
 
 func signal(wake chan struct{}) {
@@ -131,7 +130,7 @@ func (a *applier) added(r *Replica, logged, grown int64, begun bool) {
 	}
 	signal(a.wake)
 	if a.exceeds(&a.active, a.share) {
-		signal(a.urgent)
+		signal(a.full)
 	}
 }
 
@@ -147,8 +146,7 @@ func (a *applier) freeze(r *Replica) {
 func (a *applier) freezeLocked(r *Replica, before time.Time) {
 	if t := r.overlay.freeze(before); t != nil {
 		a.active.add(-t.memory, -t.logged)
-		a.queue = append(a.queue, applyJob{replica: r, table: t})
-		signal(a.urgent)
+		a.queueOf(r).add(applyJob{partition: r.ID(), replica: r, table: t})
 	}
 }
 
@@ -179,17 +177,39 @@ func (a *applier) between(r *Replica, f func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.freezeLocked(r, time.Now())
-	a.queue = append(a.queue, applyJob{replica: r, run: f})
-	signal(a.urgent)
+	q := a.queueOf(r)
+	q.add(applyJob{partition: r.ID(), run: f})
+	q.promote(r.ID())
+}
+
+// promote stores the queued tables of r before those of other replicas. Under overload, a caller would
+// otherwise wait for the backlog of the whole node.
+func (a *applier) promote(r *Replica) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.queueOf(r).promote(r.ID())
 }
 
 // catchUp waits until everything that is committed now is in the storage.
 func (a *applier) catchUp(ctx context.Context, r *Replica) error {
 	newest := r.overlay.newest()
 	a.freeze(r)
+	a.promote(r)
+	return a.awaitTable(ctx, r, newest)
+}
+
+// catchUpInTurn is like catchUp, but lets the earlier tables of other replicas go first.
+func (a *applier) catchUpInTurn(ctx context.Context, r *Replica) error {
+	newest := r.overlay.newest()
+	a.freeze(r)
+	return a.awaitTable(ctx, r, newest)
+}
+
+// awaitTable waits until a queued table of r is in the storage.
+func (a *applier) awaitTable(ctx context.Context, r *Replica, t *table) error {
 	for {
 		stored := a.node.stored.Next()
-		if !r.overlay.has(newest) {
+		if !r.overlay.has(t) {
 			return nil
 		}
 		select {
@@ -225,32 +245,47 @@ func (a *applier) awaitRoom(ctx context.Context, deadline time.Time, times float
 // run moves tables to the storage until the context ends. Writes that remain are
 // recovered from the log at the next start.
 func (a *applier) run(ctx context.Context) {
+	var workers sync.WaitGroup
+	for _, q := range a.queues {
+		workers.Go(func() { a.work(ctx, q) })
+	}
+	workers.Wait()
+}
+
+// work stores the tables of one queue. Between its steps, it does what all queues need.
+func (a *applier) work(ctx context.Context, q *applyQueue) {
 	old := time.NewTicker(a.maxAge / 10)
 	defer old.Stop()
 	for {
-		select {
-		case <-ctx.Done():
+		a.awaitWork(ctx, q, old.C)
+		if ctx.Err() != nil {
 			return
-		case <-old.C:
-		case <-a.urgent:
-		case <-a.wake:
-			gathered := time.NewTimer(gatherDelay)
-			select {
-			case <-ctx.Done():
-			case <-a.urgent:
-			case <-gathered.C:
-			}
-			gathered.Stop()
 		}
 		a.reportExecuted()
 		a.freezeOld(a.costsDisk)
-		a.mu.Lock()
-		queue := a.queue
-		a.queue = nil
-		a.mu.Unlock()
-		if !a.process(ctx, queue) {
+		if !a.step(ctx, q) {
 			return
 		}
+	}
+}
+
+// awaitWork waits until the queue has jobs, or until commits or time may have made a table due.
+func (a *applier) awaitWork(ctx context.Context, q *applyQueue, tick <-chan time.Time) {
+	wake := a.wake
+	var gathered <-chan time.Time
+	for {
+		select {
+		case <-wake:
+			wake = nil
+			gathered = time.After(gatherDelay)
+			continue
+		case <-gathered:
+		case <-tick:
+		case <-a.full:
+		case <-q.ready:
+		case <-ctx.Done():
+		}
+		return
 	}
 }
 
@@ -266,35 +301,23 @@ func (a *applier) reportExecuted() {
 	}
 }
 
-func (a *applier) process(ctx context.Context, queue []applyJob) bool {
-	for len(queue) > 0 && ctx.Err() == nil {
-		if queue[0].run != nil {
-			queue[0].run()
-			queue = queue[1:]
-			continue
-		}
-		n := nextStep(queue)
-		if !a.apply(ctx, queue[:n]) {
-			return false
-		}
-		clear(queue[:n]) // the array would keep the stored tables in memory
-		queue = queue[n:]
-		a.reportExecuted() // a long queue must not keep the entries in memory twice
-		a.node.stored.Announce()
+// step runs the next jobs of a queue, if it has any. It returns false if the applier must stop.
+func (a *applier) step(ctx context.Context, q *applyQueue) bool {
+	a.mu.Lock()
+	jobs := q.take()
+	a.mu.Unlock()
+	if len(jobs) == 0 {
+		return true
 	}
-	return ctx.Err() == nil
-}
-
-// nextStep returns how many jobs from the start of the queue are tables to store together.
-func nextStep(queue []applyJob) int {
-	memory := int64(0)
-	for n, j := range queue {
-		if j.run != nil || memory >= stepMemory {
-			return n
-		}
-		memory += j.table.memory
+	if jobs[0].run != nil {
+		jobs[0].run()
+		return true
 	}
-	return len(queue)
+	if !a.apply(ctx, jobs) {
+		return false
+	}
+	a.node.stored.Announce()
+	return true
 }
 
 // apply writes the tables to the storage.

@@ -1,10 +1,13 @@
 package replica
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -12,9 +15,14 @@ import (
 // if they all write the same key.
 func TestTablesAreStoredWhenTheLogIsLong(t *testing.T) {
 	const entry = 1 << 20
-	a, r := newApplier(nil, time.Hour, defaultOverlayBytes), &Replica{}
+	store, err := storage.Open(storage.Options{Dir: t.TempDir(), StoreID: "s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	a, r := newApplier(&Node{storage: store}, time.Hour, defaultOverlayBytes), &Replica{Replica: &engine.Replica{}}
 	logged := 0
-	for lsn := uint64(1); len(a.queue) == 0; lsn++ {
+	for lsn := uint64(1); len(a.queues[0].jobs) == 0; lsn++ {
 		grown, begun := r.overlay.add(partition.Position{Epoch: 1, LSN: lsn}, entry, []effect.Effect{{Kind: effect.Set, Key: []byte("k"), Value: make([]byte, entry)}})
 		a.added(r, entry, grown, begun)
 		a.freezeOld(func(*Replica) bool { return false })
@@ -39,9 +47,33 @@ func TestBacklogIsStoredInSteps(t *testing.T) {
 		{[]applyJob{half, half, half}, 2},
 		{[]applyJob{large, half}, 1},
 		{[]applyJob{half, function, half}, 1},
+		{[]applyJob{function, half}, 1},
 	} {
-		if got := nextStep(c.queue); got != c.want {
+		if got := len((&applyQueue{jobs: c.queue}).take()); got != c.want {
 			t.Errorf("queue %d: the step has %d tables, want %d", i, got, c.want)
+		}
+	}
+}
+
+func TestAwaitedPartitionsGoFirstAndKeepTheirOrder(t *testing.T) {
+	var q applyQueue
+	add := func(partitions ...uint32) {
+		for _, p := range partitions {
+			q.add(applyJob{partition: p, table: &table{logged: int64(len(q.jobs))}})
+		}
+	}
+	add(1, 2, 3, 1, 2, 3)
+	q.promote(3)
+	q.promote(2)
+	add(3)
+	q.promote(2)
+	for _, want := range [][]int64{{2, 5, 1, 4}, {0, 3, 6}, nil} {
+		var got []int64
+		for _, j := range q.take() {
+			got = append(got, j.table.logged)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the step has the jobs %v, want %v", got, want)
 		}
 	}
 }

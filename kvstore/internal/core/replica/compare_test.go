@@ -126,3 +126,48 @@ func TestQuestionsAboutCopies(t *testing.T) {
 		}
 	})
 }
+
+// The storage of a node takes longer for one batch than a comparison waits for a response. Clients keep
+// writing, so a comparison that began again at a later entry would never succeed.
+func TestLearnerJoinsWhileAStorageIsBehind(t *testing.T) {
+	for _, slow := range []string{"a", "c"} {
+		t.Run(slow, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, nodes := withoutLog(t)
+				var slowed atomic.Bool
+				nodes["c"].WrapCopies = func(next http.Handler) http.Handler {
+					return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+						if !slowed.Load() {
+							http.Error(w, "not yet", http.StatusServiceUnavailable)
+							return
+						}
+						next.ServeHTTP(w, r)
+					})
+				}
+				for _, id := range []string{"a", "b", "c"} {
+					nodes[id].Start()
+				}
+				await.True(t, "the learner has caught up", func() bool {
+					return nodes["a"].Metric("kvstore_copy_comparisons_total", "undecided") > 0
+				})
+				nodes[slow].Disk.SetSyncDelay(12 * time.Second)
+				defer nodes[slow].Disk.SetSyncDelay(0)
+				for second := 0; ; second++ {
+					nodes["b"].Set(fmt.Sprint("meanwhile ", second), strings.Repeat("v", 100))
+					if m, _ := c.Current(); len(m.Partitions[0].InSync) == 3 {
+						break
+					}
+					if second == 180 {
+						t.Fatal("the learner has not joined")
+					}
+					<-time.After(time.Second)
+					slowed.Store(true)
+				}
+				verification, err := nodes["a"].Core.Engine.Verify(t.Context(), 0)
+				if err != nil || !verification.OK {
+					t.Errorf("the verification returns %+v, %v", verification, err)
+				}
+			})
+		})
+	}
+}

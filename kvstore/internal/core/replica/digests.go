@@ -50,14 +50,20 @@ func (d *digests) forgetMarks() {
 
 // DigestAt implements [engine.State].
 func (r *Replica) DigestAt(ctx context.Context, lsn uint64) (engine.Checkpoint, error) {
+	promoted := false
 	for {
 		committed, changed := r.node.committed.Next(), r.node.stored.Next()
 		c, stored, err := r.digestNow(lsn)
 		if stored || err != nil {
 			return checkpointOf(c), err
 		}
-		if r.overlay.last().LSN == lsn {
+		last := r.overlay.last().LSN
+		if last == lsn {
 			r.node.applier.freeze(r) // only marks are stored without this
+		}
+		if last >= lsn && !promoted {
+			r.node.applier.promote(r)
+			promoted = true
 		}
 		select {
 		case <-committed:
@@ -73,16 +79,17 @@ func (r *Replica) digestNow(lsn uint64) (c storage.Checkpoint, stored bool, err 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c, _ = r.node.storage.Checkpoint(r.ID())
-	switch {
-	case d.changing || c.LSN < lsn:
-		return c, false, nil
-	case c.LSN == lsn:
+	if c.LSN == lsn && !d.changing {
 		return c, true, nil
 	}
+	// A storage with a backlog is nearly always changing, so the marks must count meanwhile.
 	for _, m := range d.marks {
 		if m.LSN == lsn && m.Generation == c.Generation {
 			return m, true, nil
 		}
+	}
+	if d.changing || c.LSN < lsn {
+		return c, false, nil
 	}
 	return c, false, engine.ErrForgotten
 }

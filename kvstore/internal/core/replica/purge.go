@@ -231,7 +231,7 @@ func (b *purgeBatch) flush(ctx context.Context) error {
 	}
 	applier := b.replica.node.applier
 	if applier.exceeds(&applier.all, busyTables) {
-		if err := applier.catchUp(ctx, b.replica); err != nil {
+		if err := applier.catchUpInTurn(ctx, b.replica); err != nil {
 			return err
 		}
 	}

@@ -84,6 +84,7 @@ func (r *Replica) awaitStored(ctx context.Context, lsn uint64, progress func()) 
 	}
 	newest := r.overlay.newest()
 	r.node.applier.freeze(r)
+	r.node.applier.promote(r)
 	for {
 		stored := r.node.stored.Next()
 		if !r.overlay.has(newest) {

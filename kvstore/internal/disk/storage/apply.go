@@ -38,8 +38,8 @@ type Batch struct {
 }
 
 // Apply writes the batches to disk, in few large transactions. When it returns,
-// reads see all of them. Concurrent calls run one after another. Apply keeps no
-// reference to the batches.
+// reads see all of them. Calls for partitions of different stripes run in parallel, see
+// [Store.StripeIndex]. Apply keeps no reference to the batches.
 //
 // A transaction contains whole batches, with the checkpoints after them. After a crash
 // or an error, some of the first batches may have been applied, as [Store.Checkpoint]
@@ -68,8 +68,6 @@ func (s *Store) Apply(batches []Batch) error {
 	if err := s.checkSpace(); err != nil {
 		return err
 	}
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
 	for len(batches) > 0 {
 		n, err := s.applySome(batches)
 		if err == nil {
@@ -81,11 +79,13 @@ func (s *Store) Apply(batches []Batch) error {
 	return nil
 }
 
-// applySome commits the first n batches, as many as fit into one transaction.
+// applySome commits the first n batches, as many as have the same stripe and fit into one transaction.
 func (s *Store) applySome(batches []Batch) (n int, err error) {
-	p := s.newPacker()
+	w := s.lockStripe(batches[0].Partition)
+	defer w.unlock()
+	p := s.newPacker(w)
 	defer p.discard()
-	for ; n < len(batches); n++ {
+	for ; n < len(batches) && s.stripeOf(batches[n].Partition) == w; n++ {
 		if added, err := p.addBatch(&batches[n]); err != nil {
 			return 0, err
 		} else if !added {
@@ -95,11 +95,12 @@ func (s *Store) applySome(batches []Batch) (n int, err error) {
 	return n, p.commit()
 }
 
-// packer fills transactions with entries. Its user must hold store.writeLock.
+// packer fills a transaction with entries of one stripe. Its user must hold the lock of that stripe.
 type packer struct {
-	store *Store
-	era   guard.Era
-	txn   *badger.Txn
+	store  *Store
+	stripe *stripe
+	era    guard.Era
+	txn    *badger.Txn
 	// bytes and count are the size of the transaction. checkpoints are the ones
 	// that it will write.
 	bytes       int64
@@ -119,8 +120,15 @@ type packer struct {
 	peeked []byte
 }
 
-func (s *Store) newPacker() *packer {
-	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), usage: make(map[layout.Generation]Usages)}
+func (s *Store) newPacker(w *stripe) *packer {
+	return &packer{
+		store:       s,
+		stripe:      w,
+		era:         s.guard.Era(),
+		txn:         s.db.NewTransaction(true),
+		checkpoints: make(map[uint32]Checkpoint),
+		usage:       make(map[layout.Generation]Usages),
+	}
 }
 
 // discard drops the uncommitted transaction.
@@ -218,7 +226,7 @@ func (p *packer) addBatch(b *Batch) (added bool, err error) {
 			return false, err
 		}
 	}
-	p.store.written[b.Partition].add(b.Writes)
+	p.stripe.written[b.Partition].add(b.Writes)
 	bounds := p.store.boundsFor(b.Partition)
 	for i := range b.Writes {
 		if err := p.write(g, bounds, &c.Sum, &b.Writes[i]); err != nil {

@@ -88,7 +88,7 @@ func badgerOptions(o Options) badger.Options {
 		// a checksum of its own.
 		ChecksumVerificationMode: options.NoVerification,
 
-		// Writers take turns, so there are no conflicts to detect.
+		// The writers of a key take turns, so there are no conflicts to detect.
 		DetectConflicts:               false,
 		BypassLockGuard:               false,
 		NamespaceOffset:               -1,
@@ -238,7 +238,11 @@ func (s *Store) guardCompactions(ctx context.Context) {
 // closeFiles closes Badger and the value log, after the running compaction is checked.
 func (s *Store) closeFiles() error {
 	s.guard.Pause()
-	s.guard.Resume(nil)
+	s.guard.Resume(&guard.Owner{DB: s.db})
 	s.recent.Close()
-	return errors.Join(s.db.Close(), s.writers.close(), s.values.Close())
+	err := s.db.Close()
+	for _, w := range s.stripes {
+		err = errors.Join(err, w.writers.close())
+	}
+	return errors.Join(err, s.values.Close())
 }

@@ -12,7 +12,7 @@ const boundedSpaces = 32
 // its keys in ascending order, so the bound shows without a lookup in Badger that each is new.
 //
 // Only a generation that was empty in this process has bounds. A nil *keyBounds knows nothing. The
-// holder of Store.writeLock raises a bound before the commit, so that it holds for every view.
+// holder of the stripe's lock raises a bound before the commit, so that it holds for every view.
 type keyBounds [boundedSpaces]atomic.Pointer[[]byte]
 
 func (b *keyBounds) of(key []byte) *atomic.Pointer[[]byte] { return &b[min(key[0], boundedSpaces-1)] }
@@ -36,9 +36,11 @@ func (b *keyBounds) admit(key []byte) (isNew bool) {
 }
 
 // boundsFor returns the bounds of a partition, or nil. A partition without data gets new ones. The
-// caller holds s.writeLock.
+// caller holds the lock of its stripe.
 func (s *Store) boundsFor(partition uint32) *keyBounds {
-	if _, hasData := s.Checkpoint(partition); !hasData && s.bounds[partition] == nil {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, hasData := s.checkpoints[partition]; !hasData && s.bounds[partition] == nil {
 		s.bounds[partition] = new(keyBounds)
 	}
 	return s.bounds[partition]

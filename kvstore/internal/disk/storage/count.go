@@ -134,9 +134,10 @@ func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape
 		return nil, err
 	}
 	defer s.users.Done()
+	w := s.stripeOf(partition)
 	select {
-	case s.writeLock <- struct{}{}:
-		defer func() { <-s.writeLock }()
+	case w.turn <- struct{}{}:
+		defer w.unlock()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -145,7 +146,7 @@ func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape
 		return nil, fmt.Errorf("storage: the keys of partition %d are not counted", partition)
 	}
 	c, stored := s.Checkpoint(partition)
-	p := s.newPacker()
+	p := s.newPacker(w)
 	defer p.discard()
 	for _, k := range changed {
 		u = s.counting(u, 1, k)

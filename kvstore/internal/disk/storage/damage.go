@@ -125,8 +125,8 @@ func (s *Store) recordDamage() error {
 // mark writes the damage of a partition to disk and returns its cause. The cause is
 // nil if there is no damage any more, or if it was marked before.
 func (s *Store) mark(partition uint32) (cause error, err error) {
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
+	w := s.lockStripe(partition)
+	defer w.unlock()
 	s.mu.Lock()
 	d := s.damaged[partition]
 	s.mu.Unlock()

@@ -53,7 +53,7 @@ func awaitMending(t *testing.T, s *Store) {
 
 func compact(t *testing.T, s *Store) {
 	s.paddingLimit.SetLimit(1 << 40)
-	check(t, s.compactAll(t.Context()))
+	check(t, s.compactUntil(t.Context(), never))
 	if s.db.Levels()[0].NumTables > 0 {
 		t.Fatal("the damaged table was not compacted")
 	}

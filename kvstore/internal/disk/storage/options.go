@@ -44,6 +44,8 @@ type Options struct {
 	// RecentBytes limits the cache that tells a write which item it replaces. A key takes 40 to
 	// 100 bytes. Default 10 MiB.
 	RecentBytes int
+	// Stripes is the number of groups of partitions that can be written at the same time. Default 1.
+	Stripes int
 	// PageCacheBytes is how much of the value log the operating system can cache. While the log is
 	// not larger, reads also load the neighbors of a value. Default none.
 	PageCacheBytes int64
@@ -101,6 +103,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.MemTableBytes < minMemTableBytes || o.MemTableBytes > 1<<30 {
 		return o, fmt.Errorf("storage: Options.MemTableBytes is %d: choose 8 MiB to 1 GiB", o.MemTableBytes)
 	}
+	o.Stripes = max(o.Stripes, 1)
 	o.RecentBytes = cmp.Or(o.RecentBytes, defaultRecentBytes)
 	o.ReadAheadBytes = cmp.Or(o.ReadAheadBytes, defaultReadAheadBytes)
 	o.LargeValue = cmp.Or(o.LargeValue, layout.LargeValue)

@@ -15,6 +15,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
+func never() bool { return false }
+
 func diskUsage(t testing.TB, dir string) (size int64) {
 	t.Helper()
 	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
@@ -143,7 +145,7 @@ func TestSpaceComesBackFromTheLowestLevel(t *testing.T) {
 			t.Fatal(err)
 		}
 		await.True(t, "all is marked as deleted", func() bool { return s.Garbage().Generations == 0 })
-		if err := s.compactAll(t.Context()); err != nil {
+		if err := s.compactUntil(t.Context(), never); err != nil {
 			t.Fatal(err)
 		}
 		if kept := diskUsage(t, opts.Dir); kept < 40<<20 {

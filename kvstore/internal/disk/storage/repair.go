@@ -143,12 +143,12 @@ func (r *repair) transact(f func(*packer) error) error {
 	if err := s.checkSpace(); err != nil {
 		return err
 	}
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
+	w := s.lockStripe(r.generation.Partition)
+	defer w.unlock()
 	if c, _ := s.Checkpoint(r.generation.Partition); c.Generation != r.generation.Number {
 		return errReplaced
 	}
-	p := s.newPacker()
+	p := s.newPacker(w)
 	defer p.discard()
 	if err := f(p); err != nil {
 		return err
@@ -160,8 +160,8 @@ func (r *repair) transact(f func(*packer) error) error {
 func (r *repair) finish() error {
 	s := r.store
 	partition := r.generation.Partition
-	s.writeLock <- struct{}{} // a new mark must not be written before the old one is deleted
-	defer func() { <-s.writeLock }()
+	w := s.lockStripe(partition) // a new mark must not be written before the old one is deleted
+	defer w.unlock()
 
 	s.mu.Lock()
 	d, damaged := s.damaged[partition]

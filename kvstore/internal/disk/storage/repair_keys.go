@@ -30,7 +30,7 @@ type keyRepair struct {
 	corrected [][]byte
 }
 
-// writtenKeys is a set of hashes of keys. Its user holds Store.writeLock.
+// writtenKeys is a set of hashes of keys. Its user holds the lock of the partition's stripe.
 type writtenKeys map[uint64]struct{}
 
 // add does nothing if w is nil.
@@ -88,8 +88,8 @@ func (k *keyRepair) begin() (err error) {
 	if s.hasFutureVersion() {
 		return errFutureVersion
 	}
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
+	w := s.lockStripe(k.generation.Partition)
+	defer w.unlock()
 	k.checkpoint, _ = s.Checkpoint(k.generation.Partition)
 	if k.checkpoint.Generation != k.generation.Number {
 		return errReplaced
@@ -99,7 +99,7 @@ func (k *keyRepair) begin() (err error) {
 		return err
 	}
 	s.recent.Clear() // it may describe a lost item, whose replacement would change the deficit
-	s.written[k.generation.Partition] = k.written
+	w.written[k.generation.Partition] = k.written
 	recorded, _, _ := s.Usage(k.generation.Partition)
 	for space, usage := range recorded {
 		k.miscounted = k.miscounted.add(space, -1, usage)
@@ -119,9 +119,9 @@ func (s *Store) hasFutureVersion() bool {
 
 func (k *keyRepair) end() {
 	k.snapshot.Close()
-	k.store.writeLock <- struct{}{}
-	defer func() { <-k.store.writeLock }()
-	delete(k.store.written, k.generation.Partition)
+	w := k.store.lockStripe(k.generation.Partition)
+	defer w.unlock()
+	delete(w.written, k.generation.Partition)
 }
 
 // measure finds the deficit and the usage of the snapshot.
@@ -193,8 +193,8 @@ func (k *keyRepair) findCorrections(ctx context.Context) (_ []correction, proven
 
 // unwritten returns the corrections of keys that were not written after the snapshot.
 func (k *keyRepair) unwritten(all []correction) []correction {
-	k.store.writeLock <- struct{}{}
-	defer func() { <-k.store.writeLock }()
+	w := k.store.lockStripe(k.generation.Partition)
+	defer w.unlock()
 	return slices.DeleteFunc(slices.Clone(all), func(c correction) bool { return k.written.has(c.key) })
 }
 

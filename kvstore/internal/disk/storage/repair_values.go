@@ -151,7 +151,7 @@ func (p *packer) restore(g layout.Generation, key []byte, old current, item *Ite
 	if err != nil {
 		return err
 	}
-	p.store.bounds[g.Partition].admit(badgerKey[layout.ItemPrefix:])
+	p.store.boundsFor(g.Partition).admit(badgerKey[layout.ItemPrefix:])
 	p.usage[g] = p.store.counting(p.usage[g], 1, describe(&p.hasher, stored, key).shape(key))
 	return p.txn.Set(badgerKey, stored)
 }

@@ -25,8 +25,8 @@ func (s *Store) Drop(partition uint32) error {
 // replace switches the partition to the checkpoint c, whose data l has loaded. If c
 // is nil, the partition has no data afterwards. The old data become garbage.
 func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
+	w := s.lockStripe(partition)
+	defer w.unlock()
 	s.mu.Lock()
 	garbage := s.held(partition)
 	old, had := s.checkpoints[partition]
@@ -74,10 +74,10 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 	if l != nil && s.loads[partition] == l {
 		delete(s.loads, partition)
 	}
-	s.mu.Unlock()
 	delete(s.bounds, partition)
+	s.mu.Unlock()
 	s.publish(true)
-	_ = s.writers.endPartition(partition) // its values are garbage
+	_ = w.writers.endPartition(partition) // its values are garbage
 	for _, g := range garbage {
 		s.discard(g, bytes/int64(len(garbage)))
 	}

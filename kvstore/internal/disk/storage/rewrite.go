@@ -183,21 +183,24 @@ func (r *rewrite) moveValues(ctx context.Context, values []movedValue) (err erro
 }
 
 // commit writes the values that are still current to other files, and points their keys there. It
-// returns the remaining values if they would need more files than it can sync at once.
+// returns the remaining values if they have another stripe, or would need more files than it can sync at once.
 func (r *rewrite) commit(values []movedValue) (remaining []movedValue, err error) {
 	s := r.store
 	if err := s.checkSpace(); err != nil {
 		return nil, err
 	}
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
+	w := s.lockStripe(values[0].generation().Partition)
+	defer w.unlock()
 	r.pace.restart()
 
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	p := s.newPacker()
+	p := s.newPacker(w)
 	defer p.discard()
 	for len(values) > 0 && len(p.writers) < concurrentSyncs {
 		g := values[0].generation()
+		if s.stripeOf(g.Partition) != w {
+			break
+		}
 		n := 1
 		for n < len(values) && values[n].generation() == g {
 			n++
@@ -215,7 +218,7 @@ func (r *rewrite) commit(values []movedValue) (remaining []movedValue, err error
 
 // moveRun adds the moves of one generation's values to the transaction.
 func (p *packer) moveRun(g layout.Generation, run []movedValue) error {
-	// Store.writeLock protects only the keys of current generations.
+	// A stripe's lock protects only the keys of current generations.
 	if c, ok := p.store.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
 		return nil
 	}

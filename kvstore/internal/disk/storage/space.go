@@ -104,7 +104,8 @@ func (s *Store) SnapshotsAreCostly() bool {
 	return kept > 0 && s.pressure() == valuelog.Tight
 }
 
-// shrinkTables frees the space of deleted and replaced keys, by rewriting all tables.
+// shrinkTables frees the space of deleted and replaced keys, by rewriting all tables. It leaves the
+// rest to a later attempt if it is interrupted.
 func (s *Store) shrinkTables(ctx context.Context) error {
 	defer s.passed.Store(0)
 	for _, table := range s.db.Tables() {
@@ -115,26 +116,27 @@ func (s *Store) shrinkTables(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if err := s.compactAll(ctx); !errors.Is(err, ErrNoSpace) {
-		return err
+	err := s.compactUntil(ctx, func() bool { return false })
+	if errors.Is(err, ErrNoSpace) || errors.Is(err, errOverBudget) || errors.Is(err, errMoreGarbage) {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // touch deletes the key that would follow the given one, if it does not exist. That makes
-// compactAll rewrite the table around it, even in the lowest level.
+// compactUntil rewrite the table around it, even in the lowest level.
 func (s *Store) touch(key []byte) (err error) {
 	if err := s.checkSpace(); err != nil {
 		return err
 	}
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
 	g, _ := layout.ParseGeneration(key)
+	w := s.lockStripe(g.Partition)
+	defer w.unlock()
 	if c, ok := s.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
-		return nil // writeLock does not cover other keys
+		return nil // the lock does not cover other keys
 	}
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	p := s.newPacker()
+	p := s.newPacker(w)
 	defer p.discard()
 	key = append(bytes.Clone(key), 0)
 	if _, err := p.txn.Get(key); !errors.Is(err, badger.ErrKeyNotFound) {

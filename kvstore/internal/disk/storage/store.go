@@ -95,16 +95,12 @@ type Store struct {
 	view  atomic.Pointer[view]
 	// unchecked is set if a compaction before the start may have lost keys.
 	unchecked bool
+	// publishing is the lock for replacing the view. A goroutine holds it while its token is in the channel.
+	publishing chan struct{}
 
-	// writeLock is a lock for changes to checkpoints, which is held during commits. A
-	// goroutine holds it while its token is in the channel. Reads do not need it.
-	writeLock chan struct{}
-	// recent describes the items of recently written keys. Its user holds writeLock.
+	stripes []*stripe
+	// recent describes the items of recently written keys. The user of a key holds the lock of its stripe.
 	recent *recent.Cache[current]
-	// bounds has the bounds of the current generations that have some. Its user holds writeLock.
-	bounds map[uint32]*keyBounds
-	// written has a set for each partition that a [keyRepair] works on. Its user holds writeLock.
-	written map[uint32]writtenKeys
 
 	// hadDamage is set before the first partition is found to be damaged.
 	hadDamage atomic.Bool
@@ -118,6 +114,8 @@ type Store struct {
 	nextGeneration uint64
 	cleanup        cleanupQueues
 	damaged        map[uint32]damage
+	// bounds has the bounds of the current generations that have some.
+	bounds map[uint32]*keyBounds
 	// tallies have the usage of the generations that are current or being loaded.
 	tallies map[layout.Generation]tally
 	// loads are the unfinished loads, by partition.
@@ -133,10 +131,9 @@ type Store struct {
 	// users counts the calls in progress, the open snapshots and the open loaders.
 	users sync.WaitGroup
 
-	// values are the large values. The holder of writeLock uses the writers.
-	values  *valuelog.Log
-	writers *valueWriters
-	// rewriteLock is held like writeLock, during a [rewrite].
+	// values are the large values.
+	values *valuelog.Log
+	// rewriteLock is held like publishing, during a [rewrite].
 	rewriteLock chan struct{}
 	// newRuns counts the stored batches that the [defragmenter] has not accounted for.
 	newRuns   atomic.Int64
@@ -155,7 +152,7 @@ type Store struct {
 	collectLimit      *rate.Limiter
 	paddingLimit      *rate.Limiter
 	deleted, reclaims atomic.Uint64
-	flattening        sync.WaitGroup
+	compacting        sync.WaitGroup
 	// passed counts the deleted keys that iterators have returned since the tables were rewritten.
 	passed atomic.Uint64
 
@@ -163,13 +160,13 @@ type Store struct {
 	verifyLimit      *rate.Limiter
 	scrubbed, passes atomic.Uint64
 
-	// closed is closed after Badger is. Close waits for it, for at most
-	// closeTimeout.
+	// closed is closed after Badger is. Close waits for it, until Badger has
+	// made no progress for closeTimeout.
 	closed chan struct{}
 }
 
-// closeTimeout is the limit for closing Badger. It leaves ample time to
-// write the memtables to a busy disk.
+// closeTimeout is how long Badger may take to close after a compaction has written its last table. It
+// leaves ample time to write the memtables to a busy disk.
 const closeTimeout = 15 * time.Second
 
 // Open opens the store in opts.Dir, or creates it. It returns [ErrOtherStore] if
@@ -219,19 +216,18 @@ func Open(opts Options) (_ *Store, err error) {
 		return nil, errors.Join(fmt.Errorf("storage: %w: lower the memory budget", err), db.Close(), values.Close())
 	}
 	s := &Store{
-		opts:      opts,
-		db:        db,
-		guard:     compactions,
-		values:    values,
-		writers:   newValueWriters(values),
-		writeLock: make(chan struct{}, 1),
-		recent:    recentItems,
-		bounds:    make(map[uint32]*keyBounds),
-		written:   make(map[uint32]writtenKeys),
-		damaged:   make(map[uint32]damage),
-		loads:     make(map[uint32]*load),
-		tallies:   make(map[layout.Generation]tally),
+		opts:    opts,
+		db:      db,
+		guard:   compactions,
+		values:  values,
+		stripes: newStripes(opts.Stripes, values),
+		recent:  recentItems,
+		bounds:  make(map[uint32]*keyBounds),
+		damaged: make(map[uint32]damage),
+		loads:   make(map[uint32]*load),
+		tallies: make(map[layout.Generation]tally),
 
+		publishing:  make(chan struct{}, 1),
 		rewriteLock: make(chan struct{}, 1),
 		readAhead:   readAheadBudget{free: readAheadWindows * opts.ReadAheadBytes},
 
@@ -314,16 +310,19 @@ func (s *Store) Close() error {
 	}
 	go func() {
 		defer close(s.closed)
-		s.flattening.Wait()
+		s.compacting.Wait()
 		err = s.closeFiles()
 	}()
-	timeout := time.NewTimer(closeTimeout)
-	defer timeout.Stop()
-	select {
-	case <-s.closed:
-		return errors.Join(failed, err)
-	case <-timeout.C:
-		return errors.Join(failed, ErrCloseTimeout)
+	for {
+		written := s.guard.Written()
+		select {
+		case <-s.closed:
+			return errors.Join(failed, err)
+		case <-time.After(closeTimeout):
+		}
+		if s.guard.Written() == written {
+			return errors.Join(failed, ErrCloseTimeout)
+		}
 	}
 }
 

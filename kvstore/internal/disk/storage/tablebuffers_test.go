@@ -12,7 +12,7 @@ func TestACompactionLeavesNoTableBuffers(t *testing.T) {
 		if pool == nil {
 			t.Fatal("this version of Badger has no such pool: check its memory under constant writes")
 		}
-		must(t, w.compactAll(t.Context()))
+		must(t, w.compactUntil(t.Context(), never))
 		buffer := pool.Get(0, "")
 		defer buffer.Release()
 		if size := buffer.Allocated(); size > 1<<20 {

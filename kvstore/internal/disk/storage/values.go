@@ -120,10 +120,13 @@ func (s *Store) roomForRewrite() int64 {
 
 // endFile makes sure that no more values are added to a file of the value log.
 func (s *Store) endFile(file uint32) error {
-	s.writeLock <- struct{}{}
-	defer func() { <-s.writeLock }()
-	if err := s.writers.endFile(file); err != nil {
-		return s.valueError(err)
+	for _, w := range s.stripes {
+		w.lock()
+		err := w.writers.endFile(file)
+		w.unlock()
+		if err != nil {
+			return s.valueError(err)
+		}
 	}
 	return nil
 }

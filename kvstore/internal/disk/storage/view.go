@@ -49,23 +49,31 @@ func (v *view) release() {
 }
 
 // publish makes committed data visible to reads. switched must be set if a
-// partition has a new generation or none any more. The caller holds s.writeLock.
+// partition has a new generation or none any more.
 func (s *Store) publish(switched bool) {
+	s.publishing <- struct{}{}
+	defer func() { <-s.publishing }()
 	old := s.view.Load()
-	v := &view{era: s.guard.Era(), txn: s.db.NewTransaction(false), gone: make(chan struct{})}
+	v := &view{era: s.guard.Era(), gone: make(chan struct{})}
 	v.refs.Store(1)
 	if switched {
-		v.generations = s.generations()
-		v.bounds = maps.Clone(s.bounds)
+		v.generations, v.bounds = s.generations()
 	} else {
 		v.generations = old.generations
 		v.bounds = old.bounds
 	}
+	// Another stripe may switch a generation at any time. A transaction that begins after the
+	// generations were listed has all their data.
+	v.txn = s.db.NewTransaction(false)
 	s.view.Store(v)
 	if old != nil {
 		old.release()
 	}
 }
+
+// republish publishes a new view of the committed data. Badger can drop older
+// versions when no read uses the old view any more.
+func (s *Store) republish() { s.publish(false) }
 
 // checkView returns nil if the reads of v have missed no key so far. After [ErrOutdated],
 // the current view is a newer one.
@@ -81,14 +89,15 @@ func (s *Store) checkView(v *view) error {
 	return err
 }
 
-func (s *Store) generations() map[uint32]uint64 {
+// generations returns the current generation of each partition, and the bounds of those that have some.
+func (s *Store) generations() (map[uint32]uint64, map[uint32]*keyBounds) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	live := make(map[uint32]uint64, len(s.checkpoints))
 	for partition, c := range s.checkpoints {
 		live[partition] = c.Generation
 	}
-	return live
+	return live, maps.Clone(s.bounds)
 }
 
 // Value is the value of a key, with its version and expiry.

@@ -22,10 +22,10 @@ const (
 )
 
 // valueWriters chooses the file for new values. It keeps the values of a partition together, so
-// that they can be read sequentially, and deleted without a rewrite. Its user holds Store.writeLock.
+// that they can be read sequentially, and deleted without a rewrite. Each stripe has its own.
 type valueWriters struct {
 	log *valuelog.Log
-	// shared takes the short runs of all partitions.
+	// shared takes the short runs of all partitions of the stripe.
 	shared *valuelog.Writer
 	own    map[uint32]*valuelog.Writer
 }
@@ -82,7 +82,7 @@ func (ws *valueWriters) close() error {
 // beginRun chooses the writer for the next values of the transaction, which have runBytes together.
 func (p *packer) beginRun(g layout.Generation, runBytes int64) error {
 	s := p.store
-	if p.writer != nil && p.writer != s.writers.shared {
+	if p.writer != nil && p.writer != p.stripe.writers.shared {
 		// That frees the writer's buffer. A transaction may have runs of many partitions.
 		if err := p.writer.WriteOut(); err != nil {
 			return s.valueError(err)
@@ -91,7 +91,7 @@ func (p *packer) beginRun(g layout.Generation, runBytes int64) error {
 	s.mu.Lock()
 	partitionBytes := s.tallies[g].bytes()
 	s.mu.Unlock()
-	p.writer = s.writers.forRun(g.Partition, runBytes, partitionBytes)
+	p.writer = p.stripe.writers.forRun(g.Partition, runBytes, partitionBytes)
 	if !slices.Contains(p.writers, p.writer) {
 		p.writers = append(p.writers, p.writer)
 	}

@@ -20,8 +20,8 @@ type compaction struct {
 
 	// entries is the number of entries that belong into the new tables.
 	entries atomic.Uint64
-	// before are the tables at the beginning, or nil if the compaction is not checked. Their
-	// files stay until unpin is called.
+	// before are the tables at the beginning, or nil if the compaction is not checked. If unpin
+	// is set too, their files stay until it is called.
 	before atomic.Pointer[[]badger.TableInfo]
 	unpin  func()
 	// untouched is a state of the levels in which they still had all those tables.
@@ -33,6 +33,15 @@ func (c *compaction) pin() {
 	if c.owner == nil {
 		return
 	}
+	c.keepFiles()
+	tables := c.owner.DB.Tables()
+	c.before.Store(&tables)
+}
+
+func (c *compaction) keepFiles() {
+	if c.owner.Borrow == nil {
+		return
+	}
 	txn, release := c.owner.Borrow()
 	if txn == nil {
 		return
@@ -42,8 +51,18 @@ func (c *compaction) pin() {
 		it.Close()
 		release()
 	}
-	tables := c.owner.DB.Tables()
-	c.before.Store(&tables)
+}
+
+// pinned reports whether the inputs still exist, so that lost keys can be restored from them.
+func (c *compaction) pinned() bool { return c.before.Load() != nil && c.unpin != nil }
+
+// provenComplete reports whether the compaction was checked, and has lost nothing.
+func (c *compaction) provenComplete() bool {
+	if c.before.Load() == nil {
+		return false
+	}
+	_, _, complete := c.result()
+	return complete
 }
 
 // installed reports whether Badger has begun to replace the inputs by the new tables. Reads

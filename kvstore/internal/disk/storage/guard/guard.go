@@ -51,7 +51,8 @@ type Era uint64
 type Owner struct {
 	DB *badger.DB
 	// Borrow returns an open read transaction, or nil if the owner is closing. The guard
-	// cannot begin one: that waits for commits, which may wait for the compaction.
+	// cannot begin one: that waits for commits, which may wait for the compaction. Without
+	// Borrow or a transaction, the guard detects lost keys, but cannot restore them.
 	Borrow func() (txn *badger.Txn, release func())
 	// Pace, unless nil, is called before a compaction writes a table. It may wait, to slow that down.
 	Pace func(entries uint64)
@@ -78,6 +79,11 @@ type Guard struct {
 	owner  *Owner
 	// running changes only while mu is held.
 	running atomic.Pointer[compaction]
+
+	// written is the result of [Guard.Written].
+	written atomic.Uint64
+	// flattening is set during [Guard.CompactOnce].
+	flattening atomic.Pointer[flattenCall]
 
 	era     atomic.Uint64
 	failure atomic.Pointer[error]
@@ -123,7 +129,7 @@ func (g *Guard) ExpectNoCrash() { g.flag.clear(unmendedTables) }
 // Verified records that the caller knows what unchecked compactions have lost.
 func (g *Guard) Verified() { g.flag.clear(uncheckedCompaction) }
 
-// Resume lets compactions run. Without an owner, as while Badger opens or closes, they are
+// Resume lets compactions run. Without an owner, as while Badger opens, they are
 // not checked.
 func (g *Guard) Resume(owner *Owner) {
 	g.mu.Lock()
@@ -132,6 +138,9 @@ func (g *Guard) Resume(owner *Owner) {
 	g.owner = owner
 	g.idle.Broadcast()
 }
+
+// Written returns the number of entries that compactions have written so far.
+func (g *Guard) Written() uint64 { return g.written.Load() }
 
 // Era returns the current era. Call it before a transaction begins.
 func (g *Guard) Era() Era { return Era(g.era.Load()) }
@@ -171,6 +180,7 @@ func (g *Guard) building(compactor int, entries uint64) {
 		c.pin()
 	})
 	c.entries.Add(entries)
+	g.written.Add(entries)
 	if c.owner != nil && c.owner.Pace != nil {
 		c.owner.Pace(entries)
 	}
@@ -220,11 +230,11 @@ func (g *Guard) finish(c *compaction) {
 		return
 	}
 	end := sync.OnceFunc(func() { close(c.ended) })
-	if c.before.Load() == nil {
-		g.mark(uncheckedCompaction)
-	} else {
+	if c.pinned() {
 		defer c.unpin()
 		g.repair(c, end)
+	} else if !c.provenComplete() {
+		g.mark(uncheckedCompaction)
 	}
 	end()
 	if c.owner != nil && c.owner.Finished != nil {

@@ -28,7 +28,10 @@ func (g *Guard) Debugf(format string, args ...any) {
 }
 
 // Infof logs at debug level, because these messages describe internals.
-func (g *Guard) Infof(format string, args ...any) { g.print(slog.LevelDebug, format, args) }
+func (g *Guard) Infof(format string, args ...any) {
+	g.interruptFlatten()
+	g.print(slog.LevelDebug, format, args)
+}
 
 // Warningf logs a warning. One whose arguments are a compactor and an error ends its compaction.
 func (g *Guard) Warningf(format string, args ...any) {

@@ -16,6 +16,14 @@ func mustNew(t rapid.TB, buckets int) *Cache[int] {
 	return r
 }
 
+func (c *Cache[T]) size() (keys, buckets int) {
+	for i := range c.shards {
+		keys += c.shards[i].keys
+		buckets += len(c.shards[i].buckets)
+	}
+	return keys, buckets
+}
+
 func TestRecentForgetsButIsNeverWrong(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r, last := mustNew(t, 2), map[string]int{}
@@ -43,8 +51,8 @@ func TestRecentForgetsButIsNeverWrong(t *testing.T) {
 				kept++
 			}
 		}
-		if kept != r.keys {
-			t.Fatalf("%d keys are kept, and %d counted", kept, r.keys)
+		if counted, _ := r.size(); kept != counted {
+			t.Fatalf("%d keys are kept, and %d counted", kept, counted)
 		}
 		r.Clear()
 		for key := range last {
@@ -56,7 +64,7 @@ func TestRecentForgetsButIsNeverWrong(t *testing.T) {
 }
 
 func TestRecentKeepsItsItemsWhileItGrows(t *testing.T) {
-	const keys = 50 * firstBuckets
+	const keys = 50 * firstBuckets * maxShards
 	r := mustNew(t, keys)
 	defer r.Close()
 	for i := range keys {
@@ -72,7 +80,7 @@ func TestRecentKeepsItsItemsWhileItGrows(t *testing.T) {
 			kept++
 		}
 	}
-	if len(r.buckets) > keys/3 || kept < keys*9/10 {
-		t.Errorf("%d buckets have %d of %d keys", len(r.buckets), kept, keys)
+	if _, buckets := r.size(); buckets > keys/3 || kept < keys*9/10 {
+		t.Errorf("%d buckets have %d of %d keys", buckets, kept, keys)
 	}
 }
