@@ -137,7 +137,7 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: redis-cluster, containerPort: 6380}
             - {name: raft, containerPort: 9001}
-          # Allow ten minutes to replay the write-ahead log after a crash.
+          # A node answers /livez also while it opens its data, however long that takes.
           startupProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
