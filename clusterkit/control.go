@@ -36,7 +36,7 @@ type proposeRequest struct {
 // the errors match ErrNoLeader.
 type leaderAPI interface {
 	renew(ctx context.Context, req lease.RenewRequest) (lease.RenewResponse, error)
-	applyEncoded(ctx context.Context, command []byte) (state.Result, error)
+	accept(ctx context.Context, command state.Command) (state.Result, error)
 	admit(ctx context.Context, req admission.JoinRequest) (admission.JoinResponse, error)
 }
 
@@ -114,7 +114,7 @@ func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.R
 		return state.Result{}, fmt.Errorf("%w: %w", fault.ErrBadRequest, err)
 	}
 	switch c := c.(type) {
-	case state.ChangeInSync, state.Transfer, state.Acknowledge, state.RebuildReplica, state.RevokeEligible, state.ReportStorage:
+	case state.PartitionCommand, state.Batch, state.ReportStorage:
 	case state.Drain, state.SetWeight, state.Remove, state.AcceptDataLoss, state.Relocate, state.ReportDisk:
 	case state.Pause, state.CancelMoves, state.SetReplicationFactor, state.SetMinInSync, state.RaiseEpochs, state.SetMetadata, state.PrepareStop:
 	case state.Register:
@@ -132,7 +132,7 @@ func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.R
 	default:
 		return state.Result{}, fmt.Errorf("%w: a node cannot propose a %T", fault.ErrBadRequest, c)
 	}
-	return api.applyEncoded(ctx, encoded)
+	return api.accept(ctx, c)
 }
 
 func readControl(w http.ResponseWriter, r *http.Request, into any) bool {

@@ -100,11 +100,11 @@ func (c *controller) renew(ctx context.Context, req lease.RenewRequest) (lease.R
 	return sm.Renew(ctx, req)
 }
 
-func (c *controller) applyEncoded(ctx context.Context, encoded []byte) (state.Result, error) {
+func (c *controller) accept(ctx context.Context, command state.Command) (state.Result, error) {
 	if r := c.addressBook.Raft.Load(); r == nil || r.State() != raft.Leader {
 		return state.Result{}, fmt.Errorf("%w: this node is not the leader", ErrNoLeader)
 	}
-	return c.proposer.accept(ctx, encoded)
+	return c.proposer.accept(ctx, command)
 }
 
 // precheck returns why the leader does not propose a command now, or nil if it does.

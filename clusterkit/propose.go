@@ -9,8 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/insync"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/batching"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -32,17 +31,16 @@ type proposer struct {
 	// removing is true while this leader checks and proposes a removal.
 	removing atomic.Bool
 	// state has the map of this node.
-	state  *state.Machine
-	inSync insync.Batcher
+	state *state.Machine
+	// requests combines the commands that this node sends to the leader. On the leader, entries combines
+	// those of all nodes.
+	requests, entries batching.Batcher
 }
 
 func newProposer(machine *state.Machine, pending *raftnode.PendingApplies) *proposer {
 	p := &proposer{state: machine, pending: pending}
-	p.inSync = insync.Batcher{
-		Commit:       func(c state.Command) (state.Result, error) { return p.apply(context.Background(), c) },
-		Go:           pending.Run,
-		QueueTimeout: enqueueTimeout,
-	}
+	p.requests = batching.Batcher{Commit: p.sendBatch, Go: pending.Run, QueueTimeout: enqueueTimeout}
+	p.entries = batching.Batcher{Commit: p.applyBatch, Go: pending.Run, QueueTimeout: enqueueTimeout}
 	return p
 }
 
@@ -53,14 +51,10 @@ const (
 // propose returns the verdict of the state machine. It retries until the context ends,
 // as long as it is certain that nothing was proposed.
 func (p *proposer) propose(ctx context.Context, c state.Command) (state.Result, error) {
-	encoded, err := state.Encode(c)
-	if err != nil {
-		return state.Result{}, err
-	}
 	ctx, cancel := bounded(ctx)
 	defer cancel()
 	for delay := wait.MinRetry; ; delay = min(2*delay, wait.MaxRetry) {
-		verdict, err := p.once(ctx, c, encoded)
+		verdict, err := p.once(ctx, c)
 		if err == nil {
 			err = verdict.Err()
 		}
@@ -81,18 +75,31 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, raftnode.ProposeTimeout)
 }
 
-// once makes one attempt. A registration does not wait for a leader that was replaced,
-// because the node has no session in the meantime. It can be repeated with the same
-// incarnation.
-func (p *proposer) once(ctx context.Context, c state.Command, encoded []byte) (state.Result, error) {
+// once makes one attempt.
+func (p *proposer) once(ctx context.Context, c state.Command) (state.Result, error) {
 	if p.raft.State() == raft.Leader {
-		return p.accept(ctx, encoded)
+		return p.accept(ctx, c)
 	}
+	if single, ok := c.(state.PartitionCommand); ok && p.mayBatch() {
+		return proposeInBatch(ctx, &p.requests, single)
+	}
+	return p.send(ctx, c)
+}
+
+// send sends a command to the leader. A registration does not wait for a leader that was replaced,
+// because the node has no session in the meantime. It can be repeated with the same incarnation.
+// Neither does a batch, because the next one waits for it.
+func (p *proposer) send(ctx context.Context, c state.Command) (state.Result, error) {
 	leader, err := p.leader()
 	if err != nil {
 		return state.Result{}, err
 	}
-	if _, registers := c.(state.Register); registers {
+	encoded, err := state.Encode(c)
+	if err != nil {
+		return state.Result{}, err
+	}
+	switch c.(type) {
+	case state.Register, state.Batch:
 		var release func()
 		ctx, release = whileLeads(ctx, p.raft, leader)
 		defer release()
@@ -102,12 +109,29 @@ func (p *proposer) once(ctx context.Context, c state.Command, encoded []byte) (s
 	return verdict, err
 }
 
-// accept proposes a command of any node, on the leader.
-func (p *proposer) accept(ctx context.Context, encoded []byte) (state.Result, error) {
-	c, err := state.Decode(encoded)
+func (p *proposer) sendBatch(ctx context.Context, b state.Batch) (state.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, raftnode.ProposeTimeout)
+	defer cancel()
+	return p.send(ctx, b)
+}
+
+// applyBatch also waits for an entry that its proposers have given up. More entries would not make Raft faster.
+func (p *proposer) applyBatch(ctx context.Context, b state.Batch) (state.Result, error) {
+	return p.apply(context.WithoutCancel(ctx), b)
+}
+
+// proposeInBatch returns the result of a command that shares a batch with concurrent ones.
+func proposeInBatch(ctx context.Context, batcher *batching.Batcher, c state.PartitionCommand) (state.Result, error) {
+	batched, err := state.NewBatched(c)
 	if err != nil {
-		return state.Result{}, fmt.Errorf("%w: %w", fault.ErrBadRequest, err)
+		return state.Result{}, err
 	}
+	result, err := batcher.Propose(ctx, state.Batch{Commands: []state.Batched{batched}})
+	return result.OfCommand(0), err
+}
+
+// accept proposes a command of any node, on the leader.
+func (p *proposer) accept(ctx context.Context, c state.Command) (state.Result, error) {
 	if _, ok := c.(state.Remove); ok {
 		// The check must see all earlier removals, or two could together take the majority.
 		if !p.removing.CompareAndSwap(false, true) {
@@ -121,23 +145,26 @@ func (p *proposer) accept(ctx context.Context, encoded []byte) (state.Result, er
 	if err := p.precheck(ctx, c); err != nil {
 		return state.Result{}, err
 	}
-	if change, ok := c.(state.ChangeInSync); ok && p.mayBatch() {
-		return p.inSync.Propose(ctx, change)
-	}
-	if registration, ok := c.(state.Register); ok {
-		if c, err = p.amend(registration); err == nil {
-			encoded, err = state.Encode(c)
+	switch c := c.(type) {
+	case state.Batch:
+		return p.entries.Propose(ctx, c)
+	case state.PartitionCommand:
+		if p.mayBatch() {
+			return proposeInBatch(ctx, &p.entries, c)
 		}
+	case state.Register:
+		amended, err := p.amend(c)
 		if err != nil {
 			return state.Result{}, err
 		}
+		return p.commit(ctx, amended)
 	}
-	return p.applyEncoded(ctx, encoded)
+	return p.commit(ctx, c)
 }
 
 func (p *proposer) mayBatch() bool {
 	m := p.state.Map()
-	return m != nil && m.Protocol >= protocol.InSyncBatches
+	return m != nil && m.Protocol >= protocol.Batches
 }
 
 // leader returns the address of the Raft leader, if it is another node.
@@ -154,20 +181,20 @@ func (p *proposer) leader() (string, error) {
 
 // apply proposes a command of the leader itself, without retries.
 func (p *proposer) apply(ctx context.Context, c state.Command) (state.Result, error) {
-	encoded, err := state.Encode(c)
-	if err != nil {
-		return state.Result{}, err
-	}
-	verdict, err := p.applyEncoded(ctx, encoded)
+	verdict, err := p.commit(ctx, c)
 	if err != nil {
 		return verdict, err
 	}
 	return verdict, verdict.Err()
 }
 
-// applyEncoded returns the verdict once the command is committed and applied
+// commit returns the verdict once the command is committed and applied
 // here. Its error matches ErrNoLeader or ErrUnknown.
-func (p *proposer) applyEncoded(ctx context.Context, encoded []byte) (state.Result, error) {
+func (p *proposer) commit(ctx context.Context, c state.Command) (state.Result, error) {
+	encoded, err := state.Encode(c)
+	if err != nil {
+		return state.Result{}, err
+	}
 	var future raft.ApplyFuture
 	if err := p.await(ctx, func() raft.Future {
 		future = p.raft.Apply(encoded, enqueueTimeout)

@@ -7,8 +7,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 )
 
-// maxCopiesPerNode limits the copies that are made on one node at the same time.
-const maxCopiesPerNode = 8
+// A node is assigned minCopiesPerNode new replicas at a time, or 1/copyRounds of its share if that is more.
+// Each round costs all nodes a pass over the map, so their number must not grow with the partitions.
+const (
+	minCopiesPerNode = 8
+	copyRounds       = 32
+)
+
+// copiesPerNode limits the copies that are made on one node at the same time.
+func copiesPerNode(m *Map) int {
+	nodes := max(len(m.Nodes), 1)
+	share := len(m.Partitions) * min(m.Config.ReplicationFactor, nodes) / nodes
+	return max(minCopiesPerNode, share/copyRounds)
+}
 
 // Move is one pending change that brings a partition closer to its planned nodes.
 type Move struct {
@@ -115,7 +126,7 @@ func (v moveView) copyWaits(id, source string) string {
 		return ""
 	case CopiesPaused(v.m, v.p):
 		return "moves are paused"
-	case v.making[id] >= maxCopiesPerNode:
+	case v.making[id] >= copiesPerNode(v.m):
 		return fmt.Sprintf("%s has reached the limit of %d concurrent migrations", id, v.making[id])
 	default:
 		return "another move of this partition must finish first, or " + id + " has no free migration slot"
@@ -172,7 +183,7 @@ func Situation(m *Map) placement.Situation {
 	s := placement.Situation{
 		Partitions:    make([]placement.Progress, len(m.Partitions)),
 		Present:       make(map[string]bool, len(m.Nodes)),
-		CopiesPerNode: maxCopiesPerNode,
+		CopiesPerNode: copiesPerNode(m),
 		Paused:        m.Paused,
 	}
 	for _, n := range m.Nodes {

@@ -230,9 +230,7 @@ func Open(opts Options) (*Node, error) {
 	n.wg.Go(func() { n.reportDiskUsage(ctx) })
 	n.wg.Go(func() { n.disks.Run(ctx) })
 	n.wg.Go(func() { n.stepAside(ctx) })
-	for range proposals.Workers {
-		n.wg.Go(func() { n.proposals.Run(ctx) })
-	}
+	n.wg.Go(func() { n.proposals.Run(ctx) })
 	n.wg.Go(func() { n.reconcile(ctx) })
 	n.wg.Go(func() { n.standDown(ctx) })
 	return n, nil

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,21 +16,29 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // EndedEpochs contains, by partition, the last epoch in which this node has permanently
 // stopped being the primary. It is immutable.
-type EndedEpochs map[int]uint64
+type EndedEpochs []uint64
 
 // Has reports whether the node has given up the epoch of p.
-func (e EndedEpochs) Has(p *topology.Partition) bool { return e[p.Index] >= p.Epoch }
+func (e EndedEpochs) Has(p *topology.Partition) bool { return e.of(p.Index) >= p.Epoch }
+
+func (e EndedEpochs) of(partition int) uint64 {
+	if partition < 0 || partition >= len(e) {
+		return 0
+	}
+	return e[partition]
+}
 
 // With returns a copy in which the partition has ended this epoch too.
 func (e EndedEpochs) With(partition int, epoch uint64) EndedEpochs {
-	next := make(EndedEpochs, len(e)+1)
-	maps.Copy(next, e)
+	next := make(EndedEpochs, max(len(e), partition+1))
+	copy(next, e)
 	next[partition] = max(next[partition], epoch)
 	return next
 }
@@ -85,6 +92,9 @@ func (h *Handover) GiveUp(partition int, epoch uint64) {
 // handover waits for Raft, and such a node may be slow at every step.
 const concurrentReliefs = 64
 
+// batchedTransfers is the number of planned handovers at a time, if they can share a Raft entry.
+const batchedTransfers = 256
+
 // Run handles each map until the channel is closed. verdicts is signalled when the set of degraded nodes
 // has changed, and periodically while it has this node.
 //
@@ -111,11 +121,21 @@ func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, verdic
 
 // balance hands partitions to their planned primaries.
 func (h *Handover) balance(ctx context.Context, m *topology.Map) {
+	var transfers errgroup.Group
+	transfers.SetLimit(1)
+	if m.Protocol >= protocol.Batches {
+		transfers.SetLimit(batchedTransfers)
+	}
+	set := h.Degraded.SetForLibrary(m)
 	for i := range m.Partitions {
-		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, h.Degraded.SetForLibrary(m)); due && ctx.Err() == nil {
-			h.hand(ctx, req)
+		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, set); due && ctx.Err() == nil {
+			transfers.Go(func() error {
+				h.hand(ctx, req)
+				return nil
+			})
 		}
 	}
+	_ = transfers.Wait() // hand has no error
 }
 
 // relieve hands over the partitions that this node must not lead, because it is degraded.

@@ -6,7 +6,6 @@ package state
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -40,8 +39,8 @@ type Result struct {
 	// RolledBack reports that the disk of the registered node was reset to an earlier
 	// state.
 	RolledBack bool `json:"rolled_back,omitempty"`
-	// Changes has the result of each change of an [InSyncBatch].
-	Changes []Result `json:"changes,omitempty"`
+	// Commands has the result of each command of a [Batch].
+	Commands []Result `json:"commands,omitempty"`
 }
 
 // Err returns the error that the outcome stands for, or nil.
@@ -84,7 +83,7 @@ const (
 	kindConfirmDepartures
 	kindRevokeEligible
 	kindReportStorage
-	kindInSyncBatch
+	kindBatch
 	kindReportDisk
 )
 
@@ -109,65 +108,69 @@ func Decode(data []byte) (Command, error) {
 	if data[0] != commandFormat {
 		return nil, fmt.Errorf("decode command: unknown format %d: upgrade this node", data[0])
 	}
-	switch kind := commandKind(data[1]); kind {
+	return decodeKind(commandKind(data[1]), data[2:])
+}
+
+func decodeKind(kind commandKind, body []byte) (Command, error) {
+	switch kind {
 	case kindBootstrap:
-		return decodeBody[Bootstrap](data[2:])
+		return decodeBody[Bootstrap](body)
 	case kindRegister:
-		return decodeBody[Register](data[2:])
+		return decodeBody[Register](body)
 	case kindRenew:
-		return decodeBody[Renew](data[2:])
+		return decodeBody[Renew](body)
 	case kindEndSession:
-		return decodeBody[EndSession](data[2:])
+		return decodeBody[EndSession](body)
 	case kindInSync:
-		return decodeBody[ChangeInSync](data[2:])
+		return decodeBody[ChangeInSync](body)
 	case kindTransfer:
-		return decodeBody[Transfer](data[2:])
+		return decodeBody[Transfer](body)
 	case kindDesire:
-		return decodeBody[Plan](data[2:])
+		return decodeBody[Plan](body)
 	case kindMoves:
-		return decodeBody[Move](data[2:])
+		return decodeBody[Move](body)
 	case kindAcknowledge:
-		return decodeBody[Acknowledge](data[2:])
+		return decodeBody[Acknowledge](body)
 	case kindDrain:
-		return decodeBody[Drain](data[2:])
+		return decodeBody[Drain](body)
 	case kindWeight:
-		return decodeBody[SetWeight](data[2:])
+		return decodeBody[SetWeight](body)
 	case kindRemove:
-		return decodeBody[Remove](data[2:])
+		return decodeBody[Remove](body)
 	case kindForce:
-		return decodeBody[AcceptDataLoss](data[2:])
+		return decodeBody[AcceptDataLoss](body)
 	case kindPause:
-		return decodeBody[Pause](data[2:])
+		return decodeBody[Pause](body)
 	case kindCancel:
-		return decodeBody[CancelMoves](data[2:])
+		return decodeBody[CancelMoves](body)
 	case kindReplication:
-		return decodeBody[SetReplicationFactor](data[2:])
+		return decodeBody[SetReplicationFactor](body)
 	case kindMetadata:
-		return decodeBody[SetMetadata](data[2:])
+		return decodeBody[SetMetadata](body)
 	case kindRebuildReplica:
-		return decodeBody[RebuildReplica](data[2:])
+		return decodeBody[RebuildReplica](body)
 	case kindPrepareStop:
-		return decodeBody[PrepareStop](data[2:])
+		return decodeBody[PrepareStop](body)
 	case kindRelocate:
-		return decodeBody[Relocate](data[2:])
+		return decodeBody[Relocate](body)
 	case kindRaiseProtocol:
-		return decodeBody[RaiseProtocol](data[2:])
+		return decodeBody[RaiseProtocol](body)
 	case kindMinInSync:
-		return decodeBody[SetMinInSync](data[2:])
+		return decodeBody[SetMinInSync](body)
 	case kindRaiseEpochs:
-		return decodeBody[RaiseEpochs](data[2:])
+		return decodeBody[RaiseEpochs](body)
 	case kindSkipToProtocol:
-		return decodeBody[SkipToProtocol](data[2:])
+		return decodeBody[SkipToProtocol](body)
 	case kindConfirmDepartures:
-		return decodeBody[ConfirmDepartures](data[2:])
+		return decodeBody[ConfirmDepartures](body)
 	case kindRevokeEligible:
-		return decodeBody[RevokeEligible](data[2:])
+		return decodeBody[RevokeEligible](body)
 	case kindReportStorage:
-		return decodeBody[ReportStorage](data[2:])
-	case kindInSyncBatch:
-		return decodeBody[InSyncBatch](data[2:])
+		return decodeBody[ReportStorage](body)
+	case kindBatch:
+		return decodeBatch(body)
 	case kindReportDisk:
-		return decodeBody[ReportDisk](data[2:])
+		return decodeBody[ReportDisk](body)
 	default:
 		return nil, fmt.Errorf("decode command: unknown kind %d: upgrade this node", kind)
 	}
@@ -206,119 +209,6 @@ func (c Bootstrap) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 		}
 	}
 	return m, Result{}
-}
-
-// TransferRequest is clusterkit.TransferRequest.
-type TransferRequest struct {
-	Partition int    `json:"partition"`
-	Epoch     uint64 `json:"epoch"`
-	From      string `json:"from"`
-	To        string `json:"to"`
-	After     uint64 `json:"after,omitempty"`
-}
-
-// maxEpochLead limits how far TransferRequest.After may be ahead.
-const maxEpochLead = 1 << 21
-
-// Transfer hands the primary role over.
-type Transfer struct{ TransferRequest }
-
-func (Transfer) kind() commandKind { return kindTransfer }
-
-// apply elects another copy if To can no longer be the primary. From has already
-// stopped, so the partition needs a primary.
-func (c Transfer) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
-	p, bad := partitionAt(m, c.Partition)
-	if p == nil {
-		return m, bad
-	}
-	if p.Epoch != c.Epoch || p.Primary != c.From {
-		return m, refuse(fault.CodeStale, "%s is at epoch %d with primary %q, not at epoch %d with primary %q", p.ID, p.Epoch, p.Primary, c.Epoch, c.From)
-	}
-	if c.After > p.Epoch && c.After-p.Epoch > maxEpochLead {
-		return m, refuse(fault.CodeBadRequest, "%s is at epoch %d, so %d cannot be right", p.ID, p.Epoch, c.After)
-	}
-	e := newEdit(m)
-	if !e.elect(c.Partition, c.To, "handed over by "+c.From) {
-		return m, refuse(fault.CodeStale, "no node with an in-sync copy of %s is up", p.ID)
-	}
-	if changed := e.partition(c.Partition); changed.Epoch <= c.After {
-		changed.Epoch = c.After + 1
-	}
-	return e.result(), Result{}
-}
-
-// RebuildReplicaRequest is clusterkit.RebuildReplicaRequest.
-type RebuildReplicaRequest struct {
-	Partition int             `json:"partition"`
-	Epoch     uint64          `json:"epoch"`
-	Member    topology.Member `json:"member"`
-}
-
-// RebuildReplica replaces a damaged copy with a new one. It is refused if no
-// other in-sync copy is up, because the damaged copy may then have the only data.
-type RebuildReplica struct {
-	RebuildReplicaRequest
-	// Degraded is set if the replica is intact, and its node is degraded. It needs protocol.DegradedNodes.
-	Degraded bool `json:"degraded,omitempty"`
-}
-
-func (RebuildReplica) kind() commandKind { return kindRebuildReplica }
-
-func (c RebuildReplica) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
-	p, bad := partitionAt(m, c.Partition)
-	if p == nil {
-		return m, bad
-	}
-	if p.Epoch != c.Epoch || !p.IsMember(c.Member) {
-		return m, refuse(fault.CodeStale, "%s is at epoch %d, not %d, or has no copy on %s with this store and incarnation", p.ID, p.Epoch, c.Epoch, c.Member.Node)
-	}
-	if !slices.ContainsFunc(withoutMember(p.InSync, c.Member), m.Present) {
-		return m, refuse(fault.CodeStale, "no other node with a complete copy of %s is up", p.ID)
-	}
-	if IsLastToStay(m, p, c.Member) {
-		return m, refuse(fault.CodeStale, "the other in-sync replicas of %s are in the memory of stopping nodes", p.ID)
-	}
-	reason := "the copy on " + c.Member.Node + " is damaged"
-	if c.Degraded {
-		reason = c.Member.Node + " is degraded"
-	}
-	e := newEdit(m)
-	e.rebuildReplica(c.Partition, c.Member, reason)
-	e.removeEligible(c.Partition, onStore(c.Member.Store))
-	if p.Primary == c.Member.Node {
-		e.elect(c.Partition, topology.PlannedPrimary(p), reason)
-	}
-	return e.result(), Result{}
-}
-
-// Acknowledge adds a copy to the in-sync set after its hooks have copied the
-// data.
-type Acknowledge struct {
-	Partition int             `json:"partition"`
-	Member    topology.Member `json:"member"`
-}
-
-func (Acknowledge) kind() commandKind { return kindAcknowledge }
-
-func (c Acknowledge) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
-	p, bad := partitionAt(m, c.Partition)
-	switch {
-	case p == nil:
-		return m, bad
-	case p.IsInSync(c.Member):
-		return m, Result{}
-	case !p.IsMember(c.Member) || !m.Present(c.Member):
-		return m, refuse(fault.CodeStale, "%s is down, or has no copy of %s with this store and incarnation", c.Member.Node, p.ID)
-	}
-	e := newEdit(m)
-	changed := e.partition(c.Partition)
-	touch(changed, "copied to "+c.Member.Node)
-	changed.InSync = append(slices.Clone(changed.InSync), c.Member)
-	// If all complete copies are down or lost, this copy becomes the primary.
-	e.electMissing("copied to " + c.Member.Node)
-	e.dropAbsentFromNewEpochs()
-	return e.result(), Result{}
 }
 
 // partitionAt returns the partition if it is assigned, or nil and the refusal.

@@ -27,49 +27,14 @@ type ChangeInSync struct {
 func (ChangeInSync) kind() commandKind { return kindInSync }
 
 func (c ChangeInSync) apply(m *topology.Map, term uint64) (*topology.Map, Result) {
-	next, result := InSyncBatch{Changes: []ChangeInSync{c}}.apply(m, term)
-	return next, result.OfChange(0)
+	return applyAlone(c, m, term)
 }
 
-// InSyncBatch applies changes in their order, each with its own result. The leader proposes it from
-// protocol.InSyncBatches on.
-type InSyncBatch struct {
-	Changes []ChangeInSync `json:"changes"`
-}
-
-func (InSyncBatch) kind() commandKind { return kindInSyncBatch }
-
-func (c InSyncBatch) apply(m *topology.Map, term uint64) (*topology.Map, Result) {
-	if m == nil {
-		return nil, refuse(fault.CodeNoCluster, "")
-	}
-	e := newEdit(m)
-	var results []Result
-	for _, change := range c.Changes {
-		results = append(results, e.changeInSync(change, term))
-	}
-	if !e.changedPartitions() {
-		return m, Result{Changes: results}
-	}
-	// The primary may be down by now, and an added member may be the first in-sync copy
-	// that is up.
-	e.electMissing("the primary is gone")
-	return e.result(), Result{Changes: results}
-}
-
-// OfChange returns the result of one change of an [InSyncBatch]. If the whole batch has failed, that is r.
-func (r Result) OfChange(i int) Result {
-	if i >= len(r.Changes) {
-		return r
-	}
-	return r.Changes[i]
-}
-
-func (e *edit) changeInSync(c ChangeInSync, term uint64) Result {
-	if p, bad := partitionAt(e.base, c.Partition); p == nil {
+func (c ChangeInSync) change(e *edit, term uint64) Result {
+	p, bad := e.assigned(c.Partition)
+	if p == nil {
 		return bad
 	}
-	p := &e.partitions[c.Partition] // it has the earlier changes of the batch
 	if p.Epoch != c.Epoch || p.Version != c.Version {
 		return refuse(fault.CodeStale, "%s is at epoch %d and version %d, not at epoch %d and version %d", p.ID, p.Epoch, p.Version, c.Epoch, c.Version)
 	}
@@ -93,5 +58,8 @@ func (e *edit) changeInSync(c ChangeInSync, term uint64) Result {
 		e.recordBranch(c.Partition, *c.Branch, term)
 	}
 	markFollowed(changed)
+	// The primary may be down by now, and an added member may be the first in-sync copy
+	// that is up.
+	e.electionReason = "the primary is gone"
 	return Result{}
 }

@@ -17,6 +17,10 @@ type edit struct {
 	rest []func(*topology.Map)
 	// load counts the primaries of each node. It is nil until an election needs it.
 	load map[string]int
+	// The commands of a [Batch] set these fields to request a pass over all partitions at its end:
+	// electMissing with this reason, and dropAbsentFromNewEpochs.
+	electionReason string
+	dropsAbsent    bool
 }
 
 func newEdit(base *topology.Map) *edit {

@@ -105,15 +105,18 @@ func (RevokeEligible) CheckProtocol(m *topology.Map) error {
 	return needProtocol(m, protocol.EligibleReplicas, "the map has no eligible replicas")
 }
 
-func (c RevokeEligible) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
-	p, bad := partitionAt(m, c.Partition)
+func (c RevokeEligible) apply(m *topology.Map, term uint64) (*topology.Map, Result) {
+	return applyAlone(c, m, term)
+}
+
+func (c RevokeEligible) change(e *edit, _ uint64) Result {
+	p, bad := e.assigned(c.Partition)
 	if p == nil {
-		return m, bad
+		return bad
 	}
 	if p.Version != c.Version {
-		return m, refuse(fault.CodeStale, "%s is at version %d, not %d", p.ID, p.Version, c.Version)
+		return refuse(fault.CodeStale, "%s is at version %d, not %d", p.ID, p.Version, c.Version)
 	}
-	e := newEdit(m)
 	e.removeEligible(c.Partition, func(topology.EligibleReplica) bool { return true })
-	return e.result(), Result{}
+	return Result{}
 }

@@ -4,6 +4,7 @@ package proposals
 import (
 	"context"
 	"log/slog"
+	"reflect"
 	"sync"
 	"time"
 
@@ -14,10 +15,8 @@ import (
 
 const (
 	proposalTimeout = 2 * time.Second
-	// Workers is the number of goroutines that call [Queue.Run]. It limits the concurrent proposals.
-	Workers = 64
-	// maxUnbatched limits the concurrent proposals that need a Raft entry each. Every entry costs all
-	// nodes a pass over the map.
+	// maxUnbatched limits the concurrent proposals while each needs a Raft entry of its own. Every
+	// entry costs all nodes a pass over the map.
 	maxUnbatched = 8
 )
 
@@ -29,10 +28,9 @@ type ControlPlane interface {
 	RebuildReplica(ctx context.Context, req clusterkit.RebuildReplicaRequest) error
 }
 
-// Queue sends the requests of replicas to the control plane. A new request
-// replaces an unsent one of the same partition. No replica waits for an answer.
-// The decision appears in the map, and until then the replica repeats its
-// request.
+// Queue sends the requests of replicas to the control plane, which combines concurrent ones. A partition
+// has one request in flight. A new request replaces an unsent one of the same partition. No replica
+// waits for an answer. The decision appears in the map, and until then the replica repeats its request.
 type Queue struct {
 	cluster ControlPlane
 	self    string
@@ -40,18 +38,20 @@ type Queue struct {
 	// unbatched has one element for each unbatched proposal in flight.
 	unbatched chan struct{}
 
-	mu    sync.Mutex
-	next  map[uint32]request
-	order []uint32
-	wake  chan struct{} // one slot
+	mu sync.Mutex
+	// next has the unsent requests. due lists those whose partitions have none in flight.
+	next     map[uint32]request
+	due      []uint32
+	inFlight map[uint32]request
+	wake     chan struct{} // one slot
 }
 
 // request is one proposal.
 type request struct {
 	partition uint32
-	propose   func(context.Context) error
-	// batched is set if the leader commits concurrent proposals of this kind as one entry.
-	batched bool
+	// argument is what propose sends.
+	argument any
+	propose  func(context.Context) error
 }
 
 // NewQueue returns the queue of the node with the ID self.
@@ -62,6 +62,7 @@ func NewQueue(cluster ControlPlane, self string, log *slog.Logger) *Queue {
 		log:       log,
 		unbatched: make(chan struct{}, maxUnbatched),
 		next:      map[uint32]request{},
+		inFlight:  map[uint32]request{},
 		wake:      make(chan struct{}, 1),
 	}
 }
@@ -80,8 +81,8 @@ func (p *Queue) InSync(part uint32, c partition.InSyncChange) {
 	}
 	p.add(request{
 		partition: part,
+		argument:  change,
 		propose:   func(ctx context.Context) error { return p.cluster.ProposeInSync(ctx, change) },
-		batched:   p.cluster.Map().Protocol >= protocol.InSyncBatches,
 	})
 }
 
@@ -90,6 +91,7 @@ func (p *Queue) Transfer(part uint32, t partition.Transfer) {
 	req := clusterkit.TransferRequest{Partition: int(part), Epoch: t.Epoch, From: p.self, To: t.To.Node, After: t.After}
 	p.add(request{
 		partition: part,
+		argument:  req,
 		propose:   func(ctx context.Context) error { return p.cluster.Transfer(ctx, req) },
 	})
 }
@@ -98,52 +100,58 @@ func (p *Queue) Transfer(part uint32, t partition.Transfer) {
 func (p *Queue) RebuildReplica(req clusterkit.RebuildReplicaRequest) {
 	p.add(request{
 		partition: uint32(req.Partition),
+		argument:  req,
 		propose:   func(ctx context.Context) error { return p.cluster.RebuildReplica(ctx, req) },
 	})
 }
 
 func (p *Queue) add(r request) {
 	p.mu.Lock()
-	if _, queued := p.next[r.partition]; !queued {
-		p.order = append(p.order, r.partition)
-	}
-	p.next[r.partition] = r
-	p.mu.Unlock()
-	p.wakeWorker()
-}
-
-func (p *Queue) take() (r request, found bool) {
-	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.order) == 0 {
-		return request{}, false
+	sent, isInFlight := p.inFlight[r.partition]
+	if isInFlight && reflect.DeepEqual(sent.argument, r.argument) {
+		delete(p.next, r.partition)
+		return // under overload, repetitions would multiply the leader's work
 	}
-	part := p.order[0]
-	p.order = p.order[1:]
-	r = p.next[part]
-	delete(p.next, part)
-	if len(p.order) > 0 {
-		p.wakeWorker()
+	_, isQueued := p.next[r.partition]
+	p.next[r.partition] = r
+	if !isQueued && !isInFlight {
+		p.makeDue(r.partition)
 	}
-	return r, true
 }
 
-// Run is one worker. It returns when the context ends.
+// makeDue lets Run send the next request of a partition. The caller holds p.mu.
+func (p *Queue) makeDue(part uint32) {
+	p.due = append(p.due, part)
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run sends the requests until the context ends.
 func (p *Queue) Run(ctx context.Context) {
+	var senders sync.WaitGroup
+	defer senders.Wait()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-p.wake:
 		}
-		if r, found := p.take(); found {
-			p.send(ctx, r)
+		p.mu.Lock()
+		due := p.due
+		p.due = nil
+		p.mu.Unlock()
+		for _, part := range due {
+			senders.Go(func() { p.send(ctx, part) })
 		}
 	}
 }
 
-func (p *Queue) send(ctx context.Context, r request) {
-	if !r.batched {
+// send sends the next request of a partition.
+func (p *Queue) send(ctx context.Context, part uint32) {
+	if p.cluster.Map().Protocol < protocol.Batches {
 		select {
 		case <-ctx.Done():
 			return
@@ -151,16 +159,29 @@ func (p *Queue) send(ctx context.Context, r request) {
 			defer func() { <-p.unbatched }()
 		}
 	}
+	r := p.begin(part)
+	defer p.end(part)
 	call, cancel := context.WithTimeout(ctx, proposalTimeout)
 	defer cancel()
 	if err := r.propose(call); err != nil && ctx.Err() == nil {
-		p.log.Debug("proposal", "partition", r.partition, "err", err)
+		p.log.Debug("proposal", "partition", part, "err", err)
 	}
 }
 
-func (p *Queue) wakeWorker() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
+func (p *Queue) begin(part uint32) request {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.next[part]
+	delete(p.next, part)
+	p.inFlight[part] = r
+	return r
+}
+
+func (p *Queue) end(part uint32) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.inFlight, part)
+	if _, isQueued := p.next[part]; isQueued {
+		p.makeDue(part)
 	}
 }

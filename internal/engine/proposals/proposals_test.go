@@ -35,7 +35,7 @@ func (l *heldLeader) RebuildReplica(context.Context, clusterkit.RebuildReplicaRe
 	return l.hold()
 }
 
-func TestOnlyBatchedProposalsUseAllWorkers(t *testing.T) {
+func TestAllProposalsAreInFlightIfTheyCanShareAnEntry(t *testing.T) {
 	const partitions = 200
 	inSync := func(q *Queue, part uint32) { q.InSync(part, partition.InSyncChange{}) }
 	transfer := func(q *Queue, part uint32) { q.Transfer(part, partition.Transfer{}) }
@@ -44,17 +44,16 @@ func TestOnlyBatchedProposalsUseAllWorkers(t *testing.T) {
 		propose  func(*Queue, uint32)
 		inFlight int64
 	}{
-		"in-sync changes":           {protocol.InSyncBatches, inSync, Workers},
-		"in-sync changes unbatched": {protocol.InSyncBatches - 1, inSync, maxUnbatched},
-		"transfers":                 {protocol.InSyncBatches, transfer, maxUnbatched},
+		"in-sync changes":           {protocol.Batches, inSync, partitions},
+		"in-sync changes unbatched": {protocol.Batches - 1, inSync, maxUnbatched},
+		"transfers":                 {protocol.Batches, transfer, partitions},
+		"transfers unbatched":       {protocol.Batches - 1, transfer, maxUnbatched},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				leader := &heldLeader{protocol: test.protocol, release: make(chan struct{})}
 				queue := NewQueue(leader, "node-1", slog.New(slog.DiscardHandler))
-				for range Workers {
-					go queue.Run(t.Context())
-				}
+				go queue.Run(t.Context())
 				for part := range uint32(partitions) {
 					test.propose(queue, part)
 				}
@@ -70,4 +69,26 @@ func TestOnlyBatchedProposalsUseAllWorkers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyANewRequestFollowsTheOneInFlight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := &heldLeader{protocol: protocol.Batches, release: make(chan struct{})}
+		queue := NewQueue(leader, "node-1", slog.New(slog.DiscardHandler))
+		go queue.Run(t.Context())
+		for _, versions := range [][2]uint64{{1, 1}, {1, 2}, {1, 3}} {
+			for part, version := range versions {
+				queue.InSync(uint32(part), partition.InSyncChange{Version: version})
+			}
+			synctest.Wait()
+		}
+		if got := leader.received.Load(); got != 2 {
+			t.Errorf("%d proposals of two partitions are in flight", got)
+		}
+		close(leader.release)
+		synctest.Wait()
+		if got := leader.received.Load(); got != 3 {
+			t.Errorf("the leader has received %d proposals, want the first of each partition and the last that differs", got)
+		}
+	})
 }
