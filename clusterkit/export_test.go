@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
@@ -106,3 +108,6 @@ func (in Internals) HandleAnnouncement(ctx context.Context, req admission.Announ
 
 // IsOut reports whether a node has given up its session because of its links.
 func IsOut(ck *ClusterKit) bool { return ck.links.State().Role().Out }
+
+// Votes reports whether a server has a vote in this node's Raft configuration.
+func Votes(ck *ClusterKit, raftID string) bool { return ck.addressBook.Votes(raft.ServerID(raftID)) }

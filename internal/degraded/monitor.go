@@ -26,7 +26,7 @@ type Input struct {
 	// Map may be nil. Joined is set if it shows a session of this process, so it is current.
 	Map    *topology.Map
 	Joined bool
-	// Peers has the other nodes that are known to run, by ID.
+	// Peers has the other nodes that are known to run, by ID. A large cluster may omit healthy ones.
 	Peers map[string]Peer
 	// Network is the finding about the links of this node.
 	Network Finding
@@ -44,6 +44,8 @@ type Peer struct {
 	Exempt bool
 	// Out is set if the node does without a session because of a broken link.
 	Out bool
+	// Unmeasured is set if the report has only verdicts, so the node cannot be compared with this one.
+	Unmeasured bool
 }
 
 // Monitor is the view of one node. Its methods may be called concurrently, except for
@@ -126,7 +128,9 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 	report.Complaints, report.Acks = m.compareAcks(in)
 	reports := map[string]Report{m.self: report}
 	for id, peer := range in.Peers {
-		reports[id] = peer.Report
+		if !peer.Unmeasured {
+			reports[id] = peer.Report
+		}
 	}
 	m.judgeSelf(m.findings(in, reports))
 	report.Verdicts = m.ownVerdicts()
@@ -136,6 +140,9 @@ func (m *Monitor) Decide(in Input) (Report, Reason) {
 		clear(m.failures) // the map may skip events, and the others keep their histories
 	}
 	reports[m.self] = report
+	for id, peer := range in.Peers {
+		reports[id] = peer.Report
+	}
 	m.publish(m.merge(in, reports))
 	return report, m.own.Reason
 }

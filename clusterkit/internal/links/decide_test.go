@@ -134,7 +134,7 @@ func TestDecideFindsAServingCliqueAndKeepsIt(t *testing.T) {
 			v.cut(string([]byte{letters[order[0]], letters[order[1]]}))
 		}
 		serves := func(set servers) bool {
-			_, cut := set.worst(v.cuts())
+			_, cut := newGraph(set, v.cuts()).worst()
 			return !cut && v.hasMajority(set) && v.copiesIn(set).writable == len(partitions)
 		}
 		largest := 0

@@ -3,6 +3,7 @@ package links
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -19,6 +20,8 @@ type Dialer struct {
 	mu sync.Mutex
 	// uses has the open connections and the pending dials.
 	uses map[*use]struct{}
+	// troubled has the addresses of the dials that have failed or were slow since takeTroubled.
+	troubled map[string]struct{}
 }
 
 // use is a connection or a pending dial.
@@ -30,7 +33,7 @@ type use struct {
 
 // NewDialer returns a dialer that opens its connections with dial.
 func NewDialer(dial func(ctx context.Context, network, address string) (net.Conn, error)) *Dialer {
-	return &Dialer{dial: dial, uses: map[*use]struct{}{}}
+	return &Dialer{dial: dial, uses: map[*use]struct{}{}, troubled: map[string]struct{}{}}
 }
 
 var errRedial = errors.New("the network is back")
@@ -53,11 +56,36 @@ func (d *Dialer) dialOnce(ctx context.Context, network, address string) (net.Con
 	defer cancel(nil)
 	forget := d.add(address, func() { cancel(errRedial) })
 	defer forget()
+	slow := time.AfterFunc(droppedAfter, func() { d.addTroubled(address) })
+	defer slow.Stop()
 	conn, err := d.dial(ctx, network, address)
 	if err != nil && errors.Is(context.Cause(ctx), errRedial) {
 		return nil, errRedial
 	}
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		d.addTroubled(address)
+	}
 	return conn, err
+}
+
+// maxTroubled bounds the memory while no monitor takes the addresses.
+const maxTroubled = 1024
+
+func (d *Dialer) addTroubled(address string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.troubled) < maxTroubled {
+		d.troubled[address] = struct{}{}
+	}
+}
+
+// takeTroubled returns the addresses of the dials that have failed or were slow since the last call.
+func (d *Dialer) takeTroubled() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	addresses := slices.Collect(maps.Keys(d.troubled))
+	clear(d.troubled)
+	return addresses
 }
 
 // track returns a connection that has all methods of a socket, if conn is one.

@@ -18,8 +18,11 @@ const (
 type link struct {
 	server string
 	stop   context.CancelFunc
-	// suspected wakes the check of the ports.
-	suspected chan struct{} // one slot
+	began  time.Time
+	// isVisit is set while the server is no neighbor.
+	isVisit bool
+	// suspected wakes the check of the ports, and news the pings.
+	suspected, news chan struct{} // one slot each
 
 	history history
 	// pingsFail and portsFail are when the first of the current failures began, or zero.
@@ -34,10 +37,45 @@ type link struct {
 	// or through another one at the time relayed.
 	report         Report
 	heard, relayed time.Time
+	// summary is that of the last report from the server itself. isSummary is set if report came
+	// from a directory, so that it has no measurements.
+	summary   *Report
+	isSummary bool
+	// directory is that of a voter, which has last confirmed it at directoryHeard.
+	directory      *directory
+	directoryHeard time.Time
 	// missed are the servers whose reports it has last asked for.
 	missed []string
 	// cutSince is since when the link has been cut although the server runs, or zero.
 	cutSince time.Time
+}
+
+// useDirectory takes the report of the server from a directory, once its own has expired. Before that, the
+// directory may still list a server that has failed.
+func (l *link) useDirectory(listed *listing, now time.Time) {
+	if now.Sub(l.heard) < reportLasts {
+		return
+	}
+	if summary, confirmed := listed.find(l.server); !confirmed.IsZero() {
+		l.report = summary
+		l.isSummary = true
+		l.relayed = confirmed
+	}
+}
+
+// isNewVisit reports whether a visit is too young to say anything about the link.
+func (l *link) isNewVisit(now time.Time) bool {
+	return l.isVisit && now.Sub(l.began) < roundTripWindow
+}
+
+// quality returns the quality of the link.
+func (l *link) quality(now time.Time) quality {
+	if l.isNewVisit(now) {
+		return quality{} // a single late ping would make it look slow
+	}
+	q := l.history.quality(now)
+	q.server = l.server
+	return q
 }
 
 // failsSince returns when the current failure of the link began, or zero if it works.
@@ -70,6 +108,13 @@ func (l *link) isSilent(now time.Time) bool {
 // runs reports whether the report of the server is current.
 func (l *link) runs(now time.Time) bool {
 	return now.Sub(l.heard) < reportLasts || now.Sub(l.relayed) < reportLasts
+}
+
+func signal(slot chan struct{}) {
+	select {
+	case slot <- struct{}{}:
+	default:
+	}
 }
 
 // earliest returns the earlier of two times, and ignores a zero one.

@@ -31,13 +31,29 @@ type message struct {
 	Missed []string `json:"missed,omitempty"`
 	// Relayed are the reports of servers that the sender hears, and the receiver has missed.
 	Relayed []Report `json:"relayed,omitempty"`
+
+	// The following fields are for large clusters, which do not use Missed and Relayed.
+
+	// Unchanged is set if the report has only its measurements. The rest is as in the last message.
+	Unchanged bool `json:"unchanged,omitempty"`
+	// Update is in the pings of a voter.
+	Update *directoryUpdate `json:"directory,omitempty"`
+
+	// findings is [State.findings] of the sender, or nil if the whole report must be sent.
+	findings *Report
+	// directory is the sender's whole directory, or nil. The connection turns it into Update, and back.
+	directory *directory
 }
 
-// pingConn sends and receives messages.
+// pingConn sends and receives messages. It leaves out what it has sent before, and adds that at the other end.
 type pingConn struct {
 	net.Conn
 	lines   *bufio.Scanner
 	encoder *json.Encoder
+
+	sentFindings                     *Report
+	receivedReport                   Report
+	sentDirectory, receivedDirectory *directory
 }
 
 func newPingConn(conn net.Conn) *pingConn {
@@ -46,7 +62,17 @@ func newPingConn(conn net.Conn) *pingConn {
 	return &pingConn{Conn: conn, lines: lines, encoder: json.NewEncoder(conn)}
 }
 
-func (c *pingConn) send(m message) error { return c.encoder.Encode(m) }
+func (c *pingConn) send(m message) error {
+	if m.findings != nil && m.findings == c.sentFindings {
+		m.Unchanged = true
+		m.Report = Report{Server: m.Server}.withMeasurements(m.Health)
+	}
+	c.sentFindings = m.findings
+	if m.directory != nil {
+		m.Update, c.sentDirectory = c.sentDirectory.updateTo(m.directory)
+	}
+	return c.encoder.Encode(m)
+}
 
 func (c *pingConn) receive() (m message, err error) {
 	if !c.lines.Scan() {
@@ -55,6 +81,16 @@ func (c *pingConn) receive() (m message, err error) {
 	if err := jsonlimit.Check(c.lines.Bytes()); err != nil {
 		return m, err
 	}
-	err = json.Unmarshal(c.lines.Bytes(), &m)
-	return m, err
+	if err := json.Unmarshal(c.lines.Bytes(), &m); err != nil {
+		return m, err
+	}
+	if m.Unchanged {
+		m.Report = c.receivedReport.withMeasurements(m.Health)
+	}
+	c.receivedReport = m.Report
+	if m.Update != nil {
+		c.receivedDirectory = c.receivedDirectory.with(m.Update)
+		m.directory = c.receivedDirectory
+	}
+	return m, nil
 }

@@ -68,12 +68,16 @@ type Monitor struct {
 	state     atomic.Pointer[State]
 	answering sync.WaitGroup
 
-	// Only Run uses judge and joinedAt.
-	judge    judge
-	joinedAt time.Time
+	// Only Run uses these fields.
+	neighborhood neighborhood
+	listing      listing
+	judge        judge
+	joinedAt     time.Time
 
 	mu    sync.Mutex
 	links map[string]*link
+	// others is the number of the cluster's other servers.
+	others int
 	// alert is set while any link has lost a ping.
 	alert  bool
 	closed bool
@@ -82,6 +86,7 @@ type Monitor struct {
 // NewMonitor returns a monitor that knows no links until it runs.
 func NewMonitor(node Node) *Monitor {
 	m := &Monitor{node: node, links: map[string]*link{}}
+	m.neighborhood.self = node.Server
 	m.judge.reReplicationDelay = node.ReReplicationDelay
 	m.state.Store(&State{own: Report{Server: node.Server}})
 	return m
@@ -99,10 +104,14 @@ func (m *Monitor) Run(ctx context.Context, decided func(before, now *State)) {
 	probes.Go(func() { m.stalls.run(ctx, m.node.Degraded.RecordTick) })
 	for ctx.Err() == nil {
 		cluster := m.node.Cluster()
-		m.follow(ctx, cluster.Servers, &probes)
+		m.follow(ctx, cluster, &probes)
 		next := m.observe(cluster, time.Now())
 		m.decide(next, cluster, time.Now())
-		decided(m.state.Swap(next), next)
+		before := m.state.Swap(next)
+		if next.findings != before.findings || next.directory != before.directory {
+			m.pingNow()
+		}
+		decided(before, next)
 		awaitBeat(ctx, Interval)
 	}
 }
@@ -114,26 +123,59 @@ func (m *Monitor) close() {
 	m.answering.Wait()
 }
 
-// follow starts to probe new servers, and forgets those that have left.
-func (m *Monitor) follow(ctx context.Context, all []string, probes *sync.WaitGroup) {
+// pingNow spreads news. Over a voter, they would otherwise take two periods of pings.
+func (m *Monitor) pingNow() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	for _, l := range m.links {
+		signal(l.news)
+	}
+}
+
+// follow starts and stops links, as neighbors change and visits begin and end.
+func (m *Monitor) follow(ctx context.Context, cluster Cluster, probes *sync.WaitGroup) {
+	now, state := time.Now(), m.State()
+	neighbors := m.neighborhood.neighbors(cluster)
+	troubled := m.node.Dialer.takeTroubled()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.others = len(cluster.Servers) - 1
+	visits := 0
 	for server, l := range m.links {
-		if !slices.Contains(all, server) {
+		l.isVisit = !neighbors[server]
+		switch {
+		case !l.isVisit:
+		case slices.Contains(cluster.Servers, server) && state.prolongsVisit(l, now):
+			visits++
+		default:
 			l.stop()
 			delete(m.links, server)
 		}
 	}
-	for _, server := range all {
-		if server != m.node.Server && m.links[server] == nil {
+	for server := range neighbors {
+		if m.links[server] == nil {
 			m.links[server] = m.startLink(ctx, server, probes)
 		}
+	}
+	if !cluster.isLarge() {
+		return
+	}
+	isPinged := func(server string) bool { return m.links[server] != nil }
+	for _, server := range m.neighborhood.visits(state, troubled, isPinged, now) {
+		if visits >= maxVisits {
+			return
+		}
+		visits++
+		l := m.startLink(ctx, server, probes)
+		l.isVisit = true
+		signal(l.suspected)
+		m.links[server] = l
 	}
 }
 
 func (m *Monitor) startLink(ctx context.Context, server string, probes *sync.WaitGroup) *link {
 	ctx, stop := context.WithCancel(ctx)
-	l := &link{server: server, stop: stop, suspected: make(chan struct{}, 1)}
+	l := &link{server: server, stop: stop, began: time.Now(), suspected: make(chan struct{}, 1), news: make(chan struct{}, 1)}
 	check := &portCheck{monitor: m, link: l}
 	probes.Go(func() { m.keepPinging(ctx, l) })
 	probes.Go(func() { check.run(ctx) })
@@ -148,40 +190,67 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 		view: View{Reports: map[string]Report{}, Voters: cluster.Voters, Leader: cluster.Leader, Map: cluster.Map},
 
 		roundTrips: map[string]time.Duration{},
+		summarized: map[string]bool{},
 	}
 	var qualities []quality
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.listing.refresh(m.links, cluster.Servers, now)
+	s.addListed(&m.listing, cluster, m.links)
 	for _, server := range slices.Sorted(maps.Keys(m.links)) {
 		l := m.links[server]
-		if l.runs(now) {
-			s.view.Reports[server] = l.report
-		}
-		if l.observeCut(now) >= longCut {
-			s.longCuts = append(s.longCuts, server)
-		}
-		if l.isUnreachable(now) {
+		l.useDirectory(&m.listing, now)
+		s.addLink(l, now)
+		if !l.isUnreachable(now) {
+			if q := l.quality(now); q.known {
+				qualities = append(qualities, q)
+				s.roundTrips[server] = q.roundTrip
+			}
+		} else if l.runs(now) || !cluster.isLarge() {
 			s.own.Unreachable = append(s.own.Unreachable, server)
 			if m.node.Unresolved != nil && m.node.Unresolved(server) {
 				s.own.Unresolved = append(s.own.Unresolved, server)
 			}
-		} else if q := l.history.quality(now); q.known {
-			q.server = server
-			qualities = append(qualities, q)
-			s.roundTrips[server] = q.roundTrip
 		}
-		if !l.isHeard(now) {
-			s.missed = append(s.missed, server)
-		}
-		if l.isSilent(now) {
-			s.silent = append(s.silent, server)
-		}
-		s.mixed = s.mixed || l.oldRelease
+	}
+	if cluster.isLarge() && slices.Contains(cluster.Voters, m.node.Server) {
+		s.directory = directoryOf(m.links, m.State().directory, now)
 	}
 	m.alert = slices.ContainsFunc(qualities, func(q quality) bool { return q.lost > 0 })
 	s.own.Slow, s.own.Lossy = findSlow(qualities, before)
 	s.view.Reports[m.node.Server] = s.own
 	return s
+}
+
+// addListed adds the servers that only directories show to a state that is not published yet.
+func (s *State) addListed(listed *listing, cluster Cluster, links map[string]*link) {
+	for _, server := range cluster.Servers {
+		if links[server] != nil || server == s.own.Server {
+			continue
+		}
+		if summary, confirmed := listed.find(server); !confirmed.IsZero() {
+			s.view.Reports[server] = summary
+			s.summarized[server] = true
+		}
+	}
+}
+
+// addLink adds what is known about the server of a link to a state that is not published yet.
+func (s *State) addLink(l *link, now time.Time) {
+	if l.runs(now) {
+		s.view.Reports[l.server] = l.report
+		s.summarized[l.server] = l.isSummary
+	}
+	if l.observeCut(now) >= longCut {
+		s.longCuts = append(s.longCuts, l.server)
+	}
+	if !l.isHeard(now) && !l.isNewVisit(now) {
+		s.missed = append(s.missed, l.server)
+	}
+	if l.isSilent(now) {
+		s.silent = append(s.silent, l.server)
+	}
+	s.mixed = s.mixed || l.oldRelease
 }
 
 // decide gives this node its role in a state that is not published yet.
@@ -202,6 +271,9 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	}
 	s.own.Role = role
 	s.own.Health = health
+	if cluster.isLarge() {
+		s.findings = keptIfEqual(m.State().findings, new(s.own.withMeasurements(degraded.Report{})))
+	}
 	s.view.Reports[m.node.Server] = s.own
 }
 

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// A node pings each other one every calmPings, or every alertPings after a ping was lost: only
+	// A node pings over each link every calmPings, or every alertPings after a ping was lost: only
 	// many pings show a loss of a few percent. Links without a loss wait that long for each
-	// linksPerPause of the node's links, up to rarePings.
+	// linksPerPause of the cluster's other servers, up to rarePings.
 	calmPings     = 250 * time.Millisecond
 	alertPings    = 50 * time.Millisecond
 	rarePings     = 750 * time.Millisecond
@@ -44,14 +44,20 @@ func (m *Monitor) pingOverNewConn(ctx context.Context, l *link) (began time.Time
 	for {
 		began = time.Now()
 		_ = conn.SetDeadline(began.Add(answerTimeout)) // a broken connection fails below
-		if err := conn.send(m.messageFor(l.server)); err != nil {
+		if err := conn.send(m.pingFor(l.server)); err != nil {
 			return began, err
 		}
 		answer, err := conn.receive()
 		if err != nil {
 			return began, err
 		}
-		awaitBeat(ctx, m.pingAnswered(l, answer, began))
+		period := m.pingAnswered(l, answer, began)
+		select {
+		case <-time.After(untilBeat(time.Now(), period)):
+		case <-l.news:
+		case <-ctx.Done():
+			return began, ctx.Err()
+		}
 	}
 }
 
@@ -92,7 +98,7 @@ func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Du
 	l.process = answer.Process
 	l.answered = now
 
-	pauses := time.Duration(max(1, len(m.links)/linksPerPause))
+	pauses := time.Duration(max(1, m.others/linksPerPause))
 	switch {
 	case l.history.quality(now).lost > 0:
 		return alertPings
@@ -114,10 +120,7 @@ func (m *Monitor) pingFailed(l *link, began time.Time, err error) {
 	}
 	l.pingsFail = earliest(l.pingsFail, began)
 	if time.Since(began) >= answerTimeout {
-		select {
-		case l.suspected <- struct{}{}:
-		default:
-		}
+		signal(l.suspected)
 	}
 }
 
@@ -169,20 +172,40 @@ func (m *Monitor) record(received message, now time.Time) {
 		l.report = received.Report
 		l.heard = now
 		l.missed = received.Missed
+		l.isSummary = false
+		if !received.Unchanged || l.summary == nil {
+			l.summary = keptIfEqual(l.summary, received.summary())
+		}
+		if received.directory != nil {
+			l.directory = received.directory
+			l.directoryHeard = now
+		}
 	}
 	for _, report := range received.Relayed {
 		if l := m.links[report.Server]; l != nil && !l.isHeard(now) {
 			l.report = report
+			l.isSummary = false
 			l.relayed = now
 		}
 	}
 }
 
-// messageFor returns the next ping or answer for a server.
+// pingFor returns the next ping for a server.
+func (m *Monitor) pingFor(server string) message {
+	ping := m.messageFor(server)
+	ping.directory = m.State().directory
+	return ping
+}
+
+// messageFor returns what pings and answers for a server have in common.
 func (m *Monitor) messageFor(server string) message {
 	now := time.Now()
 	state := m.State()
-	next := message{Report: state.own, Missed: state.missed, Process: m.node.Process, Stall: m.stalls.longest(now)}
+	next := message{Report: state.own, Process: m.node.Process, Stall: m.stalls.longest(now), findings: state.findings}
+	if state.findings != nil {
+		return next // the directories of the voters replace relays
+	}
+	next.Missed = state.missed
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	receiver := m.links[server]

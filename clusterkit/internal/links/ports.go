@@ -11,7 +11,7 @@ import (
 // connections or close the HTTP port. So a node also connects to both ports from time to time.
 
 const (
-	// A node checks each other one every minCheckPause, but makes at most one check in checkPerLink.
+	// A node checks each link every minCheckPause, but makes at most one check in checkPerLink.
 	minCheckPause = 2 * time.Second
 	checkPerLink  = 500 * time.Millisecond
 	// droppedAfter is the duration of a dial which shows that packets were dropped. The kernel of

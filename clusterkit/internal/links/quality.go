@@ -93,17 +93,29 @@ func findSlow(links []quality, before Report) (slow []SlowLink, lossy bool) {
 	for _, q := range links {
 		extraTrip := usualTrip + delayMargin
 		lostLimit, shareLimit := minLost, lossFactor*usualShare
-		if _, wasSlow := before.slowLink(q.server); wasSlow {
+		reported, wasSlow := before.slowLink(q.server)
+		if wasSlow {
 			extraTrip /= 2
 			lostLimit, shareLimit = fewLost, shareLimit/2
 		}
 		delays := q.roundTrip-q.stall >= usualTrip+extraTrip
 		loses := q.lost >= lostLimit && q.lostShare >= shareLimit
-		if delays || loses {
-			slow = append(slow, SlowLink{Server: q.server, RoundTrip: q.roundTrip, Usual: usualTrip, Loses: loses})
+		if !delays && !loses {
+			continue
 		}
+		measured := SlowLink{Server: q.server, RoundTrip: q.roundTrip, Usual: usualTrip, Loses: loses}
+		if wasSlow && reported.resembles(measured) {
+			measured = reported // a report that changes must be sent again
+		}
+		slow = append(slow, measured)
 	}
 	return slow, median(links, func(q quality) int { return q.lost }) >= fewLost
+}
+
+// resembles reports whether two descriptions of a link differ only by jitter.
+func (l SlowLink) resembles(other SlowLink) bool {
+	isClose := func(a, b time.Duration) bool { return (a - b).Abs() <= a/50+time.Millisecond }
+	return l.Loses == other.Loses && isClose(l.RoundTrip, other.RoundTrip) && isClose(l.Usual, other.Usual)
 }
 
 // median returns the middle value, or the lower of two.

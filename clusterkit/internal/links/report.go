@@ -1,7 +1,7 @@
 // Package links finds out how well the nodes reach each other, and what each node should do about it.
 //
-// A [Monitor] pings every other node. Each ping and each answer carries a [Report] of the sender's
-// bad links, so all nodes have about the same [View]. The pure function [Decide] gives each node its
+// A [Monitor] pings the other nodes, or only some in a large cluster. Each ping and each answer carries
+// a [Report] of the sender's bad links, so all nodes have about the same [View]. The pure function [Decide] gives each node its
 // [Role] in that view, and a node takes only its own. A role makes a node do less, which is safe at
 // any time: no guarantee depends on this package.
 //
@@ -32,7 +32,8 @@ type Report struct {
 	Server string `json:"server"`
 	// Role is the one that the node has taken.
 	Role Role `json:"role,omitzero"`
-	// Unreachable are the servers that the node cannot connect to, including those that are down.
+	// Unreachable are the servers that the node cannot connect to. In a small cluster, they include those
+	// that are down.
 	Unreachable []string `json:"unreachable,omitempty"`
 	// Unresolved are those of them for whose names DNS fails. It only chooses the advice in warnings.
 	Unresolved []string `json:"unresolved,omitempty"`
@@ -54,6 +55,13 @@ type SlowLink struct {
 	Usual     time.Duration `json:"usual_ns"`
 	// Loses is set if the link loses packets. Otherwise its round trip is too long.
 	Loses bool `json:"loses,omitempty"`
+}
+
+// withMeasurements returns the report with all of health except its verdicts.
+func (r Report) withMeasurements(health degraded.Report) Report {
+	health.Verdicts = r.Health.Verdicts
+	r.Health = health
+	return r
 }
 
 func (r Report) reaches(server string) bool { return !slices.Contains(r.Unreachable, server) }

@@ -15,6 +15,12 @@ const longCut = 4 * time.Second
 type State struct {
 	own  Report
 	view View
+	// findings is own without its measurements, in a large cluster. It keeps its address while it is unchanged.
+	findings *Report
+	// directory is set on a voter of a large cluster.
+	directory *directory
+	// summarized has the servers whose reports in view are only summaries.
+	summarized map[string]bool
 	// missed are the servers that this node does not hear itself.
 	missed []string
 	// silent are the missed servers whose reports no other server relays.

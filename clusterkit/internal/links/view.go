@@ -149,22 +149,22 @@ func (v *View) copiesIn(set servers) (count copies) {
 			continue
 		}
 		count.complete++
-		if nodes.count(v.established(p)) >= v.Map.Config.MinInSync {
+		if nodes.countEstablished(p, v.Map.Config.ReplicationFactor) >= v.Map.Config.MinInSync {
 			count.writable++
 		}
 	}
 	return count
 }
 
-// established returns the members that are in sync, or probably only have to catch up. It omits
-// the learners that a move has added beyond the replication factor, because they start empty.
-func (v *View) established(p *topology.Partition) (members []topology.Member) {
+// countEstablished counts the members on these nodes that are in sync, or probably only have to catch up. It
+// omits the learners that a move has added beyond the replication factor, because they start empty.
+func (s nodeSet) countEstablished(p *topology.Partition, replicationFactor int) (n int) {
 	for i, member := range p.Members { // oldest first
-		if i < v.Map.Config.ReplicationFactor || p.IsInSync(member) {
-			members = append(members, member)
+		if s[member.Node] && (i < replicationFactor || p.IsInSync(member)) {
+			n++
 		}
 	}
-	return members
+	return n
 }
 
 // hasSession reports whether the map shows a server as up.

@@ -32,18 +32,22 @@ func (s *State) Warnings() (warnings []string) {
 
 // eachEnd passes each bad link to describe once, with the end that has stood aside or has the most.
 func (v *View) eachEnd(bad badLinks, describe func(server string, others servers)) {
-	left := v.running()
+	g := newGraph(v.running(), bad)
 	for {
-		server, found := left.worst(bad)
+		end, found := g.worst()
 		if !found {
 			return
 		}
-		others := left.only(func(other string) bool { return slices.Contains(bad[server], other) })
-		if len(others) == 1 && v.Reports[others[0]].Role.Avoided {
-			server, others = others[0], servers{server}
+		otherEnds := g.members(g.links[end])
+		if len(otherEnds) == 1 && v.Reports[g.names[otherEnds[0]]].Role.Avoided {
+			end, otherEnds = otherEnds[0], []int{end}
 		}
-		describe(server, others)
-		left = left.without(server)
+		var others servers
+		for _, other := range slices.Sorted(slices.Values(otherEnds)) {
+			others = append(others, g.names[other])
+		}
+		describe(g.names[end], others)
+		g.remove(end)
 	}
 }
 

@@ -76,11 +76,17 @@ func (n *Network) Stall(from, to string, d time.Duration) {
 }
 
 func (n *Network) changeLink(w way, edit func(*link)) {
-	n.change(func() {
-		l := n.links[w]
-		edit(&l)
-		n.links[w] = l
-	})
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := n.links[w]
+	edit(&l)
+	n.links[w] = l
+	n.changed.Broadcast()
+	for _, name := range []string{w.from, w.to} {
+		if h := n.hosts[name]; h != nil {
+			h.wake()
+		}
+	}
 }
 
 // ClosePorts holds back the traffic of all connections to a host until [Network.Heal], like a
@@ -124,13 +130,18 @@ func (n *Network) change(f func()) {
 	f()
 	n.changed.Broadcast()
 	for _, h := range n.hosts {
-		for _, l := range h.listeners {
-			l.changed.Broadcast()
-		}
-		for c := range h.conns {
-			c.retransmit()
-			c.changed.Broadcast()
-		}
+		h.wake()
+	}
+}
+
+// wake wakes everything that waits on a host. The caller holds the network's lock.
+func (h *Host) wake() {
+	for _, l := range h.listeners {
+		l.changed.Broadcast()
+	}
+	for c := range h.conns {
+		c.retransmit()
+		c.changed.Broadcast()
 	}
 }
 
