@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"strings"
@@ -251,5 +252,53 @@ func TestClientLeavesAnEndpointThatHangs(t *testing.T) {
 		go func() { errs <- errOf(cl.MGet(t.Context(), "a", "b")) }()
 		go func() { errs <- errOf(cl.Batch(t.Context(), api.Command{Op: api.OpGet, Key: []byte("a")})) }()
 		must(t, errors.Join(<-errs, <-errs, <-errs))
+	})
+}
+
+// requestCounter counts the HTTP requests with a path.
+type requestCounter struct {
+	net.Conn
+	path  string
+	count *atomic.Int64
+}
+
+func (c requestCounter) Write(b []byte) (int, error) {
+	if bytes.HasPrefix(b, []byte("POST "+c.path)) {
+		c.count.Add(1)
+	}
+	return c.Conn.Write(b)
+}
+
+// All keys are in one partition, and their values exceed the limit of a binary response.
+func TestMGetOfLargeValuesStaysOnBinaryConns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := testworld.Start(t)
+		var overHTTP atomic.Int64
+		cl := w.Client(client.Config{Endpoints: []string{w.HTTPAddr}, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := w.Dial(ctx, network, address)
+			return requestCounter{conn, api.PathMGet, &overHTTP}, err
+		}})
+		want := map[string][]byte{"{a}missing": nil}
+		keys := []string{"{a}missing"}
+		for i := range 40 {
+			key := fmt.Sprint("{a}", i)
+			keys = append(keys, key)
+			want[key] = bytes.Repeat([]byte{byte(i)}, 1+i/20*(300<<10)) // the first are small
+			must(t, errOf(cl.Set(t.Context(), key, want[key])))
+		}
+		for _, some := range [][]string{keys, keys[:10], keys[20:], keys} {
+			results, err := cl.MGet(t.Context(), some...)
+			if err != nil || len(results) != len(some) {
+				t.Fatalf("%d results for %d keys, %v", len(results), len(some), err)
+			}
+			for i, key := range some {
+				if !bytes.Equal(results[i].Value, want[key]) || results[i].Found != (want[key] != nil) {
+					t.Errorf("%s has a value of %d bytes", key, len(results[i].Value))
+				}
+			}
+		}
+		if n := overHTTP.Load(); n > 0 {
+			t.Errorf("%d requests have used HTTP", n)
+		}
 	})
 }

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
@@ -138,60 +137,4 @@ func batchBytes(commands []api.Command) int {
 		size += len(c.Key) + len(c.Value) + len(c.Op) + len(c.If) + len(c.Version)
 	}
 	return size
-}
-
-// mgetOverBinary reads the keys of each partition as a batch. It returns nil if anything fails.
-func (c *Client) mgetOverBinary(ctx context.Context, op *operation, keys []string) []api.Result {
-	op.begin()
-	var all, ofKey []*exchange
-	connect := func() bool {
-		all, ofKey = c.splitByPartition(keys)
-		return len(all) > 0 && c.mayUse(ctx, op, all[0].conn)
-	}
-	if op.large || !c.chooseBinary(ctx, op, connect) {
-		return nil
-	}
-	c.binary.run(ctx, c.attemptEnd(ctx, op), true, all...)
-	results := make([]api.Result, len(keys))
-	size := 0
-	for i, x := range ofKey {
-		if x.err != nil {
-			return nil
-		}
-		results[i] = x.results[0]
-		x.results = x.results[1:]
-		size += len(results[i].Value)
-		if size > limits.Large.Batch.Answer {
-			op.large = true
-			return nil
-		}
-	}
-	op.cluster.Bind(ctx)
-	return results
-}
-
-// splitByPartition returns an exchange that reads the keys of each partition, and the exchange of each
-// key. It returns nil unless all can use binary connections to one cluster.
-func (c *Client) splitByPartition(keys []string) (all, ofKey []*exchange) {
-	byPartition := map[int]*exchange{}
-	ofKey = make([]*exchange, len(keys))
-	for i, key := range keys {
-		conn, partition := c.binary.toRead(key)
-		if conn == nil || partition < 0 {
-			return nil, nil
-		}
-		x := byPartition[partition]
-		if x == nil {
-			x = &exchange{conn: conn, database: c.database}
-			byPartition[partition] = x
-			all = append(all, x)
-		}
-		ofKey[i] = x
-		x.batch.Commands = append(x.batch.Commands, api.Command{Op: api.OpGet, Key: []byte(key)})
-	}
-	isUnfit := func(x *exchange) bool { return !fitsBinary(x.batch.Commands) || x.conn.Cluster != all[0].conn.Cluster }
-	if slices.ContainsFunc(all, isUnfit) {
-		return nil, nil
-	}
-	return all, ofKey
 }

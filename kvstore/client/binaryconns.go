@@ -27,6 +27,8 @@ type binaryConns struct {
 	// zone is [Config.Zone].
 	zone     string
 	readKeys readKeys
+	// mgetValueBytes is the average size of the values of the last MGet.
+	mgetValueBytes atomic.Int64
 	// endpoints has the endpoint for the ID of a node, where one is known.
 	endpoints sync.Map
 	// waiters has unused waiters. Clients do not share them, because a channel must stay in the
@@ -46,6 +48,7 @@ func newBinaryConns(t *transport, login secured.Login, zone string) *binaryConns
 		MaxPause:   15 * time.Second,
 	}
 	login.Authorize(s.pool.Header)
+	t.openBinary = func(addr string) { _, _ = s.pool.Get(addr) } // the error only says that it is not open yet
 	return s
 }
 

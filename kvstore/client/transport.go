@@ -38,6 +38,8 @@ type transport struct {
 	unlimited *clusterview.Transport
 	// offered is set when a response says that the node accepts binary connections.
 	offered atomic.Bool
+	// openBinary begins to open a binary connection, unless there is one.
+	openBinary func(addr string)
 }
 
 func newTransport(view *clusterview.View) *transport {
@@ -82,6 +84,9 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	if resp.Header.Get(binaryconn.HeaderOffer) == binaryconn.Protocol && op.cluster.UUID != "" {
 		t.offered.Store(true)
+		if op.large {
+			t.openBinary(op.addr) // the next MGet of this size then needs no JSON
+		}
 	}
 	if resp.Close {
 		// A node that is about to stop closes its connections.
