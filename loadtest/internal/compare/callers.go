@@ -246,17 +246,11 @@ func mgetCaller(keys *keySpace, count int, connOf func(key string) *conn) caller
 func readValues(c *conn, keys *keySpace, asked []string) error {
 	var failure error
 	for _, key := range asked {
-		value, err := c.reply()
-		switch {
-		case errors.Is(err, bench.ErrBroken):
+		err := c.checkReply(keys, key)
+		if errors.Is(err, bench.ErrBroken) {
 			return err
-		case err != nil:
-			failure = cmp.Or(failure, err)
-		case value == nil:
-			failure = cmp.Or(failure, errMissing)
-		default:
-			failure = cmp.Or(failure, checkValue(keys, key, value))
 		}
+		failure = cmp.Or(failure, err)
 	}
 	return failure
 }

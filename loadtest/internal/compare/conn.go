@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 
@@ -19,6 +20,9 @@ const (
 	waitMillis = 20_000
 	// readAheadBytes is what a connection buffers beyond one value.
 	readAheadBytes = 32 << 10
+	// maxBufferedValue limits that buffer. With a whole value of 500 kB for each of 1,000 connections, page
+	// faults and cache misses in this process would take more time than the servers need.
+	maxBufferedValue = 32 << 10
 )
 
 var errNotOnDisks = errors.New("WAIT reports that a write is not on three disks")
@@ -50,7 +54,7 @@ func (s *servers) dial(ctx context.Context, addr string) (*conn, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { c.socket.Close() })
-	c.in = bufio.NewReaderSize(c.socket, s.valueBytes+readAheadBytes)
+	c.in = bufio.NewReaderSize(c.socket, min(s.valueBytes, maxBufferedValue)+readAheadBytes)
 	if s.login.Token != "" {
 		_, err = c.do("AUTH", s.login.Token)
 	}
@@ -182,29 +186,62 @@ func (c *conn) send() error {
 
 // reply reads a string, a number, or the length of an array.
 func (c *conn) reply() ([]byte, error) {
-	line, err := c.in.ReadSlice('\n')
+	text, size, err := c.replyLine()
+	if err != nil || size < 0 {
+		return text, err
+	}
+	length := size + len("\r\n")
+	if length > c.in.Size() {
+		data := make([]byte, length)
+		_, err := io.ReadFull(c.in, data)
+		return data[:size], broken(err)
+	}
+	data, err := c.in.Peek(length)
 	if err != nil {
 		return nil, broken(err)
 	}
-	text := bytes.TrimSuffix(line[1:], []byte("\r\n"))
+	_, _ = c.in.Discard(length) // the bytes are in the buffer
+	return data[:size], nil
+}
+
+// checkReply reads the reply to a GET, and checks its value.
+func (c *conn) checkReply(keys *keySpace, key string) error {
+	text, size, err := c.replyLine()
+	switch {
+	case err != nil:
+		return err
+	case size < 0 && text == nil:
+		return errMissing
+	case size < 0:
+		return errWrongValue
+	}
+	wrong := checkStream(keys, key, c.in, size)
+	if _, err := c.in.Discard(len("\r\n")); err != nil {
+		return broken(err)
+	}
+	return wrong
+}
+
+// replyLine reads the first line of a reply. size is that of the string that follows, or -1.
+func (c *conn) replyLine() (text []byte, size int, err error) {
+	line, err := c.in.ReadSlice('\n')
+	if err != nil {
+		return nil, -1, broken(err)
+	}
+	text = bytes.TrimSuffix(line[1:], []byte("\r\n"))
 	switch line[0] {
 	case '+', ':', '*':
-		return text, nil
+		return text, -1, nil
 	case '-':
-		return nil, errors.New(string(text))
+		return nil, -1, errors.New(string(text))
 	case '$':
 		size, err := strconv.Atoi(string(text))
 		if err != nil || size < 0 {
-			return nil, broken(err)
+			return nil, -1, broken(err)
 		}
-		data, err := c.in.Peek(size + len("\r\n"))
-		if err != nil {
-			return nil, broken(err)
-		}
-		_, _ = c.in.Discard(len(data)) // the bytes are in the buffer
-		return data[:size], nil
+		return nil, size, nil
 	default:
-		return nil, fmt.Errorf("%w: the reply %.40q is invalid", bench.ErrBroken, line)
+		return nil, -1, fmt.Errorf("%w: the reply %.40q is invalid", bench.ErrBroken, line)
 	}
 }
 

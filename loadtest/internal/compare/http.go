@@ -30,7 +30,7 @@ func dialHTTP(ctx context.Context, addr string) (*httpConn, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { socket.Close() })
-	c := &httpConn{addr: addr, socket: socket, in: bufio.NewReader(socket)}
+	c := &httpConn{addr: addr, socket: socket, in: bufio.NewReaderSize(socket, maxBufferedValue+readAheadBytes)}
 	_, err = c.do(http.MethodGet, "/livez", nil) // a node closes a new connection that sends nothing for seconds
 	return c, err
 }
@@ -54,27 +54,46 @@ func httpCaller(c *httpConn, cmd command, keys *keySpace) caller {
 			return 1, err
 		}
 	}
-	return func() (int, error) {
-		key := keys.random()
-		value, err := c.do(http.MethodGet, api.PathKV+key, nil)
-		if err != nil {
-			return 1, err
-		}
-		return 1, checkValue(keys, key, value)
+	return func() (int, error) { return 1, c.checkGet(keys, keys.random()) }
+}
+
+// checkGet reads a key, and checks its value.
+func (c *httpConn) checkGet(keys *keySpace, key string) error {
+	resp, err := c.send(http.MethodGet, api.PathKV+key, nil)
+	if err != nil {
+		return err
 	}
+	if resp.StatusCode == http.StatusOK && resp.ContentLength >= 0 {
+		return checkStream(keys, key, c.in, int(resp.ContentLength)) // resp.Body has read nothing
+	}
+	value, err := c.bodyOf(resp)
+	if err != nil {
+		return err
+	}
+	return checkValue(keys, key, value)
 }
 
 // do executes a request, and returns the body of the response. It is valid until the next call.
 func (c *httpConn) do(method, path string, body []byte) ([]byte, error) {
+	resp, err := c.send(method, path, body)
+	if err != nil {
+		return nil, err
+	}
+	return c.bodyOf(resp)
+}
+
+// send sends a request, and reads the header of the response.
+func (c *httpConn) send(method, path string, body []byte) (*http.Response, error) {
 	c.request = fmt.Appendf(c.request[:0], "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n", method, path, c.addr, len(body))
 	c.request = append(c.request, body...)
 	if _, err := c.socket.Write(c.request); err != nil {
 		return nil, broken(err)
 	}
 	resp, err := http.ReadResponse(c.in, nil)
-	if err != nil {
-		return nil, broken(err)
-	}
+	return resp, broken(err)
+}
+
+func (c *httpConn) bodyOf(resp *http.Response) ([]byte, error) {
 	defer resp.Body.Close()
 	c.response.Reset()
 	if _, err := c.response.ReadFrom(resp.Body); err != nil {

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"bufio"
 	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
@@ -68,6 +69,22 @@ func (b valueBuffer) of(key string) []byte {
 // checkValue returns an error unless value was written to key.
 func checkValue[V string | []byte](keys *keySpace, key string, value V) error {
 	if len(value) != keys.valueBytes || string(value[:keyBytes]) != key {
+		return errWrongValue
+	}
+	return nil
+}
+
+// checkStream is like checkValue for the next size bytes of a connection, which it consumes.
+func checkStream(keys *keySpace, key string, in *bufio.Reader, size int) error {
+	start, err := in.Peek(min(size, keyBytes))
+	if err != nil {
+		return broken(err)
+	}
+	isRight := size == keys.valueBytes && string(start) == key
+	if _, err := in.Discard(size); err != nil {
+		return broken(err)
+	}
+	if !isRight {
 		return errWrongValue
 	}
 	return nil

@@ -85,14 +85,28 @@ func (p point) run(ctx context.Context, s *servers) (sample, error) {
 	if err != nil {
 		return sample{}, err
 	}
-	warmUp, err := runToCompletion(ctx, s, bench.Load{Clients: callers}, p.duration/4)
+	warmUp, err := p.warmUp(ctx, s, callers)
 	if err != nil {
 		return sample{}, err
 	}
 	m, err := runToCompletion(ctx, s, bench.Load{Clients: callers, Rate: p.offeredRate}, p.duration)
 	warmUp.Measured = 0 // but its failures count
-	m.Add(warmUp.Counts)
+	m.Add(warmUp)
 	return m, err
+}
+
+// warmUp runs the load for a quarter of its duration. Slow reads need up to four such periods, until the heaps
+// and socket buffers have grown to their size.
+func (p point) warmUp(ctx context.Context, s *servers, callers []caller) (counts bench.Counts, err error) {
+	const periods, readsPerCaller = 4, 8
+	for range periods {
+		m, err := runToCompletion(ctx, s, bench.Load{Clients: callers}, p.duration/4)
+		counts.Add(m.Counts)
+		if err != nil || p.command == set || int(counts.Measured) >= readsPerCaller*len(callers)*p.depth {
+			return counts, err
+		}
+	}
+	return counts, nil
 }
 
 // prepareKeys returns the keys of the point. For reads, it writes them first.
