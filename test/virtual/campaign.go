@@ -55,15 +55,19 @@ type campaign struct {
 	finalChecks []func(context.Context)
 }
 
-// Run runs the campaign of a seed, and fails the test with its story if it finds anything. If
-// virtual time stands still for the real time patience, Run ends the process with that story.
-func Run(t *testing.T, seed uint64, patience time.Duration) {
+// Run runs the campaign of a seed, and fails the test with its story if it finds anything. The cluster
+// has some nodes, or with 0 as many as the seed chooses. If virtual time stands still for the real
+// time patience, Run ends the process with that story.
+func Run(t *testing.T, seed uint64, nodes int, patience time.Duration) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 0))
 	shape := chooseShape(rng)
 	shape.longDelay = seed%2 == 0
 	if isCompound(seed) {
 		shape.makeCompound(rng)
+	}
+	if nodes != 0 {
+		shape.resize(nodes)
 	}
 	story := newStory(seed, shape)
 	watchdog := startWatchdog(patience, story.abort)

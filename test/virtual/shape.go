@@ -40,6 +40,8 @@ type shape struct {
 	compound bool
 	// shortWAL makes nodes drop their WAL early, so that new replicas need snapshots.
 	shortWAL bool
+	// resized is set if the seed has not chosen the number of nodes.
+	resized bool
 }
 
 // chooseShape prefers small clusters, which are cheap and reach their limits soonest.
@@ -85,6 +87,15 @@ func (s *shape) makeCompound(rng *rand.Rand) {
 	s.minInSync = 2
 	s.nodes = min(s.nodes, maxCompoundNodes)
 	s.episodes-- // the disaster replaces one
+}
+
+// resize gives the cluster another number of nodes, and enough partitions for all of them.
+func (s *shape) resize(nodes int) {
+	s.resized = true
+	s.nodes = nodes
+	s.partitions = 32
+	s.copies = max(s.copies, 2)
+	s.minInSync = 2
 }
 
 // capacity is the most nodes that the cluster may have.

@@ -114,5 +114,9 @@ func (s *story) howToGoOn() string {
 	if err := s.logs.save(file); err != nil {
 		where = fmt.Sprintf("the logs of the nodes cannot be saved: %v", err)
 	}
-	return fmt.Sprintf("%s\nrepeat it with: go test ./test/virtual -seed %d -seeds 1 -count 10", where, s.seed)
+	flags := fmt.Sprintf("-seed %d -seeds 1 -count 10", s.seed)
+	if s.shape.resized {
+		flags += fmt.Sprint(" -nodes ", s.shape.nodes)
+	}
+	return where + "\nrepeat it with: go test ./test/virtual " + flags
 }
