@@ -233,7 +233,7 @@ func (g *Guard) finish(c *compaction) {
 	if c.pinned() {
 		defer c.unpin()
 		g.repair(c, end)
-	} else if !c.provenComplete() {
+	} else if g.Unchecked() || !c.provenComplete() { // after a stall, the database may be closed
 		g.mark(uncheckedCompaction)
 	}
 	end()
