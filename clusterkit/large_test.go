@@ -141,9 +141,9 @@ func (c *largeCluster) pair(sharePartition bool) (a, b string) {
 	return "", ""
 }
 
-func (c *largeCluster) awaitOneOut(timeout time.Duration, either ...string) time.Duration {
+func (c *largeCluster) awaitOneOut(timeout time.Duration, either ...string) {
 	c.t.Helper()
-	return c.await("one end to be out", timeout, func(m *clusterkit.Map) bool {
+	c.await("one end to be out", timeout, func(m *clusterkit.Map) bool {
 		return len(down(m)) == 1 && slices.Contains(either, down(m)[0])
 	})
 }

@@ -129,7 +129,7 @@ func isProbe(conn *net.TCPConn) bool {
 
 // answer responds to a probe, and closes its connection.
 func (l *startingListener) answer(conn *net.TCPConn) {
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	_ = conn.SetDeadline(time.Now().Add(healthTimeout))
 	if _, err := conn.Read(make([]byte, maxProbeBytes)); err != nil { // unread data would cause a reset
 		return

@@ -102,7 +102,7 @@ func (p point) warmUp(ctx context.Context, s *servers, callers []caller) (counts
 	for range periods {
 		m, err := runToCompletion(ctx, s, bench.Load{Clients: callers}, p.duration/4)
 		counts.Add(m.Counts)
-		if err != nil || p.command == set || int(counts.Measured) >= readsPerCaller*len(callers)*p.depth {
+		if err != nil || p.command == set || counts.Measured >= readsPerCaller*len(callers)*p.depth {
 			return counts, err
 		}
 	}
