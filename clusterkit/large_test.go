@@ -118,9 +118,13 @@ func (c *largeCluster) cutZones() time.Duration {
 	})
 }
 
+// awaitRecovery returns how long it has taken until all nodes had their replicas again. It also waits until the
+// votes are spread over the zones, or the failure of one could take the quorum.
 func (c *largeCluster) awaitRecovery() time.Duration {
 	c.t.Helper()
-	return c.await("the recovery", 2*time.Minute, func(m *clusterkit.Map) bool { return len(down(m)) == 0 && isSettled(m) })
+	took := c.await("the recovery", 2*time.Minute, func(m *clusterkit.Map) bool { return len(down(m)) == 0 && isSettled(m) })
+	c.WaitReady()
+	return took
 }
 
 // pair returns two nodes without votes that share a partition, or that share none.

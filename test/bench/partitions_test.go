@@ -21,23 +21,25 @@ import (
 // TestManyPartitions measures what changes all partitions of three nodes at once: the first start, the
 // failure of a Raft follower, and its return.
 func TestManyPartitions(t *testing.T) {
-	for _, count := range []int{16, 4096, 16384} {
-		t.Run(fmt.Sprint(count), func(t *testing.T) {
-			ctx := harness.Within(t, testTimeout)
-			var c *localcluster.Cluster
-			took := seconds(func() {
-				c = harness.StartCluster(t, ctx, 3, fmt.Sprint("PARTITION_COUNT=", count))
-				must(t, "wait", c.WaitEven(ctx))
-			})
-			name := fmt.Sprint(count, " partitions: ")
-			record(t, name+"first start", took, "s")
-			idle := coresDuring(t, c, func() { pause(t, ctx, 2*time.Second) })
-			record(t, name+"idle CPU usage of a node", 100*idle/3, "% of a core")
-			for range rounds(3) {
-				measureFailover(t, ctx, c, name)
-			}
-		})
+	for range rounds(3) { // each has a new cluster, because a second crash would begin a probation
+		for _, count := range []int{16, 4096, 16384} {
+			t.Run(fmt.Sprint(count), func(t *testing.T) { measurePartitions(t, count) })
+		}
 	}
+}
+
+func measurePartitions(t *testing.T, count int) {
+	ctx := harness.Within(t, testTimeout)
+	var c *localcluster.Cluster
+	took := seconds(func() {
+		c = harness.StartCluster(t, ctx, 3, fmt.Sprint("PARTITION_COUNT=", count))
+		must(t, "wait", c.WaitEven(ctx))
+	})
+	name := fmt.Sprint(count, " partitions: ")
+	record(t, name+"first start", took, "s")
+	idle := coresDuring(t, c, func() { pause(t, ctx, 2*time.Second) })
+	record(t, name+"idle CPU usage of a node", 100*idle/3, "% of a core")
+	measureFailover(t, ctx, c, name)
 }
 
 func measureFailover(t *testing.T, ctx context.Context, c *localcluster.Cluster, name string) {
