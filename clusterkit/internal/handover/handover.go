@@ -126,9 +126,8 @@ func (h *Handover) balance(ctx context.Context, m *topology.Map) {
 	if m.Protocol >= protocol.Batches {
 		transfers.SetLimit(batchedTransfers)
 	}
-	set := h.Degraded.SetForLibrary(m)
 	for i := range m.Partitions {
-		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, set); due && ctx.Err() == nil {
+		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, h.Degraded.SetForLibrary(m)); due && ctx.Err() == nil {
 			transfers.Go(func() error {
 				h.hand(ctx, req)
 				return nil
