@@ -29,6 +29,9 @@ const maxMemtables = 3
 // A read has to look at more tables, but their Bloom filters make that cheap.
 const numLevelZeroTables = 8
 
+// numCompactors is the fewest that Badger allows.
+const numCompactors = 2
+
 // baseLevelBytes is large enough that a small store is compacted only once. Compared
 // with 16 MiB, that saves about a tenth of the CPU time of writes.
 const baseLevelBytes = 128 << 20
@@ -70,7 +73,7 @@ func badgerOptions(o Options) badger.Options {
 		MaxLevels:               7,
 		NumLevelZeroTables:      numLevelZeroTables,
 		NumLevelZeroTablesStall: 20,
-		NumCompactors:           2,
+		NumCompactors:           numCompactors,
 		CompactL0OnClose:        false,
 		LmaxCompaction:          false,
 		BlockSize:               4 << 10,

@@ -26,11 +26,15 @@ func (s *Store) worthReclaiming() bool {
 	if deleted == 0 {
 		return false
 	}
-	var tables int64
+	return shrink.WorthReclaiming(deleted, s.tableBytes())
+}
+
+// tableBytes returns the size of all tables. It reads none of them.
+func (s *Store) tableBytes() (bytes int64) {
 	for _, level := range s.db.Levels() {
-		tables += level.Size
+		bytes += level.Size
 	}
-	return shrink.WorthReclaiming(deleted, tables)
+	return bytes
 }
 
 // reclaimDelay returns how long to wait after the last deletion before reclaiming

@@ -36,6 +36,9 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 	if !had && !damaged && c == nil {
 		return nil
 	}
+	// No other stripe may publish the new checkpoint together with the old generation.
+	s.publishing <- struct{}{}
+	defer func() { <-s.publishing }()
 	err := s.update(func(txn *badger.Txn) error {
 		for _, g := range garbage {
 			if err := txn.Set(g.Mark(), nil); err != nil {
@@ -76,7 +79,7 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 	}
 	delete(s.bounds, partition)
 	s.mu.Unlock()
-	s.publish(true)
+	s.publishLocked(true)
 	_ = w.writers.endPartition(partition) // its values are garbage
 	for _, g := range garbage {
 		s.discard(g, bytes/int64(len(garbage)))

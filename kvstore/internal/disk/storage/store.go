@@ -308,6 +308,9 @@ func (s *Store) Close() error {
 		return errors.Join(failed, fmt.Errorf("%w: %d bytes are free in %s; the memtables stay there for the next start, and nothing is lost",
 			ErrNoSpace, free, s.opts.Dir))
 	}
+	// Compactions that write more entries than this have failed, and Badger is repeating them.
+	const minEntryBytes = 8
+	mostWritten := s.guard.Written() + uint64(numCompactors*s.tableBytes()/minEntryBytes)
 	go func() {
 		defer close(s.closed)
 		s.compacting.Wait()
@@ -320,7 +323,7 @@ func (s *Store) Close() error {
 			return errors.Join(failed, err)
 		case <-time.After(closeTimeout):
 		}
-		if s.guard.Written() == written {
+		if now := s.guard.Written(); now == written || now > mostWritten {
 			return errors.Join(failed, ErrCloseTimeout)
 		}
 	}

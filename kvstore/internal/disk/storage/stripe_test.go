@@ -2,8 +2,10 @@ package storage
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -78,4 +80,30 @@ func TestStripesInParallel(t *testing.T) {
 			t.Errorf("partition %d has the checkpoint %+v", partition, c)
 		}
 	}
+}
+
+// A reader takes the generation from a view, and the checkpoint from that view's transaction.
+func TestViewsDuringADropAreConsistent(t *testing.T) {
+	s := mustOpen(t, Options{Dir: t.TempDir(), Stripes: 2})
+	var done atomic.Bool
+	var other sync.WaitGroup
+	other.Go(func() {
+		for !done.Load() {
+			s.republish()
+			v := s.acquire()
+			_, hasGeneration := v.generations[1]
+			if _, err := v.txn.Get(layout.CheckpointKey(1)); hasGeneration && err != nil {
+				t.Errorf("a view has the partition without its checkpoint: %v", err)
+				done.Store(true)
+			}
+			v.release()
+			runtime.Gosched()
+		}
+	})
+	for range 50 {
+		mustApply(t, s, batch(1, set(1, "a", "1")))
+		check(t, s.Drop(1))
+	}
+	done.Store(true)
+	other.Wait()
 }

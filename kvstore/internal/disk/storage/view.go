@@ -53,6 +53,11 @@ func (v *view) release() {
 func (s *Store) publish(switched bool) {
 	s.publishing <- struct{}{}
 	defer func() { <-s.publishing }()
+	s.publishLocked(switched)
+}
+
+// publishLocked is [Store.publish] for a caller that holds s.publishing.
+func (s *Store) publishLocked(switched bool) {
 	old := s.view.Load()
 	v := &view{era: s.guard.Era(), gone: make(chan struct{})}
 	v.refs.Store(1)
@@ -62,7 +67,7 @@ func (s *Store) publish(switched bool) {
 		v.generations = old.generations
 		v.bounds = old.bounds
 	}
-	// Another stripe may switch a generation at any time. A transaction that begins after the
+	// Another stripe may begin a partition at any time. A transaction that begins after the
 	// generations were listed has all their data.
 	v.txn = s.db.NewTransaction(false)
 	s.view.Store(v)
