@@ -83,8 +83,9 @@ const (
 	kindConfirmDepartures
 	kindRevokeEligible
 	kindReportStorage
-	kindBatch
+	kindInSyncBatch
 	kindReportDisk
+	kindBatch
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -167,6 +168,8 @@ func decodeKind(kind commandKind, body []byte) (Command, error) {
 		return decodeBody[RevokeEligible](body)
 	case kindReportStorage:
 		return decodeBody[ReportStorage](body)
+	case kindInSyncBatch:
+		return decodeInSyncBatch(body)
 	case kindBatch:
 		return decodeBatch(body)
 	case kindReportDisk:

@@ -119,13 +119,37 @@ func (b *Batched) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
+var errEmptyBatch = errors.New("decode batch: it has no commands")
+
 func decodeBatch(body []byte) (Command, error) {
 	var b Batch
 	if err := json.Unmarshal(body, &b); err != nil {
 		return nil, fmt.Errorf("decode batch: %w", err)
 	}
 	if len(b.Commands) == 0 {
-		return nil, errors.New("decode batch: it has no commands")
+		return nil, errEmptyBatch
+	}
+	return b, nil
+}
+
+// decodeInSyncBatch reads a batch in the form that has only changes of in-sync sets. No node writes it any more.
+func decodeInSyncBatch(body []byte) (Command, error) {
+	var old struct {
+		Changes []ChangeInSync `json:"changes"`
+	}
+	if err := json.Unmarshal(body, &old); err != nil {
+		return nil, fmt.Errorf("decode batch: %w", err)
+	}
+	var b Batch
+	for _, change := range old.Changes {
+		batched, err := NewBatched(change)
+		if err != nil {
+			return nil, err
+		}
+		b.Commands = append(b.Commands, batched)
+	}
+	if len(b.Commands) == 0 {
+		return nil, errEmptyBatch
 	}
 	return b, nil
 }

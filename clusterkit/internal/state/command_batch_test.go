@@ -92,10 +92,23 @@ func TestBatchHasOnlyCommandsForOnePartition(t *testing.T) {
 		`{"commands":[]}`:                      "no commands",
 		`{"commands":[null]}`:                  "unknown kind",
 		`{"commands":[{"kind":4,"body":{}}]}`:  "cannot contain a state.EndSession",
-		`{"commands":[{"kind":28,"body":{}}]}`: "cannot contain a batch",
+		`{"commands":[{"kind":30,"body":{}}]}`: "cannot contain a batch",
 	} {
 		if _, err := state.Decode(append(head[:2:2], body...)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", body, err)
 		}
+	}
+}
+
+func TestBatchOfOnlyInSyncChangesStillApplies(t *testing.T) {
+	m := statetest.ThreeNodes(t)
+	p := &m.Partitions[0]
+	change := state.InSyncChange{Epoch: p.Epoch, Version: p.Version, InSync: p.InSync[:2]}
+	c, err := state.Decode(slices.Concat([]byte{1, 28}, []byte(`{"changes":[`), statetest.JSON(change), []byte(`]}`)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if next := statetest.Apply(t, m, c); len(next.Partitions[0].InSync) != 2 {
+		t.Errorf("the in-sync set is %v", next.Partitions[0].InSync)
 	}
 }
