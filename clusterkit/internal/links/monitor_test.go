@@ -44,3 +44,15 @@ func TestOnlyARepeatedReportTakesANodeOut(t *testing.T) {
 		})
 	}
 }
+
+// If no node reaches a primary, all would otherwise fail their readiness checks together.
+func TestOnlyAVoterProvesThatAServerOfALargeClusterIsInReach(t *testing.T) {
+	own := Report{Server: "self", Unreachable: []string{"closed"}}
+	for want, voter := range []Report{{Server: "voter", Unreachable: own.Unreachable}, {Server: "voter"}} {
+		reports := map[string]Report{"self": own, "voter": voter, "far": {Server: "far"}, "closed": {Server: "closed"}}
+		s := State{own: own, findings: &own, longCuts: own.Unreachable, view: View{Reports: reports, Voters: []string{"voter"}}}
+		if got := s.OutOfReach(); len(got) != want {
+			t.Errorf("with %+v, these are out of reach: %v", voter, got)
+		}
+	}
+}

@@ -71,12 +71,19 @@ func (s *State) Successors() []string {
 func (s *State) OutOfReach() []string {
 	return nodeIDs(servers(s.longCuts).only(func(server string) bool {
 		for other, report := range s.view.Reports {
-			if other != server && report.reaches(server) {
+			if other != server && s.alwaysPing(other, server) && report.reaches(server) {
 				return true
 			}
 		}
 		return false
 	}))
+}
+
+// alwaysPing reports whether two servers certainly ping each other. The report of a server says nothing about
+// those that it does not ping.
+func (s *State) alwaysPing(one, other string) bool {
+	isLarge := s.findings != nil
+	return !isLarge || slices.Contains(s.view.Voters, one) || slices.Contains(s.view.Voters, other)
 }
 
 // Count returns the number of this node's cut links and slow links to nodes that run.
