@@ -129,6 +129,7 @@ func TestHiddenDataThatArriveLaterAreReportedToo(t *testing.T) {
 		if status := b.status(); strings.Contains(status, "object") {
 			t.Errorf("the status warns without a cause:\n%s", status)
 		}
+		<-time.After(2 * auditRetry) // if the first audit saw the next objects, the second would come a minute later
 		b.set("object/account/called", `{"Cents":1}`)
 		b.set("object/account/read", `{"Euros":1}`)
 		must(t, errorOf(b.add.Call(t.Context(), "called", 1)))
