@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
@@ -139,7 +138,7 @@ func (r *chunkReader) read(ctx context.Context, body io.Reader, length int64, bu
 		m.metrics.in.Add(float64(n))
 		r.from.heard()
 		if err == nil {
-			err = migration.Take(ctx, m.throttle.In, n)
+			err = m.inPriority.Take(ctx, m.throttle.In, n, hasPriority(m.node.Map(), r.from.partition, m.self.Node))
 		}
 		if err != nil {
 			return buf, fmt.Errorf("%w: a chunk was cut short: %w", errUnreachable, err)

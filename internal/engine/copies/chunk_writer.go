@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"sync"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 const (
@@ -121,16 +119,17 @@ func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, 
 
 // write sends a chunk at the throttled rate.
 func (w chunkWriter) write(ctx context.Context, chunk []byte) error {
-	throttle := w.manager.throttle
+	m := w.manager
 	for len(chunk) > 0 {
-		part := chunk[:min(len(chunk), throttle.Part())]
-		if err := migration.Take(ctx, throttle.Out, len(part)); err != nil {
+		part := chunk[:min(len(chunk), m.throttle.Part())]
+		priority := hasPriority(m.node.Map(), w.held.partition, w.held.to.Node)
+		if err := m.outPriority.Take(ctx, m.throttle.Out, len(part), priority); err != nil {
 			return err
 		}
 		if err := w.send(part); err != nil {
 			return err
 		}
-		w.manager.metrics.out.Add(float64(len(part)))
+		m.metrics.out.Add(float64(len(part)))
 		w.held.count(len(part))
 		chunk = chunk[len(part):]
 	}

@@ -43,6 +43,8 @@ type Manager struct {
 	throttle *migration.Throttle
 	slots    *migration.Slots
 	leases   *snapshotLeases
+	// inPriority and outPriority divide the rates of the throttle among snapshots.
+	inPriority, outPriority migration.Priority
 	// forced holds the last Partition.Forced that [Manager.Follow] has acted on, by partition.
 	forced map[int]uint64
 

@@ -27,8 +27,10 @@ func always(s migration.Settings) func(*clusterkit.Map) migration.Settings {
 	return func(*clusterkit.Map) migration.Settings { return s }
 }
 
-// fakeNode has no log to pin. Its other methods panic.
+// fakeNode has no log to pin, and no map. Its other methods panic.
 type fakeNode struct{ Node }
+
+func (fakeNode) Map() *clusterkit.Map { return nil }
 
 func (fakeNode) PinLog(uint32, uint64) func() { return func() {} }
 

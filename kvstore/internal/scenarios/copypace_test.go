@@ -94,3 +94,32 @@ func TestADrainToSeveralNodesKeepsItsRate(t *testing.T) {
 		}
 	})
 }
+
+// Two of three replicas lose their disks. Writes need only one of the two copies, so the other yields.
+func TestWritesResumeAfterTheTimeOfOneCopy(t *testing.T) {
+	config := partitions(1)
+	config.Nodes, config.Options = 5, littleLog
+	run(t, config, func(t *testing.T, w *world) {
+		const limit = 512 << 10
+		const oneCopy = pacedBlobs * blobBytes / limit * time.Second
+		w.setBlobs(pacedBlobs)
+		replicas := w.Map().Partitions[0].Desired
+		w.KillAndRestart(replicas...) // a new segment of the log lets the nodes delete the old one
+		w.settle()
+		w.throttle(limit)
+		lost := replicas[1:]
+		w.PowerOff(lost...)
+		for _, id := range lost {
+			w.Wipe(id)
+			w.Restart(id)
+		}
+		began := time.Now()
+		w.WaitFor("the loss", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 1 })
+		w.WaitFor("a second replica", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) > 1 })
+		if took := time.Since(began); took < oneCopy || took > oneCopy*4/3 {
+			t.Errorf("writes resumed after %v, and one copy takes %v", took, oneCopy)
+		}
+		w.settle()
+		w.wantBlobs(pacedBlobs)
+	})
+}
