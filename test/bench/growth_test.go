@@ -40,6 +40,38 @@ func TestGrowthCost(t *testing.T) {
 	}
 }
 
+// TestOneClusterAgainstFour compares the CPU time of a SET in one cluster of 12 nodes with that in four
+// clusters of three, which run at the same time. So both sides share the cores alike.
+func TestOneClusterAgainstFour(t *testing.T) {
+	const keys, parts = 100_000, 4
+	d := duration(2 * time.Second)
+	ctx := harness.Within(t, testTimeout)
+	large := growCluster(t, ctx, 3*parts)
+	var small []*localcluster.Cluster
+	for range parts {
+		small = append(small, harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=64"))
+	}
+	for _, clientsPerNode := range []int{21, 128} {
+		one := bench.Load{Servers: pidsOf(large), ToCompletion: true}
+		one.Clients = setters(t, harness.ClientOf(t, large, 0), clientsPerNode*3*parts, keys)
+		four := bench.Load{ToCompletion: true}
+		for _, c := range small {
+			four.Servers = append(four.Servers, pidsOf(c)...)
+			four.Clients = append(four.Clients, setters(t, harness.ClientOf(t, c, 0), clientsPerNode*3, keys/parts)...)
+		}
+		cost := func(l bench.Load) float64 {
+			r := measureFor(t, l, 0, d)
+			return r.Per100k(r.ServerCPU)
+		}
+		measureFor(t, one, 0, d) // to warm up
+		measureFor(t, four, 0, d)
+		name := fmt.Sprintf("%d clients for each node: CPU time of 100,000 SETs on 12 nodes", clientsPerNode)
+		for range rounds(7) {
+			compare(t, name, cost(one), "s", "in four clusters of 3", cost(four))
+		}
+	}
+}
+
 // growCluster returns a balanced cluster with 256 partitions. Its nodes join one by one, and moves
 // wait for the last. Otherwise the start would overload a machine that all of them share.
 func growCluster(t *testing.T, ctx context.Context, nodes int) *localcluster.Cluster {

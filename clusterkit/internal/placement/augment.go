@@ -7,7 +7,7 @@ func (f *flow) augment() {
 	s := &f.search
 	copy(s.tried, s.holdersFrom)
 	s.tried[len(f.nodes)] = 0
-	if f.others == nil {
+	if f.anywhere > 0 {
 		s.live.reset(f, true)
 	}
 	for v := range s.level {
@@ -92,16 +92,13 @@ func (f *flow) sendFromCell(u int32) bool {
 			return true
 		}
 	}
-	if f.others == nil {
-		return f.sendAnywhere(u, p, g)
-	}
-	for _, i := range f.others[p] {
-		if !slices.Contains(f.chosen[p], i) && !slices.Contains(f.keep[p], i) && f.advance(u, f.firstNode+i, 1) {
-			f.choose(p, u, i)
+	for _, o := range f.offers[p] {
+		if f.group[o.node] == g && !slices.Contains(f.chosen[p], o.node) && f.advance(u, f.firstNode+o.node, o.cost) {
+			f.choose(p, u, o.node)
 			return true
 		}
 	}
-	return false
+	return f.anywhere > 0 && f.sendAnywhere(u, p, g)
 }
 
 // sendAnywhere tries all nodes of the group. It starts at another node for
@@ -109,7 +106,7 @@ func (f *flow) sendFromCell(u int32) bool {
 // and many take over when it fails.
 func (f *flow) sendAnywhere(u int32, p int, g int32) bool {
 	s := &f.search
-	class := s.live.class(g, f.potential[u]+1, s.level[u]+1)
+	class := s.live.class(g, f.potential[u]+f.anywhere, s.level[u]+1)
 	if class.from == class.to {
 		return false
 	}
@@ -120,7 +117,7 @@ func (f *flow) sendAnywhere(u int32, p int, g int32) bool {
 			if slices.Contains(f.chosen[p], i) {
 				continue
 			}
-			if f.advance(u, f.firstNode+i, 1) {
+			if f.advance(u, f.firstNode+i, f.anywhere) {
 				f.choose(p, u, i)
 				return true
 			}

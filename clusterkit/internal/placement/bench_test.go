@@ -43,7 +43,9 @@ func BenchmarkPlan(b *testing.B) {
 		name := fmt.Sprintf("nodes=%d/partitions=%d/zones=%d", size.nodes, size.partitions, size.zones)
 		empty := request(size.nodes, size.partitions, size.zones)
 		full := empty
-		full.Current = plan(b, empty)
+		full.Current = planInTeams(b, empty)
+		scattered := empty
+		scattered.Current = plan(b, request(size.nodes-1, size.partitions, size.zones))
 
 		joined := full
 		joined.Nodes = append(request(size.nodes+1, 1, size.zones).Nodes[size.nodes:], full.Nodes...)
@@ -63,11 +65,13 @@ func BenchmarkPlan(b *testing.B) {
 			req  placement.Request
 		}{
 			{"first", empty}, {"same", full}, {"join", joined}, {"loss", lost},
-			{"double", doubled}, {"rf+1", more}, {"rf-1", fewer}, {"random", wild},
+			{"double", doubled}, {"rf+1", more}, {"rf-1", fewer}, {"random", wild}, {"scattered", scattered},
 		} {
 			b.Run(name+"/"+step.name, func(b *testing.B) {
 				for b.Loop() {
-					plan(b, step.req)
+					if _, err := placement.PlanInTeams(step.req); err != nil {
+						b.Fatal(err)
+					}
 				}
 			})
 		}

@@ -112,11 +112,12 @@ func (c *cluster) readCurrent(current [][]string) {
 func (c *cluster) chooseReplicas() ([][]int32, error) {
 	group, groups := c.zoneGroups()
 	f := newFlow(network{
-		need:   int32(c.copies),
-		group:  group,
-		groups: groups,
-		nodes:  c.replicaLevels(),
-		keep:   c.current,
+		need:     int32(c.copies),
+		group:    group,
+		groups:   groups,
+		nodes:    c.replicaLevels(),
+		keep:     c.current,
+		anywhere: 1,
 	})
 	if err := f.solve(); err != nil {
 		return nil, fmt.Errorf("choose replicas: %w", err)
@@ -127,11 +128,14 @@ func (c *cluster) chooseReplicas() ([][]int32, error) {
 // choosePrimaries returns one of the given replicas for each partition.
 func (c *cluster) choosePrimaries(replicas [][]int32) ([]int32, error) {
 	keep := make([][]int32, c.partitions)
-	others := make([][]int32, c.partitions)
+	offers := make([][]offer, c.partitions)
 	for p, set := range replicas {
-		others[p] = c.keptFirst(p, set)
-		if c.primary[p] != none && slices.Contains(set, c.primary[p]) {
-			keep[p] = []int32{c.primary[p]}
+		for _, i := range c.keptFirst(p, set) {
+			if i == c.primary[p] {
+				keep[p] = []int32{i}
+			} else {
+				offers[p] = append(offers[p], offer{node: i, cost: 1})
+			}
 		}
 	}
 	for _, slack := range c.primarySlacks() {
@@ -141,7 +145,7 @@ func (c *cluster) choosePrimaries(replicas [][]int32) ([]int32, error) {
 			groups: []bounds{{1, 1}},
 			nodes:  c.primaryLevels(slack),
 			keep:   keep,
-			others: others,
+			offers: offers,
 		})
 		err := f.solve()
 		if errors.Is(err, errInfeasible) {

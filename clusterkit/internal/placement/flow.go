@@ -13,17 +13,31 @@ var errInfeasible = errors.New("no placement meets the limits of all nodes and z
 //	partition -> cell -> node -> sink
 //
 // Every partition sends need units. A cell is the part of a partition within
-// one group of nodes. A node receives at most one unit of a partition, at no
-// cost if it is in keep and at cost one otherwise.
+// one group of nodes. A node receives at most one unit of a partition: at no
+// cost if it is in keep, else at the cost of its offer, else at that of anywhere.
 type network struct {
 	need   int32
 	group  []int32  // of each node
 	groups []bounds // of the flow into a cell of that group
 	nodes  []bounds // of the flow from each node to the sink
 	keep   [][]int32
-	// others limits the choice to these nodes and those in keep, and takes a
-	// network of one group; nil allows all nodes.
-	others [][]int32
+	// offers are the nodes of each partition that are not in keep, but cost less
+	// than anywhere. It may be nil.
+	offers [][]offer
+	// anywhere is the cost of every other node. With 0, no other can be chosen.
+	anywhere int32
+}
+
+// offer is the cost of a node for one partition. It is at least 1.
+type offer struct{ node, cost int32 }
+
+// setCost sets the cost of a node for a partition.
+func (n *network) setCost(p int, node, cost int32) {
+	if cost == 0 {
+		n.keep[p] = append(n.keep[p], node)
+	} else {
+		n.offers[p] = append(n.offers[p], offer{node, cost})
+	}
 }
 
 // flow solves a network by the primal-dual method (Ford and Fulkerson 1962):
@@ -69,6 +83,9 @@ func newFlow(n network) *flow {
 		inNode:     make([]int32, len(n.nodes)),
 		fromNode:   make([]int32, len(n.nodes)),
 	}
+	if f.offers == nil {
+		f.offers = make([][]offer, partitions)
+	}
 	f.potential = make([]int32, f.sink+1)
 	f.search.init(f)
 	for p, keep := range n.keep {
@@ -99,8 +116,8 @@ func (f *flow) solve() error {
 		case reachable:
 			f.augment()
 		case unreachable:
-			// A way enters each node once and pays one at most for it.
-			if raised++; raised > len(f.nodes) {
+			// A way enters each node once. Without anywhere, all offers cost 1.
+			if raised++; raised > len(f.nodes)*int(max(f.anywhere, 1)) {
 				return errInfeasible
 			}
 			for v, level := range f.search.level {
@@ -143,7 +160,12 @@ func (f *flow) cost(p int, i int32) int32 {
 	if slices.Contains(f.keep[p], i) {
 		return 0
 	}
-	return 1
+	for _, o := range f.offers[p] {
+		if o.node == i {
+			return o.cost
+		}
+	}
+	return f.anywhere
 }
 
 // enter sends units from a partition into one of its cells; units may be -1.

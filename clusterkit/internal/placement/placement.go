@@ -60,12 +60,18 @@ const (
 // Plan returns the planned nodes of each partition, with the planned primary first.
 // Replicas that stay keep their order from Current. The request is not modified. The
 // error wraps [ErrInvalidRequest] or [ErrNoNodes].
-func Plan(req Request) ([][]string, error) {
+func Plan(req Request) ([][]string, error) { return planWith(req, (*cluster).chooseReplicas) }
+
+// PlanInTeams is like [Plan], but keeps the partitions of each node on the same few other nodes. It
+// copies at most 1.5 times as many replicas, so it does not change a plan that is balanced.
+func PlanInTeams(req Request) ([][]string, error) { return planWith(req, (*cluster).chooseInTeams) }
+
+func planWith(req Request, chooseReplicas func(*cluster) ([][]int32, error)) ([][]string, error) {
 	c, err := newCluster(req)
 	if err != nil {
 		return nil, err
 	}
-	replicas, err := c.chooseReplicas()
+	replicas, err := chooseReplicas(c)
 	if err != nil {
 		return nil, err
 	}

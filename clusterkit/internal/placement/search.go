@@ -59,7 +59,7 @@ func (f *flow) label() outcome {
 		return balanced
 	}
 	f.listHolders()
-	if f.others == nil {
+	if f.anywhere > 0 {
 		s.live.reset(f, false)
 	}
 	s.last = int32(len(s.level))
@@ -128,22 +128,22 @@ func (f *flow) labelFromCell(u int32) {
 			f.reach(u, f.firstNode+i, 0)
 		}
 	}
-	if f.others != nil {
-		for _, i := range f.others[p] {
-			if !slices.Contains(f.chosen[p], i) && !slices.Contains(f.keep[p], i) {
-				f.reach(u, f.firstNode+i, 1)
-			}
+	for _, o := range f.offers[p] {
+		if f.group[o.node] == g && !slices.Contains(f.chosen[p], o.node) {
+			f.reach(u, f.firstNode+o.node, o.cost)
 		}
+	}
+	if f.anywhere == 0 {
 		return
 	}
 	live := &f.search.live
-	class := live.class(g, f.potential[u]+1, 0)
+	class := live.class(g, f.potential[u]+f.anywhere, 0)
 	for at := live.find(class.from); at < class.to; at = live.find(at + 1) {
 		i := live.order[at]
 		if f.search.level[f.firstNode+i] != unseen {
 			live.remove(at)
 		} else if !slices.Contains(f.chosen[p], i) {
-			f.reach(u, f.firstNode+i, 1)
+			f.reach(u, f.firstNode+i, f.anywhere)
 			live.remove(at)
 		}
 	}

@@ -125,14 +125,19 @@ func TestLostReplicasGoToNodesWithRoom(t *testing.T) {
 		"re-replication": func(w *diskWorld) { w.m = statetest.Lose(w.m, w.t, "n5") },
 	} {
 		t.Run(name, func(t *testing.T) {
+			roomy := newDiskWorld(t, 3, slices.Repeat([]int64{50}, 20), "", "", "", "", "")
+			lose(roomy)
+			roomy.replan()
+			roomy.wantSettled()
+
 			w := newDiskWorld(t, 3, slices.Repeat([]int64{50}, 20), "", "", "", "", "")
 			w.setFree("n1", lowMark+10)
 			lose(w)
 			w.replan()
 			w.wantSettled()
 			w.wantReplicas("n1", 12)
-			if len(w.copies) > 12 {
-				t.Errorf("%d copies replace 12 replicas", len(w.copies))
+			if len(w.copies) > len(roomy.copies) {
+				t.Errorf("%d copies replace the replicas, and %d if all disks have room", len(w.copies), len(roomy.copies))
 			}
 		})
 	}

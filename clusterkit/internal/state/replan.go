@@ -92,7 +92,7 @@ func (r replanner) cheapestPlan() (layout, error) {
 }
 
 func (r replanner) planFrom(start layout) (layout, error) {
-	return placement.Plan(placement.Request{
+	return placement.PlanInTeams(placement.Request{
 		Partitions:        len(r.m.Partitions),
 		ReplicationFactor: r.m.Config.ReplicationFactor,
 		Nodes:             r.nodes,
