@@ -133,6 +133,8 @@ campaigns.combinations = $(RUN) combinations $(SEARCH) -programs $(or $(SEEDS),1
 campaigns.documented = $(RUN) documented $(SEARCH) -race -count $(or $(SEEDS),10)
 campaigns.backlogs = $(RUN) backlogs $(SEARCH) -all -times 10
 campaigns.soak = $(RUN) soak $(SEARCH) -kills 20 -busy 10m
+campaigns.upgrade = $(MAKE) build && $(GO) run ./internal/testkit/release/buildnode $(or $(RELEASE),last) bin/kvnode-baseline && \
+	bin/loadtest faults --upgrade-from bin/kvnode-baseline --seed $(SEED) --faults kill,pause,partition,wipe,membership
 campaigns.redis = test/redis_suites.sh
 
 define planted.sim

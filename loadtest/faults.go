@@ -38,7 +38,7 @@ const eventsLog = "events.log"
 // faultsOptions are the flags of loadtest faults.
 type faultsOptions struct {
 	faults, driver, binary, dir string
-	composeFile                 string
+	composeFile, upgradeFrom    string
 	html, json, table           string
 	nodes, zones                int
 	seed                        uint64
@@ -92,6 +92,7 @@ func faultsCommand(v *verdict, stdout io.Writer) *cobra.Command {
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.IntVar(&o.zones, "zones", 0, "number of zones, assigned to nodes round-robin; without zones, partition:zone isolates one node")
 	f.StringVar(&o.binary, binaryFlag, besideThis("kvnode"), "path to the kvnode binary")
+	f.StringVar(&o.upgradeFrom, upgradeFlag, "", "path to an older kvnode binary that starts the cluster; one node is upgraded to --kvnode before each fault")
 	f.StringVar(&o.campaign.Kvctl, "kvctl", "", "path to the kvctl binary, used for backups during faults (default: next to kvnode; backups are skipped if it is missing)")
 	f.StringVar(&o.composeFile, "compose-file", "docker/compose.yaml", "Compose file for --driver compose")
 	f.StringVar(&o.dir, "out", "", "directory for logs, histories and findings (default: a temporary directory, kept only after a failure)")
@@ -148,6 +149,9 @@ func (o *faultsOptions) check() error {
 	if o.binary, err = findBinary(o.binary); err != nil {
 		return err
 	}
+	if err := o.checkUpgrade(); err != nil {
+		return err
+	}
 	o.campaign.Kvctl, err = findKvctl(o.campaign.Kvctl, o.binary)
 	return err
 }
@@ -192,6 +196,7 @@ func (o *faultsOptions) run(ctx context.Context, dir string, stdout io.Writer) (
 	c := o.campaign
 	c.Cluster, c.Plan, c.Dir = cluster, o.plan, dir
 	c.Told = func(w nemesis.Window) { printFault(say, w) }
+	upgrade := o.beginUpgrade(cluster, &c, say)
 	result, failure := campaign.Run(ctx, c)
 	if err := o.report(result, where, stdout); err != nil {
 		return errors.Join(failure, err)
@@ -203,6 +208,8 @@ func (o *faultsOptions) run(ctx context.Context, dir string, stdout io.Writer) (
 		return &exitError{exitInterrupted, errors.New("interrupted")}
 	case !result.Passed():
 		return &exitError{exitFailed, fmt.Errorf("%w; reproduce with --seed %d", &checksError{result.Report("")}, o.seed)}
+	case upgrade != nil && len(upgrade.Waiting()) > 0:
+		return &exitError{exitFailed, fmt.Errorf("the faults ended before the upgrade of %s: raise --rounds", strings.Join(upgrade.Waiting(), ", "))}
 	}
 	o.verdict.success = "no data loss or consistency violation; " + result.Coverage()
 	return nil
@@ -220,7 +227,7 @@ func (o *faultsOptions) start(ctx context.Context, dir string, log *slog.Logger)
 		c, err := driver.StartContainers(ctx, driver.ContainerOptions{File: o.composeFile, Environ: os.Environ(), Dir: dir, Log: log})
 		return c, "containers", err
 	}
-	options := driver.Options{Binary: o.binary, Nodes: o.nodes, Zones: o.zones, Dir: dir, Seed: o.seed, Log: log}
+	options := driver.Options{Binary: cmp.Or(o.upgradeFrom, o.binary), Nodes: o.nodes, Zones: o.zones, Dir: dir, Seed: o.seed, Log: log}
 	// The fault failed-table writes so much that the default log would fill the small disks.
 	options.Env = []string{"LOG_RETAIN_BYTES=67108864"}
 	options.DelayableDisks = slices.ContainsFunc(o.plan.Strikes, func(s nemesis.Strike) bool {
@@ -275,6 +282,9 @@ func (o *faultsOptions) command() string {
 		o.faults, o.campaign.Rounds, o.campaign.Duration, o.seed, o.campaign.MaxUnavailable)
 	if o.campaign.Target != target.Client {
 		line += " --target " + o.campaign.Target
+	}
+	if o.upgradeFrom != "" {
+		line += " --" + upgradeFlag + " " + o.upgradeFrom
 	}
 	return line
 }

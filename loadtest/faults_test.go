@@ -26,6 +26,8 @@ func TestFaultsUsage(t *testing.T) {
 		{[]string{"--hold", "-1s"}, "hold is -1s"},
 		{[]string{"--kvnode", "/nowhere/kvnode"}, "--kvnode is"},
 		{[]string{"--kvnode", os.Args[0], "--kvctl", "/nowhere/kvctl"}, "--kvctl is"},
+		{[]string{"--kvnode", os.Args[0], "--upgrade-from", "/nowhere/kvnode"}, "--upgrade-from is"},
+		{[]string{"--kvnode", os.Args[0], "--upgrade-from", os.Args[0], "--driver", "compose"}, "--upgrade-from does not work"},
 		{[]string{"--kvnode", os.Args[0], "--out", used}, "it has the logs of an earlier run"},
 	} {
 		var stdout, stderr strings.Builder

@@ -313,6 +313,13 @@ func (c *Cluster) Install(i int, binary string) {
 	n.command = append(slices.Clip(n.command[:len(n.command)-1]), binary)
 }
 
+// InstallOnNew sets the kvnode of the nodes that are added from now on.
+func (c *Cluster) InstallOnNew(binary string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.options.Binary = binary
+}
+
 // Restart starts node i again, with its old addresses and data.
 func (c *Cluster) Restart(ctx context.Context, i int) error { return c.Nodes()[i].Start(ctx) }
 

@@ -71,6 +71,8 @@ type Options struct {
 	Dir string
 	// Told, if not nil, is called when a fault begins and when it has ended.
 	Told func(nemesis.Window)
+	// BeforeStrike is passed to [nemesis.Options].
+	BeforeStrike func(context.Context) error
 }
 
 // Result is the result of a campaign.
@@ -182,7 +184,7 @@ func (r *Result) hurt(ctx context.Context, o Options, h *recording) {
 	finishQueues := r.startQueues(ctx, o)
 	windows, err := nemesis.Run(ctx, nemesis.Options{
 		Driver: o.Cluster, Plan: o.Plan, Rounds: o.Rounds, Duration: o.Duration, AtMost: o.AtMost,
-		RecoverWithin: o.RecoverWithin, Told: o.Told,
+		RecoverWithin: o.RecoverWithin, Told: o.Told, BeforeStrike: o.BeforeStrike,
 	})
 	for _, w := range windows {
 		r.Windows = append(r.Windows, Window{Window: w})

@@ -56,6 +56,9 @@ type Options struct {
 	RecoverWithin time.Duration
 	// Told, if not nil, is called for each window when it begins and when it ends.
 	Told func(Window)
+	// BeforeStrike, if not nil, changes the cluster before each strike. All copies are in sync before
+	// the call, and again before the strike. An error ends the run.
+	BeforeStrike func(context.Context) error
 }
 
 // diagnoseWithin is the time limit for a diagnosis.
@@ -171,7 +174,7 @@ func (r *runner) strike(ctx context.Context, step Step) error {
 func (r *runner) prepare(ctx context.Context, step Step, w *Window) ([]*scene, error) {
 	waiting, cancel := r.within(ctx)
 	defer cancel()
-	if err := r.Driver.AwaitInSync(waiting); err != nil {
+	if err := r.awaitCalm(waiting); err != nil {
 		return nil, fmt.Errorf("%w before %s: %w\n%s", ErrNotRecovered, w.Fault, err, r.diagnose(ctx))
 	}
 	status, err := r.Driver.Status(waiting)
@@ -187,6 +190,17 @@ func (r *runner) prepare(ctx context.Context, step Step, w *Window) ([]*scene, e
 		scenes = append(scenes, &scene{driver: r.Driver, spec: spec, random: random, status: status, window: w})
 	}
 	return scenes, nil
+}
+
+// awaitCalm waits until all copies are in sync, also after [Options.BeforeStrike].
+func (r *runner) awaitCalm(ctx context.Context) error {
+	if err := r.Driver.AwaitInSync(ctx); err != nil || r.BeforeStrike == nil {
+		return err
+	}
+	if err := r.BeforeStrike(ctx); err != nil {
+		return err
+	}
+	return r.Driver.AwaitInSync(ctx)
 }
 
 // lastFirst sorts the faults in the reverse order of their ends. A fault that

@@ -1,10 +1,10 @@
-// Command buildnode builds a kvnode for "make bench NAME=release". It runs in the root of the repository.
+// Command buildnode builds a kvnode for comparisons and upgrades. It runs in the root of the repository.
 //
 //	go run ./internal/testkit/release/buildnode VERSION OUTPUT
 //
-// VERSION is a release such as 0.4.0, a git revision, or "." for the working tree. All versions get
-// the same toolchain and flags. The programs of [release.Build] are unsuitable for benchmarks,
-// because they have edits and no inlining.
+// VERSION is a release such as 0.4.0, "last" for the last one, a git revision, or "." for the working
+// tree. All versions get the same toolchain and flags. The programs of [release.Build] are
+// unsuitable for benchmarks, because they have edits and no inlining.
 package main
 
 import (
@@ -18,7 +18,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
-const workingTree = "."
+const (
+	workingTree = "."
+	lastRelease = "last"
+)
 
 func main() {
 	if len(os.Args) != 3 {
@@ -60,7 +63,7 @@ func resolve(version string) (string, error) {
 	var numbers []string
 	for _, r := range release.All {
 		numbers = append(numbers, r.Number)
-		if r.Number == version {
+		if r.Number == version || version == lastRelease {
 			revision = r.Commit
 		}
 	}
