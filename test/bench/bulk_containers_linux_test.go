@@ -112,14 +112,20 @@ func peakMemory(ctx context.Context, pids []int) float64 {
 // count towards the limit of an earlier container.
 func (c containers) evictFiles() {
 	c.t.Helper()
+	evictFiles(c.t, c.dir)
+}
+
+// evictFiles removes the files below a directory from the page cache.
+func evictFiles(t *testing.T, dir string) {
+	t.Helper()
 	syscall.Sync()
-	for _, path := range filesIn(c.dir) {
+	for _, path := range filesIn(dir) {
 		file, err := os.Open(path)
 		if err != nil {
 			continue // the node has deleted it
 		}
-		must(c.t, "evict", unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED))
-		must(c.t, "close", file.Close())
+		must(t, "evict", unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED))
+		must(t, "close", file.Close())
 	}
 }
 
