@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
 const (
@@ -38,5 +36,9 @@ func (p *Priority) Take(ctx context.Context, l *rate.Limiter, n int, hasPriority
 		return nil
 	}
 	seconds := yieldFactor * float64(n) / float64(l.Limit())
-	return sleep.For(ctx, time.Duration(seconds*float64(time.Second)))
+	select {
+	case <-ctx.Done():
+	case <-time.After(time.Duration(seconds * float64(time.Second))):
+	}
+	return ctx.Err()
 }

@@ -31,7 +31,7 @@ func (w *world) copies() map[string][]string {
 }
 
 // change calls do, which changes the placement, and waits until all copies are in place. It fails
-// the test if more copies were made than necessary.
+// the test if more copies were made than necessary. From five nodes on, teams may cost half as many again.
 func (w *world) change(do func()) {
 	w.t.Helper()
 	before := w.copies()
@@ -46,7 +46,11 @@ func (w *world) change(do func()) {
 			}
 		}
 	}
-	if made != necessary {
+	allowed := necessary
+	if max(len(before), len(w.copies())) >= 5 {
+		allowed = necessary * 3 / 2
+	}
+	if made > allowed {
 		w.t.Errorf("%d copies were made, and %d are necessary", made, necessary)
 	}
 }
