@@ -123,7 +123,7 @@ func (n *Network) attach(ctx context.Context, name string) (string, error) {
 	}
 	for _, args := range [][]string{
 		{"address", "add", address + "/24", "dev", device},
-		{"link", "set", device, "mtu", "9000", "txqueuelen", "65536", "up"},
+		{"link", "set", device, "mtu", "9000", "txqueuelen", "32767", "up"}, // newer kernels reject a longer queue
 		{"link", "set", "lo", "up"},
 	} {
 		if _, err := runIP(ctx, append(ip, args...)...); err != nil {
