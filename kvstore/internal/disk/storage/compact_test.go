@@ -77,6 +77,9 @@ func TestCompactionYieldsAndCanBeCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newBusyStore(t)
 		s.flush()
+		// With a lower level, one new table is work for compactUntil, and too little for a routine compaction.
+		check(t, s.compactUntil(t.Context(), never))
+		s.flush()
 		ctx, cancel := context.WithCancel(t.Context())
 		err := s.compactUntil(ctx, func() bool {
 			s.flush()
