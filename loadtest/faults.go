@@ -209,7 +209,7 @@ func (o *faultsOptions) run(ctx context.Context, dir string, stdout io.Writer) (
 	case !result.Passed():
 		return &exitError{exitFailed, fmt.Errorf("%w; reproduce with --seed %d", &checksError{result.Report("")}, o.seed)}
 	case upgrade != nil && len(upgrade.Waiting()) > 0:
-		return &exitError{exitFailed, fmt.Errorf("the faults ended before the upgrade of %s: raise --rounds", strings.Join(upgrade.Waiting(), ", "))}
+		return &exitError{exitFailed, fmt.Errorf("the faults ended before the upgrade of %s: allow more faults", strings.Join(upgrade.Waiting(), ", "))}
 	}
 	o.verdict.success = "no data loss or consistency violation; " + result.Coverage()
 	return nil

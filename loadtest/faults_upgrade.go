@@ -11,7 +11,7 @@ import (
 
 const upgradeFlag = "upgrade-from"
 
-// checkUpgrade validates --upgrade-from, and resolves its path.
+// checkUpgrade validates --upgrade-from, resolves its path, and plans at least one fault for each node.
 func (o *faultsOptions) checkUpgrade() error {
 	if o.upgradeFrom == "" {
 		return nil
@@ -21,9 +21,11 @@ func (o *faultsOptions) checkUpgrade() error {
 	}
 	path, err := exec.LookPath(o.upgradeFrom)
 	if err != nil {
-		return fmt.Errorf("--%s is %q: use the path of an older kvnode: %w", upgradeFlag, o.upgradeFrom, err)
+		return fmt.Errorf("--%s is %q: use the path of an older kvnode, like ./kvnode-old: %w", upgradeFlag, o.upgradeFrom, err)
 	}
 	o.upgradeFrom = path
+	faultsPerRound := len(o.plan.Strikes)
+	o.campaign.Rounds = max(o.campaign.Rounds, (o.nodes+faultsPerRound-1)/faultsPerRound)
 	return nil
 }
 
