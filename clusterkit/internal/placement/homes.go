@@ -18,12 +18,13 @@ type prices struct {
 var pricesToTry = []prices{{copy: 1, guest: 3}, {copy: 1, guest: 1}, {copy: 4, guest: 1}}
 
 // chooseInTeams is like [cluster.chooseReplicas], but gives each partition a home team, and prefers
-// its nodes. The limits of nodes and zones stay the same.
+// its nodes. The limits of nodes and zones stay the same. If limited, it copies at most 1.5 times
+// the minimum.
 //
 // Teams can cost copies. For example, abc and def are two teams. Node g joins, and gets 3/7 of the
 // partitions. When h and i have joined too, each team has a third. So g has had to give some replicas
 // back, although a plan with fewer copies would have passed them on to h and i.
-func (c *cluster) chooseInTeams() ([][]int32, error) {
+func (c *cluster) chooseInTeams(limited bool) ([][]int32, error) {
 	cheapest, err := c.chooseReplicas()
 	if err != nil || !c.hasUseForTeams() || slices.EqualFunc(cheapest, c.current, sameNodes) {
 		return cheapest, err
@@ -35,7 +36,7 @@ func (c *cluster) chooseInTeams() ([][]int32, error) {
 	allowed := c.copiesFor(cheapest) * 3 / 2
 	for _, price := range pricesToTry {
 		replicas, err := c.chooseNear(homes, price)
-		if err != nil || c.copiesFor(replicas) <= allowed {
+		if err != nil || !limited || c.copiesFor(replicas) <= allowed {
 			return replicas, err
 		}
 	}
@@ -47,8 +48,8 @@ func (c *cluster) hasUseForTeams() bool {
 	return c.copies > 1 && len(c.nodes) > c.copies+1
 }
 
-func sameNodes(a, b []int32) bool {
-	isMissing := func(i int32) bool { return !slices.Contains(b, i) }
+func sameNodes[T int32 | string](a, b []T) bool {
+	isMissing := func(node T) bool { return !slices.Contains(b, node) }
 	return len(a) == len(b) && !slices.ContainsFunc(a, isMissing)
 }
 

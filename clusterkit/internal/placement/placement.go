@@ -64,7 +64,15 @@ func Plan(req Request) ([][]string, error) { return planWith(req, (*cluster).cho
 
 // PlanInTeams is like [Plan], but keeps the partitions of each node on the same few other nodes. It
 // copies at most 1.5 times as many replicas, so it does not change a plan that is balanced.
-func PlanInTeams(req Request) ([][]string, error) { return planWith(req, (*cluster).chooseInTeams) }
+func PlanInTeams(req Request) ([][]string, error) {
+	return planWith(req, func(c *cluster) ([][]int32, error) { return c.chooseInTeams(true) })
+}
+
+// PlanInTeamsAtAnyCost is like [PlanInTeams], but has no limit on the copies. It too does not change a
+// plan that is balanced.
+func PlanInTeamsAtAnyCost(req Request) ([][]string, error) {
+	return planWith(req, func(c *cluster) ([][]int32, error) { return c.chooseInTeams(false) })
+}
 
 func planWith(req Request, chooseReplicas func(*cluster) ([][]int32, error)) ([][]string, error) {
 	c, err := newCluster(req)

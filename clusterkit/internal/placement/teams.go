@@ -112,3 +112,19 @@ func (b *teamBuilder) teams() []team {
 	}
 	return teams
 }
+
+// HasOnlyTeams reports whether all partitions of each node are on the same nodes.
+func HasOnlyTeams(plan [][]string) bool {
+	firstSet := make(map[string][]string)
+	for _, set := range plan {
+		for _, id := range set {
+			if firstSet[id] == nil {
+				firstSet[id] = set
+			}
+			if !sameNodes(set, firstSet[id]) {
+				return false
+			}
+		}
+	}
+	return true
+}

@@ -68,9 +68,14 @@ type layout = [][]string
 // that the node still has. A plan that starts from the existing replicas is then cheaper.
 func (r replanner) cheapestPlan() (layout, error) {
 	previous := r.layoutOf(r.previousNodes)
-	best, err := r.planFrom(previous)
+	best, err := placement.PlanInTeams(r.requestFrom(previous))
 	if err != nil || sameReplicas(best, r.layoutOf(balancedNodes)) {
 		return best, err // a plan that is still balanced stays, because it may include manual moves
+	}
+	planFrom := placement.PlanInTeams
+	if placement.HasOnlyTeams(best) {
+		// If a change is undone halfway, the fewest copies would leave the replicas scattered for good.
+		planFrom = placement.PlanInTeamsAtAnyCost
 	}
 	assigned := r.layoutOf(assignedNodes)
 	filled := r.layoutOf(r.filledNodes)
@@ -78,7 +83,7 @@ func (r replanner) cheapestPlan() (layout, error) {
 		if sameReplicas(start, previous) {
 			continue
 		}
-		plan, err := r.planFrom(start)
+		plan, err := planFrom(r.requestFrom(start))
 		if err != nil {
 			return nil, err
 		}
@@ -91,13 +96,13 @@ func (r replanner) cheapestPlan() (layout, error) {
 	return best, nil
 }
 
-func (r replanner) planFrom(start layout) (layout, error) {
-	return placement.PlanInTeams(placement.Request{
+func (r replanner) requestFrom(start layout) placement.Request {
+	return placement.Request{
 		Partitions:        len(r.m.Partitions),
 		ReplicationFactor: r.m.Config.ReplicationFactor,
 		Nodes:             r.nodes,
 		Current:           start,
-	})
+	}
 }
 
 // layoutOf returns the nodes of each partition, without duplicates and nodes that can have no replicas.

@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -109,5 +110,33 @@ func TestAPauseHoldsBackNoRepair(t *testing.T) {
 				t.Errorf("%+v", health)
 			}
 		})
+	}
+}
+
+func TestAnUndoHalfwayRestoresTheTeams(t *testing.T) {
+	for name, change := range map[string]struct{ do, undo state.Command }{
+		"drain":  {state.Drain{Node: "n6", Drain: true}, state.Drain{Node: "n6"}},
+		"weight": {state.SetWeight{Node: "n1", Weight: 3}, state.SetWeight{Node: "n1", Weight: 1}},
+		"factor": {state.SetReplicationFactor{ReplicationFactor: 4}, state.SetReplicationFactor{ReplicationFactor: 3}},
+		"join":   {joinOf(13), state.Drain{Node: "n13", Drain: true}},
+	} {
+		for _, nodes := range []int{6, 9, 12} {
+			for _, rounds := range []int{1, 2, 4, 6} {
+				const finishedInRound = 3
+				m := startMoves(t, balancedMap(t, nodes, 48), change.do)
+				for range rounds {
+					m = startMoves(t, startMoves(t, finishCopies(t, m, finishedInRound)))
+				}
+				undone := statetest.Settle(t, statetest.Apply(t, m, change.undo))
+				sets := map[string]bool{}
+				for _, p := range undone.Partitions {
+					sets[fmt.Sprint(slices.Sorted(slices.Values(p.Desired)))] = true
+				}
+				copies, finished := copiesBetween(m, undone), rounds*finishedInRound
+				if len(sets) != nodes/3 || copies > finished {
+					t.Errorf("%s on %d nodes: %d copies undo %d, and leave %d replica sets", name, nodes, copies, finished, len(sets))
+				}
+			}
+		}
 	}
 }
