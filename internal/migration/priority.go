@@ -9,36 +9,49 @@ import (
 )
 
 const (
-	// yieldFactor makes a copy that yields wait this many times as long as its bytes take. It still
-	// makes progress, so its other end does not give it up.
-	yieldFactor = 16
-	// yieldFor is how long the other copies yield after bytes with priority. So a copy that has
-	// priority but is stuck holds up no other.
-	yieldFor = 250 * time.Millisecond
+	// priorityLasts is how long after its last bytes a copy still has priority.
+	priorityLasts = 250 * time.Millisecond
+	// maxYield is how long a copy yields before it takes one part anyway. Its other end would
+	// otherwise give it up.
+	maxYield = 3 * time.Second
 )
 
-// Priority gives most of one limiter's rate to the copies that cannot wait. The zero value is ready for use.
+// Priority divides the rate of one limiter. Copies with priority take what they can use, and the others
+// get the rest. The zero value is ready for use.
 type Priority struct {
 	// until is when the other copies stop yielding. It is nil before the first bytes with priority.
 	until atomic.Pointer[time.Time]
 }
 
-// Take is like the function [Take]. Without priority, it also waits for the copies that have it.
+// Take is like the function [Take]. Without priority, it first yields to the copies that have it.
 func (p *Priority) Take(ctx context.Context, l *rate.Limiter, n int, hasPriority bool) error {
-	if err := Take(ctx, l, n); err != nil || l.Limit() == rate.Inf {
-		return err
-	}
 	if hasPriority {
-		p.until.Store(new(time.Now().Add(yieldFor)))
-		return nil
+		p.until.Store(new(time.Now().Add(Debt(l) + priorityLasts)))
+	} else {
+		p.yield(ctx, l)
 	}
-	if until := p.until.Load(); until == nil || time.Now().After(*until) {
-		return nil
+	return Take(ctx, l, n)
+}
+
+// yield waits until the limiter has saved half of its burst, which shows that some of the rate is unused.
+func (p *Priority) yield(ctx context.Context, l *rate.Limiter) {
+	deadline := time.Now().Add(maxYield)
+	for p.isClaimed() && time.Now().Before(deadline) {
+		limit := l.Limit()
+		missing := float64(l.Burst())/2 - l.Tokens()
+		if missing <= 0 || limit == rate.Inf {
+			return
+		}
+		refill := time.Duration(missing / float64(limit) * float64(time.Second))
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(min(max(refill, time.Millisecond), priorityLasts)):
+		}
 	}
-	seconds := yieldFactor * float64(n) / float64(l.Limit())
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Duration(seconds * float64(time.Second))):
-	}
-	return ctx.Err()
+}
+
+func (p *Priority) isClaimed() bool {
+	until := p.until.Load()
+	return until != nil && time.Now().Before(*until)
 }

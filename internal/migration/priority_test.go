@@ -3,50 +3,64 @@ package migration
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// shareRate runs copies for ten seconds, and returns the share of the rate that each got. The first
-// has priority, and ends after some time.
-func shareRate(t *testing.T, bytesPerSecond int64, firstRunsFor time.Duration) (shares [3]float64) {
+// shareRate runs one copy with priority and some without for 20 seconds, and returns the share of the
+// rate that each got. The first copy pauses after each part.
+func shareRate(t *testing.T, bytesPerSecond int64, others int, pause time.Duration) []float64 {
 	t.Helper()
-	const total = 10 * time.Second
+	const total = 20 * time.Second
+	shares := make([]float64, 1+others)
 	synctest.Test(t, func(t *testing.T) {
 		throttle := NewThrottle(Settings{BytesPerSecond: bytesPerSecond, Copies: 2})
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(total, cancel)
 		var priority Priority
 		var copies sync.WaitGroup
-		var taken [3]atomic.Int64
-		for i, runsFor := range []time.Duration{firstRunsFor, total, total} {
+		for i := range shares {
 			copies.Go(func() {
-				ctx, cancel := context.WithCancel(t.Context())
-				time.AfterFunc(runsFor, cancel)
 				for priority.Take(ctx, throttle.Out, throttle.Part(), i == 0) == nil {
-					taken[i].Add(int64(throttle.Part()))
+					shares[i] += float64(throttle.Part()) / total.Seconds() / float64(bytesPerSecond)
+					if i == 0 {
+						<-time.After(pause)
+					}
 				}
 			})
 		}
 		copies.Wait()
-		for i := range shares {
-			shares[i] = float64(taken[i].Load()) / total.Seconds() / float64(bytesPerSecond)
-		}
 	})
 	return shares
 }
 
+func sumOf(shares []float64) (sum float64) {
+	for _, share := range shares {
+		sum += share
+	}
+	return sum
+}
+
 func TestACopyWithPriorityGetsMostOfTheRate(t *testing.T) {
-	for _, limit := range []int64{MinBytesPerSecond, DefaultBytesPerSecond} {
-		shares := shareRate(t, limit, 10*time.Second)
-		if shares[0] < 0.85 || min(shares[1], shares[2]) < 0.03 || shares[0]+shares[1]+shares[2] > 1.01 {
-			t.Errorf("the shares of %d bytes a second are %.2f", limit, shares)
+	for limit, others := range map[int64]int{MinBytesPerSecond: 8, DefaultBytesPerSecond: 63} {
+		shares := shareRate(t, limit, others, 0)
+		if shares[0] < 0.8 || sumOf(shares) > 1.01 {
+			t.Errorf("the shares of %d bytes a second are %.3f", limit, shares)
+		}
+		partShare := float64(Burst(float64(limit))) / 20 / float64(limit)
+		for i, share := range shares {
+			if share < 4*partShare {
+				t.Errorf("copy %d has sent fewer than four parts at %d bytes a second", i, limit)
+			}
 		}
 	}
 }
 
-func TestNoCopyYieldsToOneThatHasStopped(t *testing.T) {
-	if shares := shareRate(t, MinBytesPerSecond, 100*time.Millisecond); shares[1]+shares[2] < 0.85 {
-		t.Errorf("the shares are %.2f", shares)
+func TestOtherCopiesGetTheRateThatPriorityLeavesUnused(t *testing.T) {
+	for _, pause := range []time.Duration{60 * time.Millisecond, time.Minute} {
+		if shares := shareRate(t, DefaultBytesPerSecond, 2, pause); sumOf(shares[1:]) < 0.9 {
+			t.Errorf("with pauses of %v, the shares are %.2f", pause, shares)
+		}
 	}
 }
