@@ -36,7 +36,8 @@ var (
 	ErrInvalidPlan    = placement.ErrInvalidPlan
 )
 
-// Plan returns the nodes that should hold each partition, the primary first.
+// Plan returns the nodes that should hold each partition, the primary first. It copies the
+// fewest replicas. A cluster may choose another plan, which gives each node fewer peers.
 //
 // Deprecated: Use ClusterKit.DryRun to preview the moves of a cluster.
 func Plan(req Request) ([][]string, error) { return placement.Plan(req) }

@@ -102,8 +102,7 @@ func (f *flow) sendFromCell(u int32) bool {
 }
 
 // sendAnywhere tries all nodes of the group. It starts at another node for
-// each replica, so that the partitions of a node share it with many others,
-// and many take over when it fails.
+// each replica, so that replicas without a cheaper offer spread evenly.
 func (f *flow) sendAnywhere(u int32, p int, g int32) bool {
 	s := &f.search
 	class := s.live.class(g, f.potential[u]+f.anywhere, s.level[u]+1)

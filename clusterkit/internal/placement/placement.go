@@ -13,7 +13,8 @@
 //   - The replicas of a partition are spread over the zones as evenly as the shares of
 //     the nodes allow. Two replicas are never in the same zone if the zones have equal
 //     weight and there are at least as many zones as replicas.
-//   - No other plan with these properties copies fewer replicas.
+//   - No other plan with these properties copies fewer replicas than that of [Plan].
+//     A cluster uses [PlanInTeams], which may copy more.
 //   - Primaries are balanced by changing roles among the replicas, never by copying. No
 //     other choice changes fewer primaries.
 //

@@ -61,9 +61,9 @@ type replanner struct {
 // layout lists some nodes for each partition, with the primary first.
 type layout = [][]string
 
-// cheapestPlan returns a balanced plan that leaves the least data to copy.
+// cheapestPlan returns the balanced plan in teams that leaves the least data to copy.
 //
-// The planner stays as close as it can to the layout that it starts from. Normally that is the previous
+// The planner stays close to the layout that it starts from. Normally that is the previous
 // plan, so that migrations continue. But after an undrain, for example, the previous plan omits replicas
 // that the node still has. A plan that starts from the existing replicas is then cheaper.
 func (r replanner) cheapestPlan() (layout, error) {
