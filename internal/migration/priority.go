@@ -12,8 +12,8 @@ const (
 	// priorityLasts is how long after its last bytes a copy still has priority.
 	priorityLasts = 250 * time.Millisecond
 	// maxYield is how long a copy yields before it takes one part anyway. Its other end would
-	// otherwise give it up.
-	maxYield = 3 * time.Second
+	// otherwise report it as stalled. The margin is for the wait in the limiter.
+	maxYield = silentAfter - 500*time.Millisecond
 )
 
 // Priority divides the rate of one limiter. Copies with priority take what they can use, and the others
@@ -43,10 +43,11 @@ func (p *Priority) yield(ctx context.Context, l *rate.Limiter) {
 			return
 		}
 		refill := time.Duration(missing / float64(limit) * float64(time.Second))
+		refill = max(refill, time.Millisecond)
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(max(refill, time.Millisecond), priorityLasts)):
+		case <-time.After(min(refill, priorityLasts, time.Until(deadline))):
 		}
 	}
 }

@@ -2,6 +2,7 @@ package migration
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -62,5 +63,31 @@ func TestOtherCopiesGetTheRateThatPriorityLeavesUnused(t *testing.T) {
 		if shares := shareRate(t, DefaultBytesPerSecond, 2, pause); sumOf(shares[1:]) < 0.9 {
 			t.Errorf("with pauses of %v, the shares are %.2f", pause, shares)
 		}
+	}
+}
+
+func TestACopyThatYieldsIsNotReportedAsStalled(t *testing.T) {
+	for limit, others := range map[int64]int{MinBytesPerSecond: 8, DefaultBytesPerSecond: 63} {
+		synctest.Test(t, func(t *testing.T) {
+			throttle := NewThrottle(Settings{BytesPerSecond: limit, Copies: 2})
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(20*time.Second, cancel)
+			var priority Priority
+			var copies sync.WaitGroup
+			longest := make([]time.Duration, 1+others)
+			for i := range longest {
+				copies.Go(func() {
+					for ctx.Err() == nil {
+						began := time.Now()
+						_ = priority.Take(ctx, throttle.Out, throttle.Part(), i == 0)
+						longest[i] = max(longest[i], time.Since(began))
+					}
+				})
+			}
+			copies.Wait()
+			if silent := slices.Max(longest); silent >= silentAfter {
+				t.Errorf("at %d bytes a second, a copy sent nothing for %v", limit, silent)
+			}
+		})
 	}
 }
