@@ -34,6 +34,8 @@ type model struct {
 	t     *testing.T
 	place directory
 	conns chan net.Conn
+	// closed ends Accept, and any dial that net/http continues after its request has ended.
+	closed chan struct{}
 	// protocol is what the status reports.
 	protocol int
 
@@ -56,7 +58,7 @@ type model struct {
 }
 
 func newModel(t *testing.T, seed uint64) *model {
-	m := &model{t: t, resume: true, place: directory(t.TempDir()), conns: make(chan net.Conn), random: rand.New(rand.NewPCG(seed, 0)), fault: func(string) error { return nil }}
+	m := &model{t: t, resume: true, place: directory(t.TempDir()), conns: make(chan net.Conn), closed: make(chan struct{}), random: rand.New(rand.NewPCG(seed, 0)), fault: func(string) error { return nil }}
 	for range 10 {
 		m.commit()
 	}
@@ -67,12 +69,14 @@ func newModel(t *testing.T, seed uint64) *model {
 }
 
 func (m *model) Addr() net.Addr { return &net.TCPAddr{} }
-func (m *model) Close() error   { close(m.conns); return nil }
+func (m *model) Close() error   { close(m.closed); return nil }
 func (m *model) Accept() (net.Conn, error) {
-	if c, ok := <-m.conns; ok {
+	select {
+	case c := <-m.conns:
 		return c, nil
+	case <-m.closed:
+		return nil, net.ErrClosed
 	}
-	return nil, net.ErrClosed
 }
 
 // commit sets or deletes a key in each partition. Keys and values are not always text.
@@ -173,8 +177,12 @@ func (m *model) call(ctx context.Context, _, path string, body, answer any) erro
 func (m *model) cluster() Cluster {
 	c, err := client.New(client.Config{Endpoints: []string{"model:1"}, ReadTimeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) {
 		ours, theirs := net.Pipe()
-		m.conns <- theirs
-		return ours, nil
+		select {
+		case m.conns <- theirs:
+			return ours, nil
+		case <-m.closed:
+			return nil, net.ErrClosed
+		}
 	}})
 	if err != nil {
 		m.t.Fatal(err)
