@@ -72,13 +72,13 @@ func (r replanner) cheapestPlan() (layout, error) {
 	if err != nil || sameReplicas(best, r.layoutOf(balancedNodes)) {
 		return best, err // a plan that is still balanced stays, because it may include manual moves
 	}
+	assigned := r.layoutOf(assignedNodes)
+	filled := r.layoutOf(r.filledNodes)
 	planFrom := placement.PlanInTeams
-	if placement.HasOnlyTeams(best) {
+	if !sameReplicas(filled, previous) && placement.HasOnlyTeams(best) && r.isHalfway() {
 		// If a change is undone halfway, the fewest copies would leave the replicas scattered for good.
 		planFrom = placement.PlanInTeamsAtAnyCost
 	}
-	assigned := r.layoutOf(assignedNodes)
-	filled := r.layoutOf(r.filledNodes)
 	for _, start := range []layout{assigned, filled} {
 		if sameReplicas(start, previous) {
 			continue
@@ -94,6 +94,26 @@ func (r replanner) cheapestPlan() (layout, error) {
 		}
 	}
 	return best, nil
+}
+
+// isHalfway reports whether the existing replicas are between two plans: they are not balanced, even
+// for the nodes that hold them. For example, a drain is halfway once its first copy has finished.
+func (r replanner) isHalfway() bool {
+	hasReplica := make(map[string]bool)
+	for i := range r.m.Partitions {
+		for _, id := range r.filledNodes(&r.m.Partitions[i]) {
+			hasReplica[id] = true
+		}
+	}
+	holders := replanner{m: r.m}
+	for _, n := range r.m.Nodes {
+		if hasReplica[n.ID] {
+			holders.nodes = append(holders.nodes, placement.Node{ID: n.ID, Weight: n.Weight, Zone: n.Zone})
+		}
+	}
+	filled := holders.layoutOf(r.filledNodes)
+	balanced, err := placement.Plan(holders.requestFrom(filled))
+	return err == nil && !sameReplicas(balanced, filled)
 }
 
 func (r replanner) requestFrom(start layout) placement.Request {

@@ -140,3 +140,27 @@ func TestAnUndoHalfwayRestoresTheTeams(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUndoBeforeAnyCopyCostsNoMoreThanTheDirectWay(t *testing.T) {
+	for factor := 2; factor <= 3; factor++ {
+		for nodes := 5; nodes <= 7; nodes++ {
+			// Each bit says whether the cluster settles after a join, which decides where the replicas are.
+			for settles := range 1 << (nodes - 2) {
+				m := statetest.NewMap(10, factor)
+				for i := range nodes {
+					if m = statetest.Apply(t, m, joinOf(i+1)); (settles<<1)&(1<<i) != 0 || i == nodes-1 {
+						m = statetest.Settle(t, m)
+					}
+				}
+				wrong, right := fmt.Sprint("n", nodes), fmt.Sprint("n", nodes-1)
+				direct := statetest.Settle(t, statetest.Apply(t, m, state.Drain{Node: right, Drain: true}))
+				detour := startMoves(t, m, state.Drain{Node: wrong, Drain: true})
+				detour = startMoves(t, detour, state.Drain{Node: right, Drain: true})
+				detour = statetest.Settle(t, statetest.Apply(t, detour, state.Drain{Node: wrong}))
+				if got, enough := copiesBetween(m, detour), copiesBetween(m, direct); got > enough {
+					t.Errorf("%d nodes, factor %d, joins %b: %d copies, but %d are enough", nodes, factor, settles, got, enough)
+				}
+			}
+		}
+	}
+}
