@@ -54,6 +54,7 @@ var queues = []queue{
 //suite:backlogs
 func TestQueuesOutlastBacklogAndKill(t *testing.T) {
 	short.Heavy(t)
+	harness.TakeTurn(t)
 	s := startStore(t)
 	for _, q := range queues {
 		t.Run(q.name, func(t *testing.T) { q.run(t, s) })

@@ -104,6 +104,7 @@ func TestCopyOutlastsADiskWithoutAFreeByte(t *testing.T) {
 func TestDrainFreesADiskThatWritesHaveFilled(t *testing.T) {
 	t.Parallel()
 	short.Heavy(t)
+	harness.TakeTurn(t)
 	const room = 200 << 20
 	ctx := harness.Within(t, 4*time.Minute)
 	p := startOnOwnDisks(t, ctx, 4)
