@@ -87,7 +87,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	options := cfg.store
 	options.MemoryBudget = cfg.claimMemory(log)
 	var store *kvstore.Store
-	listener = answerProbesDuring(listener, ck.GetMyNodeID(), slowStart, func() { store, err = kvstore.Attach(ctx, ck, options) })
+	listener = answerProbesDuring(listener, ck, slowStart, func() { store, err = kvstore.Attach(ctx, ck, options) })
 	if errors.Is(err, context.Canceled) {
 		log.Info("stopping; the next start converts the old data again")
 		return ck.Stop()

@@ -13,6 +13,9 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 )
 
 const (
@@ -27,25 +30,34 @@ const (
 // startingListener is the HTTP listener of a node whose store is still opening. That takes a time that
 // grows with the data, so no timeout of a liveness probe would fit all nodes.
 //
-// It answers GET /livez itself. All other connections wait, and Accept returns them untouched.
+// It answers GET /livez itself, with or without TLS. All other connections wait, and Accept returns
+// them with their requests unread.
 type startingListener struct {
 	*net.TCPListener
-	nodeID string
-	work   sync.WaitGroup
+	ck   *clusterkit.ClusterKit
+	work sync.WaitGroup
 
 	mu   sync.Mutex
-	held []*net.TCPConn
+	held []*heldConn
+}
+
+// heldConn is a connection that waits for the store.
+type heldConn struct {
+	net.Conn
+	socket *net.TCPConn
+	// secured is set if the node has answered the TLS handshake of a client.
+	secured bool
 }
 
 // answerProbesDuring calls open, and answers liveness probes if that takes longer than a delay. It
 // returns the listener to serve afterwards.
-func answerProbesDuring(listener net.Listener, nodeID string, delay time.Duration, open func()) net.Listener {
+func answerProbesDuring(listener net.Listener, ck *clusterkit.ClusterKit, delay time.Duration, open func()) net.Listener {
 	tcp, isTCP := listener.(*net.TCPListener)
 	if !isTCP {
 		open()
 		return listener
 	}
-	l := &startingListener{TCPListener: tcp, nodeID: nodeID}
+	l := &startingListener{TCPListener: tcp, ck: ck}
 	accepted := make(chan struct{})
 	slow := time.AfterFunc(delay, func() {
 		defer close(accepted)
@@ -59,29 +71,53 @@ func answerProbesDuring(listener net.Listener, nodeID string, delay time.Duratio
 	_ = l.SetDeadline(time.Now())
 	<-accepted
 	_ = l.SetDeadline(time.Time{})
-	l.setReadDeadlines(time.Now())
 	l.work.Wait()
-	l.setReadDeadlines(time.Time{})
+	l.closeAbandoned()
 	return l
 }
 
 func (l *startingListener) holdConnections() {
 	for {
-		conn, err := l.AcceptTCP()
+		socket, err := l.AcceptTCP()
 		if err != nil {
 			return
 		}
-		l.hold(conn)
-		l.work.Go(func() {
-			if isProbe(conn) {
-				l.release(conn)
-				l.answer(conn)
-			}
-		})
+		conn, err := l.ck.SecureHTTP(new(http.Server), acceptedSocket{l, socket}).Accept()
+		if err != nil {
+			return
+		}
+		held := &heldConn{Conn: conn, socket: socket}
+		l.hold(held)
+		l.work.Go(func() { l.inspect(held) })
 	}
 }
 
-func (l *startingListener) hold(conn *net.TCPConn) {
+// acceptedSocket is a listener that returns a given connection.
+type acceptedSocket struct {
+	net.Listener
+	socket net.Conn
+}
+
+func (a acceptedSocket) Accept() (net.Conn, error) { return a.socket, nil }
+
+// inspect answers a connection if it begins with a probe. The handshakes of other nodes wait, so
+// that they send no request here.
+func (l *startingListener) inspect(conn *heldConn) {
+	_ = conn.SetDeadline(time.Now().Add(healthTimeout))
+	first := peek(conn.socket)
+	if identity.IsClientHello(first) {
+		conn.secured = true
+		first = identity.Peek(conn.Conn, maxProbeBytes)
+	}
+	if !isProbe(first) {
+		_ = conn.SetDeadline(time.Time{})
+		return
+	}
+	l.release(conn)
+	l.answer(conn)
+}
+
+func (l *startingListener) hold(conn *heldConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.held) == maxHeld {
@@ -91,25 +127,33 @@ func (l *startingListener) hold(conn *net.TCPConn) {
 	l.held = append(l.held, conn)
 }
 
-func (l *startingListener) release(conn *net.TCPConn) {
+func (l *startingListener) release(conn *heldConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.held = slices.DeleteFunc(l.held, func(other *net.TCPConn) bool { return other == conn })
+	l.held = slices.DeleteFunc(l.held, func(other *heldConn) bool { return other == conn })
 }
 
-func (l *startingListener) setReadDeadlines(deadline time.Time) {
+// closeAbandoned closes the connections of TLS clients that have stopped waiting. Otherwise the store
+// would execute a write long after its client has timed out.
+func (l *startingListener) closeAbandoned() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	var waiting []*heldConn
 	for _, conn := range l.held {
-		_ = conn.SetReadDeadline(deadline)
+		if conn.secured && isClosedByPeer(conn.socket) {
+			_ = conn.Close()
+			continue
+		}
+		waiting = append(waiting, conn)
 	}
+	l.held = waiting
 }
 
-// isProbe waits for the first bytes of a connection, and looks at them without consuming them.
-func isProbe(conn *net.TCPConn) bool {
+// peek waits for the first bytes of a connection, and returns them without consuming them.
+func peek(conn *net.TCPConn) []byte {
 	socket, err := conn.SyscallConn()
 	if err != nil {
-		return false
+		return nil
 	}
 	first := make([]byte, maxProbeBytes)
 	length := 0
@@ -117,7 +161,12 @@ func isProbe(conn *net.TCPConn) bool {
 		length, _, err = syscall.Recvfrom(int(fd), first, syscall.MSG_PEEK)
 		return !errors.Is(err, syscall.EAGAIN)
 	})
-	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(first[:max(length, 0)])))
+	return first[:max(length, 0)]
+}
+
+// isProbe reports whether the first bytes of a connection are the request of a liveness probe.
+func isProbe(first []byte) bool {
+	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(first)))
 	if err != nil || request.Method != http.MethodGet || request.URL.Path != "/livez" {
 		return false
 	}
@@ -128,13 +177,12 @@ func isProbe(conn *net.TCPConn) bool {
 }
 
 // answer responds to a probe, and closes its connection.
-func (l *startingListener) answer(conn *net.TCPConn) {
+func (l *startingListener) answer(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(healthTimeout))
 	if _, err := conn.Read(make([]byte, maxProbeBytes)); err != nil { // unread data would cause a reset
 		return
 	}
-	body, err := json.Marshal(map[string]string{"status": "ok", "node_id": l.nodeID})
+	body, err := json.Marshal(map[string]string{"status": "ok", "node_id": l.ck.GetMyNodeID()})
 	if err != nil {
 		return
 	}
@@ -160,5 +208,5 @@ func (l *startingListener) Accept() (net.Conn, error) {
 	defer l.mu.Unlock()
 	conn := l.held[0]
 	l.held = l.held[1:]
-	return conn, nil
+	return conn.Conn, nil
 }

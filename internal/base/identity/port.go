@@ -24,6 +24,9 @@ func (p *port) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if prepared, ok := c.(*conn); ok { // another Port has accepted it for Peek
+		return prepared, nil
+	}
 	return &conn{link: &link{Conn: c, keyring: p.keyring}}, nil
 }
 
@@ -36,12 +39,39 @@ type conn struct {
 	// secured is nil until then, and for a connection without TLS.
 	secured atomic.Pointer[tls.Conn]
 	begun   bool
+	// peeked has the bytes that Peek has left for Read.
+	peeked []byte
 }
 
 // handshakeRecord is the first byte of a TLS connection. No HTTP request begins with it.
 const handshakeRecord = 22
 
+// IsClientHello reports whether the first bytes of a connection begin the TLS handshake of a
+// client. It is false for that of a member.
+func IsClientHello(first []byte) bool {
+	return len(first) > 0 && first[0] == handshakeRecord && !bytes.Contains(first, []byte(memberName))
+}
+
+// Peek waits for the first bytes of a connection from [Keyring.Port], and returns up to limit of
+// them, decrypted. Read returns them again. Call it once, before any Read. It returns nothing for
+// other connections, and after an error.
+func Peek(accepted net.Conn, limit int) []byte {
+	c, ok := accepted.(*conn)
+	if !ok {
+		return nil
+	}
+	first := make([]byte, limit)
+	n, _ := c.Read(first) // Read reports the error again, unless it was a timeout
+	c.peeked = first[:n]
+	return c.peeked
+}
+
 func (c *conn) Read(b []byte) (int, error) {
+	if len(c.peeked) > 0 {
+		n := copy(b, c.peeked)
+		c.peeked = c.peeked[n:]
+		return n, nil
+	}
 	if !c.begun && len(b) > 0 {
 		n, err := c.Conn.Read(b[:1])
 		if n == 0 || err != nil {
