@@ -31,7 +31,7 @@ func (m *Monitor) RecordAck(node string, took, fastest time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
-	if now < m.acksResume {
+	if now < m.acksResume || m.sessions.beganWithin(node, took) {
 		return
 	}
 	w := m.acksOf(node)
@@ -52,6 +52,9 @@ func (m *Monitor) SuspendAcks() {
 func (m *Monitor) RecordLoneAck(node string, took, local time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.sessions.beganWithin(node, took) {
+		return
+	}
 	w := m.acksOf(node)
 	now := m.now()
 	w.own.addToMean(now, took)
@@ -86,10 +89,13 @@ func (m *Monitor) compareAcks(in Input) (complaints []Complaint, usual Latency) 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
+	for _, node := range m.sessions.observe(in.Map) {
+		delete(m.acks, node) // a failure has its own detector
+	}
 	var all []Latency
 	for _, node := range slices.Sorted(maps.Keys(m.acks)) {
 		w, peer := m.acks[node], in.Peers[node]
-		if n := in.Map.Node(node); n == nil || !n.Alive || w.own.isEmpty(now) { // a failure has its own detector
+		if in.Map.Node(node) == nil || w.own.isEmpty(now) {
 			delete(m.acks, node)
 			continue
 		}

@@ -81,6 +81,7 @@ type Monitor struct {
 	detectors           []Detector
 	acks                map[string]*ackWindows
 	acksResume          second
+	sessions            sessions
 	late, starved, busy window
 	probes              window
 	hang                hang
@@ -98,6 +99,7 @@ func NewMonitor(self string) *Monitor {
 		failures:   failures{},
 		unheardFor: map[string]time.Duration{},
 		acks:       map[string]*ackWindows{},
+		sessions:   sessions{},
 		olderPeers: func() []Verdict { return nil },
 	}
 	m.set.Store(new(Set))

@@ -164,6 +164,44 @@ func TestWhatDegradesANode(t *testing.T) {
 	}
 }
 
+func TestWritesThatWaitedForAnOutageDoNotDegradeTheRestartedNode(t *testing.T) {
+	// Three writes begin while c is down, and end in three seconds after its restart.
+	for name, record := range map[string]func(*Monitor, string, time.Duration, time.Duration){
+		"one of two followers": (*Monitor).RecordAck,
+		"the only follower":    (*Monitor).RecordLoneAck,
+	} {
+		for outage, expires := range map[string]bool{"expired session": true, "replaced session": false} {
+			t.Run(name+", "+outage, func(t *testing.T) {
+				inCluster(t, func(c *cluster) {
+					c.step()
+					failed := c.elapsed
+					c.m.Node("c").Alive = !expires
+					c.step()
+					c.m.Node("c").Alive = true
+					c.m.Node("c").Incarnation++
+					for c.step(); c.elapsed < 10*time.Second; c.step() {
+						c.monitors["a"].RecordAck("b", ms, ms)
+						if c.elapsed <= 3*time.Second && c.elapsed%time.Second == 0 {
+							record(c.monitors["a"], "c", c.elapsed-failed, ms)
+						}
+						if c.monitors["a"].Set().Has("c") {
+							t.Errorf("after %v: %v", c.elapsed, c.monitors["a"].Set()["c"])
+							return
+						}
+					}
+					slowWrite := func() {
+						c.monitors["a"].RecordAck("b", ms, ms)
+						record(c.monitors["a"], "c", 30*ms, ms)
+					}
+					if c.until(true, slowWrite) < 0 {
+						t.Error("slow writes of the new session do not count")
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestOnlyOneEndOfASlowLinkIsDegraded(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		for range 200 {
