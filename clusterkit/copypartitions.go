@@ -118,7 +118,7 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 	host := replica.NewHost(replica.Node{
 		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
 		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
-		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Ledger: ck.ledger.Load(), Salvage: saved, Log: ck.log,
+		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Ledger: ck.ledger.Load(), Salvage: saved, Throttle: c, Log: ck.log,
 		Degraded: degraded.MonitorOf(ck),
 		Propose: func(ctx context.Context, command state.Command) error {
 			_, err := ck.proposer.propose(ctx, command)

@@ -61,8 +61,8 @@ func (ck *ClusterKit) Replicate(ctx context.Context, partition *Partition, write
 	if err := state.CheckMinInSync(m, current); err != nil {
 		return rejectedWrite{err}
 	}
-	if db := ck.db.Load(); db != nil && len(current.Eligible) > 0 {
-		if err := db.RevokeEligible(ctx, partition); err != nil {
+	if db := ck.db.Load(); db != nil {
+		if err := db.PrepareReplicate(ctx, partition); err != nil {
 			return rejectedWrite{err}
 		}
 	}

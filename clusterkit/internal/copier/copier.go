@@ -18,6 +18,9 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -127,9 +130,24 @@ func (c *Copier) Copy(ctx context.Context, partition int, member topology.Member
 }
 
 // Pace waits until this node may read that many more bytes for other bulk work, such as a verification.
-func (c *Copier) Pace(ctx context.Context, bytes int) {
+func (c *Copier) Pace(ctx context.Context, bytes int) { c.paceAll(ctx, c.throttle.Out, bytes) }
+
+// PaceReceiving is like [Copier.Pace], for bytes that another node has read for this one.
+func (c *Copier) PaceReceiving(ctx context.Context, bytes int) { c.paceAll(ctx, c.throttle.In, bytes) }
+
+// ChargeSending counts bytes that this node has read for another one. It returns how long that node
+// should wait before it asks for more.
+func (c *Copier) ChargeSending(bytes int) time.Duration {
+	migration.Owe(c.throttle.Out, bytes)
+	return migration.Debt(c.throttle.Out)
+}
+
+// PageBytes returns the size of a page that suits the rate limit.
+func (c *Copier) PageBytes() int { return migration.ChunkBytes(c.throttle.Rate()) }
+
+func (c *Copier) paceAll(ctx context.Context, limiter *rate.Limiter, bytes int) {
 	for bytes > 0 && ctx.Err() == nil {
-		bytes -= c.pace(ctx, c.throttle.Out, bytes)
+		bytes -= c.pace(ctx, limiter, bytes)
 	}
 }
 

@@ -87,7 +87,7 @@ func (c *Copier) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 
 	buffer := buffers.Get().(*[]byte)
-	encoded, err := c.encodePage(r.Context(), (*buffer)[:0], req)
+	encoded, heldBytes, err := c.encodePage(r.Context(), (*buffer)[:0], req)
 	switch {
 	case errors.Is(err, errIncomplete):
 		http.Error(w, err.Error(), statusLater)
@@ -95,6 +95,7 @@ func (c *Copier) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 	default:
 		c.send(r.Context(), w, encoded, req.limiter(c.throttle.Out))
+		c.ChargeSending(heldBytes) // the rate limit also protects the storage
 	}
 	if cap(encoded) <= maxKeptBuffer {
 		*buffer = encoded
@@ -111,14 +112,14 @@ func (c *Copier) awaitTurn(ctx context.Context) bool {
 var errIncomplete = errors.New("it is not certain that its copy is complete")
 
 // encodePage appends the batch to b. The copy must be complete before and after the read, because
-// this node may lose it in between, and begin to delete it.
-func (c *Copier) encodePage(ctx context.Context, b []byte, req request) ([]byte, error) {
+// this node may lose it in between, and begin to delete it. heldBytes is the size of the items left out.
+func (c *Copier) encodePage(ctx context.Context, b []byte, req request) (encoded []byte, heldBytes int, err error) {
 	if req.Page.MaxItems < 1 || req.Page.MaxItems > appdata.MaxItems || req.Page.MaxBytes < 1 || req.Page.MaxBytes > measuredBytes {
-		return b, fmt.Errorf("a page cannot have %d items and %d bytes", req.Page.MaxItems, req.Page.MaxBytes)
+		return b, 0, fmt.Errorf("a page cannot have %d items and %d bytes", req.Page.MaxItems, req.Page.MaxBytes)
 	}
 	partitionID, complete := c.completeCopy(req)
 	if !complete {
-		return b, errIncomplete
+		return b, 0, errIncomplete
 	}
 	slices.Sort(req.Held)
 	digests := digester{seed: req.Seed}
@@ -130,17 +131,21 @@ func (c *Copier) encodePage(ctx context.Context, b []byte, req request) ([]byte,
 		return found
 	}
 	found, err := c.storage.Read(ctx, partitionID, req.Page, func(item appdata.Item) {
-		if !req.Measure && !isHeld(item) {
+		switch {
+		case req.Measure:
+		case isHeld(item):
+			heldBytes += item.Size()
+		default:
 			b = appendItem(b, item)
 		}
 	})
 	if err != nil {
-		return b, err
+		return b, 0, err
 	}
 	if _, complete := c.completeCopy(req); !complete {
-		return b, errIncomplete
+		return b, 0, errIncomplete
 	}
-	return appendEnd(b, found), nil
+	return appendEnd(b, found), heldBytes, nil
 }
 
 // completeCopy reports whether this node has the copy that the request expects, and that is in sync.

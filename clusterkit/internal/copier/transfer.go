@@ -176,7 +176,7 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 	held := newHeldItems(a.storage, a.partitionID)
 	last := a.progress.cursor()
 	for {
-		p := last.Next(migration.ChunkBytes(a.throttle.Rate()))
+		p := last.Next(a.PageBytes())
 		req := request{Page: p, Held: held.in(ctx, p), Seed: held.digester.seed}
 		b, err := a.fetch(ctx, req, a.progress.arrived)
 		if err != nil || b.page.Items == 0 {
@@ -193,6 +193,7 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 			return context.Cause(ctx)
 		}
 		last = b.page
+		a.PaceReceiving(ctx, b.page.Bytes-b.encodedBytes) // both nodes have read the items that were left out
 	}
 }
 

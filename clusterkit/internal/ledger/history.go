@@ -30,8 +30,9 @@ type History struct {
 	Deletions map[uint64]appdata.Version
 	// Since is the sequence number from which on no deletion is missing, or zero if that is unknown.
 	Since appdata.Version
-	// Rewrites is only in the history of a whole partition.
+	// Rewrites and KeyLog are only in the history of a whole partition.
 	Rewrites []Rewrite
+	KeyLog   KeyLog
 }
 
 // HasDeleted reports whether a deletion has superseded the item.
@@ -62,6 +63,7 @@ func (l *Ledger) History(partitionID string, keys []string) History {
 	}
 	if len(keys) == 0 {
 		history.Rewrites = slices.Clone(p.rewrites)
+		history.KeyLog = p.keyLog()
 	}
 	return history
 }
@@ -85,6 +87,7 @@ func (l *Ledger) CaughtUp(partitionID string, primary History) {
 	c := p.unchanged()
 	c.Gaps = primary.Gaps
 	c.DeletionsSince = primary.Since
+	p.inheritLog(&c, primary.KeyLog)
 	for keyHash, version := range primary.Deletions {
 		if version.After(own.Deletions[keyHash]) {
 			c.Deletions = append(c.Deletions, deletion{keyHash, version})

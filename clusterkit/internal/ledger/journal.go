@@ -40,13 +40,19 @@ func (h *header) fields(codec *journal.Codec) {
 
 func (c *change) fields(codec *journal.Codec) {
 	journal.Bytes(&c.Partition, codec)
-	codec.Versions(&c.Reached, &c.Confirmed, &c.DeletionsSince)
+	codec.Versions(&c.Reached, &c.Confirmed, &c.DeletionsSince, &c.LogSince, &c.LogDropped)
 	codec.Bools(&c.Settled, &c.Partial, &c.Suspect, &c.Deletes, &c.Stale, &c.Anchored, &c.Reset)
 	journal.List(&c.Forget, codec, journal.Bytes)
 	journal.List(&c.Add, codec, (*witness).fields)
 	journal.List(&c.Gaps, codec, (*Gap).fields)
 	journal.List(&c.Deletions, codec, (*deletion).fields)
 	journal.List(&c.Rewrites, codec, (*Rewrite).fields)
+	journal.List(&c.Logged, codec, (*LoggedKey).fields)
+}
+
+func (e *LoggedKey) fields(codec *journal.Codec) {
+	journal.Bytes(&e.Key, codec)
+	codec.Versions(&e.Version)
 }
 
 func (r *Rewrite) fields(codec *journal.Codec) {

@@ -7,6 +7,7 @@
 //   - check.go looks for the witnesses after a start, and peers.go for those of other nodes.
 //   - gaps.go identifies the writes whose loss is found too late, and history.go those that were deleted.
 //   - rewrites.go tells the versions of repairs from those of writes.
+//   - keylog.go has the keys of the latest writes, and checkpoint.go those that a returning replica compares.
 package ledger
 
 import (
@@ -102,6 +103,7 @@ func (l *Ledger) Open(self Process) error {
 	for _, p := range l.partitions {
 		if !isComplete {
 			p.Settled = false
+			p.LogSince = appdata.Version{}
 			p.Stale = p.Stale || p.Deletes
 		}
 		if p.Stale {
@@ -149,6 +151,7 @@ func (l *Ledger) snapshot() (changes []change) {
 		c.Gaps = p.gaps
 		c.Deletions = p.deletions
 		c.Rewrites = p.rewrites
+		c.Logged = p.logged
 		changes = append(changes, c)
 	}
 	return changes
@@ -160,9 +163,10 @@ func (l *Ledger) commit(p *partition, c change) error {
 	if l.journal == nil {
 		return fault.ErrStopped
 	}
-	isNews := c.flags != p.flags || c.Reset || len(c.Add)+len(c.Forget)+len(c.Gaps)+len(c.Deletions)+len(c.Rewrites) > 0
+	isNews := c.flags != p.flags || c.Reset || len(c.Add)+len(c.Forget)+len(c.Gaps)+len(c.Deletions)+len(c.Rewrites)+len(c.Logged) > 0
 	p.apply(c)
 	p.trimDeletions(min(maxPartitionDeletions, maxDeletions/len(l.partitions)))
+	p.trimLog(min(maxPartitionLogBytes, maxLogBytes/len(l.partitions)))
 	if p.needsSurvey() {
 		l.wakeSurvey()
 	}

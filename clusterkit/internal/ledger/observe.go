@@ -114,6 +114,9 @@ func (l *Ledger) beginStore(byPartition map[string][]appdata.Item, from origin) 
 		if from == fromPrimary {
 			c.Deletions = deletionsIn(items)
 		}
+		if from == fromPrimary || p.LogSince.IsAssigned() { // a full copy would only flood the log
+			c.Logged = loggedKeysOf(items)
+		}
 		deletesAnchor := p.Anchored && slices.ContainsFunc(c.Forget, p.isAnchor)
 		mustSync = mustSync || deletesAnchor || c.Deletes != p.Deletes
 		if err := l.commit(p, c); err != nil {
@@ -157,7 +160,7 @@ func (l *Ledger) endStore(byPartition map[string][]appdata.Item, from origin) er
 	return nil
 }
 
-// read takes witnesses from a page. The DB reads each replica once per process, so the ledger also
+// read takes witnesses from a page. The DB reads each replica in full after a copy, so the ledger also
 // learns the items that were copied, or that are older than the ledger.
 func (l *Ledger) read(ctx context.Context, partitionID, after string, limit int, yield func(appdata.Item) bool) error {
 	end := l.beginRead(partitionID)

@@ -58,6 +58,9 @@ func (p *partition) confirmed(sequence appdata.Version) change {
 	if !c.DeletionsSince.IsAssigned() {
 		c.DeletionsSince = sequence
 	}
+	if !c.LogSince.IsAssigned() {
+		c.LogSince = sequence
+	}
 	return c
 }
 

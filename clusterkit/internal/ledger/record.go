@@ -38,6 +38,9 @@ type record struct {
 	gaps       []Gap
 	deletions  []deletion
 	rewrites   []Rewrite
+	// logged has the entries of the [KeyLog], and loggedBytes their size.
+	logged      []LoggedKey
+	loggedBytes int
 }
 
 // flags are the fields of a record that each change replaces.
@@ -47,6 +50,9 @@ type flags struct {
 	Confirmed appdata.Version
 	// DeletionsSince is [History.Since].
 	DeletionsSince appdata.Version
+	// LogSince and LogDropped are the fields of the [KeyLog].
+	LogSince   appdata.Version
+	LogDropped appdata.Version
 	// Settled is the result of [Ledger.IsSettled].
 	Settled bool
 	// Partial is set if the storage may have more values than the record.
@@ -68,15 +74,16 @@ type flags struct {
 type change struct {
 	Partition string
 	flags
-	// Reset removes all witnesses, deletions and rewrites, and Forget the witnesses of some keys.
+	// Reset removes all witnesses, deletions, rewrites and logged keys. Forget removes the witnesses of some keys.
 	Reset  bool
 	Forget [][]byte
 	Add    []witness
 	// Gaps replaces the gaps, unless it is empty.
 	Gaps []Gap
-	// Deletions and Rewrites are added to the history.
+	// Deletions, Rewrites and Logged are added to the history.
 	Deletions []deletion
 	Rewrites  []Rewrite
+	Logged    []LoggedKey
 }
 
 func (r *record) apply(c change) {
@@ -86,6 +93,8 @@ func (r *record) apply(c change) {
 		r.tombstones = nil
 		r.deletions = nil
 		r.rewrites = nil
+		r.logged = nil
+		r.loggedBytes = 0
 	}
 	if len(c.Gaps) > 0 {
 		r.gaps = c.Gaps
@@ -94,6 +103,7 @@ func (r *record) apply(c change) {
 		r.rewrites = newestRewrites(append(r.rewrites, c.Rewrites...))
 	}
 	r.deletions = append(r.deletions, c.Deletions...)
+	r.appendLog(c.Logged)
 	for _, key := range c.Forget {
 		r.forget(key)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -18,6 +19,8 @@ type Listing struct {
 	Summaries []appdata.Summary
 	// HasLostWrites comes from the replica's ledger, if it has one.
 	HasLostWrites bool
+	// Debt is the argument of [Host.Pace] after [Host.ListThrottled].
+	Debt time.Duration
 }
 
 // listRequest asks a replica for a listing. If that has the checksum, the response has no summaries.
@@ -27,6 +30,8 @@ type listRequest struct {
 	Member    topology.Member
 	Page      appdata.Page
 	Checksum  uint64
+	// Throttled counts the page toward the replica's rate limit.
+	Throttled bool
 }
 
 var listRoute = newRoute[listRequest, Listing]("/clusterkit/list")
@@ -34,7 +39,16 @@ var listRoute = newRoute[listRequest, Listing]("/clusterkit/list")
 // List returns a page of a replica on any node. It does not wait for writes in flight. expected is
 // what the page probably contains, and may be empty.
 func (h *Host) List(ctx context.Context, partition int, member topology.Member, page appdata.Page, expected Listing) (Listing, error) {
-	req := listRequest{Partition: partition, Member: member, Page: page, Checksum: Checksum(expected.Summaries)}
+	return h.listExpecting(ctx, listRequest{Partition: partition, Member: member, Page: page}, expected)
+}
+
+// ListThrottled is like [Host.List], for a page that counts toward the rate limit of the replica's node.
+func (h *Host) ListThrottled(ctx context.Context, partition int, member topology.Member, page appdata.Page, expected Listing) (Listing, error) {
+	return h.listExpecting(ctx, listRequest{Partition: partition, Member: member, Page: page, Throttled: true}, expected)
+}
+
+func (h *Host) listExpecting(ctx context.Context, req listRequest, expected Listing) (Listing, error) {
+	req.Checksum = Checksum(expected.Summaries)
 	listing, err := h.listAnywhere(ctx, req)
 	if listing.Extent.Items > 0 && len(listing.Summaries) == 0 {
 		listing.Summaries = expected.Summaries
@@ -63,6 +77,9 @@ func (h *Host) list(ctx context.Context, req listRequest) (Listing, error) {
 		listing, err := h.ListLocal(ctx, p.ID, req.Page)
 		if Checksum(listing.Summaries) == req.Checksum {
 			listing.Summaries = nil
+		}
+		if req.Throttled {
+			listing.Debt = h.Throttle.ChargeSending(listing.Extent.Bytes)
 		}
 		return listing, err
 	})

@@ -7,6 +7,7 @@
 //   - stall.go notices a storage that hangs, and evict.go takes a replica out of the in-sync set.
 //   - eligible.go has what a replica needs to stay electable outside that set.
 //   - compare.go finds the keys in which replicas differ, page by page.
+//   - items.go reads given keys for a learner, and throttle.go limits the rate of a comparison.
 //   - surplus.go finds the items that another replica lacks, and history.go asks it why.
 //   - save.go saves such items before they are replaced or deleted.
 //   - sequencer.go assigns the versions on a primary.
@@ -62,6 +63,7 @@ type Node struct {
 	// Ledger is nil without a DB, and for data in memory.
 	Ledger   *ledger.Ledger
 	Salvage  *salvage.Files
+	Throttle Throttle
 	Degraded *degraded.Monitor
 	// Calls counts the goroutines that use the storage. A stopping node waits for them.
 	Calls *wait.Group
@@ -101,9 +103,13 @@ type replica struct {
 	storing atomic.Bool
 	// failure is nil until the storage has failed a request.
 	failure atomic.Pointer[failure]
+	// wasEmpty is the result of [Host.WasEmpty].
+	wasEmpty atomic.Bool
 
 	// busy is held during a request, and guards the fields below.
 	busy *semaphore.Weighted
+	// hasServed is set from the first request of a DB on.
+	hasServed bool
 	// began is the value of Partition.Began to which the items in the storage belong, or 0 if
 	// this process has stored none.
 	began uint64
@@ -121,6 +127,7 @@ func NewHost(node Node, storage appdata.Storage, guard *latecommit.Guard) *Host 
 	h := &Host{Node: node, Storage: storage, Guard: guard, replicas: map[int]*replica{}}
 	h.Handle(requestRoute.Pattern(), requestRoute.Serve(h.serve))
 	h.Handle(listRoute.Pattern(), listRoute.Serve(h.list))
+	h.Handle(itemsRoute.Pattern(), itemsRoute.Serve(h.items))
 	h.Handle(historyRoute.Pattern(), historyRoute.Serve(h.history))
 	return h
 }

@@ -147,8 +147,23 @@ func (h *Host) admit(ctx context.Context, r *replica, req Request) (*topology.Pa
 	if req.Verification {
 		return p, nil
 	}
+	if !r.hasServed {
+		r.hasServed = true
+		r.wasEmpty.Store(p.IsInSync(req.Member) && h.isEmpty(ctx, p.Index, req.Member))
+	}
 	return p, h.discardLeftovers(ctx, r, p, req.Member)
 }
+
+// isEmpty returns false if the storage fails or is slow, so that it holds no request up.
+func (h *Host) isEmpty(ctx context.Context, partition int, member topology.Member) bool {
+	ctx, cancel := context.WithTimeout(ctx, stalledTimeout)
+	defer cancel()
+	first, err := h.List(ctx, partition, member, appdata.Page{MaxItems: 1, MaxBytes: 1}, Listing{})
+	return err == nil && first.Extent.Items == 0
+}
+
+// WasEmpty reports whether a replica is known to have had no items at its first request in this process.
+func (h *Host) WasEmpty(partition int) bool { return h.replica(partition).wasEmpty.Load() }
 
 func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req Request) (Response, error) {
 	if req.Replacing != nil {
@@ -184,6 +199,9 @@ func (h *Host) store(ctx context.Context, r *replica, partitionID string, req Re
 	h.Degraded.RecordWrite(appdata.SizeOf(req.Items))
 	if h.Ledger != nil && len(req.Rewrites) > 0 {
 		h.Ledger.AddRewrites(partitionID, req.Rewrites)
+	}
+	if h.Ledger != nil && req.Verification { // the items keep their old versions, so the log would hide them
+		h.Ledger.InvalidateKeyLog(partitionID)
 	}
 	store := h.Storage.Store
 	if h.GroupCommit != nil {

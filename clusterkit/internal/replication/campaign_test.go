@@ -78,6 +78,9 @@ type campaign struct {
 func (c *campaign) run(seed uint64) {
 	const faults = 6
 	c.must(c.put("node-1", coldKey, "intact"))
+	if seed%3 > 0 {
+		c.addBallast()
+	}
 	ctx, stop := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -121,6 +124,16 @@ func (c *campaign) run(seed uint64) {
 	for _, id := range c.IDs() {
 		c.expectSaved(id) // no write was lost, so a report would be a false alarm
 	}
+}
+
+// addBallast writes more keys than the sample of a catch-up has, below all others. The sample would
+// otherwise hide a key that the key logs have missed.
+func (c *campaign) addBallast() {
+	var items []clusterkit.Item
+	for i := range 1400 {
+		items = append(items, clusterkit.Item{Key: fmt.Sprint("ballast-", i)})
+	}
+	c.must(c.db("node-1").Write(c.t.Context(), items...))
 }
 
 // expectProgress demands that a request succeeds in each partition within 20 seconds.

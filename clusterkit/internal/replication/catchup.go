@@ -20,7 +20,7 @@ import (
 // CatchUp makes a learner on this node identical to the primary. copyItems is the copier. If
 // CatchUp returns nil, the learner may join the in-sync set.
 func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member, copyItems func() error) error {
-	l := learner{DB: db, partition: partition, member: member}
+	l := learner{DB: db, partition: partition, member: member, wasEvicted: db.isEvicted(partition)}
 	p := db.host.Partition(partition)
 	if cause := db.host.RecentFailure(partition); cause != nil { // it has probably caused an eviction
 		db.storageHealth.record(partition, cause)
@@ -36,10 +36,11 @@ func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member
 		if err := l.prepareCopy(ctx, p); err != nil {
 			return err
 		}
-		if err := copyItems(); err != nil {
-			return err
+		err := l.copyChangedKeys(ctx, p)
+		if errors.Is(err, ledger.ErrNoCheckpoint) {
+			return l.copyAll(ctx, p, copyItems, err)
 		}
-		return l.compare(ctx)
+		return err
 	})
 	if errors.Is(err, errAhead) {
 		err = cmp.Or(l.startOver(ctx), err)
@@ -70,6 +71,23 @@ type learner struct {
 	history ledger.History
 	// skipsComparison is set during an upgrade: see [learner.insist].
 	skipsComparison bool
+	// wasEvicted is the result of [DB.isEvicted]. wasHeldBack is set if the reason was a degraded node.
+	wasEvicted, wasHeldBack bool
+	// newest is the newest value that [learner.compareKeys] has seen.
+	newest appdata.Summary
+}
+
+// copyAll copies and compares the whole partition. reason says why its changed keys are not enough.
+func (l *learner) copyAll(ctx context.Context, p *topology.Partition, copyItems func() error, reason error) error {
+	if l.host.Reached(p).IsAssigned() {
+		l.host.Log.Info("a returning replica is compared in full", "partition", p.ID, "reason", reason)
+		// The next attempt must not mistake a half-repaired replica for an intact one.
+		l.host.Ledger.InvalidateKeyLog(p.ID)
+	}
+	if err := copyItems(); err != nil {
+		return err
+	}
+	return l.compare(ctx)
 }
 
 // insist retries a step while the primary changes, or lets this node wait after an eviction.
@@ -91,6 +109,7 @@ func (l *learner) insist(ctx context.Context, step func(context.Context, *topolo
 		l.setWaiting(err)
 		_ = sleep.For(ctx, wait.MaxRetry)
 		if l.isHeldBack() {
+			l.wasHeldBack = true
 			l.waitHeldBack(ctx)
 			deadline = time.Now().Add(maxBackoff + retryTime)
 		}
@@ -129,12 +148,7 @@ func (l *learner) syncKeys(ctx context.Context, p *topology.Partition, differing
 // compare finds what the copier cannot fix, because it only adds items. This node may have a write
 // that never succeeded, or a value whose tombstone the others have dropped.
 func (l *learner) compare(ctx context.Context) error {
-	// A deletion in flight may have reached this node before the copier brought the value back. Until
-	// the primary has executed it too, both would look equal.
-	if err := l.insist(ctx, l.subscribe); err != nil {
-		return fmt.Errorf("wait for the writes in flight: %w", err)
-	}
-	if err := l.repairDoubts(ctx); err != nil {
+	if err := l.finishWrites(ctx); err != nil {
 		return err
 	}
 	l.skipsComparison = false
@@ -146,36 +160,43 @@ func (l *learner) compare(ctx context.Context) error {
 	}
 }
 
+// finishWrites comes between the copy and the comparison.
+func (l *learner) finishWrites(ctx context.Context) error {
+	// A deletion in flight may have reached this node before the copier brought the value back. Until
+	// the primary has executed it too, both would look equal.
+	if err := l.insist(ctx, l.subscribe); err != nil {
+		return fmt.Errorf("wait for the writes in flight: %w", err)
+	}
+	return l.repairDoubts(ctx)
+}
+
 func (l *learner) compareNextPage(ctx context.Context, p *topology.Partition) error {
-	page := l.compared.Next(appdata.BatchBytes)
-	local, err := l.host.List(ctx, p.Index, l.member, page, replica.Listing{})
+	page := l.host.PageAfter(l.compared)
+	primary, _ := p.MemberOf(p.Primary)
+	compared, err := l.comparePage(ctx, l.member, primary, p.Index, page)
 	if err != nil {
 		return err
 	}
-	remote, err := l.listPrimary(ctx, p, page, local)
-	if err != nil {
-		return err
-	}
-	common := replica.Common(local, remote)
-	differing := replica.Differing(local.Within(common), remote.Within(common))
+	differing := compared.differing()
 	if len(differing) > 0 && l.host.PredatesHistory(p.Primary) { // its repair would save nothing
-		if err := l.host.SaveLastCopies(ctx, p.Index, page, local); err != nil {
+		if err := l.host.SaveLastCopies(ctx, p.Index, page, compared.local); err != nil {
 			return err
 		}
 	}
 	if err := l.syncKeys(ctx, p, differing); err != nil {
 		return err
 	}
-	if err := checkVersions(local, l.synced.Latest); err != nil {
+	if err := checkVersions(compared.local.Summaries, l.synced.Latest); err != nil {
 		return &appdata.Error{Cause: err}
 	}
-	if common.Items == 0 {
+	if compared.common.Items == 0 {
 		l.markChecked(p.Index)
+		l.audits.cancel(p.Index)
 		if err := l.fetchHistory(ctx, p); err != nil {
 			return err
 		}
 	}
-	l.compared = common
+	l.compared = compared.common
 	return nil
 }
 
@@ -185,17 +206,6 @@ func (l *learner) fetchHistory(ctx context.Context, p *topology.Partition) (err 
 	primary, _ := p.MemberOf(p.Primary)
 	l.history, err = l.host.History(ctx, p.Index, primary, nil)
 	return err
-}
-
-func (l *learner) listPrimary(ctx context.Context, p *topology.Partition, page appdata.Page, local replica.Listing) (replica.Listing, error) {
-	listing, cancel := l.untilSilent(ctx, p.Primary, roundTimeout)
-	defer cancel()
-	primary, _ := p.MemberOf(p.Primary)
-	remote, err := l.host.List(listing, p.Index, primary, page, local)
-	if appdata.IsError(err) { // it is not the storage of this node
-		return remote, fmt.Errorf("compare with %s: %s", p.Primary, err.Error())
-	}
-	return remote, err
 }
 
 // requestSync calls [term.sync] on the primary of p's epoch, for the replica on this node.

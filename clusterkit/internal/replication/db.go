@@ -16,6 +16,9 @@
 // latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
 // the repairs of package verify with the batches.
 //
+// A replica that was away only briefly compares the keys of changedkeys.go, and the pages of sample.go.
+// unlogged.go decides when that is not enough, and audit.go compares the rest of a restarted replica later.
+//
 // degraded.go keeps writes from waiting for degraded nodes. storagehealth.go and slowreads.go watch the
 // storage of this one.
 //
@@ -26,6 +29,7 @@ package replication
 import (
 	"context"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -63,10 +67,14 @@ type DB struct {
 	updates reservations
 	// checkedPartitions has the indexes of the replicas whose versions this process has checked.
 	checkedPartitions sync.Map
-	// scanning is the lock of [term.scanPage], and recording that of [DB.recordDeletions].
+	// scanning is the lock of [term.scanPage], and recording that of [DB.recordOnce].
 	scanning, recording *semaphore.Weighted
 	storageHealth       *storageHealth
 	readTimer           readTimer
+	audits              audits
+	follower            mapFollower
+	// started is when this process has created the DB.
+	started time.Time
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.
@@ -94,6 +102,7 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 		recording: semaphore.NewWeighted(1),
 		terms:     map[int]*term{},
 		waiting:   map[int]error{},
+		started:   time.Now(),
 
 		storageHealth: newStorageHealth(),
 	}
@@ -104,6 +113,8 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 	host.BetweenBatches = db.betweenBatches
 	host.Calls.Go(db.sweepLateCommits)
 	host.Calls.Go(db.repeatSlowReads)
+	host.Calls.Go(db.keepFollowingMap)
+	host.Calls.Go(db.keepAuditing)
 	host.Calls.KeepWorkers(host.Context, workers)
 	return db
 }
@@ -111,10 +122,12 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 // Lead serves a partition as its primary. When the context ends, it completes the batch in flight
 // and returns. A handover waits for that, so it fails no write.
 func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
+	db.followMap()
+	t := newTerm(ctx, db, p)
 	if db.host.Ledger != nil {
 		db.host.Ledger.Lead(p.ID, p.Epoch)
+		t.versionScan.mayWait = db.host.Ledger.HasKeyLog(p.ID)
 	}
-	t := newTerm(ctx, db, p)
 	db.setTerm(p.Index, t)
 	defer db.setTerm(p.Index, nil)
 	db.host.Calls.Go(t.scanVersions)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -53,20 +54,26 @@ func (db *DB) recordDeletions(ctx context.Context, req request) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, req.Wait)
 	defer cancel()
+	// In the middle of an upgrade, the entry would keep the remaining nodes from catching up.
+	return db.recordOnce(ctx, deletionsKey, func() error { return db.checkAllHaveDB(ctx) })
+}
+
+// recordOnce sets a metadata entry if it is missing, and if check passes.
+func (db *DB) recordOnce(ctx context.Context, key string, check func() error) error {
 	if err := db.recording.Acquire(ctx, 1); err != nil {
 		return err
 	}
 	defer db.recording.Release(1)
-	if HasDeletions(db.host.Map()) {
+	if db.host.Map().Metadata[key] != "" {
 		return nil
 	}
-	// In the middle of an upgrade, the entry would keep the remaining nodes from catching up.
-	if err := db.checkAllHaveDB(ctx); err != nil {
+	if err := check(); err != nil {
 		return err
 	}
-	if err := db.host.Propose(ctx, state.SetMetadata{Key: deletionsKey, Value: "true"}); err != nil {
+	// The entries of the application must not leave the DB without room.
+	if err := db.host.Propose(ctx, state.SetMetadata{Key: key, Value: "true", MaxEntries: math.MaxInt32}); err != nil {
 		// The error is not wrapped, because an unknown outcome of the proposal is not one of the write.
-		return fmt.Errorf("record the first deletion in the metadata: %s", err.Error())
+		return fmt.Errorf("set the metadata entry %s: %s", key, err.Error())
 	}
 	return nil
 }

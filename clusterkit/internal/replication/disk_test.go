@@ -54,6 +54,8 @@ type disk struct {
 	partitions map[string][]clusterkit.Item
 	commits    int
 	readsEnd   time.Time
+	// yielded counts the items that Read has returned.
+	yielded int
 }
 
 func (d *disk) set(fault diskFault) {
@@ -93,6 +95,7 @@ func (d *disk) read(ctx context.Context, partitionID, after string, _ int, yield
 	held := d.partitions[partitionID]
 	first, _ := slices.BinarySearchFunc(held, after+"\x00", byKey)
 	for _, item := range held[first:] {
+		d.yielded++
 		if !yield(item) {
 			break
 		}

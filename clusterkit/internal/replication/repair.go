@@ -58,11 +58,11 @@ func (t *term) open() error {
 	return nil
 }
 
-// pageAfter reads a page of the partition on this node. The zero extent selects the first one.
-func (t *term) pageAfter(last appdata.Extent) (replica.Listing, error) {
+// listOwn reads a page of the partition on this node.
+func (t *term) listOwn(page appdata.Page) (replica.Listing, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, replica.StallTime)
 	defer cancel()
-	return t.host.List(ctx, t.partition.Index, t.self(), last.Next(appdata.BatchBytes), replica.Listing{})
+	return t.host.List(ctx, t.partition.Index, t.self(), page, replica.Listing{})
 }
 
 // repair compares keys on all replicas. Where they differ, it writes the right item again.
@@ -191,7 +191,7 @@ func (t *term) compareEach(keys []string, plan *repairPlan) error {
 			if !errors.Is(err, errRejected) {
 				return err
 			}
-			if _, err := t.pageAfter(appdata.Extent{}); err != nil {
+			if _, err := t.listOwn(appdata.Extent{}.Next(appdata.BatchBytes)); err != nil {
 				return err
 			}
 		}

@@ -19,6 +19,7 @@ type scenario struct {
 var scenarios = []scenario{
 	{"single fault", 4, (*campaign).strike},
 	{"overlapping faults", 4, (*campaign).overlapFaults},
+	{"short absences", 2, (*campaign).takeTurnsAway},
 	{"long pause", 2, (*campaign).pausePrimary},
 	{"last follower fails", 1, (*campaign).failLastFollower},
 	{"degraded node", 2, (*campaign).degradeNode},
@@ -189,6 +190,16 @@ func (c *campaign) beginFault(id string) (end func()) {
 		return func() { c.disk(id).set(diskFault{}) }
 	}
 	return func() { c.Restart(id) }
+}
+
+// takeTurnsAway lets each node miss a few writes. One may leave before the last one has caught up.
+func (c *campaign) takeTurnsAway() {
+	for _, id := range c.shuffled(c.IDs()) {
+		end := c.beginFault(id)
+		c.pause(3 * time.Second)
+		end()
+		c.pause(3 * time.Second)
+	}
 }
 
 // pausePrimary pauses a primary while a follower's disk is full. If that follower is elected, it has

@@ -27,6 +27,7 @@ type term struct {
 	unreadable   chan string
 	dirty        *dirtyKeys
 	reservations reservations
+	versionScan  *versionScan
 
 	// Only the goroutine of the term uses these fields.
 
@@ -62,6 +63,7 @@ func newTerm(ctx context.Context, db *DB, p *topology.Partition) *term {
 		verifications: make(chan func()),
 		unreadable:    make(chan string, 1),
 		dirty:         newDirtyKeys(),
+		versionScan:   newVersionScan(),
 		evictions:     map[string]eviction{},
 		withDB:        map[string]string{},
 	}

@@ -46,9 +46,9 @@ type world struct {
 	*clustertest.Cluster
 	setup
 	t *testing.T
-	// disks is by store ID, and dbs by node ID.
-	disks, dbs sync.Map
-	log        logBuffer
+	// disks is by store ID. dbs and stores are by node ID.
+	disks, dbs, stores sync.Map
+	log                logBuffer
 }
 
 type logBuffer struct {
@@ -91,6 +91,7 @@ func inWorld(t *testing.T, s setup, test func(w *world)) {
 
 func (w *world) open(ck *clusterkit.ClusterKit) {
 	d := w.diskOf(ck.StoreID())
+	w.stores.Store(ck.GetMyNodeID(), ck.StoreID())
 	storage := d.storage()
 	if w.prepare != nil && !w.prepare(w, ck, &storage) {
 		ck.CopyPartitions(storage)
@@ -108,7 +109,11 @@ func (w *world) diskOf(storeID string) *disk {
 	return d.(*disk)
 }
 
-func (w *world) disk(nodeID string) *disk { return w.diskOf(w.Node(nodeID).StoreID()) }
+// disk returns the disk of the node's latest process.
+func (w *world) disk(nodeID string) *disk {
+	storeID, _ := w.stores.Load(nodeID)
+	return w.diskOf(storeID.(string))
+}
 
 func (w *world) setDisks(fault diskFault) {
 	for _, d := range w.disks.Range {

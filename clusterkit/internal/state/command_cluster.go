@@ -142,7 +142,8 @@ type SetMetadata struct {
 	Delete bool   `json:"delete,omitempty"`
 	// Before, if set, is the value that the entry must have, or "" if it must not exist.
 	Before *string `json:"before,omitempty"`
-	// MaxEntries replaces maxMetadataEntries in commands that were converted from release d6d9e75.
+	// MaxEntries replaces maxMetadataEntries in commands that were converted from release d6d9e75,
+	// and for the entries of a DB.
 	MaxEntries int `json:"max_entries,omitempty"`
 }
 

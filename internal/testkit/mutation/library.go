@@ -1,5 +1,7 @@
 package mutation
 
+import "slices"
+
 const (
 	replicationDir = "clusterkit/internal/replication/"
 	lateCommitDir  = "clusterkit/internal/latecommit/"
@@ -8,7 +10,9 @@ const (
 
 // LibraryRules are the rules by which the library replicates the data of an application. The tests
 // of clusterkit/internal/replication must notice when one is broken.
-var LibraryRules = []Rule{
+var LibraryRules = slices.Concat(dbRules, keyLogRules)
+
+var dbRules = []Rule{
 	{
 		Name: "db-early-ack", Broken: "a write is acknowledged without the other in-sync replicas",
 		Edits: []Edit{{replicationDir + "round.go", "if required && !r.succeeded(member) {", "if required && !r.succeeded(member) && (member.Node == r.host.ID || !p.IsInSync(member)) {"}},
@@ -179,7 +183,7 @@ var LibraryRules = []Rule{
 	},
 	{
 		Name: "db-learner-keeps-doubts", Broken: "a learner joins although its failed writes may still commit",
-		Edits: []Edit{{replicationDir + "catchup.go", "err := l.repairDoubts(ctx);", "err := ctx.Err();"}},
+		Edits: []Edit{{replicationDir + "catchup.go", "return l.repairDoubts(ctx)", "return ctx.Err()"}},
 	},
 	{
 		Name: "db-read-late-commit", Broken: "a read returns a late commit that only the primary has",
