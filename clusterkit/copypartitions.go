@@ -104,9 +104,9 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 	data := appdata.Storage{ReadFunc: storage.read, StoreFunc: storage.store, DeleteFunc: storage.Delete}
 	data, guard := ck.guardStorage(data, tombstones)
 	copied := data
-	if tombstones == copier.DropsTombstones && !ck.opts.VolatileStore {
-		l := ledger.New(ck.opts.DataDir, data, ck.log)
-		ck.ledger.Store(l)
+	var l *ledger.Ledger
+	if tombstones == copier.DropsTombstones {
+		l = ck.newLedger(data)
 		data = l.ForReplicas()
 		copied = l.ForCopier()
 	}
@@ -118,7 +118,7 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 	host := replica.NewHost(replica.Node{
 		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
 		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
-		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Ledger: ck.ledger.Load(), Salvage: saved, Throttle: c, Log: ck.log,
+		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Ledger: l, Salvage: saved, Throttle: c, Log: ck.log,
 		Degraded: degraded.MonitorOf(ck),
 		Propose: func(ctx context.Context, command state.Command) error {
 			_, err := ck.proposer.propose(ctx, command)
@@ -135,6 +135,15 @@ func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) 
 	ck.api.AddVerify(verify.New(host, c.Pace))
 	ck.copier.Store(c)
 	return c, host
+}
+
+func (ck *ClusterKit) newLedger(data appdata.Storage) *ledger.Ledger {
+	if ck.opts.VolatileStore {
+		return ledger.NewVolatile(data, ck.log)
+	}
+	l := ledger.New(ck.opts.DataDir, data, ck.log)
+	ck.ledger.Store(l)
+	return l
 }
 
 // guardStorage protects a storage that may purge its tombstones from late commits.

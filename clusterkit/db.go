@@ -70,10 +70,7 @@ func (db *DB) GroupCommit(storeAll func(ctx context.Context, byPartition map[str
 		}
 		return db.host.Guard.Track(ctx, received, func() error { return storeAll(ctx, byPartition) })
 	}
-	if db.host.Ledger != nil {
-		store = db.host.Ledger.ForGroupCommit(store)
-	}
-	db.host.GroupCommit = appdata.NewGroupCommit(store)
+	db.host.GroupCommit = appdata.NewGroupCommit(db.host.Ledger.ForGroupCommit(store))
 }
 
 // canRoute reports whether this node can find the primary of a key. A node that is stopping or has

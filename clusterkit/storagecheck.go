@@ -40,7 +40,6 @@ func (ck *ClusterKit) startStorageCheck() error {
 	c := &storageCheck{ck: ck, host: ck.host.Load(), ledger: l}
 	ck.session.Amend = c.amend
 	ck.storageCalls.Go(func() { l.Check(ck.ctx) })
-	ck.storageCalls.Go(func() { l.Survey(ck.ctx) })
 	ck.wg.Go(func() { l.KeepSyncing(ck.ctx) })
 	ck.wg.Go(func() { c.keepReporting(ck.inCluster) })
 	ck.wg.Go(func() { c.keepWaiving(ck.inCluster) })

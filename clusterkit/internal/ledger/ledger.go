@@ -30,6 +30,8 @@ type Ledger struct {
 	dataDir string
 	storage appdata.Storage
 	log     *slog.Logger
+	// isVolatile is set if the ledger has no journal: see [NewVolatile].
+	isVolatile bool
 	// surveyDue wakes [Ledger.Survey].
 	surveyDue chan struct{}
 	attempted chan struct{}
@@ -81,6 +83,16 @@ func New(dataDir string, storage appdata.Storage, log *slog.Logger) *Ledger {
 		partitions: map[string]*partition{},
 	}
 }
+
+// NewVolatile returns the ledger of a storage in memory. It ends with the process, and is not opened.
+func NewVolatile(storage appdata.Storage, log *slog.Logger) *Ledger {
+	l := New("", storage, log)
+	l.isVolatile = true
+	return l
+}
+
+// IsVolatile reports whether the ledger is from [NewVolatile].
+func (l *Ledger) IsVolatile() bool { return l.isVolatile }
 
 // Open loads the ledger of a data directory. It ignores one that is older than the last start, because
 // a program without a ledger may have deleted the witnesses since.
@@ -160,7 +172,7 @@ func (l *Ledger) snapshot() (changes []change) {
 // commit applies a change, and appends it to the journal. After an error, the next commit writes the
 // whole journal again. l.mu is held.
 func (l *Ledger) commit(p *partition, c change) error {
-	if l.journal == nil {
+	if l.journal == nil && !l.isVolatile {
 		return fault.ErrStopped
 	}
 	isNews := c.flags != p.flags || c.Reset || len(c.Add)+len(c.Forget)+len(c.Gaps)+len(c.Deletions)+len(c.Rewrites)+len(c.Logged) > 0
@@ -171,6 +183,8 @@ func (l *Ledger) commit(p *partition, c change) error {
 		l.wakeSurvey()
 	}
 	switch {
+	case l.isVolatile:
+		return nil
 	case l.journal.NeedsRewrite():
 		return l.journal.rewrite(l.snapshot())
 	case isNews:
@@ -182,6 +196,9 @@ func (l *Ledger) commit(p *partition, c change) error {
 
 // Sync makes all changes so far durable.
 func (l *Ledger) Sync() error {
+	if l.isVolatile {
+		return nil
+	}
 	l.mu.Lock()
 	j := l.journal
 	l.mu.Unlock()

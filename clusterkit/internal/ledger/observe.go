@@ -232,7 +232,7 @@ func (l *Ledger) reset(p *partition) error {
 	p.cursor = nil
 	p.inherited = appdata.Version{}
 	err := l.commit(p, change{Partition: p.id, Reset: true})
-	if err == nil && hadEvidence {
+	if err == nil && hadEvidence && !l.isVolatile {
 		err = l.journal.Sync()
 	}
 	return err

@@ -46,7 +46,7 @@ const ledgerSyncTimeout = 500 * time.Millisecond
 // syncLedger makes this node's positions durable when a replica is left behind. After a power failure,
 // that replica could otherwise present a key as lost that this node has deleted and purged since.
 func (h *Host) syncLedger(ctx context.Context) {
-	if h.Ledger == nil {
+	if h.Ledger == nil || h.Ledger.IsVolatile() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, ledgerSyncTimeout)
@@ -69,7 +69,7 @@ func (h *Host) isEligible(partition int) bool {
 // IsSettled reports whether the eligible replicas certainly have all writes of the one on this node.
 // Unlike the pending keys, the result survives a restart.
 func (h *Host) IsSettled(p *topology.Partition) bool {
-	return h.Ledger != nil && h.Ledger.IsSettled(p.ID)
+	return h.Ledger.IsSettled(p.ID)
 }
 
 // confirm records [Request.Clean] in the ledger. r.busy is held.
@@ -88,11 +88,9 @@ func (h *Host) confirm(req Request) {
 // CaughtUp gives a learner the position and the history of its primary. It settles the learner, unless a
 // write is pending on it.
 func (h *Host) CaughtUp(p *topology.Partition, latest appdata.Version, history ledger.History) {
-	if h.Ledger == nil {
-		return
-	}
 	h.Ledger.CaughtUp(p.ID, history)
 	r := h.replica(p.Index)
+	r.lastEpoch.Store(latest.Epoch)
 	if !r.busy.TryAcquire(1) {
 		return
 	}

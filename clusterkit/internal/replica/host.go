@@ -60,7 +60,7 @@ type Node struct {
 	ExternalHTTP bool
 	// Handle adds a route that only other nodes may call, and HandleUpgrade one for a handshake.
 	Handle, HandleUpgrade func(pattern string, handler http.Handler)
-	// Ledger is nil without a DB, and for data in memory.
+	// Ledger is nil without a DB.
 	Ledger   *ledger.Ledger
 	Salvage  *salvage.Files
 	Throttle Throttle
@@ -103,13 +103,13 @@ type replica struct {
 	storing atomic.Bool
 	// failure is nil until the storage has failed a request.
 	failure atomic.Pointer[failure]
+	// lastEpoch is that of the last request of a DB, or of the last catch-up.
+	lastEpoch atomic.Uint64
 	// wasEmpty is the result of [Host.WasEmpty].
 	wasEmpty atomic.Bool
 
 	// busy is held during a request, and guards the fields below.
 	busy *semaphore.Weighted
-	// hasServed is set from the first request of a DB on.
-	hasServed bool
 	// began is the value of Partition.Began to which the items in the storage belong, or 0 if
 	// this process has stored none.
 	began uint64

@@ -147,11 +147,21 @@ func (h *Host) admit(ctx context.Context, r *replica, req Request) (*topology.Pa
 	if req.Verification {
 		return p, nil
 	}
-	if !r.hasServed {
-		r.hasServed = true
-		r.wasEmpty.Store(p.IsInSync(req.Member) && h.isEmpty(ctx, p.Index, req.Member))
+	if lastEpoch := r.lastEpoch.Swap(req.Sequence.Epoch); lastEpoch != req.Sequence.Epoch && p.IsInSync(req.Member) {
+		h.beginEpoch(ctx, r, req, lastEpoch)
 	}
 	return p, h.discardLeftovers(ctx, r, p, req.Member)
+}
+
+// beginEpoch runs before an in-sync replica executes the first request of a primary.
+func (h *Host) beginEpoch(ctx context.Context, r *replica, req Request, lastEpoch uint64) {
+	switch {
+	case lastEpoch == 0:
+		r.wasEmpty.Store(h.isEmpty(ctx, req.Partition, req.Member))
+	case req.Sequence.Epoch > lastEpoch+1 && h.Ledger.IsVolatile():
+		// The primary in between may have had no DB. For data in memory, the map does not show that.
+		h.Ledger.InvalidateKeyLog(h.Partition(req.Partition).ID)
+	}
 }
 
 // isEmpty returns false if the storage fails or is slow, so that it holds no request up.

@@ -1,6 +1,7 @@
 package replication_test
 
 import (
+	"context"
 	"flag"
 	"net/http"
 	"os"
@@ -408,22 +409,40 @@ func TestAReturningReplicaGetsTheWritesOfReplicate(t *testing.T) {
 }
 
 func TestAReturningReplicaGetsTheWritesOfANodeWithoutADB(t *testing.T) {
-	downgraded := ""
-	prepare := func(_ *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool {
-		return ck.GetMyNodeID() != downgraded
-	}
-	inWorld(t, setup{nodes: 5, replicas: 4, prepare: prepare}, func(w *world) {
-		primary, second, third := w.roles()
-		w.fillIdle(beyondSample)
-		w.stopDuring(second, func() {
-			w.stopDuring(primary, func() { downgraded = primary })
-			w.WaitFor("the old primary", func(m *clusterkit.Map) bool { return m.Partitions[0].Primary == primary })
-			w.Eventually("the write", func() bool { return w.replicate(w.t.Context(), keyOf(unsampled), "changed") == nil })
-			w.stopDuring(primary, func() {
-				downgraded = ""
-				w.movePrimary(third)
+	for _, volatile := range []bool{false, true} {
+		downgraded := ""
+		prepare := func(_ *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool {
+			return ck.GetMyNodeID() != downgraded
+		}
+		inWorld(t, setup{nodes: 5, replicas: 4, volatile: volatile, prepare: prepare, reReplicationDelay: time.Hour}, func(w *world) {
+			primary, second, third := w.roles()
+			w.fillIdle(beyondSample)
+			w.pauseDuring(second, func() {
+				w.stopDuring(primary, func() { downgraded = primary })
+				w.Eventually("the old primary", func() bool { return w.Node(third).Map().Partitions[0].Primary == primary })
+				p := &w.Node(third).Map().Partitions[0]
+				write := func(ctx context.Context, node *clusterkit.Node, version clusterkit.Version) error {
+					return w.diskOf(node.Store).storage().Store(ctx, only, []clusterkit.Item{{Key: keyOf(unsampled), Value: []byte("changed"), Version: version}})
+				}
+				w.Eventually("the write", func() bool { return w.Node(primary).Replicate(w.t.Context(), p, write) == nil })
+				w.stopDuring(primary, func() { downgraded = "" })
+				<-time.After(10 * time.Second)
 			})
+			w.settle()
 		})
+	}
+}
+
+func TestAPauseWithDataInMemoryReadsFewItems(t *testing.T) {
+	inWorld(t, setup{volatile: true}, func(w *world) {
+		primary, second, _ := w.roles()
+		w.fillIdle(2 * beyondSample)
+		read := w.itemsRead(func() {
+			w.pauseDuring(primary, func() { w.must(w.put(second, keyOf(unsampled), "changed")) })
+		})
+		if read > beyondSample {
+			w.t.Errorf("%d items were read", read)
+		}
 		w.settle()
 	})
 }

@@ -30,9 +30,7 @@ func (db *DB) CatchUp(ctx context.Context, partition int, member topology.Member
 			return err
 		}
 		l.hasBegun = true
-		if db.host.Ledger != nil {
-			db.host.Ledger.Rebuild(p.ID)
-		}
+		db.host.Ledger.Rebuild(p.ID)
 		if err := l.prepareCopy(ctx, p); err != nil {
 			return err
 		}

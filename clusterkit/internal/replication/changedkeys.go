@@ -51,9 +51,7 @@ func (l *learner) copyChangedKeys(ctx context.Context, p *topology.Partition) er
 func (l *learner) checkKeyLogsApply() error {
 	m := l.host.Map()
 	switch {
-	case l.host.Ledger == nil:
-		return fmt.Errorf("%w: the data is in memory", ledger.ErrNoCheckpoint)
-	case l.skipsComparison || allowsUnloggedWrites(m, &m.Partitions[l.partition]):
+	case l.skipsComparison || l.allowsUnloggedWrites(m, &m.Partitions[l.partition]):
 		return fmt.Errorf("%w: the program or the primary can write without the DB", ledger.ErrNoCheckpoint)
 	case l.wasEvicted && !l.wasHeldBack:
 		return fmt.Errorf("%w: the replica was evicted, and may be corrupt", ledger.ErrNoCheckpoint)

@@ -115,6 +115,7 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 	host.Calls.Go(db.repeatSlowReads)
 	host.Calls.Go(db.keepFollowingMap)
 	host.Calls.Go(db.keepAuditing)
+	host.Calls.Go(func() { host.Ledger.Survey(host.Context) })
 	host.Calls.KeepWorkers(host.Context, workers)
 	return db
 }
@@ -123,11 +124,8 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 // and returns. A handover waits for that, so it fails no write.
 func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
 	db.followMap()
+	db.host.Ledger.Lead(p.ID, p.Epoch)
 	t := newTerm(ctx, db, p)
-	if db.host.Ledger != nil {
-		db.host.Ledger.Lead(p.ID, p.Epoch)
-		t.versionScan.mayWait = db.host.Ledger.HasKeyLog(p.ID)
-	}
 	db.setTerm(p.Index, t)
 	defer db.setTerm(p.Index, nil)
 	db.host.Calls.Go(t.scanVersions)

@@ -42,7 +42,7 @@ func (db *DB) RevokeEligible(ctx context.Context, p *topology.Partition) error {
 }
 
 func (t *term) needsSettling() bool {
-	return !t.settled && t.opened && t.dirty.isEmpty() && t.host.Ledger != nil
+	return !t.settled && t.opened && t.dirty.isEmpty()
 }
 
 // whenIdle returns a channel that delivers when [term.settle] is due, or nil.

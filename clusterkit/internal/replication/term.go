@@ -63,7 +63,7 @@ func newTerm(ctx context.Context, db *DB, p *topology.Partition) *term {
 		verifications: make(chan func()),
 		unreadable:    make(chan string, 1),
 		dirty:         newDirtyKeys(),
-		versionScan:   newVersionScan(),
+		versionScan:   newVersionScan(db.host.Ledger.HasKeyLog(p.ID)),
 		evictions:     map[string]eviction{},
 		withDB:        map[string]string{},
 	}

@@ -16,7 +16,7 @@ const replicateKey = "clusterkit/db-replicate"
 
 // PrepareReplicate must precede a write of Replicate, which eligible replicas and key logs miss.
 func (db *DB) PrepareReplicate(ctx context.Context, p *topology.Partition) error {
-	if db.host.Ledger != nil && db.host.Map().Metadata[replicateKey] == "" {
+	if db.host.Map().Metadata[replicateKey] == "" {
 		if err := db.recordOnce(ctx, replicateKey, func() error { return nil }); err != nil {
 			return err
 		}
@@ -28,9 +28,11 @@ func (db *DB) PrepareReplicate(ctx context.Context, p *topology.Partition) error
 }
 
 // allowsUnloggedWrites reports whether the primary can write without the DB.
-func allowsUnloggedWrites(m *topology.Map, p *topology.Partition) bool {
+// No node with data in memory has TracksWrites, so its replicas look for skipped epochs instead.
+func (db *DB) allowsUnloggedWrites(m *topology.Map, p *topology.Partition) bool {
 	primary := m.Node(p.Primary)
-	return m.Metadata[replicateKey] != "" || primary != nil && primary.Alive && !primary.TracksWrites
+	isUntracked := primary != nil && primary.Alive && !primary.TracksWrites
+	return m.Metadata[replicateKey] != "" || isUntracked && !db.host.Ledger.IsVolatile()
 }
 
 // mapFollower is what a DB remembers of earlier maps. The zero value is ready for use.
@@ -60,7 +62,7 @@ func (db *DB) followMap() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m := db.host.Map()
-	if db.host.Ledger == nil || m == nil || m == f.last || !db.host.Joined(m) {
+	if m == nil || m == f.last || !db.host.Joined(m) {
 		return
 	}
 	if f.last == nil {
@@ -74,7 +76,7 @@ func (db *DB) followMap() {
 		p := &m.Partitions[i]
 		// A replica that was forced into service has missed writes that its log does not name.
 		wasForced := p.Forced != f.last.Partitions[i].Forced
-		if hadReplicate || wasForced || allowsUnloggedWrites(m, p) {
+		if hadReplicate || wasForced || db.allowsUnloggedWrites(m, p) {
 			db.host.Ledger.InvalidateKeyLog(p.ID)
 		}
 		if state.HasInSync(p, db.host.ID, db.host.Store) {

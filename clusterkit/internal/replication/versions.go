@@ -31,9 +31,9 @@ type versionScan struct {
 	checkedWrites atomic.Int64
 }
 
-func newVersionScan() *versionScan {
+func newVersionScan(mayWait bool) *versionScan {
 	urgent := make(chan struct{})
-	return &versionScan{urgent: urgent, begin: sync.OnceFunc(func() { close(urgent) })}
+	return &versionScan{mayWait: mayWait, urgent: urgent, begin: sync.OnceFunc(func() { close(urgent) })}
 }
 
 func (s *versionScan) await(ctx context.Context, due time.Time) {

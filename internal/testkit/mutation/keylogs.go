@@ -30,11 +30,15 @@ var keyLogRules = []Rule{
 	},
 	{
 		Name: "db-keylog-replicate", Broken: "the key logs count although Replicate has written",
-		Edits: []Edit{{replicationDir + "unlogged.go", "if hadReplicate || wasForced || allowsUnloggedWrites(m, p) {", "if hadReplicate && false || wasForced {"}},
+		Edits: []Edit{{replicationDir + "unlogged.go", "if hadReplicate || wasForced || db.allowsUnloggedWrites(m, p) {", "if hadReplicate && false || wasForced {"}},
 	},
 	{
 		Name: "db-keylog-no-db", Broken: "the key logs count although a primary had no DB",
 		Edits: []Edit{{replicationDir + "unlogged.go", "primary.Alive && !primary.TracksWrites", "primary.Alive && false"}},
+	},
+	{
+		Name: "db-keylog-skipped-epoch", Broken: "the key logs of data in memory count although a primary had no DB",
+		Edits: []Edit{{replicaDir + "request.go", "req.Sequence.Epoch > lastEpoch+1 &&", "false &&"}},
 	},
 	{
 		Name: "db-keylog-forced", Broken: "the key log of a forced primary counts",
