@@ -2,7 +2,6 @@ package clusterkit
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -29,7 +28,7 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 		ck := startReady(t, optionsOn(t, network, "node-1"))
 		other := startReady(t, optionsOn(t, network, "node-2"))
 		await.True(t, "node-2 in the map", func() bool { return ck.Map().Node("node-2") != nil })
-		old := other.announcement()
+		old := other.membership.Announcement()
 		now := ck.Map().Node("node-2").RaftAddr
 		old.Incarnation, old.RaftAddr = old.Incarnation-1, "127.0.0.1:1"
 		cluster := ck.Map().ClusterUUID
@@ -40,8 +39,8 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 			answer string
 		}{
 			{"of this cluster", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, `"n9/s9"`},
-			{"with what is in the map", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, other.serverID()},
-			{"with itself", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, ck.serverID()},
+			{"with what is in the map", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, other.node.ServerID()},
+			{"with itself", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, ck.node.ServerID()},
 			{"of another cluster", admission.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
 			{"of no cluster", admission.AnnounceRequest{From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
 			{"without an address", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n8/s8", 0, 1, "")}, http.StatusBadRequest, `"bad_request"`},
@@ -53,10 +52,10 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 				t.Errorf("%s: answered %d %s, want %d with %s", tt.name, w.Code, w.Body, tt.status, tt.answer)
 			}
 		}
-		if got, err := ck.addressBook.ServerAddr(raft.ServerID(other.serverID())); err != nil || string(got) != raftnode.PeerAddr(other.serverID(), now) {
+		if got, err := ck.node.AddressBook.ServerAddr(raft.ServerID(other.node.ServerID())); err != nil || string(got) != raftnode.PeerAddr(other.node.ServerID(), now) {
 			t.Errorf("node-2 is taken to be at %s, %v", got, err)
 		}
-		if got, err := ck.addressBook.ServerAddr("n8/s8"); err == nil {
+		if got, err := ck.node.AddressBook.ServerAddr("n8/s8"); err == nil {
 			t.Errorf("a stranger is taken to be at %s", got)
 		}
 		w := httptest.NewRecorder()
@@ -82,14 +81,4 @@ func TestRemovedNodeIsNotLetInAgain(t *testing.T) {
 // announced returns the announcement of a server.
 func announced(server string, incarnation, starts uint64, addr string) addresses.Announcement {
 	return addresses.Announcement{Server: server, Incarnation: incarnation, Starts: starts, RaftAddr: addr}
-}
-
-func TestARemovalReadsTheSameFromEverySource(t *testing.T) {
-	refusal := admission.ErrRemoved("node-2")
-	const want = "this node has left the cluster: node-2 was removed from the cluster: start the node with an empty DataDir to let it join again"
-	for _, err := range []error{refusal, fmt.Errorf("node-1:8080: %w", refusal)} {
-		if got := (removedError{refusal: err}).Error(); got != want {
-			t.Errorf("%q reads %q", err, got)
-		}
-	}
 }

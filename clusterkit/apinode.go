@@ -2,27 +2,15 @@ package clusterkit
 
 import (
 	"context"
-	"net/http"
+	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
 )
-
-func newAPI(ck *ClusterKit) *httpapi.API {
-	node := apiNode{ck}
-	return httpapi.NewAPI(ck.ctx, httpapi.Config{
-		NodeID:      ck.opts.NodeID,
-		Node:        node,
-		Checks:      node,
-		Operator:    node,
-		Gate:        node,
-		AddressBook: ck.addressBook,
-		Client:      ck.http,
-		Gatherer:    ck.opts.Gatherer,
-	})
-}
 
 // apiNode is a node as the HTTP handlers see it. They are in another package, and also need some
 // private methods. apiNode exports these, so that they do not become part of [ClusterKit].
@@ -30,25 +18,46 @@ type apiNode struct{ *ClusterKit }
 
 // These methods complete [httpapi.Node].
 
-func (n apiNode) Nameplate() httpapi.Nameplate  { return n.nameplate() }
-func (n apiNode) LeaderNode() (id, addr string) { return n.leaderNode() }
-func (n apiNode) OwnCopies() []status.CopyStats { return n.ownCopies() }
-func (n apiNode) HasCopier() bool               { return n.copier.Load() != nil }
+func (n apiNode) Nameplate() httpapi.Nameplate  { return n.dialer.Nameplate() }
+func (n apiNode) LeaderNode() (id, addr string) { return n.node.Leader() }
+func (n apiNode) OwnCopies() []status.CopyStats { return n.data.OwnCopies() }
+func (n apiNode) HasCopier() bool               { return n.data.HasStorage() }
 
 // These methods complete [httpapi.Checks].
 
-func (n apiNode) CheckMembership() httpapi.Check { return n.checkMembership() }
-func (n apiNode) Readiness() []httpapi.Check     { return n.readiness() }
-func (n apiNode) HealthWarnings() []string       { return n.healthWarnings() }
+func (n apiNode) HealthWarnings() []string { return n.healthWarnings() }
 
 func (n apiNode) DegradedReason(nodeID string) string {
-	return string(n.degradedNodes().ReasonOf(n.Map(), nodeID))
+	return string(n.health.Degraded.Set().ReasonOf(n.Map(), nodeID))
+}
+
+// CheckMembership fails if this node can no longer be part of the cluster.
+func (n apiNode) CheckMembership() httpapi.Check {
+	err := n.Err()
+	return httpapi.Checked("membership", err == nil, fmt.Sprintf("this node is no longer part of the cluster: %v", err))
+}
+
+// Readiness returns the separate checks behind [ClusterKit.HoldsLease], and those of the links and the data.
+func (n apiNode) Readiness() []httpapi.Check {
+	m := n.Map()
+	checks := []httpapi.Check{
+		httpapi.Checked("running", !n.life.IsStopping() && n.node.Raft() != nil, "this node was not started, or is stopping"),
+		n.CheckMembership(),
+		httpapi.Checked("map", m != nil, ErrNotReady.Error()),
+		httpapi.Checked("session", m != nil && n.node.Joined(m), "this node has no open session: it has not registered yet, or its session expired"),
+		httpapi.Checked("lease", n.node.Session.HoldsIn(m), "this node holds no lease: it has not joined yet, or cannot reach the leader"),
+		n.health.CheckLinks(m),
+	}
+	if n.data.AwaitsData() {
+		checks = append(checks, n.data.CheckData(m))
+	}
+	return checks
 }
 
 // These methods complete [httpapi.Operator]. Relocate and DryRun convert the public types, which
 // package httpapi cannot import.
 
-func (n apiNode) Depart(ctx context.Context) error { return n.depart(ctx) }
+func (n apiNode) Depart(ctx context.Context) error { return n.membership.Depart(ctx) }
 
 func (n apiNode) Relocate(ctx context.Context, partition int, r state.Relocation) (httpapi.Relocated, error) {
 	moved, err := n.ClusterKit.Relocate(ctx, partition, Relocation(r))
@@ -64,15 +73,16 @@ func (n apiNode) DryRun(changes httpapi.Changes) (httpapi.Plan, error) {
 	return httpapi.Plan{Rounds: plan.Rounds, Copies: plan.Copies, Nodes: loads}, err
 }
 
-// These methods implement [httpapi.Gate].
-
-func (n apiNode) Serves(path string, r *http.Request) bool       { return n.serves(path, r) }
-func (n apiNode) SpeaksFor(r *http.Request, server string) error { return n.speaksFor(r, server) }
-
-func (n apiNode) AdmitAnywhere(ctx context.Context, req admission.JoinRequest) (admission.JoinResponse, error) {
-	return n.admitAnywhere(ctx, req)
+// apiGate implements [httpapi.Gate].
+type apiGate struct {
+	*transport.Gate
+	membership *membership.Membership
 }
 
-func (n apiNode) HandleAnnouncement(ctx context.Context, req admission.AnnounceRequest) (admission.AnnounceResponse, error) {
-	return n.handleAnnouncement(ctx, req)
+func (g apiGate) AdmitAnywhere(ctx context.Context, req admission.JoinRequest) (admission.JoinResponse, error) {
+	return g.membership.Admit(ctx, req)
+}
+
+func (g apiGate) HandleAnnouncement(ctx context.Context, req admission.AnnounceRequest) (admission.AnnounceResponse, error) {
+	return g.membership.HandleAnnouncement(ctx, req)
 }

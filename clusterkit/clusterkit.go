@@ -1,154 +1,81 @@
 package clusterkit
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
-	"sync"
+	"maps"
 	"sync/atomic"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/controller"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/failures"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/health"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/leadership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lifecycle"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/primary"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // ClusterKit is one node of a cluster. Its methods may be called concurrently.
 type ClusterKit struct {
-	opts    settings
-	dir     *datadir.Dir
-	storeID string
-	// process is a random ID of this process: the hash of the secret, which only this
-	// process and its companion know.
-	process, secret string
+	opts settings
 	// returning is true if the data directory already belonged to a cluster when it was
 	// opened.
 	returning bool
-	clock     Clock
-	log       *slog.Logger
-	api       *httpapi.API
-	// logs holds the lines of log until Options.Logger has written them.
-	logs *logqueue.Queue
+	// node is what all parts share, and life is its Life.
+	node *local.Node
+	life *lifecycle.Lifecycle
 
-	state       *state.Machine
-	watch       *state.Watchers
-	hooks       *hooks.Runner
-	fence       hooks.Fence
-	events      *eventFeeds
-	handover    *handover.Handover
-	tasks       *primaryTasks
-	session     *lease.Client
-	controller  *controller
-	founder     *founder
-	voteGate    *raftnode.VoteGate
-	proposer    *proposer
-	leadership  *leadership.Leadership
-	addressBook *addresses.Book
-	addresses   addresses.File
-	links       *links.Monitor
-	// copier is nil unless the application has called NewDB or CopyPartitions.
-	copier atomic.Pointer[copier.Copier]
-	monitorHolder
-	degradation *degradation
-	// dialer opens all connections of this node.
-	dialer *links.Dialer
-	// network is names, or else the network of the application. names is then nil.
-	network Network
-	names   *dnscache.Cache
-	// callsHTTP is set once the application has connected to the HTTP port of another node.
-	callsHTTP atomic.Bool
-	// identity is nil without a Token.
-	identity *identity.Keyring
-	// certificates is nil unless clients see a certificate of Options.GetCertificate.
-	certificates *certwatch.Watcher
-	// http is used for nodes of which only the HTTP address is known.
-	http *http.Client
-	// forwards holds the connections of Forward.
-	forwards *http.Transport
+	// The connections.
+	dialer    *transport.Dialer
+	ports     *transport.Ports
+	gate      *transport.Gate
+	forwarder *transport.Forwarder
 	// peers holds the connections of endpoints.
 	peers *peer.Client
-	// sequencer and failures serve the writes of both Replicate and a DB.
-	sequencer replica.Sequencer
-	failures  *failures.Tracker
-	// storageCalls counts the goroutines that use the application's Storage outside of hooks.
-	storageCalls wait.Group
-	// host is nil unless the application has called NewDB or CopyPartitions.
-	host atomic.Pointer[replica.Host]
-	// db is nil unless the application has called NewDB.
-	db atomic.Pointer[replication.DB]
-	// ledger is nil unless that DB has durable storage.
-	ledger atomic.Pointer[ledger.Ledger]
-	// caughtUp is set once the node has had its data back after a restart.
-	caughtUp atomic.Bool
-	losses   *failures.Losses
-	metrics  *metrics.Metrics
-	// ready is notified whenever HoldsLease may have changed.
-	ready *wait.Broadcast
-	// self describes this node as configured, without its session.
-	self     atomic.Pointer[Node]
-	stopping atomic.Bool
-	// portsClosed is set when a stopping node has finished its last HTTP request.
-	portsClosed atomic.Bool
-	// departing is true while this node decommissions itself.
-	departing atomic.Bool
-	// rollCall is the result of the last announcement. It is nil while this node has a lease.
-	rollCall atomic.Pointer[rollCall]
+	// certificates is nil unless clients see a certificate of Options.GetCertificate.
+	certificates *certwatch.Watcher
+
+	// The control plane.
+	proposer   *proposal.Proposer
+	controller *controller.Controller
+	membership *membership.Membership
+	health     *health.Health
+	handover   *handover.Handover
+	companion  *companion.Keeper
+	monitorHolder
+
+	// The application's functions and data.
+	hooks  *hooks.Runner
+	fence  hooks.Fence
+	tasks  *primary.Tasks
+	events *eventFeeds
+	data   *data.Data
+
+	// What operators see. logs holds the lines until Options.Logger has written them.
+	api     *httpapi.API
+	metrics *metrics.Metrics
+	logs    *logqueue.Queue
 	// warningSource is the argument of HandleWarnings.
 	warningSource atomic.Pointer[func() []string]
-
-	// ctx ends when the node stops. wg counts its goroutines, except for those that
-	// wait for Raft.
-	ctx            context.Context
-	cancel         context.CancelFunc
-	wg             sync.WaitGroup
-	pendingApplies raftnode.PendingApplies
-	// starting ends when a start must be aborted, at the latest with ctx.
-	starting   context.Context
-	abortStart context.CancelFunc
-	// inCluster ends when this node can no longer be part of the cluster, at the latest
-	// with ctx.
-	inCluster context.Context
-	leave     context.CancelFunc
-
-	// lifecycle is a lock with one slot for starting or stopping this node.
-	lifecycle chan struct{}
-	started   atomic.Bool
-	net       *ports
-	store     *raftnode.Store
-
-	stopOnce sync.Once
-	stopErr  error
-	fatalErr atomic.Pointer[error]
-	done     chan struct{}
-	doneOnce sync.Once
 }
+
+// monitorHolder is the name under which a node embeds its [degraded.Monitor].
+type monitorHolder = degraded.Holder
 
 // NewClusterKit validates the options and locks the data directory. It does not start
 // or listen yet; [ClusterKit.Start] does. The errors match [ErrOptions], [ErrDataDir]
@@ -170,9 +97,9 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 	if err != nil {
 		return nil, errors.Join(err, dir.Close())
 	}
-	ck.hooks.Cursor, err = hooks.OpenCursor(opts.DataDir, ck.storeID, ck.log)
+	ck.hooks.Cursor, err = hooks.OpenCursor(opts.DataDir, ck.node.StoreID, ck.node.Log)
 	if err = errors.Join(err, opts.checkPurpose(dir.Identity())); err == nil {
-		err = ck.checkConversion()
+		err = ck.membership.CheckConversion()
 	}
 	if err == nil {
 		err = ck.metrics.Register()
@@ -193,243 +120,68 @@ func errNoCluster(dir string) error {
 // this node, so an application that keeps them in the same place must find them there.
 func (ck *ClusterKit) Returning() bool { return ck.returning }
 
-// build creates the parts of the node. Nothing runs yet.
-func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
-	ck := &ClusterKit{opts: opts, dir: dir, storeID: opts.storeOn(dir), secret: companion.NewSecret(), returning: dir.Identity().ClusterUUID != "", clock: opts.Clock, done: make(chan struct{}), ready: wait.NewBroadcast(), lifecycle: make(chan struct{}, 1)}
-	ck.process = companion.ProcessID(ck.secret)
-	if opts.Token != "" {
-		var err error
-		if ck.identity, err = identity.NewKeyring(opts.NodeID, opts.hosts(), opts.Token); err != nil {
-			return nil, err
-		}
-	}
-	ck.ctx, ck.cancel = context.WithCancel(context.Background())
-	ck.starting, ck.abortStart = context.WithCancel(ck.ctx)
-	ck.inCluster, ck.leave = context.WithCancel(ck.ctx)
-	ck.logs = logqueue.Open(opts.Logger)
-	ck.log = ck.logs.Logger(opts.Logger).With("node", opts.NodeID)
-	if ck.identity != nil && opts.GetCertificate != nil {
-		ck.certificates = certwatch.New(opts.GetCertificate, opts.hostNames.With(opts.advertiseHTTP), ck.log)
-		ck.identity.GetCertificate = ck.certificates.GetCertificate
-	}
-	ck.state = &state.Machine{Published: ck.published, Failed: ck.fail}
-	ck.watch = state.NewWatchers(ck.state.Map)
-	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
-	ck.cacheNames()
-	ck.dialer = links.NewDialer(ck.dialNetwork)
-	monitor := degraded.NewMonitor(opts.NodeID)
-	ck.monitorHolder = degraded.Hold(monitor)
-	ck.degradation = newDegradation()
-	ck.links = newMonitor(ck)
-	ck.leadership = &leadership.Leadership{Links: ck.links}
-	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
-	ck.forwards = newForwards(ck)
-	ck.peers = peer.NewClient(ck.DialContext, ck.clusterUUID)
-	ck.failures = failures.NewTracker(ck.log)
-	ck.losses = failures.NewLosses(ck.log)
-	ck.proposer = newProposer(ck.state, &ck.pendingApplies)
-	ck.hooks = hooks.NewRunner(opts.NodeID, ck.storeID, ck.joined, ck.log)
-	if !opts.ManagedReplication && !opts.ExplicitAcknowledge {
-		ck.hooks.Acknowledge = ck.copied
-	}
-	if !opts.ManagedReplication {
-		ck.hooks.MinMapVersion, ck.hooks.StillRunning = ck.minMapVersion, ck.stillRunning
-	}
-	ck.hooks.Fence = &ck.fence
-	ck.hooks.Node = hooks.Node{Map: ck.Map, HoldsLease: ck.HoldsLease, HasLeft: ck.hasLeft, Confirmed: ck.minMapVersion, FenceChanged: ck.ready.Notify}
-	if opts.ManagedReplication {
-		ck.hooks.Node.Rebuild = ck.rebuild
-	}
-	ck.events = &eventFeeds{joined: ck.joined, log: ck.log}
-	ck.handover = &handover.Handover{
-		NodeID: opts.NodeID, Degraded: monitor, Log: ck.log,
-		Transfer: func(ctx context.Context, req state.TransferRequest) error {
-			return ck.Transfer(ctx, TransferRequest(req))
-		},
-	}
-	ck.tasks = &primaryTasks{log: ck.log, last: make(map[int]*primaryTask)}
-	ck.session = &lease.Client{
-		Self: func() Node { return *ck.self.Load() }, Dir: dir, State: ck.state, Clock: ck.clock, Log: ck.log,
-		Propose: ck.proposer.propose, Renew: ck.renewAnywhere, Applied: ck.appliedIndex, Confirm: ck.hooks.ConfirmedVersion,
-		AwaitMap: ck.awaitMap, Changed: ck.ready.Notify, DropCopies: !opts.ManagedReplication,
-		StaysOut: func() bool { return ck.links.State().Role().Out },
-	}
-	ck.controller = &controller{
-		state: ck.state, addressBook: ck.addressBook, proposer: ck.proposer, clock: ck.clock, log: ck.log, watch: ck.watch,
-		serverID: raft.ServerID(ck.serverID()), managed: opts.ManagedReplication,
-		reReplicationDelay: opts.ReReplicationDelay, serverTimeouts: voters.DefaultTimeouts,
-		leadership:       ck.leadership,
-		degraded:         monitor,
-		epochsAbove:      dir.Identity().EpochsAbove,
-		converted:        dir.Converted,
-		wantsSession:     ck.wantsSession,
-		bootstrapCommand: func() state.Bootstrap { return bootstrapCommand(dir) },
-	}
-	ck.proposer.precheck, ck.proposer.amend = ck.controller.precheck, ck.controller.amendForked
-	ck.setAddresses(opts.RaftAddr, opts.HTTPAddr)
-	ck.founder = newFounder(ck.serverID(), opts.Bootstrap && !ck.returning, len(ck.joinAddrs()) == 0, ck.log)
-	ck.voteGate = raftnode.NewVoteGate(raft.ServerID(ck.serverID()), ck.dir.Identity().Protocol, ck.addressBook.Voters, ck.registered)
-	ck.api = newAPI(ck)
-	ck.metrics = &metrics.Metrics{
-		Registerer: opts.Registerer, NodeID: opts.NodeID, Seen: metrics.NewMapCounters(ck.joined), Requests: ck.api.Requests,
-		Map: ck.Map, HoldsLease: ck.HoldsLease, OwnCopies: ck.ownCopies, Session: ck.session, AddressBook: ck.addressBook,
-		Links: ck.links, Degraded: monitor, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs, Failures: ck.failures, Losses: ck.losses,
-	}
-	return ck, nil
-}
-
-// setAddresses records the addresses that this node advertises, with the ports on which
-// it listens.
-func (ck *ClusterKit) setAddresses(raftAddr, httpAddr string) {
-	_, raftPort, _ := net.SplitHostPort(raftAddr)
-	_, httpPort, _ := net.SplitHostPort(httpAddr)
-	ck.self.Store(&Node{
-		ID:       ck.opts.NodeID,
-		Name:     ck.opts.NodeName,
-		IP:       net.JoinHostPort(ck.opts.advertiseHTTP, httpPort),
-		RaftAddr: net.JoinHostPort(ck.opts.advertiseRaft, raftPort),
-		Store:    ck.storeID,
-		RaftID:   ck.serverID(),
-		Process:  ck.process,
-		Protocol: protocol.Latest,
-		Zone:     ck.opts.Zone,
-		Weight:   max(1, ck.opts.Weight),
-		Services: ck.opts.Services,
-
-		ReReplicationDelay: ck.opts.ReReplicationDelay,
-	})
-}
-
-// Start starts the node and waits until lookups work: the node holds its lease, and every
-// partition has a primary. That is the same whether it creates a cluster, joins one or
-// returns to one.
-//
-// Nodes may start in any order, so Start does not insist. It waits two seconds for nodes
-// that it needs and that do not answer, and up to ten seconds if they answer. It then
-// logs a warning and returns nil, and the node continues in the background: see
-// [ClusterKit.Ready]. If the cluster refuses the node, [ClusterKit.Done] reports it.
-//
-// If Start returns an error, the node is stopped. The error matches [ErrJoinRefused] if
-// the node already runs on another copy of its data directory: see [Fork].
-func (ck *ClusterKit) Start() error {
-	if err := ck.StartInBackground(); err != nil {
-		return err
-	}
-	return ck.awaitCluster()
-}
-
-// StartInBackground is like [ClusterKit.Start], but a node that joins a cluster or returns
-// to one does not wait until lookups work. It is for servers that have work to do
-// meanwhile, and for programs that start several nodes.
-func (ck *ClusterKit) StartInBackground() error {
-	bootstrapped, err := ck.start()
-	if err == nil && bootstrapped {
-		if err = ck.awaitRole(); err != nil {
-			return errors.Join(err, ck.Stop())
-		}
-	}
+// CheckDataDir returns an error that matches [ErrDataDir] if this program does not know the
+// format of a data directory. It writes nothing, and accepts a missing directory.
+// [NewClusterKit] begins with the same check. Call it if you write into the directory earlier.
+func CheckDataDir(path string) error {
+	_, err := datadir.Read(path)
 	return err
 }
 
-func (ck *ClusterKit) start() (bootstrapped bool, err error) {
-	ck.lifecycle <- struct{}{}
-	defer func() { <-ck.lifecycle }()
-	switch {
-	case ck.stopping.Load():
-		return false, ErrStopped
-	case ck.started.Load():
-		return false, errors.New("clusterkit is already started")
+// Converted reports whether the cluster began with release 0.0.1, whose data directories
+// [ClusterKit.Start] converts. A node that joins knows this before it has a map.
+func (ck *ClusterKit) Converted() bool { return ck.node.Dir.Converted() }
+
+// Check is like [Options.Validate], and also compares the options with the data directory. It
+// writes and locks nothing, so the node may be running. It does not read the Raft log or ask
+// other nodes. The errors match [ErrOptions], [ErrDataDir] or [ErrNoCluster].
+func (o Options) Check() error {
+	s, err := o.resolve()
+	if err != nil {
+		return err
 	}
-	ck.started.Store(true)
-	ck.hooks.Seal()
-	ck.events.start(ck.ctx)
-	if bootstrapped, err = ck.run(); err != nil {
-		return false, errors.Join(err, ck.tearDown(context.Background()))
+	id, err := datadir.Inspect(s.DataDir, s.NodeID)
+	if err != nil {
+		return err
 	}
-	return bootstrapped, nil
+	if _, err := hooks.OpenCursor(s.DataDir, id.Store, s.Logger); err != nil {
+		return err
+	}
+	return s.checkPurpose(id)
 }
 
-// run starts the parts in the order of their dependencies.
-func (ck *ClusterKit) run() (bootstrapped bool, err error) {
-	if ck.net, err = listen(ck); err != nil {
-		return false, err
+// checkPurpose checks that the node has a cluster to return to, to create or to join,
+// and that the options match it.
+func (s *settings) checkPurpose(id datadir.Identity) error {
+	if err := offline.CheckFinished(s.DataDir, id); err != nil {
+		return err
 	}
-	if err := ck.convert(); err != nil {
-		return false, err
+	if id.ClusterUUID == "" && !s.Bootstrap && len(s.joinAddrs) == 0 {
+		return errNoCluster(s.DataDir)
 	}
-	raftLog := raftnode.NewLogger(ck.log, slog.LevelWarn)
-	if ck.store, err = raftnode.OpenStore(ck.dir.RaftDir(), ck.fail, raftLog); err != nil {
-		return false, err
-	}
-	empty, err := ck.store.Empty()
-	if err != nil {
-		return false, err
-	}
-	// Raft blocks on this channel; the buffer only eases its shutdown.
-	notify := make(chan bool, 8)
-	id := ck.serverID()
-	ck.addressBook.Self, ck.addressBook.Remembered = ck.net.streams.PeerAddr(), ck.addresses.Load()
-	// Other nodes that look for a cluster or a twin can already ask this node.
-	ck.net.serve(ck)
-	if !empty {
-		if err := ck.refuseTwin(); err != nil {
-			return false, err
+	if id.Config != nil {
+		if reason := state.ConfigContradiction(s.wanted, *id.Config); reason != "" {
+			return fmt.Errorf("%w %s", ErrOptions, reason)
 		}
 	}
-	r, err := ck.store.StartRaft(id, ck.state, ck.net.transport(ck, raftnode.NewLogger(ck.log, slog.LevelDebug)), notify, raftLog)
-	if err != nil {
-		return false, err
-	}
-	ck.proposer.raft, ck.proposer.client = r, ck.net.client
-	ck.controller.raft, ck.controller.transport = r, ck.net.raft
-	ck.addressBook.Raft.Store(r)
-	if err := ck.startStorageCheck(); err != nil {
-		return false, err
-	}
-	if err := ck.dir.Update(func(id *datadir.Identity) { id.Starts++ }); err != nil {
-		return false, err
-	}
-	if empty {
-		if bootstrapped, err = ck.bootstrapOrJoin(); err != nil {
-			return false, err
-		}
-	}
-	ck.pendingApplies.Run(func() { ck.controller.run(ck.inCluster, notify) })
-	ck.wg.Go(func() { ck.resign(r) })
-	ck.wg.Go(func() { ck.hooks.Cursor.Run(ck.ctx) })
-	ck.wg.Go(ck.announce)
-	ck.wg.Go(func() { ck.links.Run(ck.inCluster, ck.takeRole) })
-	ck.wg.Go(func() { ck.keepYielding(ck.inCluster, r) })
-	ck.wg.Go(func() { ck.watchDisk(ck.inCluster, r) })
-	if !ck.awaitsSurvivors() {
-		ck.wg.Go(func() { ck.voteGate.Expire(ck.ctx) })
-	}
-	maps := ck.watch.Watch(ck.ctx)
-	ck.wg.Go(func() { ck.addresses.Follow(maps) })
-	ck.wg.Go(ck.keepNames)
-	ck.wg.Go(ck.recordProtocol)
-	ck.wg.Go(func() { ck.confirmDepartures(ck.inCluster) })
-	ck.session.Start(ck.inCluster, ck.fail)
-	if ck.certificates != nil {
-		ck.wg.Go(func() { ck.certificates.Run(ck.ctx) })
-	}
-	if c := ck.copier.Load(); c != nil {
-		ck.wg.Go(func() { c.Run(ck.ctx) })
-	}
-	if ck.opts.Companion {
-		ck.wg.Go(ck.runCompanion)
-	}
-	if ck.tasks.seal() {
-		ck.wg.Go(ck.runTasks)
-	}
-	if !ck.opts.ManagedReplication {
-		changes := ck.watch.Watch(ck.ctx)
-		ck.wg.Go(func() { ck.handover.Run(ck.ctx, changes, ck.degradation.checkPrimaries) })
-	}
-	// A node that was accepted but did not register in time was removed again, and has
-	// to join again.
-	if id := ck.dir.Identity(); !id.Founder && (empty || id.Incarnation == 0) {
-		ck.wg.Go(ck.join)
-	}
-	return bootstrapped, nil
+	return nil
 }
+
+// Options returns a copy of the options of this node, with the hosts of its addresses and
+// other defaults filled in. Config is the one that the caller gave; [ClusterKit.Map] has that
+// of the cluster. A storage engine uses the options to check that it can work on this node.
+func (ck *ClusterKit) Options() Options {
+	o := ck.opts.Options
+	o.Services = maps.Clone(o.Services)
+	if o.Config != nil {
+		o.Config = new(*o.Config)
+	}
+	return o
+}
+
+// Logger returns [Options.Logger] behind the log queue of this node, so its calls do not wait
+// for the output. Use it in hooks, and wherever a stalled log must not hold up the application.
+func (ck *ClusterKit) Logger() *slog.Logger { return ck.logs.Logger(ck.opts.Logger) }
+
+// Started reports whether the node was started or stopped. Hooks can no longer be added then.
+func (ck *ClusterKit) Started() bool { return ck.life.IsStarted() || ck.life.IsStopping() }

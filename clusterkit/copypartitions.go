@@ -5,18 +5,7 @@ import (
 	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/latecommit"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/salvage"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/verify"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // Item is one entry of a partition, such as a row, a key with its value, or a file.
@@ -80,92 +69,21 @@ type Storage struct {
 // [ClusterKit.HandlePartitionChange] does, and routes below /clusterkit/. It panics if a
 // function is nil, and with [Options.ManagedReplication] or [Options.ExplicitAcknowledge].
 func (ck *ClusterKit) CopyPartitions(storage Storage) {
-	c, host := ck.useStorage(storage, copier.KeepsTombstones)
-	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
-		report := func(err error) { ck.failures.Record(host.Partition(change.Index), change.Member, err) }
-		if err := replication.AwaitCopyWithoutDB(ctx, host, change.Index, report); err != nil {
-			return err
-		}
-		return host.Copying(ctx, host.Partition(change.Index), func() error { return c.Copy(ctx, change.Index, change.Member) })
-	})
+	ck.data.CopyPartitions(ck.checkedStorage(storage))
+	ck.data.AddVerify(ck.api)
 }
 
-// useStorage adds what CopyPartitions and NewDB have in common: the source's side of a copy, the
-// release hook, and the verification.
-func (ck *ClusterKit) useStorage(storage Storage, tombstones copier.Tombstones) (*copier.Copier, *replica.Host) {
+// checkedStorage panics unless the node can use the storage.
+func (ck *ClusterKit) checkedStorage(storage Storage) appdata.Storage {
 	switch {
 	case storage.Read == nil || storage.Store == nil || storage.Delete == nil:
 		panic("clusterkit: NewDB or CopyPartitions: a function is nil: set Read, Store and Delete")
 	case ck.opts.ManagedReplication || ck.opts.ExplicitAcknowledge:
 		panic("clusterkit: NewDB or CopyPartitions decides when a copy is complete: remove ManagedReplication and ExplicitAcknowledge from the options")
-	case ck.copier.Load() != nil:
+	case ck.data.HasStorage():
 		panic("clusterkit: NewDB or CopyPartitions is called twice: call one of them with one Storage, and use a prefix in the keys for each kind of data")
 	}
-	data := appdata.Storage{ReadFunc: storage.read, StoreFunc: storage.store, DeleteFunc: storage.Delete}
-	data, guard := ck.guardStorage(data, tombstones)
-	copied := data
-	var l *ledger.Ledger
-	if tombstones == copier.DropsTombstones {
-		l = ck.newLedger(data)
-		data = l.ForReplicas()
-		copied = l.ForCopier()
-	}
-	saved := salvage.New(ck.opts.DataDir, ck.log)
-	c := copier.New(copier.Node{
-		Map: ck.Map, Watch: ck.Watch, HoldsLease: ck.HoldsLease, ID: ck.opts.NodeID, Store: ck.storeID,
-		Peers: ck.peers, Progressed: ck.hooks.Progressed, SaveLost: saved.SaveLost, Tombstones: tombstones, Log: ck.log,
-	}, copied)
-	host := replica.NewHost(replica.Node{
-		ID: ck.opts.NodeID, Store: ck.storeID, Context: ck.ctx, Map: ck.Map, Joined: ck.joined, IsPrimary: ck.IsPrimary,
-		Sequencer: &ck.sequencer, Peers: ck.peers, Handle: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
-		ExternalHTTP: ck.opts.ExternalHTTP, Calls: &ck.storageCalls, Ledger: l, Salvage: saved, Throttle: c, Log: ck.log,
-		Degraded: degraded.MonitorOf(ck),
-		Propose: func(ctx context.Context, command state.Command) error {
-			_, err := ck.proposer.propose(ctx, command)
-			return err
-		},
-		GiveUp: func(partition int, epoch uint64) {
-			ck.handover.GiveUp(partition, epoch)
-			ck.ready.Notify()
-		},
-	}, data, guard)
-	ck.host.Store(host)
-	ck.hooks.AddRelease(host.Release)
-	ck.handleForNodes(copier.Pattern(), c)
-	ck.api.AddVerify(verify.New(host, c.Pace))
-	ck.copier.Store(c)
-	return c, host
-}
-
-func (ck *ClusterKit) newLedger(data appdata.Storage) *ledger.Ledger {
-	if ck.opts.VolatileStore {
-		return ledger.NewVolatile(data, ck.log)
-	}
-	l := ledger.New(ck.opts.DataDir, data, ck.log)
-	ck.ledger.Store(l)
-	return l
-}
-
-// guardStorage protects a storage that may purge its tombstones from late commits.
-func (ck *ClusterKit) guardStorage(data appdata.Storage, tombstones copier.Tombstones) (appdata.Storage, *latecommit.Guard) {
-	isEnabled := func() bool { return !ck.opts.VolatileStore && ck.Map().Protocol >= protocol.StoreJournal }
-	journal := &latecommit.Journal{Context: ck.ctx, Dir: ck.dir.Path, Enabled: isEnabled, Log: ck.log}
-	if tombstones == copier.KeepsTombstones || ck.opts.VolatileStore {
-		journal.Remove()
-	}
-	if tombstones == copier.KeepsTombstones {
-		return data, nil
-	}
-	guard := latecommit.NewGuard(data, journal)
-	return guard.Storage(), guard
-}
-
-// awaitStorage waits after the stop for the calls of the storage, so that the application can close it.
-func (ck *ClusterKit) awaitStorage(ctx context.Context) error {
-	if err := ck.storageCalls.Wait(ctx); err != nil {
-		return fmt.Errorf("a function of the Storage has not returned: %w", err)
-	}
-	return nil
+	return appdata.Storage{ReadFunc: storage.read, StoreFunc: storage.store, DeleteFunc: storage.Delete}
 }
 
 // The functions below convert items for the internal packages, which cannot import this one.

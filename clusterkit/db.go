@@ -4,11 +4,7 @@ import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // DB turns the local databases of all nodes into one sharded, replicated store. Its operations work
@@ -25,7 +21,6 @@ import (
 // When the context ends, the call returns. A write that has begun continues without it.
 type DB struct {
 	ck    *ClusterKit
-	host  *replica.Host
 	inner *replication.DB
 }
 
@@ -37,20 +32,10 @@ type DB struct {
 // loses the items that its primary does not have. So a new node whose storage has items fails to join,
 // with [ErrDataDir].
 func NewDB(ck *ClusterKit, storage Storage) *DB {
-	c, host := ck.useStorage(storage, copier.DropsTombstones)
-	db := replication.NewDB(host, replication.Cluster{
-		Changed:  ck.ready.Wait,
-		CanRoute: ck.canRoute,
-		Failures: ck.failures,
-		Degraded: degraded.MonitorOf(ck),
-		Copied:   c.Storage(),
-	})
-	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
-		return db.CatchUp(ctx, change.Index, change.Member, func() error { return c.Copy(ctx, change.Index, change.Member) })
-	})
-	ck.WhilePrimary(db.Lead)
-	ck.db.Store(db)
-	return &DB{ck: ck, host: host, inner: db}
+	inner := ck.data.NewDB(ck.checkedStorage(storage))
+	ck.data.AddVerify(ck.api)
+	ck.WhilePrimary(inner.Lead)
+	return &DB{ck: ck, inner: inner}
 }
 
 // GroupCommit lets the writes of all partitions share a transaction, and thus an fsync. It is optional,
@@ -60,26 +45,16 @@ func NewDB(ck *ClusterKit, storage Storage) *DB {
 // 4 MiB, plus one larger item. Calls do not overlap with each other, but they do with Storage.Store,
 // which still stores the copies. GroupCommit panics after [ClusterKit.Start], and if storeAll is nil.
 func (db *DB) GroupCommit(storeAll func(ctx context.Context, byPartition map[string][]Item) error) {
-	if storeAll == nil || db.ck.started.Load() {
+	if storeAll == nil || db.ck.life.IsStarted() {
 		panic("clusterkit: GroupCommit: call it with a function, before Start")
 	}
-	store := func(ctx context.Context, received map[string][]appdata.Item) error {
+	db.ck.data.GroupCommit(func(ctx context.Context, received map[string][]appdata.Item) error {
 		byPartition := make(map[string][]Item, len(received))
 		for partitionID, items := range received {
 			byPartition[partitionID] = publicItems(items)
 		}
-		return db.host.Guard.Track(ctx, received, func() error { return storeAll(ctx, byPartition) })
-	}
-	db.host.GroupCommit = appdata.NewGroupCommit(db.host.Ledger.ForGroupCommit(store))
-}
-
-// canRoute reports whether this node can find the primary of a key. A node that is stopping or has
-// left uses its last map, so that its clients' last requests succeed.
-func (ck *ClusterKit) canRoute() bool {
-	if ck.stopping.Load() || ck.hasLeft() {
-		return !ck.portsClosed.Load()
-	}
-	return ck.HoldsLease()
+		return storeAll(ctx, byPartition)
+	})
 }
 
 // Write stores items, and deletes the keys of those with Deleted. If it returns nil, every in-sync

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 )
@@ -26,7 +27,7 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			return string(statetest.JSON(proposeRequest{Command: append(encoded[:2], list(field, element, 3e6)...)}))
+			return string(statetest.JSON(raftnode.ProposeRequest{Command: append(encoded[:2], list(field, element, 3e6)...)}))
 		}
 		for _, tt := range []struct {
 			handler    http.Handler
@@ -34,8 +35,8 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 		}{
 			{ck.Handler(), "/moves/cancel", list("partitions", `""`, httpapi.MaxBody)},
 			{ck.Handler(), "/moves/plan", list("drain", `""`, httpapi.MaxBody)},
-			{ck.net.control.Handler, pathPropose, proposal(state.ChangeInSync{}, "in_sync", "{}")},
-			{ck.net.control.Handler, pathPropose, proposal(state.Move{}, "steps", "0")},
+			{ck.ports.Control.Handler, raftnode.PathPropose, proposal(state.ChangeInSync{}, "in_sync", "{}")},
+			{ck.ports.Control.Handler, raftnode.PathPropose, proposal(state.Move{}, "steps", "0")},
 		} {
 			var before, after runtime.MemStats
 			w := httptest.NewRecorder()

@@ -136,7 +136,7 @@ func TestCandidates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := ck.candidates(t.Context()); !slices.Equal(got, strings.Fields(tt.want)) {
+		if got := ck.membership.Candidates(t.Context()); !slices.Equal(got, strings.Fields(tt.want)) {
 			t.Errorf("%s: got %q, want %q", tt.join, got, tt.want)
 		}
 		stop(t, ck)

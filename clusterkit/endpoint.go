@@ -54,7 +54,7 @@ func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler fun
 
 // handleForNodes adds a route that only the nodes of this cluster may use.
 func (ck *ClusterKit) handleForNodes(pattern string, handler http.Handler) {
-	ck.handleForAnyNode(pattern, peer.SameCluster(ck.clusterUUID, handler))
+	ck.handleForAnyNode(pattern, peer.SameCluster(ck.node.ClusterUUID, handler))
 }
 
 // handleForAnyNode is for a request that does not name its cluster, such as the upgrade of a
@@ -123,6 +123,3 @@ func boundedGob[T any](what string) peer.Encoding[T] {
 	}
 	return encoding
 }
-
-// clusterUUID is "" until the node has joined for the first time.
-func (ck *ClusterKit) clusterUUID() string { return ck.dir.Identity().ClusterUUID }

@@ -347,7 +347,7 @@ func TestEventsOfACluster(t *testing.T) {
 		}
 		await.True(t, "news of three nodes that are well", func() bool { return early.believes(well) })
 		await.True(t, "three voters", func() bool {
-			return !slices.ContainsFunc(one.addressBook.Servers(), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+			return !slices.ContainsFunc(one.node.AddressBook.Servers(), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
 		})
 		abort(t, two)
 		await.True(t, "news of the loss of node-2", func() bool {

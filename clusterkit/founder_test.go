@@ -4,16 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -54,12 +54,16 @@ func TestLeaderWithoutAClusterDecidesNothing(t *testing.T) {
 		if err := errors.Join(dir.Update(func(id *datadir.Identity) { id.Founder = false }), dir.Close()); err != nil {
 			t.Fatal(err)
 		}
-		ck := start(t, newNode(t, o))
-		r := ck.addressBook.Raft.Load()
-		await.True(t, "leadership", func() bool { return r.State() == raft.Leader })
-		if err := ck.controller.leadOnce(t.Context()); !errors.Is(err, ErrNoCluster) {
-			t.Errorf("got %v, want %v", err, ErrNoCluster)
+		var refused atomic.Bool
+		noteRefusal := func(_ []string, a slog.Attr) slog.Attr {
+			if err, ok := a.Value.Any().(error); ok && errors.Is(err, ErrNoCluster) {
+				refused.Store(true)
+			}
+			return a
 		}
+		o.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: noteRefusal}))
+		ck := start(t, newNode(t, o))
+		await.True(t, "the leader's error", refused.Load)
 		if m := ck.Map(); m != nil {
 			t.Errorf("a cluster came from nowhere: %+v", m)
 		}
@@ -85,7 +89,7 @@ func crashFounder(t *testing.T, o Options) datadir.Identity {
 	if _, err := ck.start(); err != nil {
 		t.Fatal(err)
 	}
-	id := ck.dir.Identity()
+	id := ck.node.Dir.Identity()
 	abort(t, ck)
 	if ck.Map() != nil {
 		t.Fatal("the founder has led before it could be ended")
@@ -208,7 +212,7 @@ func startFounder(t *testing.T, answers []string, prepare func(*ClusterKit)) (bo
 			prepare(ck)
 		}
 		start(t, ck)
-		bootstrapped = ck.dir.Identity().ClusterUUID != ""
+		bootstrapped = ck.node.Dir.Identity().ClusterUUID != ""
 		stop(t, ck)
 	})
 	return bootstrapped
@@ -281,14 +285,14 @@ func TestNodeThatStopsCreatesNoCluster(t *testing.T) {
 		o := optionsOn(t, network, "node-1")
 		var ck *ClusterKit
 		o.JoinAddr = startPeer(t, network, "peer", func(w http.ResponseWriter, _ *http.Request) {
-			ck.stopping.Store(true)
+			ck.life.BeginStop()
 			(&httpapi.Responder{ResponseWriter: w}).Fail(ErrNotReady)
 		})
 		ck = newNode(t, o)
 		if bootstrapped, err := ck.start(); bootstrapped || !errors.Is(err, ErrStopped) {
 			t.Errorf("bootstrapped: %v, %v", bootstrapped, err)
 		}
-		if id := ck.dir.Identity(); id.Founder {
+		if id := ck.node.Dir.Identity(); id.Founder {
 			t.Errorf("a node that stops has created %s", id.ClusterUUID)
 		}
 	})
@@ -344,7 +348,7 @@ func TestInterruptedFoundingIsFinished(t *testing.T) {
 		bootstrap := func(id *datadir.Identity) {
 			id.Founder, id.ClusterUUID, id.Protocol, id.Config = true, "the-cluster", protocol.Latest, &config
 		}
-		if err := errors.Join(ck.dir.Update(bootstrap), ck.Stop()); err != nil {
+		if err := errors.Join(ck.node.Dir.Update(bootstrap), ck.Stop()); err != nil {
 			t.Fatal(err)
 		}
 		o.Bootstrap = false

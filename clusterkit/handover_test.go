@@ -14,7 +14,7 @@ func TestTransferEndsTheRoleFirst(t *testing.T) {
 		o := aloneOptions(t)
 		o.ManagedReplication = true
 		ck := startReady(t, o)
-		if err := ck.addressBook.Raft.Load().Shutdown().Error(); err != nil {
+		if err := ck.node.AddressBook.Raft.Load().Shutdown().Error(); err != nil {
 			t.Fatal(err)
 		}
 		m := ck.Map()

@@ -142,10 +142,10 @@ func (ck *ClusterKit) Acknowledge(ctx context.Context, change PartitionChange) e
 	if !ck.opts.ExplicitAcknowledge {
 		return fault.Option("ExplicitAcknowledge", "it is not set, so a copy is acknowledged when its hooks return: set it, or do not call Acknowledge")
 	}
-	if c := change.Member; c.Node != ck.opts.NodeID || c.Store != ck.storeID {
+	if c := change.Member; c.Node != ck.opts.NodeID || c.Store != ck.node.StoreID {
 		return fmt.Errorf("%w: the copy is not in the current store of this node", ErrStale)
 	}
-	err := ck.propose(ctx, state.Acknowledge{Partition: change.Index, Member: change.Member})
+	err := ck.proposer.Submit(ctx, state.Acknowledge{Partition: change.Index, Member: change.Member})
 	if err != nil && ck.inSync(change) {
 		return nil
 	}
@@ -163,10 +163,35 @@ func (ck *ClusterKit) inSync(change PartitionChange) bool {
 // nothing, because a hook may have given up for that reason.
 func (ck *ClusterKit) copied(ctx context.Context, partition int, c Member) {
 	for ctx.Err() == nil && ck.Err() == nil {
-		_, err := ck.proposer.propose(ctx, state.Acknowledge{Partition: partition, Member: c})
+		_, err := ck.proposer.Propose(ctx, state.Acknowledge{Partition: partition, Member: c})
 		if err == nil || errors.Is(err, ErrStale) {
 			return
 		}
 		_ = sleep.For(ctx, wait.MaxRetry)
 	}
+}
+
+// WhilePrimary calls f for each partition that this node leads, each time in a new
+// goroutine. The context ends when the node stops being the primary, for any reason, and f
+// returns then. If f returns earlier, it is called again the next time that the node
+// becomes the primary.
+//
+// partition.Epoch is a fencing token: every later primary has a higher one. A context
+// cannot stop a process that stands still, or a request that is under way. So a system
+// that must never take orders from an earlier primary remembers the highest epoch that
+// it has seen, and refuses lower ones.
+//
+// The replicas can change while the node stays the primary, and the argument of f does not
+// follow that. So f calls [ClusterKit.GetPartitionByID] for each write.
+//
+// A planned hand-over and [ClusterKit.Stop] wait for f, up to five seconds. Nothing
+// waits for it when the lease runs out. If f has to stop the node, it does that in a
+// goroutine, and returns.
+//
+// WhilePrimary is called before [ClusterKit.Start], and panics after it, or if f is nil.
+func (ck *ClusterKit) WhilePrimary(f func(ctx context.Context, partition *Partition)) {
+	if f == nil {
+		panic("clusterkit: WhilePrimary: the function is nil")
+	}
+	ck.tasks.Add(f)
 }

@@ -32,7 +32,7 @@ func TestAStopDoesNotLetRaftWaitForHooks(t *testing.T) {
 		go func() { stopped <- ck.Shutdown(t.Context()) }()
 		await.True(t, "end of Raft and the release of the directory", func() bool {
 			dir, err := datadir.Open(ck.opts.DataDir, "node-1")
-			return err == nil && dir.Close() == nil && ck.addressBook.Raft.Load().State() == raft.Shutdown
+			return err == nil && dir.Close() == nil && ck.node.AddressBook.Raft.Load().State() == raft.Shutdown
 		})
 		select {
 		case err := <-stopped:
@@ -112,7 +112,7 @@ func TestAHookMayStopItsNode(t *testing.T) {
 		}
 		await.True(t, "end of Raft and release of the directory", func() bool {
 			dir, err := datadir.Open(ck.opts.DataDir, "node-1")
-			return err == nil && dir.Close() == nil && ck.addressBook.Raft.Load().State() == raft.Shutdown
+			return err == nil && dir.Close() == nil && ck.node.AddressBook.Raft.Load().State() == raft.Shutdown
 		})
 		if err := ck.Stop(); err != nil && !errors.Is(err, ErrDataDir) {
 			t.Errorf("stop after the hook has returned: %v", err)

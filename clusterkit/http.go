@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replay"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
 )
 
 // Handler returns the HTTP API of this node. GET /openapi.json describes it. The
@@ -31,8 +32,8 @@ func (ck *ClusterKit) HandleFunc(pattern string, handler func(w http.ResponseWri
 		panic("clusterkit: HandleFunc: " + pattern + " is an endpoint of ClusterKit: choose another path")
 	}
 	ck.api.Application.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(forwardedHeader) != "" && !ck.HoldsLease() {
-			refuseForwarded(w) // the handler could only answer with an error
+		if transport.IsForwarded(r) && !ck.HoldsLease() {
+			transport.RefuseForwarded(w) // the handler could only answer with an error
 			return
 		}
 		handler(w, replay.Record(r))

@@ -21,7 +21,7 @@ import (
 
 func TestMovesOverHTTPSayWhyTheyWait(t *testing.T) {
 	ck := newStopped(t)
-	ck.state.Set(statetest.Apply(t, statetest.Planned(t), state.Pause{Paused: true}))
+	ck.node.State.Set(statetest.Apply(t, statetest.Planned(t), state.Pause{Paused: true}))
 	got := serve(t, ck, httptest.NewRequest(http.MethodGet, "/moves", nil))
 	moves := got.Body["moves"].([]any)
 	if len(moves) == 0 || got.Body["paused"] != true || moves[0].(map[string]any)["waiting"] != "moves are paused" {

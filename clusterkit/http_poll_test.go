@@ -27,7 +27,7 @@ func pollNode(t *testing.T) (ck *ClusterKit, publish func() *Map) {
 		if prev != nil {
 			next.Version = prev.Version + 1
 		}
-		ck.state.Set(&next)
+		ck.node.State.Set(&next)
 		return &next
 	}
 }

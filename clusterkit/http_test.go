@@ -65,7 +65,7 @@ func TestReadinessIsTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ck := startReady(t, aloneOptions(t))
 		failed := func() string {
-			for _, c := range ck.readiness() {
+			for _, c := range (apiNode{ck}).Readiness() {
 				if c.Status == httpapi.CheckFailed {
 					return c.Name
 				}
@@ -75,12 +75,12 @@ func TestReadinessIsTheLease(t *testing.T) {
 		if got := failed(); got != "" {
 			t.Errorf("%s fails on a node that is ready", got)
 		}
-		held := ck.session.Lease.Load()
-		ck.session.Lease.Store(&lease.Lease{Session: held.Session})
+		held := ck.node.Session.Lease.Load()
+		ck.node.Session.Lease.Store(&lease.Lease{Session: held.Session})
 		if got := failed(); got != "lease" && !ck.HoldsLease() {
 			t.Errorf("without a lease %q fails", got)
 		}
-		ck.end(ErrLeft)
+		ck.life.End(ErrLeft)
 		if got := failed(); got != "membership" {
 			t.Errorf("out of the cluster %q fails", got)
 		}

@@ -3,7 +3,6 @@ package clusterkit
 import (
 	"context"
 	"errors"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,37 +12,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
-
-// TestConflictTellsTheLease sends the request to the leader and to a follower.
-func TestConflictTellsTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := memnet.ForTest(t)
-		o := optionsOn(t, network, "node-1")
-		o.Config = &Config{LeaseDuration: 1500 * time.Millisecond}
-		startReady(t, o)
-		startReady(t, optionsOn(t, network, "node-2"))
-		host := network.Attach("other")
-		for _, id := range []string{"node-1", "node-2"} {
-			j := joiner{
-				http:    &http.Client{Transport: &http.Transport{DialContext: host.DialContext, DisableKeepAlives: true}},
-				addrs:   []string{id + ":8080"},
-				request: admission.JoinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "other", RaftAddr: "other:9001"},
-			}
-			_, err := j.attempt(t.Context())
-			if refusal, ok := errors.AsType[lease.NodeIDInUse](err); !ok || refusal.Lease != o.Config.LeaseDuration || !errors.Is(err, fault.ErrNodeIDInUse) {
-				t.Errorf("%s: got %v, want a conflict with the lease %s", id, err, o.Config.LeaseDuration)
-			}
-		}
-	})
-}
 
 // TestRemovedBeforeItRegisteredAsksAgain restarts a node that was removed
 // before it had a session. It already had the leader's log.
@@ -54,7 +28,7 @@ func TestRemovedBeforeItRegisteredAsksAgain(t *testing.T) {
 		second := optionsOn(t, network, "node-2")
 		one := startReady(t, first)
 		two := startReady(t, second)
-		server := raft.ServerID(two.serverID())
+		server := raft.ServerID(two.node.ServerID())
 		abort(t, two)
 		dir, err := datadir.Open(second.DataDir, "node-2")
 		if err != nil {
@@ -63,7 +37,7 @@ func TestRemovedBeforeItRegisteredAsksAgain(t *testing.T) {
 		if err := errors.Join(dir.Update(func(id *datadir.Identity) { id.Incarnation = 0 }), dir.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if err := one.addressBook.Raft.Load().RemoveServer(server, 0, 0).Error(); err != nil {
+		if err := one.node.AddressBook.Raft.Load().RemoveServer(server, 0, 0).Error(); err != nil {
 			t.Fatal(err)
 		}
 		// A leader continues to send to a server for a while after it has removed
@@ -82,23 +56,23 @@ func TestJoiningAgainChangesNothing(t *testing.T) {
 		req := admission.JoinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "s2", RaftAddr: "node-2:9001", HTTPAddr: "node-2:8080"}
 		var index uint64
 		for range 2 {
-			if _, err := ck.admitAnywhere(t.Context(), req); err != nil {
+			if _, err := ck.membership.Admit(t.Context(), req); err != nil {
 				t.Fatal(err)
 			}
 			before := index
-			index = ck.addressBook.Raft.Load().GetConfiguration().Index()
+			index = ck.node.AddressBook.Raft.Load().GetConfiguration().Index()
 			if before != 0 && index != before {
 				t.Error("Raft's configuration was changed again")
 			}
 		}
-		if n := len(ck.addressBook.Servers()); n != 2 {
+		if n := len(ck.node.AddressBook.Servers()); n != 2 {
 			t.Errorf("%d servers", n)
 		}
 		req.RaftAddr = "node-2:9002"
-		if _, err := ck.admitAnywhere(t.Context(), req); err != nil {
+		if _, err := ck.membership.Admit(t.Context(), req); err != nil {
 			t.Fatal(err)
 		}
-		if now := ck.addressBook.Raft.Load().GetConfiguration().Index(); now != index {
+		if now := ck.node.AddressBook.Raft.Load().GetConfiguration().Index(); now != index {
 			t.Error("the address of a server that Raft replicates to was changed")
 		}
 	})
@@ -111,10 +85,10 @@ func TestOldProgramIsRefused(t *testing.T) {
 		network := memnet.ForTest(t)
 		startReady(t, optionsOn(t, network, "node-1"))
 		old := startReady(t, optionsOn(t, network, "node-2"))
-		self := *old.self.Load()
+		self := *old.node.Configured()
 		self.Protocol--
-		old.self.Store(&self)
-		if _, err := old.proposer.propose(t.Context(), state.EndSession{Sessions: []state.Session{old.sessionRef()}}); err != nil {
+		old.node.Configure(self)
+		if _, err := old.proposer.Propose(t.Context(), state.EndSession{Sessions: []state.Session{old.node.SessionRef()}}); err != nil {
 			t.Fatal(err)
 		}
 		select {
@@ -147,7 +121,7 @@ func TestRefusedJoins(t *testing.T) {
 		}
 		await.True(t, "the rightful node-2 to have its ID", func() bool {
 			n := two.Map().Node("node-2")
-			return n.Process == two.process && n.Alive && two.HoldsLease()
+			return n.Process == two.node.Process && n.Alive && two.HoldsLease()
 		})
 	})
 }
@@ -179,12 +153,12 @@ func expectRefusedJoin(t *testing.T, o Options, field string) {
 // applied the whole log.
 func TestANodeRegistersWithWhatItWasToldAlone(t *testing.T) {
 	ck := newNode(t, aloneOptions(t))
-	ck.state.Set(statetest.Apply(t, statetest.NewMap(1, 3), statetest.Register("node-1", "removed", 1),
+	ck.node.State.Set(statetest.Apply(t, statetest.NewMap(1, 3), statetest.Register("node-1", "removed", 1),
 		state.SetWeight{Node: "node-1", Weight: 7}))
 	drained := *ck.Map()
 	drained.Nodes[0].Draining = true
-	ck.state.Set(&drained)
-	if n := ck.session.Self(); n.Draining || n.Weight != 1 {
+	ck.node.State.Set(&drained)
+	if n := ck.node.Session.Self(); n.Draining || n.Weight != 1 {
 		t.Errorf("it registers as %+v", n)
 	}
 }

@@ -20,11 +20,11 @@ import (
 // [ClusterKit.GetNodes] use the partition as it was then, so one request sees one set of
 // nodes. Call GetPartition again for each request.
 func (ck *ClusterKit) GetPartition(key string) (*Partition, error) {
-	if key == "" && ck.copier.Load() != nil {
+	if key == "" && ck.data.HasStorage() {
 		return nil, errEmptyKey
 	}
-	m := ck.state.Map()
-	if m == nil || !ck.mayAct(m) {
+	m := ck.node.Map()
+	if m == nil || !ck.node.MayAct(m) {
 		return nil, ErrNotReady
 	}
 	return &m.Partitions[topology.PartitionOf(m.Config.Hash, key, len(m.Partitions))], nil
@@ -34,8 +34,8 @@ func (ck *ClusterKit) GetPartition(key string) (*Partition, error) {
 // ID, or an earlier state, gets the present nodes with it. The error is [ErrNotReady], as
 // for [ClusterKit.GetPartition], or [ErrNoPartition].
 func (ck *ClusterKit) GetPartitionByID(partitionID string) (*Partition, error) {
-	m := ck.state.Map()
-	if m == nil || !ck.mayAct(m) {
+	m := ck.node.Map()
+	if m == nil || !ck.node.MayAct(m) {
 		return nil, ErrNotReady
 	}
 	return state.PartitionByID(m, partitionID)
@@ -44,7 +44,7 @@ func (ck *ClusterKit) GetPartitionByID(partitionID string) (*Partition, error) {
 // PartitionIndex returns the index of the key's partition. It returns [ErrNotReady]
 // while this node has no map.
 func (ck *ClusterKit) PartitionIndex(key []byte) (int, error) {
-	m := ck.state.Map()
+	m := ck.node.Map()
 	if m == nil {
 		return 0, ErrNotReady
 	}
@@ -95,8 +95,8 @@ func (ck *ClusterKit) IsPrimary(partition *Partition) bool {
 		return false
 	}
 	p := &m.Partitions[partition.Index]
-	return p.Epoch == partition.Epoch && p.Primary == ck.opts.NodeID && state.HasInSync(p, ck.opts.NodeID, ck.storeID) &&
-		!ck.handover.HandedOver(p) && !ck.fence.Blocks(p) && ck.mayAct(m)
+	return p.Epoch == partition.Epoch && p.Primary == ck.opts.NodeID && state.HasInSync(p, ck.opts.NodeID, ck.node.StoreID) &&
+		!ck.handover.HandedOver(p) && !ck.fence.Blocks(p) && ck.node.MayAct(m)
 }
 
 // IsReplica reports whether this node has or is making a copy of the partition, and is
@@ -105,7 +105,7 @@ func (ck *ClusterKit) IsReplica(partition *Partition) bool {
 	if ck.mapOf(partition) == nil || partition.Primary == ck.opts.NodeID {
 		return false
 	}
-	_, ok := state.CopyOn(partition, ck.opts.NodeID, ck.storeID)
+	_, ok := state.CopyOn(partition, ck.opts.NodeID, ck.node.StoreID)
 	return ok
 }
 
@@ -125,7 +125,7 @@ func (ck *ClusterKit) GetMyNodeID() string { return ck.opts.NodeID }
 
 // mapOf returns the newest map, or nil if the partition is not in this cluster.
 func (ck *ClusterKit) mapOf(partition *Partition) *Map {
-	m := ck.state.Map()
+	m := ck.node.Map()
 	if m == nil || partition == nil || partition.Index < 0 || partition.Index >= len(m.Partitions) {
 		return nil
 	}

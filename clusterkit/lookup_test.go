@@ -10,6 +10,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lifecycle"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -29,7 +31,7 @@ func TestIsPrimaryJudgesOneMapByOneLease(t *testing.T) {
 		statetest.Register("n1", "s1", 2))
 	machine := &state.Machine{}
 	s := &lease.Client{State: machine, Clock: lease.SystemClock{}}
-	ck := &ClusterKit{opts: settings{Options: Options{NodeID: "n1"}}, storeID: "s1", state: machine, session: s, handover: &handover.Handover{}}
+	ck := kitOf(machine, s)
 	valid := s.Clock.Now() + time.Hour
 	first, over, second := &lease.Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: valid}, &lease.Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: 0}, &lease.Lease{Session: state.Session{Node: "n1", Incarnation: 2}, Until: valid}
 
@@ -102,8 +104,8 @@ func TestGetPartitionByID(t *testing.T) {
 func leasedKit(m *Map) *ClusterKit {
 	s := &lease.Client{Clock: lease.SystemClock{}}
 	s.Lease.Store(&lease.Lease{Session: state.Session{Node: "n1", Incarnation: 1}, Until: s.Clock.Now() + time.Hour})
-	ck := &ClusterKit{opts: settings{Options: Options{NodeID: "n1"}}, state: &state.Machine{}, session: s}
-	ck.state.Set(m)
+	ck := kitOf(&state.Machine{}, s)
+	ck.node.State.Set(m)
 	return ck
 }
 
@@ -128,11 +130,11 @@ func TestGetPartitionDoesNotAllocate(t *testing.T) {
 	if _, err := ck.GetPartition("a"); !errors.Is(err, ErrNotReady) {
 		t.Errorf("before the first map: %v", err)
 	}
-	ck.state.Set(statetest.NewMap(16, 3))
+	ck.node.State.Set(statetest.NewMap(16, 3))
 	if _, err := ck.GetPartition("a"); !errors.Is(err, ErrNotReady) {
 		t.Errorf("without a session: %v", err)
 	}
-	ck.state.Set(statetest.Apply(t, statetest.NewMap(16, 3), statetest.Register("n1", "s1", 1)))
+	ck.node.State.Set(statetest.Apply(t, statetest.NewMap(16, 3), statetest.Register("n1", "s1", 1)))
 	key := []byte("user:{123}:x")
 	allocations := testing.AllocsPerRun(100, func() {
 		p, err := ck.GetPartition("user:{123}:x")
@@ -150,11 +152,17 @@ func BenchmarkHoldsLease(b *testing.B) {
 	machine.Set(statetest.ThreeNodes(b))
 	s := &lease.Client{State: machine, Clock: lease.SystemClock{}}
 	s.Lease.Store(&lease.Lease{Session: state.Session{Node: "n2", Incarnation: 1}, Until: s.Clock.Now() + time.Hour})
-	ck := &ClusterKit{state: machine, session: s}
+	ck := kitOf(machine, s)
 	b.ReportAllocs()
 	for b.Loop() {
 		if !ck.HoldsLease() {
 			b.Fatal("no lease")
 		}
 	}
+}
+
+// kitOf returns the node n1, with only the parts that a lookup needs.
+func kitOf(machine *state.Machine, session *lease.Client) *ClusterKit {
+	node := &local.Node{ID: "n1", StoreID: "s1", State: machine, Session: session, Life: lifecycle.New()}
+	return &ClusterKit{opts: settings{Options: Options{NodeID: "n1"}}, node: node, life: node.Life, handover: &handover.Handover{}}
 }

@@ -100,7 +100,7 @@ func TestLabelsAreBounded(t *testing.T) {
 // the time that the client asked to wait.
 func TestPollsAreNotSlow(t *testing.T) {
 	ck := newStopped(t)
-	ck.state.Set(statetest.NewMap(4, 2))
+	ck.node.State.Set(statetest.NewMap(4, 2))
 	serve(t, ck, httptest.NewRequest(http.MethodGet, "/partitions?version=9&wait=5ms", nil))
 	serve(t, ck, httptest.NewRequest(http.MethodGet, "/partitions", nil))
 	got := metricstest.Samples(t, ck.opts.Gatherer)

@@ -24,7 +24,7 @@ func (ck *ClusterKit) Moves() []Move {
 		if move.Kind != placement.StepCopy || move.Node != ck.opts.NodeID {
 			continue
 		}
-		if stats, ok := ck.ownCopy(&m.Partitions[move.Index]); ok {
+		if stats, ok := ck.data.OwnCopy(&m.Partitions[move.Index]); ok {
 			stats.Complete(move)
 		}
 	}
@@ -36,19 +36,19 @@ func (ck *ClusterKit) Moves() []Move {
 // under-replicated partitions are still repaired. The application's own hooks complete their
 // copies, unless they pause too: see [topology.CopiesPaused].
 func (ck *ClusterKit) PauseMoves(ctx context.Context) error {
-	return ck.change(ctx, "pause moves", state.Pause{Paused: true})
+	return ck.proposer.Change(ctx, "pause moves", state.Pause{Paused: true})
 }
 
 // ResumeMoves ends a pause, if there is one, and plans the placement again.
 func (ck *ClusterKit) ResumeMoves(ctx context.Context) error {
-	return ck.change(ctx, "resume moves", state.Pause{})
+	return ck.proposer.Change(ctx, "resume moves", state.Pause{})
 }
 
 // CancelMoves pauses all moves and cancels those of the given partitions, or of all
 // partitions if none are given. Complete copies stay where they are. Copies in progress
 // are given up, unless too few copies would be left. ResumeMoves plans the moves again.
 func (ck *ClusterKit) CancelMoves(ctx context.Context, partitions ...int) error {
-	return ck.change(ctx, "cancel moves", state.CancelMoves{Partitions: partitions})
+	return ck.proposer.Change(ctx, "cancel moves", state.CancelMoves{Partitions: partitions})
 }
 
 // Changes are the changes that [ClusterKit.DryRun] assumes. Zero fields change nothing.
@@ -193,5 +193,5 @@ func (ck *ClusterKit) Relocate(ctx context.Context, partition int, r Relocation)
 		return Relocated{}, fmt.Errorf("move partition %d: plan: %w", partition, err)
 	}
 	out.UntilNextPlan = len(changes) > 0
-	return out, ck.change(ctx, fmt.Sprintf("move partition %d", partition), c)
+	return out, ck.proposer.Change(ctx, fmt.Sprintf("move partition %d", partition), c)
 }

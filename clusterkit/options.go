@@ -466,3 +466,14 @@ type Network interface {
 type Clock interface {
 	Now() time.Duration
 }
+
+// newConfig returns the configuration of a cluster that this node creates.
+func (s *settings) newConfig() (Config, error) {
+	wanted := s.wanted
+	wanted.PartitionCount = cmp.Or(wanted.PartitionCount, s.BootstrapPartitionCount)
+	config, err := configWithDefaults(wanted)
+	if err == nil && s.Grow {
+		config = state.Growing(config)
+	}
+	return config, err
+}

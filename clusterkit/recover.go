@@ -1,11 +1,9 @@
 package clusterkit
 
 import (
-	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -119,10 +117,4 @@ func publicRecovery(r *offline.Recovery) *Recovery {
 		Partitions:  partitions,
 		Done:        r.Done,
 	}
-}
-
-// awaitsSurvivors reports whether the node has had no session since its recovery. It then votes
-// only when all survivors have said where their logs end, so that the newest map wins.
-func (ck *ClusterKit) awaitsSurvivors() bool {
-	return slices.Contains(ck.dir.Identity().Processes, state.RecoveredProcess)
 }

@@ -2,7 +2,6 @@ package clusterkit
 
 import (
 	"context"
-	"errors"
 	"time"
 )
 
@@ -48,7 +47,7 @@ const lastReleases = 5 * time.Second
 
 // awaitLastReleases lets a node that has left delete its partitions. No later start can do it.
 func (ck *ClusterKit) awaitLastReleases(ctx context.Context) {
-	if !ck.hasLeft() {
+	if !ck.life.HasLeft() {
 		return
 	}
 	timeout := lastReleases
@@ -59,8 +58,6 @@ func (ck *ClusterKit) awaitLastReleases(ctx context.Context) {
 	defer cancel()
 	ck.hooks.AwaitReleases(ctx)
 }
-
-func (ck *ClusterKit) hasLeft() bool { return errors.Is(ck.Err(), ErrLeft) }
 
 // rebuild replaces a copy on this node. It tries once.
 func (ck *ClusterKit) rebuild(ctx context.Context, p *Partition, c Member) error {

@@ -3,8 +3,6 @@ package clusterkit
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -30,7 +28,7 @@ const (
 // Other applications do not need it. The announcement ends with the session. The errors
 // match [ErrNoLeader], [ErrUnknown], or [ErrStale] if this node has no session.
 func (ck *ClusterKit) PrepareStop(ctx context.Context) error {
-	return ck.change(ctx, "prepare to stop", state.PrepareStop{Session: ck.sessionRef()})
+	return ck.proposer.Change(ctx, "prepare to stop", state.PrepareStop{Session: ck.node.SessionRef()})
 }
 
 // Stop calls [ClusterKit.Shutdown] with a timeout of ten seconds. It may be called more
@@ -55,11 +53,11 @@ func (ck *ClusterKit) Stop() error {
 // its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 	ck.awaitLastReleases(ctx)
-	ck.recallSpared(ctx)
-	loss := ck.evacuate(ctx)
-	err := ck.halt(ctx, func() error {
-		if ck.started.Load() && ck.ctx.Err() == nil {
-			ck.tasks.stop(ctx)
+	ck.data.RecallSpared(ctx)
+	loss := ck.data.Evacuate(ctx)
+	err := ck.life.Halt(ctx, func() error {
+		if ck.life.IsStarted() && ck.life.Running().Err() == nil {
+			ck.tasks.Stop(ctx)
 			ck.endSession(ctx)
 			if ck.api.Extended.Load() {
 				_ = sleep.For(ctx, lastForwards)
@@ -68,24 +66,7 @@ func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 		return ck.tearDown(ctx)
 	})
 	// A hook may itself be what called this, and another one too.
-	return errors.Join(loss, err, ck.hooks.Wait(ctx), ck.events.wait(ctx), ck.tasks.wait(ctx), ck.awaitStorage(ctx))
-}
-
-// halt ends the node. It first aborts a start that is in progress.
-func (ck *ClusterKit) halt(ctx context.Context, how func() error) error {
-	ck.stopping.Store(true)
-	ck.abortStart()
-	select {
-	case ck.lifecycle <- struct{}{}:
-	default:
-		select {
-		case ck.lifecycle <- struct{}{}:
-		case <-ctx.Done():
-			return fmt.Errorf("another start or stop of this node has not finished: %w", ctx.Err())
-		}
-	}
-	defer func() { <-ck.lifecycle }()
-	return how()
+	return errors.Join(loss, err, ck.hooks.Wait(ctx), ck.events.wait(ctx), ck.tasks.Wait(ctx), ck.data.AwaitStorage(ctx))
 }
 
 // Abort stops the node like a crash, except that its files are closed. The session is
@@ -94,158 +75,83 @@ func (ck *ClusterKit) halt(ctx context.Context, how func() error) error {
 // running hooks; call [ClusterKit.Shutdown] afterwards to do that. The context limits
 // the wait for disk writes.
 func (ck *ClusterKit) Abort(ctx context.Context) error {
-	return ck.halt(ctx, func() error {
-		if ck.net != nil {
-			ck.net.sever()
-		}
+	return ck.life.Halt(ctx, func() error {
+		ck.ports.Sever()
 		return ck.tearDown(ctx)
-	})
-}
-
-// endSession ends the session and transfers the Raft leadership. If it fails, the
-// session expires.
-func (ck *ClusterKit) endSession(ctx context.Context) {
-	r := ck.addressBook.Raft.Load()
-	if r == nil || r.State() == raft.Shutdown {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, lease.EndSessionTimeout)
-	defer cancel()
-	if err := ck.session.Stop(ctx); err != nil {
-		ck.log.Debug("cannot end the session of this node: it will expire", "error", err)
-		return
-	}
-	ref := ck.sessionRef()
-	if m := ck.Map(); m != nil && ref.OpenIn(m) {
-		if _, err := ck.proposer.propose(ctx, state.EndSession{Sessions: []state.Session{ref}, DropCopies: !ck.opts.ManagedReplication}); err != nil {
-			ck.log.Debug("cannot end the session of this node: it will expire", "error", err)
-		}
-	}
-	ck.transferLeadership(ctx, r)
-}
-
-// transferLeadership returns when another node is the Raft leader, when no other node
-// can be, or when the context has ended.
-func (ck *ClusterKit) transferLeadership(ctx context.Context, r *raft.Raft) {
-	if errors.Is(ck.Err(), ErrDataDir) {
-		// Raft may have stopped answering: see checkedStore.GetLog in package raftnode.
-		return
-	}
-	if err := ck.leadership.Transfer(ctx, r); err != nil {
-		ck.log.Debug("cannot transfer the Raft leadership", "error", err)
-	}
-}
-
-// tearDown stops everything except for running hooks, at any stage of the start. It
-// does so only once.
-func (ck *ClusterKit) tearDown(ctx context.Context) error {
-	ck.stopOnce.Do(func() {
-		ck.stopping.Store(true)
-		ck.cancel()
-		ck.leave()
-		ck.hooks.Stop()
-		released := make(chan error, 1)
-		go func() { released <- ck.release() }()
-		select {
-		case ck.stopErr = <-released:
-		case <-ctx.Done():
-			ck.stopErr = fault.DataDir("%q is still in use and stays locked, because a request or a disk write has not finished: %w", ck.opts.DataDir, ctx.Err())
-		}
-		ck.logs.Close()
-		ck.metrics.Unregister()
-		ck.end(ErrStopped)
-	})
-	return ck.stopErr
-}
-
-// release ends everything that uses the data directory, waits for pending writes, and
-// unlocks the directory.
-func (ck *ClusterKit) release() error {
-	var errs []error
-	if r := ck.addressBook.Raft.Load(); r != nil {
-		stopped := ck.pendingApplies.Shutdown(r)
-		ck.net.close()
-		errs = append(errs, stopped.Error())
-	} else if ck.net != nil {
-		ck.net.close()
-	}
-	ck.portsClosed.Store(true)
-	errs = append(errs, ck.session.Stop(context.Background()))
-	ck.watch.Close()
-	ck.forwards.CloseIdleConnections()
-	ck.peers.Close()
-	ck.wg.Wait()
-	_ = ck.pendingApplies.Wait(context.Background())
-	errs = append(errs, ck.hooks.Cursor.Flush())
-	if l := ck.ledger.Load(); l != nil {
-		errs = append(errs, l.Close())
-	}
-	if ck.store != nil {
-		errs = append(errs, ck.store.Close())
-	}
-	return errors.Join(append(errs, ck.dir.Close())...)
-}
-
-// fail marks this node as unable to be part of the cluster, and closes Done. It does
-// not block, because the state machine calls it.
-func (ck *ClusterKit) fail(err error) {
-	switch turnedAway := errors.Is(err, ErrJoinRefused) && !errors.Is(err, fault.ErrNodeIDInUse) && !errors.Is(err, fault.ErrProtocol); {
-	case turnedAway && ck.departing.Load():
-		err = ErrLeft
-		ck.log.Info("this node has left the cluster")
-	case turnedAway && ck.session.Incarnation.Load() != 0 && !strings.Contains(err.Error(), lostReason):
-		err = removedError{refusal: err}
-		ck.log.Info("this node was removed from the cluster", "reason", err)
-	default:
-		ck.log.Error("this node cannot be part of the cluster", "error", err)
-	}
-	ck.end(err)
-	ck.leave()
-}
-
-// removedError ends a node that learns of its removal from a refusal. It matches both ErrLeft and
-// the refusal, but does not read like a failure.
-type removedError struct{ refusal error }
-
-func (e removedError) Error() string {
-	// The text of the refusal may begin with the node that has sent it.
-	_, reason, _ := strings.Cut(e.refusal.Error(), ErrJoinRefused.Error())
-	return ErrLeft.Error() + reason
-}
-
-func (e removedError) Unwrap() []error { return []error{ErrLeft, e.refusal} }
-
-// resign waits until this node can no longer be part of the cluster. A failed node must
-// not be the Raft leader while the application has not stopped it yet.
-func (ck *ClusterKit) resign(r *raft.Raft) {
-	<-ck.inCluster.Done()
-	if ck.ctx.Err() != nil {
-		return
-	}
-	ck.transferLeadership(ck.ctx, r)
-	if err := ck.pendingApplies.Shutdown(r).Error(); err != nil {
-		ck.log.Warn("Raft did not shut down cleanly", "error", err)
-	}
-}
-
-func (ck *ClusterKit) end(err error) {
-	ck.doneOnce.Do(func() {
-		ck.fatalErr.Store(&err)
-		close(ck.done)
-		ck.ready.Notify()
 	})
 }
 
 // Done returns a channel that is closed when the node has stopped, or can no longer be
 // part of the cluster. In the second case the application still has to stop it.
 // [ClusterKit.Err] returns the reason.
-func (ck *ClusterKit) Done() <-chan struct{} { return ck.done }
+func (ck *ClusterKit) Done() <-chan struct{} { return ck.life.Done() }
 
 // Err returns why Done is closed: [ErrStopped] after a stop, or the error that ended
 // the node. It returns nil while Done is open.
-func (ck *ClusterKit) Err() error {
-	if err := ck.fatalErr.Load(); err != nil {
-		return *err
+func (ck *ClusterKit) Err() error { return ck.life.Err() }
+
+// endSession ends the session and transfers the Raft leadership. If it fails, the
+// session expires.
+func (ck *ClusterKit) endSession(ctx context.Context) {
+	r := ck.node.Raft()
+	if r == nil || r.State() == raft.Shutdown {
+		return
 	}
-	return nil
+	ctx, cancel := context.WithTimeout(ctx, lease.EndSessionTimeout)
+	defer cancel()
+	if err := ck.node.Session.Stop(ctx); err != nil {
+		ck.node.Log.Debug("cannot end the session of this node: it will expire", "error", err)
+		return
+	}
+	ref := ck.node.SessionRef()
+	if m := ck.Map(); m != nil && ref.OpenIn(m) {
+		if _, err := ck.proposer.Propose(ctx, state.EndSession{Sessions: []state.Session{ref}, DropCopies: !ck.opts.ManagedReplication}); err != nil {
+			ck.node.Log.Debug("cannot end the session of this node: it will expire", "error", err)
+		}
+	}
+	ck.health.TransferLeadership(ctx, r)
+}
+
+// tearDown stops everything except for running hooks, at any stage of the start. It
+// does so only once.
+func (ck *ClusterKit) tearDown(ctx context.Context) error {
+	return ck.life.TearDown(func() error {
+		defer ck.metrics.Unregister()
+		defer ck.logs.Close()
+		ck.hooks.Stop()
+		released := make(chan error, 1)
+		go func() { released <- ck.release() }()
+		select {
+		case err := <-released:
+			return err
+		case <-ctx.Done():
+			return fault.DataDir("%q is still in use and stays locked, because a request or a disk write has not finished: %w", ck.opts.DataDir, ctx.Err())
+		}
+	})
+}
+
+// release ends everything that uses the data directory, waits for pending writes, and
+// unlocks the directory.
+func (ck *ClusterKit) release() error {
+	node := ck.node
+	var errs []error
+	if r := node.Raft(); r != nil {
+		stopped := ck.proposer.Pending.Shutdown(r)
+		ck.ports.Close()
+		errs = append(errs, stopped.Error())
+	} else {
+		ck.ports.Close()
+	}
+	ck.life.MarkPortsClosed()
+	errs = append(errs, node.Session.Stop(context.Background()))
+	node.Watchers.Close()
+	ck.forwarder.Close()
+	ck.peers.Close()
+	ck.life.Wait()
+	_ = ck.proposer.Pending.Wait(context.Background())
+	errs = append(errs, ck.hooks.Cursor.Flush(), ck.data.Close())
+	if node.RaftStore != nil {
+		errs = append(errs, node.RaftStore.Close())
+	}
+	return errors.Join(append(errs, node.Dir.Close())...)
 }

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/advice"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 )
 
 // Warnings returns the problems of [Options.GetCertificate], each with its fix. Once the node has
@@ -12,25 +15,47 @@ import (
 // created a second cluster, a disk that hangs, hooks that keep failing or hold up copies, and
 // replicas on which its writes fail.
 func (ck *ClusterKit) Warnings() []string {
-	return slices.Concat(ck.membershipWarnings(), ck.dnsWarnings(), ck.diskWarnings(), ck.storageWarnings(), ck.hooks.Warnings(), ck.failures.Warnings(ck.Map()), ck.certificates.Report().Warnings())
+	return slices.Concat(ck.membershipWarnings(), ck.dialer.Warnings(), ck.health.DiskWarnings(), ck.data.StorageWarnings(), ck.hooks.Warnings(), ck.data.Failures.Warnings(ck.Map()), ck.certificates.Report().Warnings())
 }
 
 func (ck *ClusterKit) membershipWarnings() []string {
 	m := ck.Map()
-	if m == nil || !ck.joined(m) {
+	if m == nil || !ck.node.Joined(m) {
 		return nil
 	}
-	warnings := ck.opts.warnings(m)
-	switch sought := ck.net.streams.SoughtByAnotherCluster(); {
-	case m.RecoveredFrom != "" && (sought || ck.net.streams.ClaimedByAnotherCluster()):
-		warnings = append(warnings, "another cluster expects this node at this address, so a node that was lost before the recovery has probably restarted: "+
-			"stop that node, because it could re-form the old cluster with other lost nodes (split brain)")
-	case sought:
-		warnings = append(warnings, "another cluster expects this node at this address, so the node has probably lost its disk and created a second cluster: "+
-			"export any data written since then, and restart the node with an empty DataDir, its NodeID, and the other nodes in JoinAddr")
-	}
-	return warnings
+	return slices.Concat(ck.opts.warnings(m), ck.membership.Warnings(m))
 }
+
+// ClusterWarnings returns the problems of the cluster as a whole, each with its fix: cut or slow links, degraded
+// nodes, a zone whose loss would stop the cluster or its partitions, too few partitions for the nodes, nodes that
+// lack disk space, and paused moves.
+// For an hour, it also names the partitions that have lost their data with [Options.VolatileStore].
+// All nodes find the same ones, so a report on several nodes should ask only one. It does not block.
+//
+// [ClusterKit.Warnings] returns the problems of this node.
+func (ck *ClusterKit) ClusterWarnings() []string {
+	return slices.Concat(ck.health.ClusterWarnings(), ck.layoutWarnings(), ck.data.Losses.Warnings())
+}
+
+// layoutWarnings returns nothing until this node has joined, because its map may be outdated.
+func (ck *ClusterKit) layoutWarnings() []string {
+	m := ck.Map()
+	if m == nil || !ck.node.Joined(m) {
+		return nil
+	}
+	return slices.Concat(
+		advice.Votes(m, voters.NodeIDs(m, ck.node.AddressBook.Servers())),
+		advice.Copies(m),
+		advice.Partitions(m),
+		advice.Space(m),
+		advice.Pause(m),
+	)
+}
+
+// CheckMajority returns an error while this node has no lease and reaches no majority of the
+// voters. The error matches [ErrNoLeader], and names the voters that answer and those that do not.
+// CheckMajority does not block, and needs no map. Its result is up to three seconds old.
+func (ck *ClusterKit) CheckMajority() error { return ck.membership.CheckMajority() }
 
 // HandleWarnings sets the source of this node's warnings in GET /health/detailed. The default is
 // [ClusterKit.Warnings], and [ClusterKit.ClusterWarnings] always follow. The source is called

@@ -239,7 +239,7 @@ func (s scrape) moves(m *topology.Map) {
 func (s scrape) copies(copies []status.CopyStats) {
 	phases := make(map[hooks.Phase]int)
 	for _, c := range copies {
-		phases[c.Phase]++
+		phases[hooks.Phase(c.Phase)]++
 	}
 	for _, phase := range []hooks.Phase{hooks.PhaseQueued, hooks.PhaseRunning, hooks.PhaseFailed, hooks.PhaseReturned} {
 		s.gauge(metricCopies, float64(phases[phase]), string(phase))

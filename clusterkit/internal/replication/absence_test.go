@@ -131,7 +131,7 @@ func TestAShortAbsenceReadsFewItems(t *testing.T) {
 			w.pauseDuring("node-1", func() {})
 			<-time.After(auditTime)
 		})
-		if read > bound {
+		if read > bound/3 {
 			w.t.Errorf("a pause after the audits has read %d items", read)
 		}
 	})
@@ -302,7 +302,7 @@ func TestAnInterruptedComparisonIsRepeatedInFull(t *testing.T) {
 			d.edit(func(items []clusterkit.Item) []clusterkit.Item { return slices.Delete(items, 500, 2500) })
 			d.set(diskFault{delay: time.Second})
 		})
-		w.Eventually("a part of the copy", func() bool { return len(d.items(only)) > 1500 })
+		w.Eventually("a part of the copy", func() bool { return len(d.items(only)) > 2000 })
 		w.Kill(second)
 		d.set(diskFault{})
 		w.Restart(second)
@@ -473,6 +473,25 @@ func TestAReplicaThatIsAheadOfAForcedPrimaryIsComparedInFull(t *testing.T) {
 			w.settle()
 		})
 	}
+}
+
+// The restored machine has a valid key log, which lacks the later write.
+func TestAReplicaThatIsAheadOfARestoredPrimaryIsComparedInFull(t *testing.T) {
+	inWorld(t, setup{}, func(w *world) {
+		older, stale, intact := w.roles()
+		w.fillIdle(beyondSample)
+		w.Stop(stale)
+		restore := w.snapshotNode(older)
+		w.must(w.put(older, keyOf(unsampled), "lost"))
+		<-time.After(idleTime)
+		w.endAll(w.Kill, 0, older, intact)
+		restore()
+		w.startAll(older, stale)
+		w.must(w.put(older, "later", "value"))
+		w.startAll(intact)
+		w.settle()
+		w.expectSaved(intact, keyOf(unsampled))
+	})
 }
 
 func TestAFullComparisonObeysTheRateLimit(t *testing.T) {

@@ -130,6 +130,9 @@ func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
 	defer db.setTerm(p.Index, nil)
 	db.host.Calls.Go(t.scanVersions)
 	t.run()
+	if t.versionScan.mayWait && !db.isChecked(p.Index) { // otherwise the next failover would begin with a scan
+		db.audits.add(p.Index)
+	}
 }
 
 func (db *DB) setTerm(partition int, t *term) {

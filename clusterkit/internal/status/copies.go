@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
+
 // CopyStats is how far the hooks of this node are with a copy on it.
 type CopyStats struct {
 	Partition string      `json:"partition"`
-	Phase     hooks.Phase `json:"phase"`
+	Phase     string `json:"phase"`
 	// Since is when the phase began.
 	Since time.Time `json:"since"`
 	// Attempt counts the calls so far.

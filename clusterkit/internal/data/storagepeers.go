@@ -1,0 +1,104 @@
+package data
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+)
+
+// This file exchanges witnesses between the ledgers of the nodes, before they have sessions.
+
+const (
+	pathEvidence = "/evidence"
+	// evidenceTimeout is how long a node that does not respond delays a registration.
+	evidenceTimeout = 500 * time.Millisecond
+)
+
+// serveEvidence responds once this node has checked its own witnesses.
+func (d *Data) serveEvidence(w http.ResponseWriter, r *http.Request) {
+	l := d.ledger.Load()
+	if l == nil {
+		http.NotFound(w, r)
+		return
+	}
+	var positions ledger.Positions
+	if !raftnode.ReadControl(w, r, &positions) {
+		return
+	}
+	select {
+	case <-l.Attempted():
+	case <-r.Context().Done():
+		return
+	}
+	evidence, err := replica.Detached(r.Context(), d.host.Load(), func() (ledger.Evidence, error) {
+		return l.EvidenceAfter(r.Context(), positions), nil
+	})
+	if err == nil { // otherwise the caller has given up
+		raftnode.WriteControl(w, evidence)
+	}
+}
+
+// behindPeers returns the IDs of the partitions in which another node has a confirmed write that this
+// one lacks. It first waits for a Raft leader, so that a quorum can respond.
+func (c *storageCheck) behindPeers(ctx context.Context, positions ledger.Positions) []string {
+	if len(positions) == 0 || !c.awaitLeader(ctx) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
+	defer cancel()
+
+	var mu sync.Mutex
+	behind := map[string]bool{}
+	report := func(partitionID string) {
+		mu.Lock()
+		defer mu.Unlock()
+		behind[partitionID] = true
+	}
+	var checks wait.Group
+	for _, server := range c.d.AddressBook.Servers() {
+		if string(server.ID) != c.d.ServerID() {
+			checks.Go(func() { c.ledger.Behind(ctx, c.fetchEvidence(ctx, server.ID, positions), report) })
+		}
+	}
+	c.d.storageCalls.Go(func() { _ = checks.Wait(context.Background()) })
+	_ = checks.Wait(ctx) // a read that hangs may outlast it
+
+	mu.Lock()
+	defer mu.Unlock()
+	return slices.Sorted(maps.Keys(behind))
+}
+
+// awaitLeader returns false if the context ends first.
+func (c *storageCheck) awaitLeader(ctx context.Context) bool {
+	for {
+		if id, _ := c.d.Leader(); id != "" {
+			return true
+		}
+		if sleep.For(ctx, wait.MinRetry) != nil {
+			return false
+		}
+	}
+}
+
+// fetchEvidence returns nil if the node is down or has no ledger.
+func (c *storageCheck) fetchEvidence(ctx context.Context, server raft.ServerID, positions ledger.Positions) ledger.Evidence {
+	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
+	defer cancel()
+	address, err := c.d.AddressBook.ServerAddr(server)
+	var evidence ledger.Evidence
+	if err != nil || c.d.Ports.Client.Call(ctx, string(address), pathEvidence, positions, &evidence) != nil {
+		return nil
+	}
+	return evidence
+}

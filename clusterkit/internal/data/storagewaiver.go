@@ -1,0 +1,45 @@
+package data
+
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+)
+
+// All replicas of a partition fail their check if the storage expires items, or if all databases were
+// restored from a backup. No intact replica is left to wait for, so the best one continues.
+
+const (
+	// waiverInterval is the shortest pause between two comparisons of the replicas.
+	waiverInterval = time.Second
+	// waiverRest is how many times longer the node pauses than it has compared.
+	waiverRest = 8
+)
+
+// keepWaiving runs until the context ends or no fault is left.
+func (c *storageCheck) keepWaiving(ctx context.Context) {
+	pause := waiverInterval
+	for sleep.For(ctx, pause) == nil && len(c.ledger.Faults()) > 0 {
+		began := time.Now()
+		if m := c.d.Map(); m != nil && c.d.Joined(m) {
+			for i := range m.Partitions {
+				c.waiveIfBest(ctx, m, &m.Partitions[i])
+			}
+		}
+		pause = waiverInterval + waiverRest*time.Since(began)
+	}
+}
+
+func (c *storageCheck) waiveIfBest(ctx context.Context, m *topology.Map, p *topology.Partition) {
+	own, _ := state.CopyOn(p, c.host.ID, c.host.Store)
+	if p.Primary != "" || !state.IsSuspect(p, own) || !c.ledger.HasLostWrites(p.ID) {
+		return
+	}
+	members, areAllUp := state.StoredMembers(m, p)
+	if areAllUp && c.host.IsBestOfLost(ctx, p.Index, own, members) {
+		c.ledger.Waive(p.ID)
+	}
+}

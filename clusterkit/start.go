@@ -1,0 +1,248 @@
+package clusterkit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+)
+
+const (
+	// bootstrapTimeout limits the wait for the first assignment of a new cluster.
+	bootstrapTimeout = 30 * time.Second
+	// startTimeout limits the wait of Start for a cluster whose nodes answer. It covers the
+	// vote gate, an election, and the expiry of the sessions from before a restart.
+	startTimeout = 10 * time.Second
+	// startGrace is how long Start waits for nodes that do not answer. They may be starting
+	// too, or the caller may start them only when Start has returned.
+	startGrace = 2 * time.Second
+)
+
+// Run starts a node, and stops it when the context ends or the node can no longer be part of the
+// cluster. It returns nil after a clean stop and after a decommission, so main can exit with 0:
+//
+//	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+//	defer stop()
+//	if err := clusterkit.Run(ctx, ck); err != nil {
+//		log.Fatal(err)
+//	}
+func Run(ctx context.Context, ck *ClusterKit) error {
+	if err := ck.StartInBackground(); err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+	case <-ck.Done():
+	}
+	reason := ck.Err()
+	if errors.Is(reason, ErrLeft) || errors.Is(reason, ErrStopped) {
+		reason = nil
+	}
+	return errors.Join(reason, ck.Stop())
+}
+
+// RunCompanion makes [Options.Companion] possible. Call it in the first line of main,
+// because a companion is a process of the same program: there, RunCompanion does the work
+// of the companion, and never returns. In all other processes it returns at once.
+//
+// In a container, the program would be process 1, and the container would end with it. So
+// RunCompanion starts the program a second time, as a child that receives all signals. The
+// first process becomes the companion, and ends with the exit code of the child.
+func RunCompanion() { companion.Main() }
+
+// Start starts the node and waits until lookups work: the node holds its lease, and every
+// partition has a primary. That is the same whether it creates a cluster, joins one or
+// returns to one.
+//
+// Nodes may start in any order, so Start does not insist. It waits two seconds for nodes
+// that it needs and that do not answer, and up to ten seconds if they answer. It then
+// logs a warning and returns nil, and the node continues in the background: see
+// [ClusterKit.Ready]. If the cluster refuses the node, [ClusterKit.Done] reports it.
+//
+// If Start returns an error, the node is stopped. The error matches [ErrJoinRefused] if
+// the node already runs on another copy of its data directory: see [Fork].
+func (ck *ClusterKit) Start() error {
+	if err := ck.StartInBackground(); err != nil {
+		return err
+	}
+	return ck.awaitCluster()
+}
+
+// StartInBackground is like [ClusterKit.Start], but a node that joins a cluster or returns
+// to one does not wait until lookups work. It is for servers that have work to do
+// meanwhile, and for programs that start several nodes.
+func (ck *ClusterKit) StartInBackground() error {
+	bootstrapped, err := ck.start()
+	if err == nil && bootstrapped {
+		if err = ck.awaitRole(); err != nil {
+			return errors.Join(err, ck.Stop())
+		}
+	}
+	return err
+}
+
+func (ck *ClusterKit) start() (bootstrapped bool, err error) {
+	err = ck.life.Start(func() error {
+		ck.hooks.Seal()
+		ck.events.start(ck.life.Running())
+		var err error
+		if bootstrapped, err = ck.run(); err != nil {
+			return errors.Join(err, ck.tearDown(context.Background()))
+		}
+		return nil
+	})
+	return bootstrapped, err
+}
+
+// run starts the parts in the order of their dependencies.
+func (ck *ClusterKit) run() (bootstrapped bool, err error) {
+	node := ck.node
+	if err := ck.ports.Listen(ck.opts.RaftAddr, ck.opts.HTTPAddr); err != nil {
+		return false, err
+	}
+	if err := ck.membership.Convert(); err != nil {
+		return false, err
+	}
+	raftLog := raftnode.NewLogger(node.Log, slog.LevelWarn)
+	if node.RaftStore, err = raftnode.OpenStore(node.Dir.RaftDir(), ck.membership.Fail, raftLog); err != nil {
+		return false, err
+	}
+	empty, err := node.RaftStore.Empty()
+	if err != nil {
+		return false, err
+	}
+	// Raft blocks on this channel; the buffer only eases its shutdown.
+	notify := make(chan bool, 8)
+	node.AddressBook.Self, node.AddressBook.Remembered = ck.ports.Streams.PeerAddr(), node.Addresses.Load()
+	// Other nodes that look for a cluster or a twin can already ask this node.
+	ck.ports.Serve(ck.controlHandler(), ck.Handler())
+	if !empty {
+		if err := ck.membership.RefuseTwin(); err != nil {
+			return false, err
+		}
+	}
+	raftTransport := ck.ports.StartTransport(ck.membership.VoteGate, raftnode.NewLogger(node.Log, slog.LevelDebug))
+	r, err := node.RaftStore.StartRaft(node.ServerID(), node.State, raftTransport, notify, raftLog)
+	if err != nil {
+		return false, err
+	}
+	node.AddressBook.Raft.Store(r)
+	if err := ck.data.StartStorageCheck(); err != nil {
+		return false, err
+	}
+	if err := node.Dir.Update(func(id *datadir.Identity) { id.Starts++ }); err != nil {
+		return false, err
+	}
+	if empty {
+		if bootstrapped, err = ck.membership.BootstrapOrJoin(); err != nil {
+			return false, err
+		}
+	}
+	ck.startGoroutines(notify)
+	// A node that was accepted but did not register in time was removed again, and has
+	// to join again.
+	if id := node.Dir.Identity(); !id.Founder && (empty || id.Incarnation == 0) {
+		ck.life.Go(ck.membership.Join)
+	}
+	return bootstrapped, nil
+}
+
+// controlHandler handles the requests of other nodes on the Raft port.
+func (ck *ClusterKit) controlHandler() http.Handler {
+	mux := http.NewServeMux()
+	ck.controller.Handle(mux)
+	ck.membership.Handle(mux)
+	ck.companion.Handle(mux)
+	ck.data.Handle(mux)
+	mux.Handle("POST "+links.Path, ck.health.Links)
+	return mux
+}
+
+// startGoroutines starts what runs until the node stops. Raft sends its changes of leadership to notify.
+func (ck *ClusterKit) startGoroutines(notify <-chan bool) {
+	node, life, running := ck.node, ck.life, ck.life.Running()
+	ck.proposer.Pending.Run(func() { ck.controller.Run(life.InCluster(), notify) })
+	ck.health.Start()
+	ck.membership.Start()
+	life.Go(func() { ck.hooks.Cursor.Run(running) })
+	life.Go(func() { ck.dialer.KeepNames(ck.opts.RaftAddr, ck.opts.HTTPAddr) })
+	node.Session.Start(life.InCluster(), ck.membership.Fail)
+	ck.data.Start()
+	if ck.certificates != nil {
+		life.Go(func() { ck.certificates.Run(running) })
+	}
+	if ck.opts.Companion {
+		life.Go(ck.companion.Run)
+	}
+	if ck.tasks.Seal() {
+		life.Go(func() { ck.tasks.Run(node, ck.IsPrimary) })
+	}
+	if !ck.opts.ManagedReplication {
+		changes := node.Watch(running)
+		life.Go(func() { ck.handover.Run(running, changes, ck.health.CheckPrimaries()) })
+	}
+}
+
+// Ready waits until this node has joined the cluster and holds its lease. It returns
+// the error of the context, or that of [ClusterKit.Err] if the node can never be ready.
+//
+// With a [DB], a node that has restarted also waits until its replicas have caught up, as GET /readyz
+// does. That needs the HTTP port, so it does not apply with [Options.ExternalHTTP].
+func (ck *ClusterKit) Ready(ctx context.Context) error {
+	if ck.data.HasDB() && !ck.opts.ExternalHTTP {
+		return ck.life.Await(ctx, func() bool { return ck.HoldsLease() && ck.data.MissingReplicas(ck.Map()) == 0 })
+	}
+	return ck.life.Await(ctx, ck.HoldsLease)
+}
+
+// awaitLookups waits until this node holds its lease and every partition has a primary. It
+// returns false if the time is up or the node ends first.
+func (ck *ClusterKit) awaitLookups(timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ck.life.Starting(), timeout)
+	defer cancel()
+	return ck.life.Await(ctx, func() bool {
+		m := ck.Map()
+		return ck.node.MayAct(m) && !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return p.Primary == "" || p.Primary == ck.opts.NodeID && ck.fence.Blocks(&p) })
+	}) == nil
+}
+
+// awaitRole waits for the cluster that this node has just created. That needs no other
+// node, so a timeout is an error.
+func (ck *ClusterKit) awaitRole() error {
+	switch {
+	case ck.awaitLookups(bootstrapTimeout):
+		return nil
+	case ck.life.IsStopping():
+		return ErrStopped
+	case ck.Err() != nil:
+		return ck.Err()
+	default:
+		return fmt.Errorf("bootstrap: the partitions were not assigned within %s", bootstrapTimeout)
+	}
+}
+
+// awaitCluster waits until lookups work, for as long as that can be expected. Its only
+// error is ErrStopped.
+func (ck *ClusterKit) awaitCluster() error {
+	deadline := time.Now().Add(startTimeout)
+	for !ck.awaitLookups(min(startGrace, time.Until(deadline))) {
+		switch {
+		case ck.life.IsStopping():
+			return ErrStopped
+		case ck.Err() != nil:
+			return nil //nolint:nilerr // Done reports a refusal, however early it comes
+		case !time.Now().Before(deadline) || !ck.membership.NeededNodesAnswer():
+			ck.node.Log.Warn("the cluster is not ready, continuing in the background: check that the other nodes run", "holds_lease", ck.HoldsLease())
+			return nil
+		}
+	}
+	return nil
+}
