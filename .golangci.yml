@@ -48,7 +48,7 @@ linters:
             - pkg: github.com/hashicorp/raft
               desc: only clusterkit may import Raft
         placement:
-          files: ["**/clusterkit/internal/placement/*.go", "!$test"]
+          files: ["**/clusterkit/internal/control/placement/*.go", "!$test"]
           list-mode: strict
           allow: ["$gostd"]
         flags:
@@ -76,16 +76,16 @@ linters:
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # It is called by main, and decides what the process does.
-      - path: ^clusterkit/internal/companion/process\.go$
+      - path: ^clusterkit/internal/control/companion/process\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These test binaries also run as helper programs.
-      - path: ^clusterkit/(clustertest/seedprocess|internal/companion/companion)_test\.go$
+      - path: ^clusterkit/(clustertest/seedprocess|internal/control/companion/companion)_test\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|hooktraps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
+      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/control/(raftnode/(log|votegate)|lease/session)|internal/scenarios/(rereplication|hooktraps|whileprimary|forward)|clustertest/(clock|cluster|seed))|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails

@@ -72,7 +72,7 @@ MODULES = examples/postgres internal/testkit/libraries
 test-modules: ## tests with PostgreSQL and other real libraries
 	@for module in $(MODULES); do $(RACE) $(GO) test -C $$module -vet=off -count 1 -shuffle=on ./... || exit 1; done
 	@# The README's command tests the library without the race detector, but skips this nested module.
-	@$(RUN) short ./clusterkit/internal/gotrace/reference -short
+	@$(RUN) short ./clusterkit/internal/hooks/gotrace/reference -short
 
 # go.mod names the oldest Go, and this is the newest. Go downloads it through the module proxy.
 # No other target shares these compiled packages, so they can do without the data for debuggers.
@@ -138,8 +138,8 @@ campaigns.upgrade = $(MAKE) build && $(GO) run ./internal/testkit/release/buildn
 campaigns.redis = test/redis_suites.sh
 
 define planted.sim
-$(RUN) planted ./clusterkit/internal/sim
-$(RUN) planted ./clusterkit/internal/replication -v -timeout 1h
+$(RUN) planted ./clusterkit/internal/control/sim
+$(RUN) planted ./clusterkit/internal/data/replication -v -timeout 1h
 $(RUN) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 endef
 planted.virtual = $(RUN) convict ./test/virtual -v -timeout 0 -table CONVICTED.md

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/status"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/membership"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/status"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
 )
 
 // apiNode is a node as the HTTP handlers see it. They are in another package, and also need some

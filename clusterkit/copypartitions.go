@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 )
 

@@ -3,8 +3,8 @@ package clusterkit
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
 )
 
 // DB turns the local databases of all nodes into one sharded, replicated store. Its operations work

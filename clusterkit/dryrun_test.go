@@ -5,8 +5,8 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
 )
 
 func TestDryRunIsWhatHappens(t *testing.T) {

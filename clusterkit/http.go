@@ -3,9 +3,9 @@ package clusterkit
 import (
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replay"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/replay"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
 )
 
 // Handler returns the HTTP API of this node. GET /openapi.json describes it. The

@@ -10,9 +10,9 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 

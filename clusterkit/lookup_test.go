@@ -8,12 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lifecycle"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/handover"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lifecycle"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/local"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 

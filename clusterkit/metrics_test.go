@@ -11,10 +11,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics/metricstest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 )
 
 func TestMetricsAreWellNamed(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"

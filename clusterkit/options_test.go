@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
 )
 
 func TestAddresses(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/links"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/advice"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/advice"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
 )
 
 // Warnings returns the problems of [Options.GetCertificate], each with its fix. Once the node has

@@ -3,17 +3,17 @@ package data
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/copier"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/latecommit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/salvage"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/verify"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/latecommit"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replication"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/salvage"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/verify"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 

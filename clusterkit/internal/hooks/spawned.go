@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 

@@ -9,13 +9,13 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/protocol0"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/protocol0"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 

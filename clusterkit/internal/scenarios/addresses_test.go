@@ -17,8 +17,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
 )
 
 // singlePrimaries checks the nodes until the returned function is called. It fails the test if

@@ -15,7 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
 )
 
 // The program has a flight recorder, and a profiler takes a short trace just as the hook is called.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi/apitest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 

@@ -9,17 +9,17 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/admission"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/controller"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/health"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/controller"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/health"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/local"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/membership"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/proposal"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
 
 // internals are the parts of a node that these tests look at.

@@ -1,6 +1,6 @@
 package mutation
 
-const ledgerDir = "clusterkit/internal/ledger/"
+const ledgerDir = "clusterkit/internal/data/ledger/"
 
 // keyLogRules are the rules by which a replica of the library catches up after a short absence.
 var keyLogRules = []Rule{

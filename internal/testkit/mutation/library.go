@@ -3,13 +3,14 @@ package mutation
 import "slices"
 
 const (
-	replicationDir = "clusterkit/internal/replication/"
-	lateCommitDir  = "clusterkit/internal/latecommit/"
-	replicaDir     = "clusterkit/internal/replica/"
+	replicationDir = "clusterkit/internal/data/replication/"
+	lateCommitDir  = "clusterkit/internal/data/latecommit/"
+	dataDir        = "clusterkit/internal/data/"
+	replicaDir     = "clusterkit/internal/data/replica/"
 )
 
 // LibraryRules are the rules by which the library replicates the data of an application. The tests
-// of clusterkit/internal/replication must notice when one is broken.
+// of clusterkit/internal/data/replication must notice when one is broken.
 var LibraryRules = slices.Concat(dbRules, keyLogRules)
 
 var dbRules = []Rule{
@@ -115,7 +116,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-handover-in-flight", Broken: "a handover does not wait for the batch in flight",
-		Edits: []Edit{{"clusterkit/node.go", "\t\t\tck.tasks.end(ctx, req.Partition)\n", ""}},
+		Edits: []Edit{{"clusterkit/managed.go", "\t\t\tck.tasks.End(ctx, req.Partition)\n", ""}},
 	},
 	{
 		Name: "db-keep-leftovers", Broken: "a partition that restarts empty keeps a part of its items",
@@ -127,35 +128,35 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "replicate-below-min", Broken: "Replicate ignores MinInSync",
-		Edits: []Edit{{"clusterkit/replicate.go", "CheckMinInSync(m, current); err != nil", "CheckMinInSync(m, current); false"}},
+		Edits: []Edit{{dataDir + "replicate.go", "CheckMinInSync(m, current); err != nil", "CheckMinInSync(m, current); false"}},
 	},
 	{
 		Name: "replicate-cancelled", Broken: "a cancelled caller aborts Replicate",
-		Edits: []Edit{{"clusterkit/replicate.go", "\tctx = context.WithoutCancel(ctx)\n", ""}},
+		Edits: []Edit{{dataDir + "replicate.go", "\tctx = context.WithoutCancel(ctx)\n", ""}},
 	},
 	{
 		Name: "ready-without-data", Broken: "a restarted node is ready at once",
-		Edits: []Edit{{"clusterkit/restart.go", "\treturn copyable\n", "\treturn 0\n"}},
+		Edits: []Edit{{dataDir + "restart.go", "\treturn copyable\n", "\treturn 0\n"}},
 	},
 	{
 		Name: "ready-needs-source", Broken: "a node is not ready while a partition has no source",
-		Edits: []Edit{{"clusterkit/restart.go", "\treturn copyable\n", "\treturn copyable + blocked\n"}},
+		Edits: []Edit{{dataDir + "restart.go", "\treturn copyable\n", "\treturn copyable + blocked\n"}},
 	},
 	{
 		Name: "stop-with-last-replica", Broken: "Stop does not hand over a last replica",
-		Edits: []Edit{{"clusterkit/restart.go", "\tck.awaitEvacuation(ctx)\n", ""}},
+		Edits: []Edit{{dataDir + "restart.go", "\td.awaitEvacuation(ctx)\n", ""}},
 	},
 	{
 		Name: "release-evacuated", Broken: "the replica that takes over from a stopping node is released",
-		Edits: []Edit{{"clusterkit/internal/state/decide.go", "&& endangered(m, withoutMember(p.InSync, next.Release))", "&& false"}},
+		Edits: []Edit{{"clusterkit/internal/control/state/decide.go", "&& endangered(m, withoutMember(p.InSync, next.Release))", "&& false"}},
 	},
 	{
 		Name: "stop-trusts-map", Broken: "Stop relies on the replica of a node that has just crashed",
-		Edits: []Edit{{"clusterkit/restart.go", "isSilent) == 0:", "isSilent) >= 0:"}},
+		Edits: []Edit{{dataDir + "restart.go", "isSilent) == 0:", "isSilent) >= 0:"}},
 	},
 	{
 		Name: "ready-needs-slot", Broken: "a node is not ready while partitions without a source have all its copy slots",
-		Edits: []Edit{{"clusterkit/internal/state/missing.go", "if blockedLearners > 0 &&", "if false &&"}},
+		Edits: []Edit{{"clusterkit/internal/control/state/missing.go", "if blockedLearners > 0 &&", "if false &&"}},
 	},
 	{
 		Name: "db-spread-corruption", Broken: "a catch-up deletes the items that the primary has lost",
@@ -163,7 +164,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "verify-any-version", Broken: "a verification spreads a corrupt version",
-		Edits: []Edit{{"clusterkit/internal/verify/replace.go", "if s.Version.After(latest) {", "if s.Version.After(latest) && false {"}},
+		Edits: []Edit{{"clusterkit/internal/data/verify/replace.go", "if s.Version.After(latest) {", "if s.Version.After(latest) && false {"}},
 	},
 	{
 		Name: "db-ack-across-epochs", Broken: "a round succeeds by the map of a later epoch",
@@ -199,11 +200,11 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-copy-corrupt-value", Broken: "a copy overwrites an intact value with a corrupt one",
-		Edits: []Edit{{"clusterkit/internal/copier/held.go", "return isHeld && ", "return false && isHeld && "}},
+		Edits: []Edit{{"clusterkit/internal/data/copier/held.go", "return isHeld && ", "return false && isHeld && "}},
 	},
 	{
 		Name: "verify-drops-damaged", Broken: "a verification ignores the intact items of a damaged replica",
-		Edits: []Edit{{"clusterkit/internal/verify/repair.go", "r.damage = err", "r.err = err"}},
+		Edits: []Edit{{"clusterkit/internal/data/verify/repair.go", "r.damage = err", "r.err = err"}},
 	},
 	{
 		Name: "verify-skips-learners", Broken: "a learner joins without the items that a verification has restored",
@@ -239,19 +240,19 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "evacuate-once", Broken: "a last replica waits for a node with broken storage",
-		Edits: []Edit{{"clusterkit/internal/state/evacuate.go", " && !attempt.isOverdue(now) {", " {"}},
+		Edits: []Edit{{"clusterkit/internal/control/state/evacuate.go", " && !attempt.isOverdue(now) {", " {"}},
 	},
 	{
 		Name: "evacuate-throttled", Broken: "the handover of a last replica has the rate limit",
-		Edits: []Edit{{"clusterkit/internal/copier/copier.go", "limits.BytesPerSecond = 0", "limits.BytesPerSecond += 0"}},
+		Edits: []Edit{{"clusterkit/internal/data/copier/copier.go", "limits.BytesPerSecond = 0", "limits.BytesPerSecond += 0"}},
 	},
 	{
 		Name: "evict-during-stop", Broken: "the replica on which a stopping node relies is evicted",
-		Edits: []Edit{{"clusterkit/internal/state/evacuate.go", "m.Protocol >= protocol.Evacuations", "m.Protocol < protocol.Evacuations"}},
+		Edits: []Edit{{"clusterkit/internal/control/state/evacuate.go", "m.Protocol >= protocol.Evacuations", "m.Protocol < protocol.Evacuations"}},
 	},
 	{
 		Name: "stop-without-probe", Broken: "Stop relies on a replica that cannot read",
-		Edits: []Edit{{"clusterkit/restart.go", "db.ProbeReplicas(probing)", "_ = probing"}},
+		Edits: []Edit{{dataDir + "restart.go", "db.ProbeReplicas(probing)", "_ = probing"}},
 	},
 	{
 		Name: "db-hang-blocks-learner", Broken: "no learner can replace a last replica whose Store hangs",
@@ -263,7 +264,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-join-with-items", Broken: "a new node joins although the cluster would delete its items",
-		Edits: []Edit{{"clusterkit/leftovers.go", "if found {", "if found && false {"}},
+		Edits: []Edit{{dataDir + "leftovers.go", "if found {", "if found && false {"}},
 	},
 	{
 		Name: "db-forget-deletions", Broken: "the record of deletions is deleted while a node is behind",
@@ -279,11 +280,11 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-trust-storage", Broken: "a replica whose storage has lost writes is elected",
-		Edits: []Edit{{"clusterkit/internal/state/storage.go", "case slices.Contains(report.Suspect,", "case false && slices.Contains(report.Suspect,"}},
+		Edits: []Edit{{"clusterkit/internal/control/state/storage.go", "case slices.Contains(report.Suspect,", "case false && slices.Contains(report.Suspect,"}},
 	},
 	{
 		Name: "db-trust-ledger", Broken: "a restored machine is elected although another node has later writes",
-		Edits: []Edit{{"clusterkit/internal/state/storage.go", "&& !isRecovered:", "&& !isRecovered && false:"}},
+		Edits: []Edit{{"clusterkit/internal/control/state/storage.go", "&& !isRecovered:", "&& !isRecovered && false:"}},
 	},
 	{
 		Name: "db-ignore-gaps", Broken: "a learner does not report the writes that its partition has skipped",
@@ -303,6 +304,6 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "silent-loss", Broken: "a partition restarts empty without a report",
-		Edits: []Edit{{"clusterkit/node.go", "\t\tck.losses.Observe(prev, next)\n", ""}},
+		Edits: []Edit{{"clusterkit/build.go", "\t\tck.data.Losses.Observe(prev, next)\n", ""}},
 	},
 }

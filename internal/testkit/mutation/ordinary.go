@@ -6,7 +6,7 @@ var OrdinaryEvents = []Rule{
 	{
 		Name: "any-node-answers", Broken: "a node does not check which node answers at an address",
 		Edits: []Edit{{
-			"clusterkit/dial.go",
+			"clusterkit/internal/control/transport/identify.go",
 			"err = found.Check(m.ClusterUUID, expected)",
 			"_ = found.Check(m.ClusterUUID, expected)",
 		}},
@@ -14,7 +14,7 @@ var OrdinaryEvents = []Rule{
 	{
 		Name: "leave-before-raft", Broken: "a removal succeeds while Raft still needs the vote of the node",
 		Edits: []Edit{{
-			"clusterkit/removal.go",
+			"clusterkit/internal/control/membership/removal.go",
 			"	ctx, cancel := bounded(ctx)\n	defer cancel()\n	for ctx.Err() == nil {\n",
 			"	for false {\n",
 		}},
@@ -38,7 +38,7 @@ var OrdinaryEvents = []Rule{
 	{
 		Name: "never-rejoin", Broken: "a node that has once started without its volume never rejoins",
 		Edits: []Edit{{
-			"clusterkit/announce.go",
+			"clusterkit/internal/control/membership/announce.go",
 			"conflict = rejoin.try(ck.inCluster)",
 			"_ = rejoin",
 		}},
@@ -116,7 +116,7 @@ var OrdinaryEvents = []Rule{
 	{
 		Name: "rebalance-at-once", Broken: "dead nodes lose their replicas as soon as one partition is below MinInSync",
 		Edits: []Edit{{
-			"clusterkit/internal/state/absences.go",
+			"clusterkit/internal/control/state/absences.go",
 			"case series.isAwaited(&n, delay):",
 			"case series.isAwaited(&n, delay) && m.Health().Unavailable == 0:",
 		}},

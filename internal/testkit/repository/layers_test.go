@@ -7,7 +7,10 @@ import (
 	"testing"
 )
 
-const store = "kvstore/internal/"
+const (
+	store   = "kvstore/internal/"
+	library = "clusterkit/internal/"
+)
 
 // layer is a folder, and the folders of this module that its code may import. Every layer may also
 // import internal/base. Tests may import anything.
@@ -18,6 +21,11 @@ type layer struct {
 
 // The folders that all layers of the store above the disk may use.
 var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "internal/engine", "internal/degraded", "internal/migration", "internal/peer"}
+
+// The folders that all layers of the library may use.
+var belowLibrary = []string{
+	"clusterkit/topology", library + "fault", library + "jsonlimit", library + "wait", "internal/degraded", "internal/migration", "internal/peer",
+}
 
 // toolFolders are those that the load tester and the system tests may use for their shared code.
 var toolFolders = []string{
@@ -35,6 +43,12 @@ func layers() []layer {
 		}
 		return slices.Concat(folders, belowStore)
 	}
+	inLibrary := func(folders ...string) []string {
+		for i := range folders {
+			folders[i] = library + folders[i]
+		}
+		return slices.Concat(folders, belowLibrary)
+	}
 	all := []layer{
 		{"internal/base", nil},
 		{"internal/collection", nil},
@@ -42,6 +56,9 @@ func layers() []layer {
 		{"internal/migration", nil},
 		{"internal/peer", []string{"internal/peer", "clusterkit/topology"}},
 		{"clusterkit", []string{"clusterkit", "internal/degraded", "internal/migration", "internal/peer"}},
+		{library + "control", inLibrary("control")},
+		{library + "hooks", inLibrary("hooks", "control")},
+		{library + "data", inLibrary("data", "hooks", "control")},
 		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
 		{"internal/engine", []string{"internal/engine", "internal/degraded", "internal/migration", "internal/peer", "clusterkit"}},
 		{"internal/console", nil},

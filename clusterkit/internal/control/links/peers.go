@@ -1,0 +1,39 @@
+package links
+
+import (
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
+)
+
+// peers returns what package degraded needs to know about the other nodes that run, by node ID.
+func (s *State) peers() map[string]degraded.Peer {
+	slow := s.view.slowLinks()[s.own.Server]
+	peers := map[string]degraded.Peer{}
+	for server, report := range s.view.Reports {
+		if server == s.own.Server {
+			continue
+		}
+		if s.summarized[server] && report.Role == (Role{}) && len(report.Health.Verdicts) == 0 {
+			continue // it has nothing to say
+		}
+		peers[raftnode.NodeIDOf(server)] = degraded.Peer{
+			Report:     report.health(),
+			RoundTrip:  s.roundTrips[server],
+			Exempt:     s.own.Distant || report.Distant || slices.Contains(slow, server),
+			Out:        report.Role.Out,
+			Unmeasured: s.summarized[server],
+		}
+	}
+	return peers
+}
+
+// health returns Health. Releases up to 0.5.0 send only their role, which is then the verdict.
+func (r Report) health() degraded.Report {
+	node := raftnode.NodeIDOf(r.Server)
+	if !r.Role.Avoided || r.Role.Out || r.Health.IsDegraded(node) {
+		return r.Health
+	}
+	return degraded.Report{Verdicts: []degraded.Verdict{{Node: node, Finding: slowLinksFinding}}}
+}

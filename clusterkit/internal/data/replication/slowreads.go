@@ -1,0 +1,61 @@
+package replication
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
+)
+
+// noticeableRead is the duration from which a read may be one of those that degrade the node.
+const noticeableRead = 10 * time.Millisecond
+
+// readTimer times the reads of this node for package degraded.
+type readTimer struct {
+	running atomic.Int64
+	// last is the latest one that took noticeableRead, or nil.
+	last atomic.Pointer[timedRead]
+}
+
+type timedRead struct {
+	partition int
+	key       string
+}
+
+// timedGet reads a key from the storage of this node.
+func (db *DB) timedGet(ctx context.Context, partition int, key string) (appdata.Item, error) {
+	concurrent := db.readTimer.running.Add(1)
+	defer db.readTimer.running.Add(-1)
+	began := time.Now()
+	item, err := db.host.Storage.Get(ctx, db.host.Partition(partition).ID, key)
+	if err != nil || item.Size() > smallWrite {
+		return item, err
+	}
+	took := time.Since(began)
+	db.cluster.Degraded.RecordRead(took, int(concurrent))
+	if took >= noticeableRead {
+		db.readTimer.last.Store(&timedRead{partition: partition, key: key})
+	}
+	return item, nil
+}
+
+// repeatSlowReads repeats the last slow read while this node is degraded for its reads. It then leads no
+// partition, so nothing else would show whether they have recovered.
+func (db *DB) repeatSlowReads() {
+	for sleep.For(db.host.Context, degraded.Interval) == nil {
+		last := db.readTimer.last.Load()
+		if last == nil || db.ownReason() != degraded.SlowReads {
+			continue
+		}
+		if _, isMember := db.host.Partition(last.partition).MemberOf(db.host.ID); !isMember {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(db.host.Context, replica.StallTime)
+		_, _ = db.timedGet(ctx, last.partition, last.key) // a failure has its own detector
+		cancel()
+	}
+}
