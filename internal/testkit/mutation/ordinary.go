@@ -15,7 +15,7 @@ var OrdinaryEvents = []Rule{
 		Name: "leave-before-raft", Broken: "a removal succeeds while Raft still needs the vote of the node",
 		Edits: []Edit{{
 			"clusterkit/internal/control/membership/removal.go",
-			"	ctx, cancel := bounded(ctx)\n	defer cancel()\n	for ctx.Err() == nil {\n",
+			"	ctx, cancel := proposal.Bounded(ctx)\n	defer cancel()\n	for ctx.Err() == nil {\n",
 			"	for false {\n",
 		}},
 	},
@@ -39,7 +39,7 @@ var OrdinaryEvents = []Rule{
 		Name: "never-rejoin", Broken: "a node that has once started without its volume never rejoins",
 		Edits: []Edit{{
 			"clusterkit/internal/control/membership/announce.go",
-			"conflict = rejoin.try(ck.inCluster)",
+			"conflict = rejoin.try(ms.Life.InCluster())",
 			"_ = rejoin",
 		}},
 	},
