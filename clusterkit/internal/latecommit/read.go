@@ -48,3 +48,16 @@ func (g *Guard) readVisible(ctx context.Context, partitionID, after string, limi
 		}
 	}
 }
+
+// OpenIn returns the keys of a span whose failed writes no successful write has superseded.
+func (g *Guard) OpenIn(partitionID string, span appdata.Span) map[string]Doubt {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	open := map[string]Doubt{}
+	for key, doubt := range g.doubts[partitionID] {
+		if doubt.isOpen() && span.Contains(key) {
+			open[key] = doubt
+		}
+	}
+	return open
+}
