@@ -202,9 +202,13 @@ func (ck *ClusterKit) GetMyNodeID() string { return ck.ClusterKit.GetMyNodeID() 
 // every node before [ClusterKit.Start], in place of [ClusterKit.CopyPartitions].
 func NewDB(ck *ClusterKit, storage Storage) *DB { return clusterkit.NewDB(ck.ClusterKit, storage) }
 
-// DB has the methods Write, Read and Update, which work on any node. [clusterkit.DB] has their
+// DB has the methods Write, Read, Update and Scan, which work on any node. [clusterkit.DB] has their
 // guarantees and errors.
 type DB = clusterkit.DB
+
+// Range selects the keys for the method Scan of a [DB], with the optional fields Prefix, Start, End
+// (exclusive) and After. The zero value selects all keys.
+type Range = clusterkit.Range
 
 // CopyPartitions lets the library move the data of the application, which supplies three functions:
 // read a partition's items, store items, and delete a partition. The library copies each partition
@@ -370,7 +374,8 @@ type (
 	RebuildReplicaRequest = clusterkit.RebuildReplicaRequest
 )
 
-// The hash functions that map keys to partitions.
+// The hash functions that map keys to partitions. Only HashCRC16Slots supports hash tags, as in
+// "{ann}name". The default, HashXX64, hashes the whole key.
 const (
 	HashXX64       = clusterkit.HashXX64
 	HashCRC16Slots = clusterkit.HashCRC16Slots

@@ -12,10 +12,10 @@ import (
 )
 
 // Applications that import the module's root must be able to use every error, and
-// the types of events and health.
+// the types of events, health and scans.
 func TestEveryErrorIsHere(t *testing.T) {
 	here := exported(t, "clusterkit.go")
-	for _, file := range []string{"errors.go", "events.go", "health.go"} {
+	for _, file := range []string{"errors.go", "events.go", "health.go", "scan.go"} {
 		for name := range exported(t, "clusterkit/"+file) {
 			if !here[name] {
 				t.Errorf("%s of clusterkit/%s is missing in the root package", name, file)

@@ -91,6 +91,10 @@ func (c *campaign) run(seed uint64) {
 	if c.random.IntN(2) == 0 { // not always, because it would hide differences between the replicas
 		running.Go(func() { c.keepVerifying(ctx, rand.New(rand.NewPCG(seed, clients+2))) })
 	}
+	if seed%2 == 1 { // not always, because a scan has all late commits of its range repaired
+		c.writeFixedKeys()
+		running.Go(func() { c.keepScanning(ctx, rand.New(rand.NewPCG(seed, clients+3))) })
+	}
 	for range faults {
 		c.repairDisks()
 		c.pause(time.Second)

@@ -177,15 +177,23 @@ func (db *DB) partitionOf(ctx context.Context, key string) (partition int, err e
 	if err := checkItem(appdata.Item{Key: key}); err != nil {
 		return 0, err
 	}
+	m, err := db.awaitMap(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return topology.PartitionOf(m.Config.Hash, key, len(m.Partitions)), nil
+}
+
+// awaitMap returns the newest map. It waits for the first one of the node.
+func (db *DB) awaitMap(ctx context.Context) (m *topology.Map, err error) {
 	err = db.retry(ctx, func(time.Duration) error {
-		m := db.host.Map()
+		m = db.host.Map()
 		if m == nil {
 			return fault.ErrNotReady
 		}
-		partition = topology.PartitionOf(m.Config.Hash, key, len(m.Partitions))
 		return nil
 	})
-	return partition, err
+	return m, err
 }
 
 func checkItem(item appdata.Item) error {

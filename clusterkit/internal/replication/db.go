@@ -16,6 +16,9 @@
 // latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
 // the repairs of package verify with the batches.
 //
+// A scan merges one cursor per partition (scan.go, scancursor.go), and scanroute.go takes each request
+// to a primary. scanpage.go reads a page there, with the help of repairwatch.go and scansuspects.go.
+//
 // degraded.go keeps writes from waiting for degraded nodes. storagehealth.go and slowreads.go watch the
 // storage of this one.
 //
@@ -59,6 +62,8 @@ type DB struct {
 	outgoing, incoming *semaphore.Weighted
 	// storing has one slot: see [DB.awaitStorage].
 	storing chan struct{}
+	// pageReads has a slot for each page of a scan that is being read from the storage.
+	pageReads *semaphore.Weighted
 	// updates lets only one update of a key leave this node at a time.
 	updates reservations
 	// checkedPartitions has the indexes of the replicas whose versions this process has checked.
@@ -90,6 +95,7 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 		outgoing:  semaphore.NewWeighted(queueBytes),
 		incoming:  semaphore.NewWeighted(queueBytes),
 		storing:   make(chan struct{}, 1),
+		pageReads: semaphore.NewWeighted(concurrentPageReads),
 		scanning:  semaphore.NewWeighted(1),
 		recording: semaphore.NewWeighted(1),
 		terms:     map[int]*term{},
@@ -101,6 +107,7 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 	shared := host.AcceptWrites()
 	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(db.serve))
 	host.Handle(primaryRoute.Pattern(), db.limitIncoming(primaryRoute.Serve(db.serve)))
+	host.Handle(pageRoute.Pattern(), pageRoute.Serve(db.servePage))
 	host.BetweenBatches = db.betweenBatches
 	host.Calls.Go(db.sweepLateCommits)
 	host.Calls.Go(db.repeatSlowReads)

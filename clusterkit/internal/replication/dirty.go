@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/appdata"
 )
 
 // dirtyKeys are the keys on which the replicas of a partition may disagree: those of the batch in
@@ -13,6 +15,8 @@ import (
 type dirtyKeys struct {
 	// repairs counts the finished repairs. It rises before their keys become clean.
 	repairs atomic.Uint64
+	// watches gets the keys of each repair at the same moment.
+	watches repairWatches
 
 	mu   sync.Mutex
 	keys map[string]bool
@@ -54,6 +58,18 @@ func (d *dirtyKeys) whenClean(key string) <-chan struct{} {
 		return nil
 	}
 	return d.cleared
+}
+
+// whenSpanClean is like whenClean, for all keys of a span.
+func (d *dirtyKeys) whenSpanClean(span appdata.Span) <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for key := range d.keys {
+		if span.Contains(key) {
+			return d.cleared
+		}
+	}
+	return nil
 }
 
 func (d *dirtyKeys) isEmpty() bool {

@@ -76,22 +76,35 @@ func (db *DB) rebuildEmptied(p *topology.Partition, member topology.Member) {
 // readLateCommit completes a read whose item may be a late commit. Only this replica may have that
 // item, so the key is repaired, and then read again.
 func (t *term) readLateCommit(ctx context.Context, first appdata.Item) (appdata.Item, error) {
-	_, err := t.requestSync(ctx, t.partition, t.self(), []string{first.Key})
-	if err == nil { // the repair has not compared the eligible replicas
-		err = t.RevokeEligible(ctx, t.partition)
-	}
-	if err != nil {
-		return appdata.Item{}, errors.New(err.Error()) // a read has no unknown outcome
+	if err := t.repairLateCommits(ctx, []string{first.Key}); err != nil {
+		return appdata.Item{}, err
 	}
 	item, doubt, err := t.readClean(ctx, first.Key)
 	if err != nil || !doubt.MayHaveCaused(item) {
 		return item, err
 	}
-	// The repair has written nothing, so it has found the same item on all replicas.
-	if item.Summary() != first.Summary() || doubt.MayReplace(item) {
-		return appdata.Item{}, errors.New("a failed write of the key may still commit, and the storage accepts no repair")
+	return item, checkRepaired(first, item, doubt)
+}
+
+// repairLateCommits has keys repaired for a read.
+func (t *term) repairLateCommits(ctx context.Context, keys []string) error {
+	_, err := t.requestSync(ctx, t.partition, t.self(), keys)
+	if err == nil { // the repair has not compared the eligible replicas
+		err = t.RevokeEligible(ctx, t.partition)
 	}
-	return item, nil
+	if err != nil {
+		return errors.New(err.Error()) // a read has no unknown outcome
+	}
+	return nil
+}
+
+// checkRepaired decides whether a read may return an item that is still in doubt after its repair.
+func checkRepaired(before, after appdata.Item, doubt latecommit.Doubt) error {
+	// The repair has written nothing, so it has found the same item on all replicas.
+	if after.Summary() != before.Summary() || doubt.MayReplace(after) {
+		return errors.New("a failed write of the key may still commit, and the storage accepts no repair")
+	}
+	return nil
 }
 
 // repairDoubts repairs the keys of this node's failed writes. The comparison misses those that have

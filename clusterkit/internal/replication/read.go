@@ -78,12 +78,7 @@ func (t *term) awaitReplicas(ctx context.Context, done <-chan struct{}) error {
 
 // get reads a key from the storage of this node, and tells the term if that fails or hangs.
 func (t *term) get(ctx context.Context, key string) (appdata.Item, error) {
-	suspect := func() {
-		select {
-		case t.unreadable <- key:
-		default:
-		}
-	}
+	suspect := func() { t.reportUnreadable(key) }
 	item, err := replica.Detached(ctx, t.host, func() (appdata.Item, error) {
 		defer time.AfterFunc(slowRead, suspect).Stop()
 		return t.timedGet(ctx, t.partition.Index, key)
@@ -93,4 +88,12 @@ func (t *term) get(ctx context.Context, key string) (appdata.Item, error) {
 		return item, err
 	}
 	return item, checkVersion(key, item.Version, t.nextVersion())
+}
+
+// reportUnreadable asks the term to check whether the other replicas can read a key. It does not block.
+func (t *term) reportUnreadable(key string) {
+	select {
+	case t.unreadable <- key:
+	default:
+	}
 }

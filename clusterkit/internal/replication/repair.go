@@ -106,6 +106,7 @@ func (t *term) repairChunk(keys []string) error {
 		return err
 	}
 	t.dirty.repairs.Add(1)
+	t.dirty.watches.record(keys)
 	return nil
 }
 

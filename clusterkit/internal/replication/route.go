@@ -60,14 +60,23 @@ func (db *DB) retry(ctx context.Context, attempt func(left time.Duration) error)
 	}
 }
 
-func (db *DB) sendOnce(ctx context.Context, req request) (response, error) {
+// locate returns a partition and its map, if its primary is up.
+func (db *DB) locate(partition int) (*topology.Map, *topology.Partition, error) {
 	if !db.cluster.CanRoute() {
-		return response{}, fault.ErrNotReady
+		return nil, nil, fault.ErrNotReady
 	}
 	m := db.host.Map()
-	p := &m.Partitions[req.Partition]
+	p := &m.Partitions[partition]
 	if primary := m.Node(p.Primary); primary == nil || !primary.Alive {
-		return response{}, fmt.Errorf("%s: %s", p.ID, peer.SilentPrimary(m, p))
+		return nil, nil, fmt.Errorf("%s: %s", p.ID, peer.SilentPrimary(m, p))
+	}
+	return m, p, nil
+}
+
+func (db *DB) sendOnce(ctx context.Context, req request) (response, error) {
+	m, p, err := db.locate(req.Partition)
+	if err != nil {
+		return response{}, err
 	}
 	if err := state.CheckMinInSync(m, p); err != nil && req.Op.writes() {
 		return response{}, err

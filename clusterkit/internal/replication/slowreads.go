@@ -17,6 +17,9 @@ const noticeableRead = 10 * time.Millisecond
 // readTimer times the reads of this node for package degraded.
 type readTimer struct {
 	running atomic.Int64
+	// pagesBegun and pagesEnded count the pages of scans. A read that overlaps with one is not timed,
+	// because it may have waited for that page.
+	pagesBegun, pagesEnded atomic.Uint64
 	// last is the latest one that took noticeableRead, or nil.
 	last atomic.Pointer[timedRead]
 }
@@ -30,9 +33,11 @@ type timedRead struct {
 func (db *DB) timedGet(ctx context.Context, partition int, key string) (appdata.Item, error) {
 	concurrent := db.readTimer.running.Add(1)
 	defer db.readTimer.running.Add(-1)
+	pagesEnded := db.readTimer.pagesEnded.Load()
 	began := time.Now()
 	item, err := db.host.Storage.Get(ctx, db.host.Partition(partition).ID, key)
-	if err != nil || item.Size() > smallWrite {
+	overlapsPage := db.readTimer.pagesBegun.Load() != pagesEnded
+	if err != nil || item.Size() > smallWrite || overlapsPage {
 		return item, err
 	}
 	took := time.Since(began)
