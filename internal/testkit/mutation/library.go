@@ -1,5 +1,7 @@
 package mutation
 
+import "slices"
+
 const (
 	replicationDir = "clusterkit/internal/replication/"
 	lateCommitDir  = "clusterkit/internal/latecommit/"
@@ -8,7 +10,9 @@ const (
 
 // LibraryRules are the rules by which the library replicates the data of an application. The tests
 // of clusterkit/internal/replication must notice when one is broken.
-var LibraryRules = []Rule{
+var LibraryRules = slices.Concat(dbRules, dbScanRules)
+
+var dbRules = []Rule{
 	{
 		Name: "db-early-ack", Broken: "a write is acknowledged without the other in-sync replicas",
 		Edits: []Edit{{replicationDir + "round.go", "if required && !r.succeeded(member) {", "if required && !r.succeeded(member) && (member.Node == r.host.ID || !p.IsInSync(member)) {"}},
