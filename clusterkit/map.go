@@ -31,9 +31,9 @@ type (
 
 // Values of [Config.Hash]. The hash function of a cluster can never be changed.
 const (
-	// HashXX64 distributes keys by their 64-bit xxHash.
+	// HashXX64 distributes keys by their 64-bit xxHash. It is the default, and ignores hash tags.
 	HashXX64 = topology.HashXX64
-	// HashCRC16Slots is the hash function of Redis Cluster.
+	// HashCRC16Slots is the hash function of Redis Cluster. Keys with the same "{tag}" share a partition.
 	HashCRC16Slots = topology.HashCRC16Slots
 )
 

@@ -9,7 +9,8 @@ import (
 
 // Values of [Config.Hash]. The hash function of a cluster can never be changed.
 const (
-	// HashXX64 distributes keys by their 64-bit xxHash.
+	// HashXX64 distributes keys by their 64-bit xxHash. It ignores hash tags, so
+	// "{ann}a" and "{ann}b" are usually in different partitions.
 	HashXX64 = "xxhash64"
 	// HashCRC16Slots is the hash function of Redis Cluster: the CRC16 of the key modulo
 	// 16384 slots. If the key contains a part in braces that is not empty, only the

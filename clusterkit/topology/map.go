@@ -30,7 +30,7 @@ type Config struct {
 	// set it.
 	PendingMinInSync int `json:"pending_min_in_sync,omitempty"`
 	// Hash names the function that maps a key to its partition: [HashXX64] (the
-	// default) or [HashCRC16Slots].
+	// default) or [HashCRC16Slots]. Only the latter supports hash tags, as in "{ann}name".
 	Hash string `json:"hash"`
 	// LeaseDuration is how long a node may act as a primary after it last renewed its
 	// session. A failover takes at least this long. Nodes renew four times per lease.
