@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode/utf8"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 )
@@ -329,7 +330,7 @@ func TestScanAcceptsAStorageThatStopsEarlyAndTakesOnlyText(t *testing.T) {
 	inWorld(t, setup{partitions: 2, prepare: hook.prepare}, func(w *world) {
 		w.fill(300)
 		hook.set(func(call readCall) error {
-			if strings.ContainsAny(call.after, "\x00\xff") {
+			if strings.Contains(call.after, "\x00") || !utf8.ValidString(call.after) {
 				return errors.New("invalid byte sequence")
 			}
 			return call.disk(func(item clusterkit.Item) bool {

@@ -2,7 +2,6 @@ package replication_test
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -184,11 +183,11 @@ func TestScanAndContinuousWritesDoNotWaitForEachOther(t *testing.T) {
 		var writers sync.WaitGroup
 		defer writers.Wait()
 		defer stop()
-		for i := range 4 {
+		for range 4 { // one of them is always waiting, so the first key is never clean
 			writers.Go(func() {
 				for writing.Err() == nil {
 					began := time.Now()
-					if err := w.put(primary, keyOf(80*i), fmt.Sprint(began)); err != nil || time.Since(began) >= 100*time.Millisecond {
+					if err := w.put(primary, keyOf(0), "value"); err != nil || time.Since(began) >= 100*time.Millisecond {
 						w.t.Errorf("a write has waited %s, for example for a page: %v", time.Since(began), err)
 					}
 				}
