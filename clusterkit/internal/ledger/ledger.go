@@ -7,6 +7,7 @@
 //   - check.go looks for the witnesses after a start, and peers.go for those of other nodes.
 //   - gaps.go identifies the writes whose loss is found too late, and history.go those that were deleted.
 //   - rewrites.go tells the versions of repairs from those of writes.
+//   - keylog.go has the keys of the latest writes, and checkpoint.go those that a returning replica compares.
 package ledger
 
 import (
@@ -29,6 +30,8 @@ type Ledger struct {
 	dataDir string
 	storage appdata.Storage
 	log     *slog.Logger
+	// isVolatile is set if the ledger has no journal: see [NewVolatile].
+	isVolatile bool
 	// surveyDue wakes [Ledger.Survey].
 	surveyDue chan struct{}
 	attempted chan struct{}
@@ -81,6 +84,16 @@ func New(dataDir string, storage appdata.Storage, log *slog.Logger) *Ledger {
 	}
 }
 
+// NewVolatile returns the ledger of a storage in memory. It ends with the process, and is not opened.
+func NewVolatile(storage appdata.Storage, log *slog.Logger) *Ledger {
+	l := New("", storage, log)
+	l.isVolatile = true
+	return l
+}
+
+// IsVolatile reports whether the ledger is from [NewVolatile].
+func (l *Ledger) IsVolatile() bool { return l.isVolatile }
+
 // Open loads the ledger of a data directory. It ignores one that is older than the last start, because
 // a program without a ledger may have deleted the witnesses since.
 func (l *Ledger) Open(self Process) error {
@@ -102,6 +115,7 @@ func (l *Ledger) Open(self Process) error {
 	for _, p := range l.partitions {
 		if !isComplete {
 			p.Settled = false
+			p.LogSince = appdata.Version{}
 			p.Stale = p.Stale || p.Deletes
 		}
 		if p.Stale {
@@ -149,6 +163,7 @@ func (l *Ledger) snapshot() (changes []change) {
 		c.Gaps = p.gaps
 		c.Deletions = p.deletions
 		c.Rewrites = p.rewrites
+		c.Logged = p.logged
 		changes = append(changes, c)
 	}
 	return changes
@@ -157,16 +172,19 @@ func (l *Ledger) snapshot() (changes []change) {
 // commit applies a change, and appends it to the journal. After an error, the next commit writes the
 // whole journal again. l.mu is held.
 func (l *Ledger) commit(p *partition, c change) error {
-	if l.journal == nil {
+	if l.journal == nil && !l.isVolatile {
 		return fault.ErrStopped
 	}
-	isNews := c.flags != p.flags || c.Reset || len(c.Add)+len(c.Forget)+len(c.Gaps)+len(c.Deletions)+len(c.Rewrites) > 0
+	isNews := c.flags != p.flags || c.Reset || len(c.Add)+len(c.Forget)+len(c.Gaps)+len(c.Deletions)+len(c.Rewrites)+len(c.Logged) > 0
 	p.apply(c)
 	p.trimDeletions(min(maxPartitionDeletions, maxDeletions/len(l.partitions)))
+	p.trimLog(min(maxPartitionLogBytes, maxLogBytes/len(l.partitions)))
 	if p.needsSurvey() {
 		l.wakeSurvey()
 	}
 	switch {
+	case l.isVolatile:
+		return nil
 	case l.journal.NeedsRewrite():
 		return l.journal.rewrite(l.snapshot())
 	case isNews:
@@ -178,6 +196,9 @@ func (l *Ledger) commit(p *partition, c change) error {
 
 // Sync makes all changes so far durable.
 func (l *Ledger) Sync() error {
+	if l.isVolatile {
+		return nil
+	}
 	l.mu.Lock()
 	j := l.journal
 	l.mu.Unlock()

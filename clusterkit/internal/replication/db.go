@@ -16,6 +16,9 @@
 // latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
 // the repairs of package verify with the batches.
 //
+// A replica that was away only briefly compares the keys of changedkeys.go, and the pages of sample.go.
+// unlogged.go decides when that is not enough, and audit.go compares the rest of a restarted replica later.
+//
 // A scan merges one cursor per partition (scan.go, scancursor.go), and scanroute.go takes each request
 // to a primary. scanpage.go reads a page there, with the help of repairwatch.go and scansuspects.go.
 //
@@ -29,6 +32,7 @@ package replication
 import (
 	"context"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -68,10 +72,14 @@ type DB struct {
 	updates reservations
 	// checkedPartitions has the indexes of the replicas whose versions this process has checked.
 	checkedPartitions sync.Map
-	// scanning is the lock of [term.scanPage], and recording that of [DB.recordDeletions].
+	// scanning is the lock of [term.scanPage], and recording that of [DB.recordOnce].
 	scanning, recording *semaphore.Weighted
 	storageHealth       *storageHealth
 	readTimer           readTimer
+	audits              audits
+	follower            mapFollower
+	// started is when this process has created the DB.
+	started time.Time
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.
@@ -100,6 +108,7 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 		recording: semaphore.NewWeighted(1),
 		terms:     map[int]*term{},
 		waiting:   map[int]error{},
+		started:   time.Now(),
 
 		storageHealth: newStorageHealth(),
 	}
@@ -111,6 +120,9 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 	host.BetweenBatches = db.betweenBatches
 	host.Calls.Go(db.sweepLateCommits)
 	host.Calls.Go(db.repeatSlowReads)
+	host.Calls.Go(db.keepFollowingMap)
+	host.Calls.Go(db.keepAuditing)
+	host.Calls.Go(func() { host.Ledger.Survey(host.Context) })
 	host.Calls.KeepWorkers(host.Context, workers)
 	return db
 }
@@ -118,14 +130,16 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 // Lead serves a partition as its primary. When the context ends, it completes the batch in flight
 // and returns. A handover waits for that, so it fails no write.
 func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
-	if db.host.Ledger != nil {
-		db.host.Ledger.Lead(p.ID, p.Epoch)
-	}
+	db.followMap()
+	db.host.Ledger.Lead(p.ID, p.Epoch)
 	t := newTerm(ctx, db, p)
 	db.setTerm(p.Index, t)
 	defer db.setTerm(p.Index, nil)
 	db.host.Calls.Go(t.scanVersions)
 	t.run()
+	if t.versionScan.mayWait && !db.isChecked(p.Index) { // otherwise the next failover would begin with a scan
+		db.audits.add(p.Index)
+	}
 }
 
 func (db *DB) setTerm(partition int, t *term) {

@@ -10,7 +10,7 @@ const (
 
 // LibraryRules are the rules by which the library replicates the data of an application. The tests
 // of clusterkit/internal/replication must notice when one is broken.
-var LibraryRules = slices.Concat(dbRules, dbScanRules)
+var LibraryRules = slices.Concat(dbRules, keyLogRules, dbScanRules)
 
 var dbRules = []Rule{
 	{
@@ -183,7 +183,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-learner-keeps-doubts", Broken: "a learner joins although its failed writes may still commit",
-		Edits: []Edit{{replicationDir + "catchup.go", "err := l.repairDoubts(ctx);", "err := ctx.Err();"}},
+		Edits: []Edit{{replicationDir + "catchup.go", "return l.repairDoubts(ctx)", "return ctx.Err()"}},
 	},
 	{
 		Name: "db-read-late-commit", Broken: "a read returns a late commit that only the primary has",
