@@ -95,6 +95,7 @@ func TestDependencies(t *testing.T) {
 		},
 		{tree: module + "/examples", not: []string{module + "/cmd", module + "/loadtest"}},
 		{tree: module + "/examples/cache", not: []string{badger, module + "/kvstore"}},
+		{tree: module + "/examples/durable", not: []string{badger, module + "/kvstore"}},
 		{tree: module + "/examples/kv", not: []string{badger, module + "/kvstore"}},
 		{tree: module + "/examples/scheduler", not: []string{badger, module + "/kvstore"}},
 		{
@@ -153,6 +154,21 @@ func TestLibraryAloneHasNoConsoleAndNoStore(t *testing.T) {
 	for _, library := range []string{module, module + "/clusterkit", module + "/replicated"} {
 		if found := imported(packages[library].Deps, module+"/console", module+"/internal/console", module+"/kvstore", badger); len(found) > 0 {
 			t.Errorf("%s depends on %v", library, found)
+		}
+	}
+}
+
+func TestTheStoragePackagesLinkNothingThatTheLibraryDoesNot(t *testing.T) {
+	packages := builds(t)
+	library := packages[module].Deps
+	for _, path := range []string{module + "/clusterkit/boltstorage", module + "/clusterkit/storagetest"} {
+		if len(packages[path].Deps) == 0 {
+			t.Errorf("package %s not found", path)
+		}
+		for _, dep := range packages[path].Deps {
+			if !packages[dep].Standard && !slices.Contains(library, dep) {
+				t.Errorf("%s depends on %s", path, dep)
+			}
 		}
 	}
 }
