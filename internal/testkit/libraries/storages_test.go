@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,12 +17,12 @@ import (
 
 	"github.com/lib/pq"
 	"github.com/redis/go-redis/v9"
-	"go.etcd.io/bbolt"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
 )
 
-// This file has the three functions of a Storage for four kinds of storage.
+// This file opens four kinds of storage, and has the three functions of those that are not ready-made.
 
 // storages open a storage at a place: a directory, or the address of a server.
 var storages = map[string]func(place string) (clusterkit.Storage, error){
@@ -49,61 +50,20 @@ func replaces(record, held []byte) bool {
 }
 
 func openBolt(dir string) (clusterkit.Storage, error) {
-	db, err := bbolt.Open(filepath.Join(dir, "items.db"), 0o600, nil)
-	return boltDB{db}.storage(), err
-}
-
-type boltDB struct{ *bbolt.DB }
-
-// storeAll also suits DB.GroupCommit.
-func (db boltDB) storeAll(_ context.Context, byPartition map[string][]clusterkit.Item) error {
-	return db.Update(func(tx *bbolt.Tx) error {
-		for partitionID, items := range byPartition {
-			bucket, err := tx.CreateBucketIfNotExists([]byte(partitionID))
-			for _, item := range items {
-				if record := recordOf(item); err == nil && replaces(record, bucket.Get([]byte(item.Key))) {
-					err = bucket.Put([]byte(item.Key), record)
-				}
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-func (db boltDB) storage() clusterkit.Storage {
-	return clusterkit.Storage{
-		Read: func(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
-			return db.View(func(tx *bbolt.Tx) error {
-				bucket := tx.Bucket([]byte(partitionID))
-				if bucket == nil {
-					return nil
-				}
-				cursor := bucket.Cursor()
-				key, record := cursor.Seek([]byte(after + "\x00"))
-				for key != nil && yield(itemOf(string(key), record)) {
-					key, record = cursor.Next()
-				}
-				return nil
-			})
-		},
-		Store: func(ctx context.Context, partitionID string, items []clusterkit.Item) error {
-			return db.storeAll(ctx, map[string][]clusterkit.Item{partitionID: items})
-		},
-		Delete: func(_ context.Context, partitionID string) error {
-			return db.Update(func(tx *bbolt.Tx) error {
-				if tx.Bucket([]byte(partitionID)) == nil {
-					return nil
-				}
-				return tx.DeleteBucket([]byte(partitionID))
-			})
-		},
+	store, err := boltstorage.Open(filepath.Join(dir, "items.db"), boltstorage.KeepTombstones)
+	if err != nil {
+		return clusterkit.Storage{}, err
 	}
+	return store.Storage(), nil
 }
 
-// openFiles has a directory for each partition. The key of an item is the name of its file.
+// maxFileKeyBytes is the longest key whose file name has up to 255 bytes.
+const maxFileKeyBytes = 127
+
+// fileName returns a key in hexadecimal, which keeps the order and allows keys such as "a/b" and "..".
+func fileName(key string) string { return hex.EncodeToString([]byte(key)) }
+
+// openFiles has a directory for each partition, and a file for each item.
 func openFiles(dir string) (clusterkit.Storage, error) {
 	var storing sync.Mutex
 	storeOne := func(path string, record []byte) error {
@@ -128,12 +88,17 @@ func openFiles(dir string) (clusterkit.Storage, error) {
 			if errors.Is(err, fs.ErrNotExist) {
 				return nil
 			}
+			lastName := fileName(after)
 			for _, file := range files {
-				if file.Name() <= after {
+				if file.Name() <= lastName {
 					continue
 				}
+				key, err := hex.DecodeString(file.Name())
+				if err != nil {
+					return err
+				}
 				record, err := os.ReadFile(filepath.Join(dir, partitionID, file.Name()))
-				if err != nil || !yield(itemOf(file.Name(), record)) {
+				if err != nil || !yield(itemOf(string(key), record)) {
 					return err
 				}
 			}
@@ -142,7 +107,7 @@ func openFiles(dir string) (clusterkit.Storage, error) {
 		Store: func(_ context.Context, partitionID string, items []clusterkit.Item) error {
 			err := os.MkdirAll(filepath.Join(dir, partitionID), 0o700)
 			for _, item := range items {
-				err = errors.Join(err, storeOne(filepath.Join(dir, partitionID, item.Key), recordOf(item)))
+				err = errors.Join(err, storeOne(filepath.Join(dir, partitionID, fileName(item.Key)), recordOf(item)))
 			}
 			names, openErr := os.Open(filepath.Join(dir, partitionID))
 			return errors.Join(err, openErr, names.Sync(), names.Close())

@@ -21,9 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
@@ -154,10 +153,10 @@ type putFunc func(http.ResponseWriter, *http.Request, clusterkit.Item) error
 
 func newPut(t *testing.T, ck *clusterkit.ClusterKit, spec writeSpec) putFunc {
 	if spec.Mode == "GroupCommit" {
-		file, err := bbolt.Open(filepath.Join(spec.Place, "items.db"), 0o600, nil)
+		store, err := boltstorage.Open(filepath.Join(spec.Place, "items.db"), boltstorage.PurgeTombstones)
 		must(t, err)
-		db := clusterkit.NewDB(ck, boltDB{file}.storage())
-		db.GroupCommit(boltDB{file}.storeAll)
+		db := clusterkit.NewDB(ck, store.Storage())
+		db.GroupCommit(store.StoreAll)
 		return putWithDB(db)
 	}
 	storage, err := storages[spec.Kind](spec.Place)
