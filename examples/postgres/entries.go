@@ -11,6 +11,11 @@ import (
 // deleteAtOnce keeps the transactions small that delete a partition.
 const deleteAtOnce = 1000
 
+// storage returns the three functions that the library needs.
+func (db *database) storage() clusterkit.Storage {
+	return clusterkit.Storage{Read: db.read, Store: db.store, Delete: db.drop}
+}
+
 // read yields the entries that follow a key. The keys are of the type bytea, which sorts by bytes.
 func (db *database) read(ctx context.Context, partitionID, after string, limit int, yield func(clusterkit.Item) bool) error {
 	rows, err := db.pool.QueryContext(ctx, `

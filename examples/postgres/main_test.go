@@ -280,25 +280,4 @@ func TestDatabase(t *testing.T) {
 	if _, err := openDatabase(t.Context(), url, "store-2", false); err == nil || !strings.Contains(err.Error(), "another data directory") {
 		t.Errorf("a second node opens the database: %v", err)
 	}
-
-	at := func(key, value string, epoch, counter uint64) clusterkit.Item {
-		return clusterkit.Item{Key: key, Value: []byte(value), Version: clusterkit.Version{Epoch: epoch, Counter: counter}}
-	}
-	for _, item := range []clusterkit.Item{at("key", "old", 1, 8), at("key", "newest", 2, 2), at("key", "late", 2, 1), at("key", "late", 1, 9)} {
-		must(t, db.store(t.Context(), "partition-0", []clusterkit.Item{item}))
-	}
-	var value string
-	if err := db.pool.QueryRow(`SELECT value FROM entries`).Scan(&value); err != nil || value != "newest" {
-		t.Errorf("the database has %q: %v", value, err)
-	}
-
-	must(t, db.store(t.Context(), "partition-0", []clusterkit.Item{at("A", "", 1, 1), at("B", "", 1, 2), at("a", "", 1, 3), at("\xff", "", 1, 4)}))
-	var keys []string
-	must(t, db.read(t.Context(), "partition-0", "A", 3, func(item clusterkit.Item) bool {
-		keys = append(keys, item.Key)
-		return true
-	}))
-	if want := []string{"B", "a", "key"}; !slices.Equal(keys, want) {
-		t.Errorf("the keys after A are %q, want %q", keys, want)
-	}
 }

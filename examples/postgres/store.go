@@ -17,7 +17,7 @@ type store struct{ db *clusterkit.DB }
 
 // serveStore adds the store to a node that is not started yet.
 func serveStore(ck *clusterkit.ClusterKit, local *database) {
-	s := store{db: clusterkit.NewDB(ck, clusterkit.Storage{Read: local.read, Store: local.store, Delete: local.drop})}
+	s := store{db: clusterkit.NewDB(ck, local.storage())}
 	ck.HandleFunc("GET /kv/{key}", s.get)
 	ck.HandleFunc("PUT /kv/{key}", s.set)
 	ck.HandleFunc("DELETE /kv/{key}", s.set)

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newCluster starts three nodes. A node that restarts opens its file again.
+func newCluster(t *testing.T) *clustertest.Cluster {
+	dir := t.TempDir()
+	stores := map[string]*boltstorage.Store{}
+	prepare := func(ck *clusterkit.ClusterKit) {
+		id := ck.GetMyNodeID()
+		if earlier := stores[id]; earlier != nil {
+			must(t, earlier.Close())
+		}
+		store, err := boltstorage.Open(filepath.Join(dir, id), boltstorage.PurgeTombstones)
+		must(t, err)
+		stores[id] = store
+		serve(ck, store)
+	}
+	t.Cleanup(func() { // runs after the cluster has stopped
+		for _, store := range stores {
+			must(t, store.Close())
+		}
+	})
+	c := clustertest.New(t, clustertest.Config{
+		Cluster: clusterkit.Config{PartitionCount: 4},
+		Prepare: clustertest.Root(prepare),
+	})
+	c.WaitHealthy()
+	return c
+}
+
+// expect sends a request, and returns the body of the response, which must have a status.
+func expect(t *testing.T, c *clustertest.Cluster, status int, method, url, body string) string {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	must(t, err)
+	resp, err := c.HTTPClient().Do(req)
+	must(t, err)
+	defer resp.Body.Close()
+	response, err := io.ReadAll(resp.Body)
+	must(t, err)
+	if resp.StatusCode != status {
+		t.Errorf("%s %s: status %d, want %d: %.100s", method, url, resp.StatusCode, status, response)
+	}
+	return string(response)
+}
+
+func TestWritesSurviveACrashOfAllNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		expect(t, c, http.StatusOK, http.MethodPut, "http://node-1:8080/kv/kept", "hello")
+		expect(t, c, http.StatusOK, http.MethodPut, "http://node-2:8080/kv/deleted", "hello")
+		expect(t, c, http.StatusOK, http.MethodDelete, "http://node-3:8080/kv/deleted", "")
+		expect(t, c, http.StatusBadRequest, http.MethodPut, "http://node-1:8080/kv/kept", strings.Repeat("x", 1<<20+1))
+
+		ids := c.IDs()
+		for _, id := range ids {
+			c.Kill(id)
+		}
+		for _, id := range ids {
+			c.Restart(id)
+		}
+		c.WaitReady()
+		c.WaitHealthy()
+		if got := expect(t, c, http.StatusOK, http.MethodGet, "http://node-3:8080/kv/kept", ""); got != "hello" {
+			t.Errorf("the value is %q", got)
+		}
+		expect(t, c, http.StatusNotFound, http.MethodGet, "http://node-1:8080/kv/deleted", "")
+	})
+}
