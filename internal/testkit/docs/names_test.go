@@ -15,6 +15,7 @@ import (
 var (
 	publicPackages = []string{
 		".", "clusterkit", "clusterkit/topology", "clusterkit/clustertest", "console",
+		"clusterkit/boltstorage", "clusterkit/storagetest",
 		"kvstore", "kvstore/api", "kvstore/client", "kvstore/objects", "kvstore/kvtest",
 		"replicated", "replicated/replicatedtest",
 	}
