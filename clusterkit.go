@@ -32,14 +32,15 @@
 //		// store the value here, and on ck.GetReplicas(partition)
 //	}
 //
-// The application stores the data itself. Given three functions of that storage, [NewDB] does the
-// rest: it replicates writes, serves linearizable reads, and moves partitions. An application with
-// its own transport uses [ClusterKit.Replicate] and [ClusterKit.CopyPartitions] instead.
+// The application stores the data itself. For a first program, start with [NewDB]: it replicates
+// writes, serves reads and lists, and moves partitions, on a ready-made storage or on your own.
+// [Options] lists the settings of a node. An application with its own transport uses
+// [ClusterKit.Replicate] and [ClusterKit.CopyPartitions] instead of a DB.
 //
 // This package has everything that most applications need. The package
 // [github.com/skshohagmiah/clusterkit/clusterkit] has the same API, and also documents
-// the methods for operators and storage engines. Its package clustertest runs whole
-// clusters in a test.
+// the methods for operators and storage engines. Below it, package boltstorage is a durable
+// storage, storagetest checks your own, and clustertest runs whole clusters in a test.
 package clusterkit
 
 import (
@@ -197,19 +198,6 @@ func (ck *ClusterKit) IsReplica(partition *Partition) bool {
 // GetMyNodeID returns the ID of this node.
 func (ck *ClusterKit) GetMyNodeID() string { return ck.ClusterKit.GetMyNodeID() }
 
-// NewDB turns the local databases of all nodes into one sharded, replicated store. The application
-// supplies three functions: read a partition's items, store items, and delete a partition. Call it on
-// every node before [ClusterKit.Start], in place of [ClusterKit.CopyPartitions].
-func NewDB(ck *ClusterKit, storage Storage) *DB { return clusterkit.NewDB(ck.ClusterKit, storage) }
-
-// DB has the methods Write, Read, Update and Scan, which work on any node. [clusterkit.DB] has their
-// guarantees and errors.
-type DB = clusterkit.DB
-
-// Range selects the keys for the method Scan of a [DB], with the optional fields Prefix, Start, End
-// (exclusive) and After. The zero value selects all keys.
-type Range = clusterkit.Range
-
 // CopyPartitions lets the library move the data of the application, which supplies three functions:
 // read a partition's items, store items, and delete a partition. The library copies each partition
 // that this node needs, at a limited rate, and deletes each one that has moved away. Call it on every
@@ -317,104 +305,3 @@ func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler fun
 
 // Endpoint is a function of the application that its nodes call on each other.
 type Endpoint[Request, Response any] = clusterkit.Endpoint[Request, Response]
-
-// The types of the library.
-type (
-	// Options configure one node. [clusterkit.Options] explains the fields. Set
-	// VolatileStore if the application keeps its data only in memory.
-	Options = clusterkit.Options
-	// Config holds the settings that all nodes of a cluster share.
-	Config = clusterkit.Config
-
-	// Map is an immutable snapshot of the cluster's state.
-	Map = clusterkit.Map
-	// Node is one member of the cluster. Its IP is the host:port of its HTTP API.
-	Node = clusterkit.Node
-	// Partition is a part of the keys, with the nodes that store it.
-	Partition = clusterkit.Partition
-	// Member is one copy of a partition.
-	Member = clusterkit.Member
-	// Departure is a copy that has left an in-sync set, and may still answer reads.
-	Departure = clusterkit.Departure
-	// EligibleReplica is a replica that has left the in-sync set, and has missed no write since.
-	EligibleReplica = clusterkit.EligibleReplica
-	// Branch records that a primary has continued without the logs of some replicas.
-	Branch = clusterkit.Branch
-	// Health summarizes the state of the cluster according to its map.
-	Health = clusterkit.Health
-	// HealthStatus is the overall status in a Health.
-	HealthStatus = clusterkit.HealthStatus
-
-	// PartitionChange describes a copy of a partition that a node has to make.
-	// [clusterkit.PartitionChange] explains the fields.
-	PartitionChange = clusterkit.PartitionChange
-	// Storage has the three functions for [NewDB] and [ClusterKit.CopyPartitions]. [clusterkit.Storage] has their rules.
-	Storage = clusterkit.Storage
-	// Item is one entry of a partition: a key, a value, a version, and whether the key is deleted.
-	Item = clusterkit.Item
-	// Version orders the writes of one partition.
-	Version = clusterkit.Version
-	// Event is a change in the cluster, such as a node that joined.
-	Event = clusterkit.Event
-	// EventKind is the kind of an Event.
-	EventKind = clusterkit.EventKind
-
-	// Move is a pending change of a partition's nodes.
-	Move = clusterkit.Move
-	// Changes are the assumptions of a dry run, for example that a node is drained.
-	Changes = clusterkit.Changes
-	// Plan lists the moves that would follow from Changes.
-	Plan = clusterkit.Plan
-
-	// InSyncChange requests a change of a partition's in-sync set.
-	InSyncChange = clusterkit.InSyncChange
-	// TransferRequest requests that the primary role moves to another node.
-	TransferRequest = clusterkit.TransferRequest
-	// RebuildReplicaRequest requests that a damaged copy is replaced.
-	RebuildReplicaRequest = clusterkit.RebuildReplicaRequest
-)
-
-// The hash functions that map keys to partitions. Only HashCRC16Slots supports hash tags, as in
-// "{ann}name". The default, HashXX64, hashes the whole key.
-const (
-	HashXX64       = clusterkit.HashXX64
-	HashCRC16Slots = clusterkit.HashCRC16Slots
-)
-
-// The values of [EventKind].
-const (
-	NodeJoined        = clusterkit.NodeJoined
-	NodeLeft          = clusterkit.NodeLeft
-	NodeReturned      = clusterkit.NodeReturned
-	NodeRemoved       = clusterkit.NodeRemoved
-	RebalanceStarted  = clusterkit.RebalanceStarted
-	RebalanceFinished = clusterkit.RebalanceFinished
-	HealthChanged     = clusterkit.HealthChanged
-)
-
-// The values of [HealthStatus].
-const (
-	Healthy     = clusterkit.Healthy
-	Degraded    = clusterkit.Degraded
-	Unavailable = clusterkit.Unavailable
-)
-
-// The errors of the library, for use with [errors.Is].
-var (
-	ErrDataDir     = clusterkit.ErrDataDir
-	ErrDraining    = clusterkit.ErrDraining
-	ErrJoinRefused = clusterkit.ErrJoinRefused
-	ErrLeft        = clusterkit.ErrLeft
-	ErrNoCluster   = clusterkit.ErrNoCluster
-	ErrNoLeader    = clusterkit.ErrNoLeader
-	ErrNoNode      = clusterkit.ErrNoNode
-	ErrNoPartition = clusterkit.ErrNoPartition
-	ErrNotPrimary  = clusterkit.ErrNotPrimary
-	ErrNotReady    = clusterkit.ErrNotReady
-	ErrOptions     = clusterkit.ErrOptions
-	ErrRefused     = clusterkit.ErrRefused
-	ErrStale       = clusterkit.ErrStale
-	ErrStopped     = clusterkit.ErrStopped
-	ErrUnavailable = clusterkit.ErrUnavailable
-	ErrUnknown     = clusterkit.ErrUnknown
-)

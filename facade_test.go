@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"strings"
 	"testing"
 
@@ -14,7 +15,8 @@ import (
 // Applications that import the module's root must be able to use every error, and
 // the types of events, health and scans.
 func TestEveryErrorIsHere(t *testing.T) {
-	here := exported(t, "clusterkit.go")
+	here := exported(t, "types.go")
+	maps.Copy(here, exported(t, "db.go"))
 	for _, file := range []string{"errors.go", "events.go", "health.go", "scan.go"} {
 		for name := range exported(t, "clusterkit/"+file) {
 			if !here[name] {

@@ -7,6 +7,9 @@
 //	NODE_ID=node-3 HTTP_ADDR=:8082 RAFT_ADDR=:9003 ./durable &
 //	curl -fs --retry 5 --retry-all-errors -X PUT -d hello localhost:8080/kv/greeting
 //	curl -fs --retry 5 --retry-all-errors localhost:8082/kv/greeting
+//	curl -fs --retry 5 --retry-all-errors 'localhost:8081/kv?prefix=g'
+//
+// A list has up to 1,000 keys. The parameter after continues it.
 //
 // On other addresses, set JOIN_ADDR to the HTTP addresses of all nodes, also on node-1.
 //
@@ -17,6 +20,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"log"
@@ -57,6 +61,9 @@ func main() {
 	}
 }
 
+// pageSize limits the keys of one list.
+const pageSize = 1000
+
 // serve adds the DB and its routes to a node that is not started yet.
 func serve(ck *clusterkit.ClusterKit, store *boltstorage.Store) {
 	db := clusterkit.NewDB(ck, store.Storage())
@@ -73,6 +80,21 @@ func serve(ck *clusterkit.ClusterKit, store *boltstorage.Store) {
 			w.Header().Set("Content-Type", "application/octet-stream")
 			_, _ = w.Write(item.Value)
 		}
+	})
+	ck.HandleFunc("GET /kv", func(w http.ResponseWriter, r *http.Request) {
+		keys := []string{}
+		for item, err := range db.Scan(r.Context(), clusterkit.Range{Prefix: r.FormValue("prefix"), After: r.FormValue("after")}) {
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusServiceUnavailable)
+				return
+			}
+			keys = append(keys, item.Key)
+			if len(keys) == pageSize {
+				break
+			}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(keys)
 	})
 	write := func(w http.ResponseWriter, r *http.Request) {
 		value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))

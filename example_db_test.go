@@ -1,0 +1,63 @@
+package clusterkit_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"path/filepath"
+
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
+)
+
+// This stores orders durably, and lists those of one customer. With more nodes, the same calls work on
+// each of them. The keys need no hash tag, although they are in different partitions.
+func ExampleNewDB() {
+	ck, end := newNode()
+	store, err := boltstorage.Open(filepath.Join(ck.Options().DataDir, "items.db"), boltstorage.PurgeTombstones)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = store.Close() }()
+	defer end() // the node stops before its storage is closed
+	db := clusterkit.NewDB(ck, store.Storage())
+	db.GroupCommit(store.StoreAll)
+	if err := ck.Start(); err != nil {
+		log.Fatal(err)
+	}
+
+	ctx := context.Background()
+	err = db.Write(ctx,
+		clusterkit.Item{Key: "orders/ann/1", Value: []byte("tea")},
+		clusterkit.Item{Key: "orders/ann/2", Value: []byte("rice")},
+		clusterkit.Item{Key: "orders/bob/1", Value: []byte("salt")},
+	)
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	order, found, err := db.Read(ctx, "orders/bob/1")
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("read:", string(order.Value), found)
+
+	for item, err := range db.Scan(ctx, clusterkit.Range{Prefix: "orders/ann/"}) {
+		if err != nil {
+			log.Fatal(err) // the list is incomplete
+		}
+		fmt.Println("list:", item.Key, string(item.Value))
+	}
+
+	for item, err := range db.Scan(ctx, clusterkit.Range{Prefix: "orders/", After: "orders/ann/2"}) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println("next page:", item.Key)
+	}
+	// Output:
+	// read: salt true
+	// list: orders/ann/1 tea
+	// list: orders/ann/2 rice
+	// next page: orders/bob/1
+}
