@@ -52,7 +52,9 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	serve(ck, store)
+	db := clusterkit.NewDB(ck, store.Storage())
+	db.GroupCommit(store.StoreAll)
+	serve(ck, db)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err = clusterkit.Run(ctx, ck)
@@ -64,11 +66,8 @@ func main() {
 // pageSize limits the keys of one list.
 const pageSize = 1000
 
-// serve adds the DB and its routes to a node that is not started yet.
-func serve(ck *clusterkit.ClusterKit, store *boltstorage.Store) {
-	db := clusterkit.NewDB(ck, store.Storage())
-	db.GroupCommit(store.StoreAll)
-
+// serve adds the routes to a node.
+func serve(ck *clusterkit.ClusterKit, db *clusterkit.DB) {
 	ck.HandleFunc("GET /kv/{key}", func(w http.ResponseWriter, r *http.Request) {
 		item, found, err := db.Read(r.Context(), r.PathValue("key"))
 		switch {

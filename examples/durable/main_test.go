@@ -20,27 +20,35 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// cluster also has the store and the DB of each node's latest process.
+type cluster struct {
+	*clustertest.Cluster
+	stores map[string]*boltstorage.Store
+	dbs    map[string]*clusterkit.DB
+}
+
 // newCluster starts three nodes. A node that restarts opens its file again.
-func newCluster(t *testing.T) *clustertest.Cluster {
-	dir := t.TempDir()
-	stores := map[string]*boltstorage.Store{}
+func newCluster(t *testing.T, partitions int) *cluster {
+	c := &cluster{stores: map[string]*boltstorage.Store{}, dbs: map[string]*clusterkit.DB{}}
 	prepare := func(ck *clusterkit.ClusterKit) {
 		id := ck.GetMyNodeID()
-		if earlier := stores[id]; earlier != nil {
+		if earlier := c.stores[id]; earlier != nil {
 			must(t, earlier.Close())
 		}
-		store, err := boltstorage.Open(filepath.Join(dir, id), boltstorage.PurgeTombstones)
+		store, err := boltstorage.Open(filepath.Join(ck.Options().DataDir, "items.db"), boltstorage.PurgeTombstones)
 		must(t, err)
-		stores[id] = store
-		serve(ck, store)
+		c.stores[id] = store
+		c.dbs[id] = clusterkit.NewDB(ck, store.Storage())
+		c.dbs[id].GroupCommit(store.StoreAll)
+		serve(ck, c.dbs[id])
 	}
 	t.Cleanup(func() { // runs after the cluster has stopped
-		for _, store := range stores {
+		for _, store := range c.stores {
 			must(t, store.Close())
 		}
 	})
-	c := clustertest.New(t, clustertest.Config{
-		Cluster: clusterkit.Config{PartitionCount: 4},
+	c.Cluster = clustertest.New(t, clustertest.Config{
+		Cluster: clusterkit.Config{PartitionCount: partitions},
 		Prepare: clustertest.Root(prepare),
 	})
 	c.WaitHealthy()
@@ -48,7 +56,7 @@ func newCluster(t *testing.T) *clustertest.Cluster {
 }
 
 // expect sends a request, and returns the body of the response, which must have a status.
-func expect(t *testing.T, c *clustertest.Cluster, status int, method, url, body string) string {
+func expect(t *testing.T, c *cluster, status int, method, url, body string) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	must(t, err)
@@ -65,7 +73,7 @@ func expect(t *testing.T, c *clustertest.Cluster, status int, method, url, body 
 
 func TestWritesSurviveACrashOfAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+		c := newCluster(t, 4)
 		expect(t, c, http.StatusOK, http.MethodPut, "http://node-1:8080/kv/kept", "hello")
 		expect(t, c, http.StatusOK, http.MethodPut, "http://node-2:8080/kv/deleted", "hello")
 		expect(t, c, http.StatusOK, http.MethodDelete, "http://node-3:8080/kv/deleted", "")
@@ -84,5 +92,23 @@ func TestWritesSurviveACrashOfAllNodes(t *testing.T) {
 			t.Errorf("the value is %q", got)
 		}
 		expect(t, c, http.StatusNotFound, http.MethodGet, "http://node-1:8080/kv/deleted", "")
+	})
+}
+
+func TestAListHasTheKeysOfAllPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		for _, key := range []string{"ann-3", "bob-1", "ann-1", "ann-2"} {
+			expect(t, c, http.StatusOK, http.MethodPut, "http://node-1:8080/kv/"+key, "order")
+		}
+		for query, want := range map[string]string{
+			"prefix=ann-":             `["ann-1","ann-2","ann-3"]`,
+			"prefix=ann-&after=ann-2": `["ann-3"]`,
+			"prefix=eve-":             `[]`,
+		} {
+			if got := expect(t, c, http.StatusOK, http.MethodGet, "http://node-2:8080/kv?"+query, ""); got != want+"\n" {
+				t.Errorf("%s: got %s, want %s", query, got, want)
+			}
+		}
 	})
 }

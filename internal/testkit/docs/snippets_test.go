@@ -17,6 +17,8 @@ func TestThePagesOnTestingShowOnlyCodeOfTheirTests(t *testing.T) {
 	checkSnippets(t, "docs/store/testing.md")
 }
 
+func TestTheBackupRecipeIsTested(t *testing.T) { checkSnippets(t, "docs/library/backup.md") }
+
 // checkSnippets checks that each block of Go on a page is part of a test that the page links to.
 func checkSnippets(t *testing.T, page string) {
 	t.Helper()

@@ -2,7 +2,6 @@ package replication_test
 
 import (
 	"context"
-	"flag"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -13,8 +12,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
-
-var storedItems = flag.Int("items", 40_000, "number of items in the test of short absences")
 
 const (
 	// beyondSample is a number of items of which the sample of a single partition has only a part.
@@ -94,13 +91,17 @@ func (d *disk) edit(change func([]clusterkit.Item) []clusterkit.Item) {
 	d.replaceFile(databaseFile{only: change(d.items(only))})
 }
 
-// The cost does not depend on the number of items. The bound is 1 % of a million: see the flag -items.
 func TestAShortAbsenceReadsFewItems(t *testing.T) {
 	short.Heavy(t)
 	t.Parallel()
-	const bound = 10_000
+	countReadsOfAbsences(t, 40_000)
+}
+
+// countReadsOfAbsences demands a cost that does not depend on the number of items.
+func countReadsOfAbsences(t *testing.T, items int) {
+	const bound = 10_000 // 1 % of a million
 	inWorld(t, setup{partitions: 16, dropsTombstones: true}, func(w *world) {
-		w.fillIdle(*storedItems)
+		w.fillIdle(items)
 		writeSome := func() {
 			for i := range 200 {
 				w.must(w.put("node-1", keyOf(i*100), time.Now().String()))
@@ -121,7 +122,7 @@ func TestAShortAbsenceReadsFewItems(t *testing.T) {
 			read := w.itemsRead(absence.play)
 			w.t.Logf("%s has read %d items", absence.name, read)
 			if read > bound {
-				w.t.Errorf("%s has read %d of %d items", absence.name, read, *storedItems)
+				w.t.Errorf("%s has read %d of %d items", absence.name, read, items)
 			}
 		}
 		w.expectEqual(allKeys)
@@ -358,6 +359,20 @@ func TestAnAuditOfTwoReplicasRestoresALostItem(t *testing.T) {
 		<-time.After(auditTime)
 		w.settle()
 		w.expect(edited, keyOf(unsampled), keyOf(unsampled))
+	})
+}
+
+func TestAnAuditReportsAnUnreadableItem(t *testing.T) {
+	short.Heavy(t)
+	t.Parallel()
+	inWorld(t, setup{}, func(w *world) {
+		_, second, _ := w.roles()
+		w.fillIdle(beyondSample)
+		w.stopDuring(second, func() {})
+		w.settle()
+		w.disk(second).set(diskFault{unreadable: true})
+		<-time.After(auditTime)
+		w.expectReported(second, "input/output error")
 	})
 }
 

@@ -109,7 +109,11 @@ func (db *DB) audit(ctx context.Context, partition int, a *audit) error {
 		if !hasOther || !p.IsInSync(own) {
 			return errNotAuditable
 		}
-		if err := db.auditPage(ctx, p, own, other, a); err != nil {
+		err := db.auditPage(ctx, p, own, other, a)
+		if appdata.IsError(err) && ctx.Err() == nil {
+			db.cluster.Failures.Record(p, own, err)
+		}
+		if err != nil {
 			return err
 		}
 		if a.compared.Items > 0 {
