@@ -71,7 +71,7 @@ func (d *Data) AddVerify(api *httpapi.API) {
 }
 
 // useStorage adds what CopyPartitions and NewDB have in common: the source's side of a copy, the
-// release hook, and the verification.
+// replicas, and the release hook.
 func (d *Data) useStorage(data appdata.Storage, tombstones copier.Tombstones) (*copier.Copier, *replica.Host) {
 	data, guard := d.guardStorage(data, tombstones)
 	copied := data

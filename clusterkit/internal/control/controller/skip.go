@@ -58,7 +58,7 @@ func (c *Controller) skipOldProtocol(ctx context.Context) error {
 	return nil
 }
 
-// maySkipProtocol reports whether this leader has yet to finish [controller.skipOldProtocol].
+// maySkipProtocol reports whether this leader has yet to finish [Controller.skipOldProtocol].
 // A registration must wait for that, because its refusal would end the node.
 func (c *Controller) maySkipProtocol() bool {
 	m := c.Map()

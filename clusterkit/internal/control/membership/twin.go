@@ -203,7 +203,7 @@ type searchDialer struct {
 	timeout time.Duration
 }
 
-// DialContext is [ClusterKit.DialContext] with a timeout for hosts that are gone.
+// DialContext is [transport.Dialer.DialAny] with a timeout for hosts that are gone.
 func (d searchDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := d.dialPlain(ctx, network, addr)
 	if err != nil {

@@ -80,7 +80,7 @@ func (d *Dialer) DialPlain(ctx context.Context, network, address string) (net.Co
 // ErrAddressErased is returned for a connection to a node that has not run in the fork yet.
 var ErrAddressErased = errors.New("the node has no address since the cluster was forked: start it with a JoinAddr that names the other copies")
 
-// dialNetwork connects over [Options.Network]. A fork sends nothing to the hosts of its original.
+// dialNetwork connects over the network. A fork sends nothing to the hosts of its original.
 func (d *Dialer) dialNetwork(ctx context.Context, network, address string) (net.Conn, error) {
 	if addresses.IsErased(address) {
 		return nil, ErrAddressErased

@@ -14,7 +14,7 @@ import (
 // written since. Their key logs name those keys, so neither node has to read the whole partition.
 
 // copyChangedKeys catches up with the help of the key logs. If the error matches
-// [ledger.ErrNoCheckpoint], the learner has stored nothing, and needs a full comparison.
+// [ledger.ErrNoCheckpoint], the learner needs a full comparison.
 func (l *learner) copyChangedKeys(ctx context.Context, p *topology.Partition) error {
 	if err := l.checkKeyLogsApply(); err != nil {
 		return err
@@ -42,6 +42,9 @@ func (l *learner) copyChangedKeys(ctx context.Context, p *topology.Partition) er
 		return err
 	}
 	if err := l.compareKeys(ctx, differing); err != nil {
+		return err
+	}
+	if err := l.checkKeyLogsApply(); err != nil { // the primary may have changed to one without a DB
 		return err
 	}
 	return l.witnessNewest(ctx, p)
@@ -110,9 +113,9 @@ func (l *learner) compareKeys(ctx context.Context, keys []string) error {
 // keyStep works on the first of some keys, and returns their number.
 type keyStep func(ctx context.Context, p *topology.Partition, keys []string) (done int, err error)
 
-// forEachBatch insists on a step until it has been through all keys.
+// forEachBatch insists on a step until it has been through all keys, or the primary has no DB.
 func (l *learner) forEachBatch(ctx context.Context, keys []string, step keyStep) error {
-	for len(keys) > 0 {
+	for len(keys) > 0 && !l.skipsComparison {
 		err := l.insist(ctx, func(ctx context.Context, p *topology.Partition) error {
 			done, err := step(ctx, p, keys[:min(len(keys), repairKeys)])
 			if err == nil {
