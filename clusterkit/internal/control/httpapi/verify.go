@@ -9,7 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-
 // AddVerify adds the route of "kvctl partition verify". Only a node with a storage has it, because
 // any other application may use the path itself.
 func AddVerify[Report any](a *API, path string, verify func(context.Context, *topology.Partition) (Report, error)) {

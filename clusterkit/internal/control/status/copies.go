@@ -8,10 +8,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
-
 // CopyStats is how far the hooks of this node are with a copy on it.
 type CopyStats struct {
-	Partition string      `json:"partition"`
+	Partition string `json:"partition"`
 	Phase     string `json:"phase"`
 	// Since is when the phase began.
 	Since time.Time `json:"since"`

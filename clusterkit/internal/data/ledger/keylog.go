@@ -130,5 +130,5 @@ func (r *record) trimLog(limit int) {
 	if last := r.logged[count-1].Version; last.After(r.LogDropped) {
 		r.LogDropped = last
 	}
-	r.logged = slices.Clone(r.logged[count:])
+	r.logged = slices.Delete(r.logged, 0, count)
 }

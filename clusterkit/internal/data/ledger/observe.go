@@ -147,10 +147,14 @@ func (l *Ledger) endStore(byPartition map[string][]appdata.Item, from origin) er
 		p.pruneDeleting()
 		c := p.unchanged()
 		c.Forget = p.contradictedBy(items)
-		if from == fromPrimary {
+		switch {
+		case from != fromPrimary:
+		case l.isVolatile: // it needs witnesses only for a checkpoint
+			c.addNewestValue(items)
+		default:
 			c.addNewest(items, func(item appdata.Item) bool { return !item.Deleted })
 		}
-		if time.Since(p.failedAt) > lateCommitTime { // otherwise a purged key may return without any loss
+		if !l.isVolatile && time.Since(p.failedAt) > lateCommitTime { // otherwise a purged key may return without any loss
 			c.addNewest(items, func(item appdata.Item) bool { return item.Deleted })
 		}
 		if err := l.commit(p, c); err != nil {

@@ -194,3 +194,16 @@ func (c *change) addNewest(items []appdata.Item, include func(appdata.Item) bool
 	// With one more than fits, the record notices that it is partial.
 	c.Add = append(c.Add[:first], included[max(0, len(included)-maxWitnesses-1):]...)
 }
+
+// addNewestValue adds the witness of only the newest value, if the items have one.
+func (c *change) addNewestValue(items []appdata.Item) {
+	var newest appdata.Item
+	for _, item := range items {
+		if !item.Deleted && item.Version.After(newest.Version) {
+			newest = item
+		}
+	}
+	if newest.Exists() {
+		c.Add = append(c.Add, witnessOf(newest))
+	}
+}
