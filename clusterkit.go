@@ -39,7 +39,8 @@
 //
 // This package has everything that most applications need. The package
 // [github.com/skshohagmiah/clusterkit/clusterkit] has the same API, and also documents
-// the methods for operators and storage engines. Below it, package boltstorage is a durable
+// the methods for operators and storage engines. Links such as [clusterkit.Options] lead there, and
+// "go doc clusterkit/clusterkit.Options" prints them. Below it, package boltstorage is a durable
 // storage, storagetest checks your own, and clustertest runs whole clusters in a test.
 package clusterkit
 
@@ -91,7 +92,8 @@ func Fork(dataDir, name string) (clusterUUID string, err error) {
 func ForkWith(dataDir string, o ForkOptions) (Forked, error) { return clusterkit.ForkWith(dataDir, o) }
 
 type (
-	// ForkOptions are the arguments of [ForkWith].
+	// ForkOptions are the arguments of [ForkWith]: the Name of the fork, and EpochsAbove, the highest
+	// epoch that other systems may have seen.
 	ForkOptions = clusterkit.ForkOptions
 	// Forked is the result of [ForkWith].
 	Forked = clusterkit.Forked

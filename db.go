@@ -17,6 +17,7 @@ import "github.com/skshohagmiah/clusterkit/clusterkit"
 //	defer store.Close()
 //	db := clusterkit.NewDB(ck, store.Storage())
 //	db.GroupCommit(store.StoreAll)
+//	db.Seal(store.SwapSeal)
 //
 //	ck.HandleFunc("POST /greetings/{name}", func(w http.ResponseWriter, r *http.Request) {
 //		item := clusterkit.Item{Key: r.PathValue("name"), Value: []byte("hello")}
@@ -44,9 +45,12 @@ func NewDB(ck *ClusterKit, storage Storage) *DB { return clusterkit.NewDB(ck.Clu
 //	// GroupCommit lets all partitions share an fsync. Call it before the start.
 //	GroupCommit(storeAll func(ctx, byPartition map[string][]Item) error)
 //
+//	// Seal lets a restarted node skip the comparison of all its items. Call it before the start.
+//	Seal(swap func(ctx, next string) (previous string, err error))
+//
 // A call retries for up to ten seconds during a failover. After [ErrRefused] or [ErrUnavailable],
-// nothing was written. After [ErrUnknown], the write may have taken effect. [clusterkit.DB] has the
-// details. For transactions, TTLs or indexes, embed the store of package kvstore instead.
+// nothing was written. After [ErrUnknown], the write may have taken effect. For the details, run
+// "go doc clusterkit/clusterkit.DB.Write". For transactions, TTLs or indexes, embed the store of package kvstore instead.
 type DB = clusterkit.DB
 
 // Item is one entry of a [DB] or a [Storage]:

@@ -22,6 +22,7 @@ func ExampleNewDB() {
 	defer end() // the node stops before its storage is closed
 	db := clusterkit.NewDB(ck, store.Storage())
 	db.GroupCommit(store.StoreAll)
+	db.Seal(store.SwapSeal)
 	if err := ck.Start(); err != nil {
 		log.Fatal(err)
 	}

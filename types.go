@@ -22,7 +22,8 @@ import "github.com/skshohagmiah/clusterkit/clusterkit"
 //	Zone          string        // the node's failure domain, such as a rack
 //	Logger        *slog.Logger  // default: slog.Default()
 //
-// [clusterkit.Options] has the rules of all fields, including the others:
+// [clusterkit.Options] has the rules of all fields ("go doc clusterkit/clusterkit.Options"),
+// including the others:
 //
 //   - Placement: Weight, Distant, ReReplicationDelay, Grow, BootstrapPartitionCount
 //   - Failover and replication: Companion, ManagedReplication, ExplicitAcknowledge
@@ -41,7 +42,8 @@ type Options = clusterkit.Options
 //	Hash              string         // HashXX64; only HashCRC16Slots supports a {tag} in keys
 //	LeaseDuration     time.Duration  // one second; a failover takes at least that long
 //
-// The cluster sets PendingMinInSync. [clusterkit.Config] has the details.
+// The cluster sets PendingMinInSync. [github.com/skshohagmiah/clusterkit/clusterkit/topology.Config] has
+// the details.
 type Config = clusterkit.Config
 
 // Node is one member of the cluster. Its main fields are:

@@ -39,6 +39,7 @@ func Example() {
 	defer ck.Stop()
 	db := clusterkit.NewDB(ck, store.Storage())
 	db.GroupCommit(store.StoreAll)
+	db.Seal(store.SwapSeal)
 	if err := ck.Start(); err != nil {
 		log.Fatal(err)
 	}

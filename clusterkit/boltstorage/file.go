@@ -21,6 +21,8 @@ type file struct {
 	// stuck is set once bbolt has panicked at the beginning of a transaction. It then still holds
 	// its locks, so any further call would hang.
 	stuck atomic.Pointer[error]
+	// seal is the last argument of [Store.SwapSeal], or "". Only the holder of bbolt's write lock uses it.
+	seal string
 }
 
 // view runs a function in a read-only transaction.
@@ -35,7 +37,7 @@ func (f *file) update(write func(*bbolt.Tx) error) error {
 		if err := setFreelistUnsaved(tx, isFreelistLong(f.db)); err != nil {
 			return err
 		}
-		return tx.Commit()
+		return f.commit(tx)
 	})
 }
 

@@ -51,7 +51,7 @@ func (f *file) saveFreelist() error {
 		if err := setFreelistUnsaved(tx, false); err != nil {
 			return err
 		}
-		return tx.Commit()
+		return f.commit(tx)
 	})
 }
 

@@ -7,6 +7,7 @@
 //	defer store.Close() // after the node has stopped
 //	db := clusterkit.NewDB(ck, store.Storage())
 //	db.GroupCommit(store.StoreAll)
+//	db.Seal(store.SwapSeal)
 //
 // It works with the module's root package and with package clusterkit, whose types are the same.
 //

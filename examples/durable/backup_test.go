@@ -63,6 +63,9 @@ func restore(ctx context.Context, db *clusterkit.DB, r io.Reader) error {
 }
 
 func restoreDirectory(saved, dataDir, name string) error {
+	if err := os.Mkdir(dataDir, 0o700); err != nil { // CopyFS would let other users read it
+		return err
+	}
 	if err := os.CopyFS(dataDir, os.DirFS(saved)); err != nil {
 		return err
 	}

@@ -40,6 +40,7 @@ func newCluster(t *testing.T, partitions int) *cluster {
 		c.stores[id] = store
 		c.dbs[id] = clusterkit.NewDB(ck, store.Storage())
 		c.dbs[id].GroupCommit(store.StoreAll)
+		c.dbs[id].Seal(store.SwapSeal)
 		serve(ck, c.dbs[id])
 	}
 	t.Cleanup(func() { // runs after the cluster has stopped

@@ -5,6 +5,7 @@
 //   - leftovers.go keeps a new node with old items out of the cluster.
 //   - storagecheck.go tells the cluster whether a restarted storage is intact. storagepeers.go and
 //     storageblank.go ask the other nodes, and storagewaiver.go ends the wait if no storage is.
+//   - seal.go finds out whether anything else has written to the storage.
 //   - restart.go and spared.go keep a stop from costing a partition its last replicas.
 //   - copyreports.go says how far the copies on this node are.
 package data
@@ -71,6 +72,8 @@ type Data struct {
 	// caughtUp is set once the node has had its data back after a restart.
 	caughtUp atomic.Bool
 
+	// swapSeal is nil unless the application has called DB.Seal.
+	swapSeal SealFunc
 	// copier and host are nil unless the application has called NewDB or CopyPartitions.
 	copier atomic.Pointer[copier.Copier]
 	host   atomic.Pointer[replica.Host]

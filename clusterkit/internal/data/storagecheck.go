@@ -34,6 +34,8 @@ func (d *Data) StartStorageCheck() error {
 		return nil
 	}
 	self := ledger.Process{Store: d.StoreID, Start: d.Dir.Identity().Starts + 1, Boot: d.Machine.Clocks().Read().Boot}
+	self.Seal = d.Process
+	self.FoundSeal = d.sealStorage()
 	if err := l.Open(self); err != nil {
 		return errLedger(err)
 	}

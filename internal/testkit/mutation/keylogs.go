@@ -50,7 +50,7 @@ var keyLogRules = []Rule{
 	},
 	{
 		Name: "db-keylog-evicted", Broken: "a replica that is to be rebuilt compares only its changed keys",
-		Edits: []Edit{{replicationDir + "changedkeys.go", "case l.wasEvicted && !l.wasHeldBack:", "case false:"}},
+		Edits: []Edit{{replicationDir + "changedkeys.go", "case l.wasEvicted && !l.wasOnlySlow:", "case false:"}},
 	},
 	{
 		Name: "db-keylog-interrupted", Broken: "an interrupted full comparison is not repeated",
@@ -73,16 +73,24 @@ var keyLogRules = []Rule{
 		Edits: []Edit{{replicationDir + "sample.go", "len(unexplained) > 0 {", "len(unexplained) < 0 {"}},
 	},
 	{
-		Name: "db-no-audit", Broken: "an item that was edited during a restart is never found",
-		Edits: []Edit{{replicationDir + "changedkeys.go", "if checkpoint.Restarted ||", "if false && checkpoint.Restarted ||"}},
+		Name: "db-seal-ignored", Broken: "a storage without an intact seal rejoins without a full comparison",
+		Edits: []Edit{{ledgerDir + "checkpoint.go", "return c.isUnsealed ||", "return false ||"}},
 	},
 	{
-		Name: "db-no-audit-of-primary", Broken: "a restarted primary is never compared",
-		Edits: []Edit{{replicationDir + "changedkeys.go", " || checkpoint.HasMissedRestart(l.history)", ""}},
+		Name: "db-seal-forgotten", Broken: "a second restart hides a broken seal",
+		Edits: []Edit{{ledgerDir + "ledger.go", "p.Unsealed = p.Unsealed || !isSealed", "p.Unsealed = !isSealed"}},
 	},
 	{
-		Name: "db-audit-in-flight", Broken: "an audit mistakes a write in flight for a difference",
-		Edits: []Edit{{replicationDir + "audit.go", "differing = db.withoutWritten(p.Index, differing, confirmed);", "_ = confirmed;"}},
+		Name: "db-seal-of-primary", Broken: "a primary without an intact seal is never compared",
+		Edits: []Edit{{ledgerDir + "gaps.go", "Unsealed: p.Unsealed}", "Unsealed: false}"}},
+	},
+	{
+		Name: "db-seal-versions", Broken: "the versions count as checked after a broken seal",
+		Edits: []Edit{{ledgerDir + "ledger.go", "p.Checked && isSealed &&", "p.Checked &&"}},
+	},
+	{
+		Name: "db-sample-in-flight", Broken: "a sample mistakes a write in flight for a difference",
+		Edits: []Edit{{replicationDir + "sample.go", "l.withoutWritten(l.partition, differing, checkpoint.Version);", "differing;"}},
 	},
 	{
 		Name: "db-compare-unthrottled", Broken: "a full comparison ignores the rate limit",

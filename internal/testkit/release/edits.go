@@ -14,7 +14,7 @@ const (
 
 // edits returns the edits for the source of a release.
 func (r Release) edits() []mutation.Edit {
-	raftFile := "clusterkit/internal/control/raftnode/store.go"
+	raftFile := "clusterkit/internal/raftnode/store.go" // the path is that of the releases
 	if r.Protocol == 0 {
 		raftFile = "clusterkit/raftstore.go"
 	}

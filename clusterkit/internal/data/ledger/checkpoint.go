@@ -16,9 +16,8 @@ type Checkpoint struct {
 	Version appdata.Version
 	// Witnessed has the keys of the values that are witnesses, the anchor first.
 	Witnessed []string
-	// Restarted is set if the storage was closed since, so that it may have been edited or replaced.
-	Restarted bool
 
+	isUnsealed         bool
 	reached, confirmed appdata.Version
 	gaps               []Gap
 	log                KeyLog
@@ -33,7 +32,7 @@ func (l *Ledger) Checkpoint(ctx context.Context, partitionID string) (Checkpoint
 	l.mu.Lock()
 	p := l.partition(partitionID)
 	expected := record{flags: p.flags, values: slices.Clone(p.values), tombstones: slices.Clone(p.tombstones)}
-	c := Checkpoint{Restarted: p.inherited.IsAssigned(), reached: p.Reached, confirmed: p.Confirmed, gaps: p.gaps, log: p.keyLog()}
+	c := Checkpoint{isUnsealed: p.Unsealed, reached: p.Reached, confirmed: p.Confirmed, gaps: p.gaps, log: p.keyLog()}
 	isUsable := p.fault == nil && c.log.Covers(c.reached) && len(p.values) > 0
 	l.mu.Unlock()
 	if !isUsable {
@@ -81,10 +80,10 @@ func (c Checkpoint) hasDivergedFrom(gaps []Gap) bool {
 	return mayBeForgotten || slices.ContainsFunc(unknown, func(gap Gap) bool { return c.confirmed.After(gap.After) })
 }
 
-// HasMissedRestart reports whether a restarted replica has become the primary without a comparison
-// since the checkpoint.
-func (c Checkpoint) HasMissedRestart(primary History) bool {
-	return len(c.unknownGaps(primary.Gaps)) > 0
+// MayBeEdited reports whether the replica or a primary with this history has restarted without an intact
+// seal since the checkpoint. The two may then differ in any key.
+func (c Checkpoint) MayBeEdited(primary History) bool {
+	return c.isUnsealed || slices.ContainsFunc(c.unknownGaps(primary.Gaps), func(gap Gap) bool { return gap.Unsealed })
 }
 
 func (c Checkpoint) unknownGaps(gaps []Gap) []Gap {
@@ -96,4 +95,21 @@ func (l *Ledger) Witness(ctx context.Context, partitionID, key string) error {
 	observed := appdata.Storage{ReadFunc: l.read}
 	_, err := observed.Get(ctx, partitionID, key)
 	return err
+}
+
+// MarkChecked records that a replica has no version from another cluster.
+func (l *Ledger) MarkChecked(partitionID string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.partition(partitionID)
+	c := p.unchanged()
+	c.Checked = true
+	_ = l.commit(p, c) // without the entry, the next process only checks again
+}
+
+// IsChecked reports whether [Ledger.MarkChecked] was called, and only the DB has written to the storage since.
+func (l *Ledger) IsChecked(partitionID string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.partition(partitionID).Checked
 }

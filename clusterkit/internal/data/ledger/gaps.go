@@ -21,6 +21,8 @@ type Gap struct {
 	// Unverified is set if the replica had no ledger, or had failed its check. After is then the
 	// version of its newest value.
 	Unverified bool
+	// Unsealed is set if the storage of the replica may have been edited.
+	Unsealed bool
 }
 
 // Contains reports whether the version is in the gap.
@@ -37,12 +39,13 @@ func (l *Ledger) Lead(partitionID string, epoch uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p, _ := l.use(partitionID) // the next write reports a journal that fails
-	gap := Gap{After: p.inherited, Epoch: epoch, Unverified: !p.isCurrent && !p.Reached.IsAssigned()}
+	gap := Gap{After: p.inherited, Epoch: epoch, Unverified: !p.isCurrent && !p.Reached.IsAssigned(), Unsealed: p.Unsealed}
 	p.isCurrent = true
 	if epoch == 1 || !gap.After.IsAssigned() && !gap.Unverified {
 		return
 	}
 	c := p.unchanged()
+	c.Unsealed = false // the gap makes the other replicas compare themselves with this one
 	c.Gaps = slices.Concat(p.gaps[max(0, len(p.gaps)+1-maxGaps):], []Gap{gap})
 	p.inherited = appdata.Version{}
 	_ = l.commit(p, c)

@@ -85,6 +85,7 @@ func (l *Ledger) CaughtUp(partitionID string, primary History) {
 	p.isCurrent = true
 	p.inherited = appdata.Version{}
 	c := p.unchanged()
+	c.Unsealed = false
 	c.Gaps = primary.Gaps
 	c.DeletionsSince = primary.Since
 	p.inheritLog(&c, primary.KeyLog)

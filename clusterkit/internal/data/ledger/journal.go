@@ -35,13 +35,14 @@ func (h *header) fields(codec *journal.Codec) {
 	journal.Bytes(&h.Process.Store, codec)
 	codec.Uint(&h.Process.Start)
 	journal.Bytes(&h.Process.Boot, codec)
+	journal.Bytes(&h.Process.Seal, codec)
 	codec.Bools(&h.SettledIfNew)
 }
 
 func (c *change) fields(codec *journal.Codec) {
 	journal.Bytes(&c.Partition, codec)
 	codec.Versions(&c.Reached, &c.Confirmed, &c.DeletionsSince, &c.LogSince, &c.LogDropped)
-	codec.Bools(&c.Settled, &c.Partial, &c.Suspect, &c.Deletes, &c.Stale, &c.Anchored, &c.Reset)
+	codec.Bools(&c.Settled, &c.Partial, &c.Suspect, &c.Deletes, &c.Stale, &c.Anchored, &c.Reset, &c.Unsealed, &c.Checked)
 	journal.List(&c.Forget, codec, journal.Bytes)
 	journal.List(&c.Add, codec, (*witness).fields)
 	journal.List(&c.Gaps, codec, (*Gap).fields)
@@ -69,7 +70,7 @@ func (w *witness) fields(codec *journal.Codec) {
 func (g *Gap) fields(codec *journal.Codec) {
 	codec.Versions(&g.After)
 	codec.Uint(&g.Epoch)
-	codec.Bools(&g.Unverified)
+	codec.Bools(&g.Unverified, &g.Unsealed)
 }
 
 func (d *deletion) fields(codec *journal.Codec) {

@@ -61,13 +61,6 @@ func (r *record) keyLog() KeyLog {
 	return KeyLog{Since: r.LogSince, Dropped: r.LogDropped, Entries: slices.Clone(r.logged)}
 }
 
-// HasKeyLog reports whether the key log of a partition is valid.
-func (l *Ledger) HasKeyLog(partitionID string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.partition(partitionID).LogSince.IsAssigned()
-}
-
 // InvalidateKeyLog records that the storage may differ from what the key log says. The log begins
 // again when the replica has caught up, or with its next confirmed request.
 func (l *Ledger) InvalidateKeyLog(partitionID string) {

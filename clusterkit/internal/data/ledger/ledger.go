@@ -70,6 +70,9 @@ type Process struct {
 	Start uint64
 	// Boot identifies the boot of the machine, or is "".
 	Boot string
+	// Seal is the seal that this process puts on the storage. FoundSeal is the intact one that it has
+	// found there, or "". Only Seal is in the journal.
+	Seal, FoundSeal string
 }
 
 // New returns a ledger that is not open yet.
@@ -109,6 +112,7 @@ func (l *Ledger) Open(self Process) error {
 	// The page cache survives a crash of the process, but not one of the machine.
 	isComplete := found.closed || !found.torn && self.Boot != "" && self.Boot == found.Process.Boot
 	l.isSettledIfNew = found.SettledIfNew && isComplete
+	isSealed := self.FoundSeal != "" && self.FoundSeal == found.Process.Seal
 	for _, c := range found.changes {
 		l.partition(c.Partition).apply(c)
 	}
@@ -118,6 +122,8 @@ func (l *Ledger) Open(self Process) error {
 			p.LogSince = appdata.Version{}
 			p.Stale = p.Stale || p.Deletes
 		}
+		p.Unsealed = p.Unsealed || !isSealed
+		p.Checked = p.Checked && isSealed && isComplete
 		if p.Stale {
 			p.DeletionsSince = appdata.Version{}
 		}

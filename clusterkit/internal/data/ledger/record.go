@@ -59,6 +59,10 @@ type flags struct {
 	Partial bool
 	// Suspect is set if the cluster may have been told that the partition has failed its check.
 	Suspect bool
+	// Unsealed is set from a start without an intact seal until the replica has caught up or leads.
+	Unsealed bool
+	// Checked is the result of [Ledger.IsChecked].
+	Checked bool
 
 	// The other flags keep a deletion from looking like a loss after a power failure.
 

@@ -105,8 +105,6 @@ type replica struct {
 	failure atomic.Pointer[failure]
 	// lastEpoch is that of the last request of a DB, or of the last catch-up.
 	lastEpoch atomic.Uint64
-	// wasEmpty is the result of [Host.WasEmpty].
-	wasEmpty atomic.Bool
 
 	// busy is held during a request, and guards the fields below.
 	busy *semaphore.Weighted

@@ -148,19 +148,22 @@ func (h *Host) admit(ctx context.Context, r *replica, req Request) (*topology.Pa
 		return p, nil
 	}
 	if lastEpoch := r.lastEpoch.Swap(req.Sequence.Epoch); lastEpoch != req.Sequence.Epoch && p.IsInSync(req.Member) {
-		h.beginEpoch(ctx, r, req, lastEpoch)
+		h.beginEpoch(ctx, req, lastEpoch)
 	}
 	return p, h.discardLeftovers(ctx, r, p, req.Member)
 }
 
 // beginEpoch runs before an in-sync replica executes the first request of a primary.
-func (h *Host) beginEpoch(ctx context.Context, r *replica, req Request, lastEpoch uint64) {
+func (h *Host) beginEpoch(ctx context.Context, req Request, lastEpoch uint64) {
+	partitionID := h.Partition(req.Partition).ID
 	switch {
 	case lastEpoch == 0:
-		r.wasEmpty.Store(h.isEmpty(ctx, req.Partition, req.Member))
+		if !h.Ledger.IsChecked(partitionID) && h.isEmpty(ctx, req.Partition, req.Member) {
+			h.Ledger.MarkChecked(partitionID) // so a later failover needs no scan of the versions
+		}
 	case req.Sequence.Epoch > lastEpoch+1 && h.Ledger.IsVolatile():
 		// The primary in between may have had no DB. For data in memory, the map does not show that.
-		h.Ledger.InvalidateKeyLog(h.Partition(req.Partition).ID)
+		h.Ledger.InvalidateKeyLog(partitionID)
 	}
 }
 
@@ -171,9 +174,6 @@ func (h *Host) isEmpty(ctx context.Context, partition int, member topology.Membe
 	first, err := h.List(ctx, partition, member, appdata.Page{MaxItems: 1, MaxBytes: 1}, Listing{})
 	return err == nil && first.Extent.Items == 0
 }
-
-// WasEmpty reports whether a replica is known to have had no items at its first request in this process.
-func (h *Host) WasEmpty(partition int) bool { return h.replica(partition).wasEmpty.Load() }
 
 func (h *Host) execute(ctx context.Context, r *replica, partitionID string, req Request) (Response, error) {
 	if req.Replacing != nil {

@@ -2,6 +2,7 @@ package replication_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,8 +19,6 @@ const (
 	beyondSample = 3000
 	// unsampled is the number of a key that no sample has.
 	unsampled = 2000
-	// auditTime is long enough for all audits to end.
-	auditTime = 6 * time.Minute
 )
 
 // itemsRead returns how many items all disks have yielded while f ran, and until the cluster was idle again.
@@ -100,7 +99,7 @@ func TestAShortAbsenceReadsFewItems(t *testing.T) {
 // countReadsOfAbsences demands a cost that does not depend on the number of items.
 func countReadsOfAbsences(t *testing.T, items int) {
 	const bound = 10_000 // 1 % of a million
-	inWorld(t, setup{partitions: 16, dropsTombstones: true}, func(w *world) {
+	inWorld(t, setup{sealed: true, partitions: 16, dropsTombstones: true}, func(w *world) {
 		w.fillIdle(items)
 		writeSome := func() {
 			for i := range 200 {
@@ -117,6 +116,7 @@ func countReadsOfAbsences(t *testing.T, items int) {
 			{"a crash", func() { w.Kill("node-2"); w.Restart("node-2") }},
 			{"a full restart", func() { w.endAll(w.Stop, 0, w.IDs()...); w.startAll(w.IDs()...) }},
 			{"a crash of all nodes", func() { w.endAll(w.Kill, 0, w.IDs()...); w.startAll(w.IDs()...) }},
+			{"another pause", func() { w.pauseDuring("node-1", func() {}) }},
 			{"a restart with 400 writes", func() { w.stopDuring("node-3", writeSome) }},
 		} {
 			read := w.itemsRead(absence.play)
@@ -126,38 +126,13 @@ func countReadsOfAbsences(t *testing.T, items int) {
 			}
 		}
 		w.expectEqual(allKeys)
-
-		w.t.Logf("the audits have read %d items", w.itemsRead(func() { <-time.After(auditTime) }))
-		read := w.itemsRead(func() {
-			w.pauseDuring("node-1", func() {})
-			<-time.After(auditTime)
-		})
-		if read > bound/3 {
-			w.t.Errorf("a pause after the audits has read %d items", read)
-		}
-	})
-}
-
-func TestAPauseInAnOldClusterCausesNoLaterReads(t *testing.T) {
-	short.Heavy(t)
-	t.Parallel()
-	inWorld(t, setup{}, func(w *world) {
-		primary, _, _ := w.roles()
-		w.fillIdle(10 * beyondSample)
-		read := w.itemsRead(func() {
-			w.pauseDuring(primary, func() {})
-			<-time.After(auditTime)
-		})
-		if read > beyondSample {
-			w.t.Errorf("%d items were read", read)
-		}
 	})
 }
 
 func TestAReturningReplicaGetsWhatItHasMissed(t *testing.T) {
 	for name, end := range endings {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, setup{dropsTombstones: true}, func(w *world) {
+			inWorld(t, setup{sealed: true, dropsTombstones: true}, func(w *world) {
 				primary, second, _ := w.roles()
 				w.fillIdle(beyondSample)
 				end(w)(second)
@@ -175,7 +150,7 @@ func TestAReturningReplicaGetsWhatItHasMissed(t *testing.T) {
 func TestAReturningPrimaryLosesItsFailedWrite(t *testing.T) {
 	for name, end := range endings {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, setup{}, func(w *world) {
+			inWorld(t, setup{sealed: true}, func(w *world) {
 				primary, second, _ := w.roles()
 				w.fillIdle(beyondSample)
 				end := end(w)
@@ -198,7 +173,7 @@ func TestAReturningPrimaryLosesItsFailedWrite(t *testing.T) {
 }
 
 func TestAKeyLogNamesTheWritesThatItsReplicaHasMissed(t *testing.T) {
-	inWorld(t, setup{dropsTombstones: true, nodes: 5, replicas: 4}, func(w *world) {
+	inWorld(t, setup{sealed: true, dropsTombstones: true, nodes: 5, replicas: 4}, func(w *world) {
 		planned := w.Map().Partitions[0].Desired
 		first, early, late := planned[0], planned[1], planned[2]
 		shortLived := keyOf(unsampled) + "+"
@@ -220,7 +195,7 @@ func TestAKeyLogNamesTheWritesThatItsReplicaHasMissed(t *testing.T) {
 }
 
 func TestALongAbsenceIsComparedInFull(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		primary, second, _ := w.roles()
 		w.fillIdle(beyondSample)
 		w.stopDuring(second, func() {
@@ -235,7 +210,7 @@ func TestALongAbsenceIsComparedInFull(t *testing.T) {
 }
 
 func TestAPrimaryWhoseKeyLogIsCutShortComparesInFull(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		primary, second, third := w.roles()
 		w.fillIdle(beyondSample)
 		w.Stop(second)
@@ -252,7 +227,7 @@ func TestAPrimaryWhoseKeyLogIsCutShortComparesInFull(t *testing.T) {
 
 // The database is restored while the node runs, as a remote one can be.
 func TestAnOlderStorageIsFoundAfterAPause(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		primary, second, _ := w.roles()
 		w.fillIdle(beyondSample)
 		older := w.disk(second).copyFile()
@@ -266,7 +241,7 @@ func TestAnOlderStorageIsFoundAfterAPause(t *testing.T) {
 
 // All witnesses fit the older storage: the later values are deleted, and it lacks the last deleted keys too.
 func TestAStorageFromBeforeSomeDeletionsBringsNoKeyBack(t *testing.T) {
-	inWorld(t, setup{dropsTombstones: true}, func(w *world) {
+	inWorld(t, setup{sealed: true, dropsTombstones: true}, func(w *world) {
 		primary, second, _ := w.roles()
 		w.fillIdle(beyondSample)
 		older := w.disk(second).copyFile()
@@ -282,7 +257,7 @@ func TestAStorageFromBeforeSomeDeletionsBringsNoKeyBack(t *testing.T) {
 }
 
 func TestASampleFindsAPartlyRestoredStorageBeforeItJoins(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		_, second, _ := w.roles()
 		w.fillIdle(beyondSample)
 		w.stopDuring(second, func() {
@@ -295,7 +270,7 @@ func TestASampleFindsAPartlyRestoredStorageBeforeItJoins(t *testing.T) {
 
 // The first attempt repairs the sampled keys, so a second one could take the replica for intact.
 func TestAnInterruptedComparisonIsRepeatedInFull(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		_, second, _ := w.roles()
 		w.fillIdle(beyondSample)
 		d := w.disk(second)
@@ -311,93 +286,118 @@ func TestAnInterruptedComparisonIsRepeatedInFull(t *testing.T) {
 	})
 }
 
-func TestAnAuditFindsASingleEditedItem(t *testing.T) {
-	short.Heavy(t)
-	t.Parallel()
-	edits := map[string]func([]clusterkit.Item) []clusterkit.Item{
-		"lost": func(items []clusterkit.Item) []clusterkit.Item { return slices.Delete(items, unsampled, unsampled+1) },
-		"corrupt": func(items []clusterkit.Item) []clusterkit.Item {
-			items[unsampled].Value = []byte("corrupt")
-			return items
-		},
-		"added": func(items []clusterkit.Item) []clusterkit.Item {
-			return slices.Insert(items, unsampled+1, oldItem(keyOf(unsampled)+"+"))
-		},
-	}
+// edits change one item, which neither a witness nor the sample has.
+var edits = map[string]func([]clusterkit.Item) []clusterkit.Item{
+	"lost": func(items []clusterkit.Item) []clusterkit.Item { return slices.Delete(items, unsampled, unsampled+1) },
+	"corrupt": func(items []clusterkit.Item) []clusterkit.Item {
+		items[unsampled].Value = []byte("corrupt")
+		return items
+	},
+	"added": func(items []clusterkit.Item) []clusterkit.Item {
+		return slices.Insert(items, unsampled+1, oldItem(keyOf(unsampled)+"+"))
+	},
+}
+
+func TestAnEditedReplicaIsRepairedBeforeItJoins(t *testing.T) {
 	for name, edit := range edits {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			inWorld(t, setup{dropsTombstones: true}, func(w *world) {
-				primary, second, _ := w.roles()
-				for _, id := range []string{primary, second} {
+		for _, sealed := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " with a seal: ", sealed), func(t *testing.T) {
+				inWorld(t, setup{sealed: sealed, dropsTombstones: true}, func(w *world) {
+					primary, _, _ := w.roles()
 					w.fillIdle(beyondSample)
-					w.stopDuring(id, func() { w.disk(id).edit(edit) })
-					<-time.After(auditTime)
+					d := w.disk(primary)
+					w.stopDuring(primary, func() {
+						d.edit(edit)
+						_, _ = d.swapSeal(w.t.Context(), "") // the storage notices the edit
+						d.set(diskFault{readDelay: time.Second})
+					})
+					// The next process finds an intact seal, but the comparison has not finished.
+					w.Eventually("the lease", w.Node(primary).HoldsLease)
+					w.stopDuring(primary, func() { d.set(diskFault{}) })
 					w.settle()
-					w.expect(id, keyOf(unsampled), keyOf(unsampled))
-					w.expect(id, keyOf(unsampled)+"+", "")
-				}
+					w.expect(primary, keyOf(unsampled), keyOf(unsampled))
+					w.expect(primary, keyOf(unsampled)+"+", "")
+				})
 			})
-		})
+		}
 	}
 }
 
-// The edited replica is the first primary after its restart, so only the other one can audit it.
-func TestAnAuditOfTwoReplicasRestoresALostItem(t *testing.T) {
-	short.Heavy(t)
-	t.Parallel()
+// The edited replica is the first primary after its restart, so only the other one can compare the two.
+func TestAReplicaIsComparedWithAPrimaryThatWasEdited(t *testing.T) {
 	inWorld(t, setup{replicas: 2}, func(w *world) {
 		planned := w.Map().Partitions[0].Desired
 		edited, intact := planned[0], planned[1]
 		w.fillIdle(beyondSample)
 		w.pauseDuring(intact, func() {
-			w.stopDuring(edited, func() {
-				w.disk(edited).edit(func(items []clusterkit.Item) []clusterkit.Item { return slices.Delete(items, unsampled, unsampled+1) })
-			})
+			w.stopDuring(edited, func() { w.disk(edited).edit(edits["lost"]) })
 			w.expect(edited, keyOf(0), keyOf(0))
 		})
-		<-time.After(auditTime)
 		w.settle()
-		w.expect(edited, keyOf(unsampled), keyOf(unsampled))
+		w.expectSaved(intact, keyOf(unsampled))
 	})
 }
 
-func TestAnAuditReportsAnUnreadableItem(t *testing.T) {
-	short.Heavy(t)
-	t.Parallel()
-	inWorld(t, setup{}, func(w *world) {
-		_, second, _ := w.roles()
-		w.fillIdle(beyondSample)
-		w.stopDuring(second, func() {})
-		w.settle()
-		w.disk(second).set(diskFault{unreadable: true})
-		<-time.After(auditTime)
-		w.expectReported(second, "input/output error")
-	})
+func TestARestartWithoutASealReadsEachReplicaOnce(t *testing.T) {
+	countReadsWithoutASeal(t, 5*beyondSample)
 }
 
-func TestAnAuditDuringWritesEvictsNoReplica(t *testing.T) {
-	short.Heavy(t)
-	t.Parallel()
-	inWorld(t, setup{}, func(w *world) {
-		primary, second, _ := w.roles()
-		w.fillIdle(beyondSample)
-		w.stopDuring(second, func() {})
-		w.settle()
-		before := w.Map().Partitions[0].InSync
-		<-time.After(auditTime - 70*time.Second)
-		w.disk(second).set(diskFault{delay: 3 * time.Millisecond, readDelay: time.Millisecond})
-		for began := time.Now(); time.Since(began) < 25*time.Second; {
-			w.must(w.put(primary, keyOf(unsampled), time.Now().String()))
+func countReadsWithoutASeal(t *testing.T, items int) {
+	const slack = 7000 // for the samples
+	inWorld(t, setup{partitions: 16}, func(w *world) {
+		w.fillIdle(items)
+		read := w.itemsRead(func() {
+			w.stopDuring("node-2", func() { w.must(w.put("node-1", keyOf(unsampled), "changed")) })
+		})
+		w.t.Logf("a restart without a seal has read %d items", read)
+		if read < 2*items || read > 2*items+slack {
+			w.t.Errorf("a node has %d items", items)
 		}
-		if after := w.Map().Partitions[0].InSync; !slices.Equal(before, after) {
-			w.t.Errorf("the in-sync set was %v, and is %v", before, after)
+		// Two replicas are compared with the primary, which also checks its versions.
+		read = w.itemsRead(func() {
+			w.endAll(w.Stop, 0, w.IDs()...)
+			w.startAll(w.IDs()...)
+		})
+		w.t.Logf("a full restart without a seal has read %d items", read)
+		if read > 6*items+slack {
+			w.t.Errorf("a node has %d items", items)
+		}
+		w.settle()
+	})
+}
+
+func TestTheVersionsAreCheckedAgainAfterABrokenSeal(t *testing.T) {
+	inWorld(t, setup{sealed: true, nodes: 1}, func(w *world) {
+		w.fillIdle(10)
+		d := w.disk("node-1")
+		w.stopDuring("node-1", func() {
+			d.put(only, clusterkit.Item{Key: "foreign", Version: clusterkit.Version{Epoch: 70}})
+			_, _ = d.swapSeal(w.t.Context(), "of another node")
+		})
+		w.fails(w.put("node-1", "foreign", "value"), clusterkit.ErrUnavailable, "min-epoch")
+	})
+}
+
+func TestASampleDuringWritesIsNoReasonForAFullComparison(t *testing.T) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
+		primary, second, _ := w.roles()
+		w.fillIdle(5 * beyondSample)
+		w.disk(second).set(diskFault{delay: 5 * time.Millisecond, readDelay: time.Millisecond})
+		read := w.itemsRead(func() {
+			w.pauseDuring(second, func() {})
+			for i := 0; i < 100 || w.inSyncOn(second) == 0; i++ {
+				w.must(w.put(primary, keyOf(i%1000), "changed"))
+				<-time.After(time.Millisecond)
+			}
+		})
+		if read > 5*beyondSample {
+			w.t.Errorf("%d items were read", read)
 		}
 	})
 }
 
 func TestARebuiltReplicaIsComparedInFull(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		_, second, _ := w.roles()
 		w.fillIdle(beyondSample)
 		w.disk(second).corrupt(keyOf(unsampled))
@@ -409,7 +409,7 @@ func TestARebuiltReplicaIsComparedInFull(t *testing.T) {
 }
 
 func TestAReturningReplicaGetsTheWritesOfReplicate(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		primary, second, _ := w.roles()
 		w.fillIdle(beyondSample)
 		w.stopDuring(second, func() {
@@ -429,7 +429,7 @@ func TestAReturningReplicaGetsTheWritesOfANodeWithoutADB(t *testing.T) {
 		prepare := func(_ *world, ck *clusterkit.ClusterKit, _ *clusterkit.Storage) bool {
 			return ck.GetMyNodeID() != downgraded
 		}
-		inWorld(t, setup{nodes: 5, replicas: 4, volatile: volatile, prepare: prepare, reReplicationDelay: time.Hour}, func(w *world) {
+		inWorld(t, setup{sealed: true, nodes: 5, replicas: 4, volatile: volatile, prepare: prepare, reReplicationDelay: time.Hour}, func(w *world) {
 			primary, second, third := w.roles()
 			w.fillIdle(beyondSample)
 			w.pauseDuring(second, func() {
@@ -449,7 +449,7 @@ func TestAReturningReplicaGetsTheWritesOfANodeWithoutADB(t *testing.T) {
 }
 
 func TestAPauseWithDataInMemoryReadsFewItems(t *testing.T) {
-	inWorld(t, setup{volatile: true}, func(w *world) {
+	inWorld(t, setup{sealed: true, volatile: true}, func(w *world) {
 		primary, second, _ := w.roles()
 		w.fillIdle(2 * beyondSample)
 		read := w.itemsRead(func() {
@@ -464,7 +464,7 @@ func TestAPauseWithDataInMemoryReadsFewItems(t *testing.T) {
 
 func TestAReplicaThatIsAheadOfAForcedPrimaryIsComparedInFull(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
-		inWorld(t, setup{nodes: 3, replicas: 2, reReplicationDelay: time.Hour}, func(w *world) {
+		inWorld(t, setup{sealed: true, nodes: 3, replicas: 2, reReplicationDelay: time.Hour}, func(w *world) {
 			planned := w.Map().Partitions[0].Desired
 			ahead, behind := planned[0], planned[1]
 			w.fillIdle(beyondSample)
@@ -492,7 +492,7 @@ func TestAReplicaThatIsAheadOfAForcedPrimaryIsComparedInFull(t *testing.T) {
 
 // The restored machine has a valid key log, which lacks the later write.
 func TestAReplicaThatIsAheadOfARestoredPrimaryIsComparedInFull(t *testing.T) {
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		older, stale, intact := w.roles()
 		w.fillIdle(beyondSample)
 		w.Stop(stale)
@@ -511,7 +511,7 @@ func TestAReplicaThatIsAheadOfARestoredPrimaryIsComparedInFull(t *testing.T) {
 
 func TestAFullComparisonObeysTheRateLimit(t *testing.T) {
 	const rate = 64 << 10
-	inWorld(t, setup{}, func(w *world) {
+	inWorld(t, setup{sealed: true}, func(w *world) {
 		_, second, _ := w.roles()
 		const items = 20_000
 		w.fillIdle(items)

@@ -47,6 +47,7 @@ func TestADBSurvivesRandomFaults(t *testing.T) {
 				volatile: random.IntN(3) == 0, dropsTombstones: random.IntN(2) == 0, groupCommit: random.IntN(2) == 0,
 			}
 			s.purges = !s.dropsTombstones && random.IntN(2) == 0
+			s.sealed = seed%4 > 0
 			s.volatile = s.volatile && *onlyFault == ""
 			t.Logf("%+v", s)
 			inWorld(t, s, func(w *world) {

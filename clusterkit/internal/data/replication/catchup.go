@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // CatchUp makes a learner on this node identical to the primary. copyItems is the copier. If
@@ -69,8 +70,9 @@ type learner struct {
 	history ledger.History
 	// skipsComparison is set during an upgrade: see [learner.insist].
 	skipsComparison bool
-	// wasEvicted is the result of [DB.isEvicted]. wasHeldBack is set if the reason was a degraded node.
-	wasEvicted, wasHeldBack bool
+	// wasEvicted is the result of [DB.isEvicted]. wasOnlySlow is set if the reason was a degraded node
+	// whose storage works.
+	wasEvicted, wasOnlySlow bool
 	// newest is the newest value that [learner.compareKeys] has seen.
 	newest appdata.Summary
 }
@@ -107,7 +109,7 @@ func (l *learner) insist(ctx context.Context, step func(context.Context, *topolo
 		l.setWaiting(err)
 		_ = sleep.For(ctx, wait.MaxRetry)
 		if l.isHeldBack() {
-			l.wasHeldBack = true
+			l.wasOnlySlow = l.ownReason() != degraded.FailingStorage
 			l.waitHeldBack(ctx)
 			deadline = time.Now().Add(maxBackoff + retryTime)
 		}
@@ -188,8 +190,7 @@ func (l *learner) compareNextPage(ctx context.Context, p *topology.Partition) er
 		return &appdata.Error{Cause: err}
 	}
 	if compared.common.Items == 0 {
-		l.markChecked(p.Index)
-		l.audits.cancel(p.Index)
+		l.host.Ledger.MarkChecked(p.ID)
 		if err := l.fetchHistory(ctx, p); err != nil {
 			return err
 		}

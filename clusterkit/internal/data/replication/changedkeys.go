@@ -30,13 +30,14 @@ func (l *learner) copyChangedKeys(ctx context.Context, p *topology.Partition) er
 	if err := l.compareSample(ctx, checkpoint, changed); err != nil {
 		return err
 	}
-	if checkpoint.Restarted || checkpoint.HasMissedRestart(l.history) || l.wasEvicted {
-		l.audits.add(p.Index)
-	}
 
 	differing, err := l.copyKeys(ctx, changed)
 	if err != nil {
 		return err
+	}
+	if checkpoint.MayBeEdited(l.history) {
+		l.host.Log.Info("a returning replica is compared in full", "partition", p.ID, "reason", "its storage or the primary's has restarted without an intact seal")
+		return l.compare(ctx)
 	}
 	if err := l.finishWrites(ctx); err != nil {
 		return err
@@ -56,7 +57,7 @@ func (l *learner) checkKeyLogsApply() error {
 	switch {
 	case l.skipsComparison || l.allowsUnloggedWrites(m, &m.Partitions[l.partition]):
 		return fmt.Errorf("%w: the program or the primary can write without the DB", ledger.ErrNoCheckpoint)
-	case l.wasEvicted && !l.wasHeldBack:
+	case l.wasEvicted && !l.wasOnlySlow:
 		return fmt.Errorf("%w: the replica was evicted, and may be corrupt", ledger.ErrNoCheckpoint)
 	default:
 		return nil

@@ -17,7 +17,7 @@
 // the repairs of package verify with the batches.
 //
 // A replica that was away only briefly compares the keys of changedkeys.go, and the pages of sample.go.
-// unlogged.go decides when that is not enough, and audit.go compares the rest of a restarted replica later.
+// unlogged.go notices writes that the key logs miss. pages.go compares one page of two replicas.
 //
 // A scan merges one cursor per partition (scan.go, scancursor.go), and scanroute.go takes each request
 // to a primary. scanpage.go reads a page there, with the help of repairwatch.go and scansuspects.go.
@@ -32,7 +32,6 @@ package replication
 import (
 	"context"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -70,16 +69,11 @@ type DB struct {
 	pageReads *semaphore.Weighted
 	// updates lets only one update of a key leave this node at a time.
 	updates reservations
-	// checkedPartitions has the indexes of the replicas whose versions this process has checked.
-	checkedPartitions sync.Map
 	// scanning is the lock of [term.scanPage], and recording that of [DB.recordOnce].
 	scanning, recording *semaphore.Weighted
 	storageHealth       *storageHealth
 	readTimer           readTimer
-	audits              audits
 	follower            mapFollower
-	// started is when this process has created the DB.
-	started time.Time
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.
@@ -108,7 +102,6 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 		recording: semaphore.NewWeighted(1),
 		terms:     map[int]*term{},
 		waiting:   map[int]error{},
-		started:   time.Now(),
 
 		storageHealth: newStorageHealth(),
 	}
@@ -121,7 +114,6 @@ func NewDB(host *replica.Host, cluster Cluster) *DB {
 	host.Calls.Go(db.sweepLateCommits)
 	host.Calls.Go(db.repeatSlowReads)
 	host.Calls.Go(db.keepFollowingMap)
-	host.Calls.Go(db.keepAuditing)
 	host.Calls.Go(func() { host.Ledger.Survey(host.Context) })
 	host.Calls.KeepWorkers(host.Context, workers)
 	return db
@@ -137,9 +129,6 @@ func (db *DB) Lead(ctx context.Context, p *topology.Partition) {
 	defer db.setTerm(p.Index, nil)
 	db.host.Calls.Go(t.scanVersions)
 	t.run()
-	if t.versionScan.mayWait && !db.isChecked(p.Index) { // otherwise the next failover would begin with a scan
-		db.audits.add(p.Index)
-	}
 }
 
 func (db *DB) setTerm(partition int, t *term) {

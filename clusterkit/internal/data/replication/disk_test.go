@@ -56,6 +56,8 @@ type disk struct {
 	readsEnd   time.Time
 	// yielded counts the items that Read has returned.
 	yielded int
+	// seal stays, whatever a test does to the items.
+	seal string
 }
 
 func (d *disk) set(fault diskFault) {
@@ -193,6 +195,13 @@ func (d *disk) items(partitionID string) []clusterkit.Item {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.partitions[partitionID])
+}
+
+func (d *disk) swapSeal(_ context.Context, next string) (previous string, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	previous, d.seal = d.seal, next
+	return previous, nil
 }
 
 // purge removes all tombstones.

@@ -10,8 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// The key logs and the witnesses cannot show that a storage was edited or only partly restored. A
-// sample finds such a storage at once, unless the difference is small. audit.go finds the rest.
+// A seal covers only the time in which a node is down, and only if the storage checks it. A sample also
+// finds a storage that was edited or partly restored under a running node, unless the difference is small.
 
 const (
 	// sampleItems is about how many items the samples of all partitions have together.

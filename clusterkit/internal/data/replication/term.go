@@ -27,7 +27,6 @@ type term struct {
 	unreadable   chan string
 	dirty        *dirtyKeys
 	reservations reservations
-	versionScan  *versionScan
 
 	// Only the goroutine of the term uses these fields.
 
@@ -63,7 +62,6 @@ func newTerm(ctx context.Context, db *DB, p *topology.Partition) *term {
 		verifications: make(chan func()),
 		unreadable:    make(chan string, 1),
 		dirty:         newDirtyKeys(),
-		versionScan:   newVersionScan(db.host.Ledger.HasKeyLog(p.ID)),
 		evictions:     map[string]eviction{},
 		withDB:        map[string]string{},
 	}

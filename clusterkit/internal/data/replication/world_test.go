@@ -32,6 +32,8 @@ type setup struct {
 	token                                  string
 	// reReplicationDelay replaces the short one of a test cluster.
 	reReplicationDelay time.Duration
+	// sealed is set if the application calls DB.Seal.
+	sealed bool
 	// purges is set if the test purges tombstones, so that replicas may differ in them.
 	purges bool
 	// prepare runs before each node starts, and may change its storage. If it returns false, the
@@ -100,6 +102,9 @@ func (w *world) open(ck *clusterkit.ClusterKit) {
 	db := clusterkit.NewDB(ck, storage)
 	if w.groupCommit {
 		db.GroupCommit(d.storeAll)
+	}
+	if w.sealed {
+		db.Seal(d.swapSeal)
 	}
 	w.dbs.Store(ck.GetMyNodeID(), db)
 }
