@@ -272,10 +272,10 @@ func TestASampleFindsAPartlyRestoredStorageBeforeItJoins(t *testing.T) {
 func TestAnInterruptedComparisonIsRepeatedInFull(t *testing.T) {
 	inWorld(t, setup{sealed: true}, func(w *world) {
 		_, second, _ := w.roles()
-		w.fillIdle(beyondSample)
+		w.fillIdle(2 * beyondSample)
 		d := w.disk(second)
 		w.stopDuring(second, func() {
-			d.edit(func(items []clusterkit.Item) []clusterkit.Item { return slices.Delete(items, 500, 2500) })
+			d.edit(func(items []clusterkit.Item) []clusterkit.Item { return slices.Delete(items, 500, 5500) })
 			d.set(diskFault{delay: time.Second})
 		})
 		w.Eventually("a part of the copy", func() bool { return len(d.items(only)) > 2000 })
