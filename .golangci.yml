@@ -48,7 +48,7 @@ linters:
             - pkg: github.com/hashicorp/raft
               desc: only clusterkit may import Raft
         placement:
-          files: ["**/clusterkit/internal/control/placement/*.go", "!$test"]
+          files: ["**/clusterkit/internal/placement/*.go", "!$test"]
           list-mode: strict
           allow: ["$gostd"]
         flags:

@@ -1,6 +1,6 @@
 package placement
 
-import "github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+import "github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 
 // The inputs of the planner.
 //

@@ -3,7 +3,7 @@
 // they expose the planner, which a cluster runs by itself.
 package placement
 
-import "github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+import "github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 
 type (
 	// Step is one change on the way to a plan. Its fields are Partition, Kind and Node.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 )
 
 // A node is assigned minCopiesPerNode new replicas at a time, or 1/copyRounds of its share if that is more.

@@ -73,7 +73,7 @@ func imported(paths []string, trees ...string) []string {
 func TestDependencies(t *testing.T) {
 	packages := builds(t)
 	client := []string{
-		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/control/placement",
+		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement",
 		module + "/kvstore/internal/wire/binaryconn", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/wire/task",
 		module + "/kvstore/internal/wire/admission",
 		module + "/kvstore/internal/wire/scanpage",
@@ -91,7 +91,7 @@ func TestDependencies(t *testing.T) {
 		{
 			tree: module + "/clusterkit/topology",
 			not:  []string{raft, module},
-			but:  []string{module + "/clusterkit/topology", module + "/clusterkit/internal/control/placement"},
+			but:  []string{module + "/clusterkit/topology", module + "/clusterkit/internal/placement"},
 		},
 		{tree: module + "/examples", not: []string{module + "/cmd", module + "/loadtest"}},
 		{tree: module + "/examples/cache", not: []string{badger, module + "/kvstore"}},
@@ -175,18 +175,18 @@ func TestTheStoragePackagesLinkNothingThatTheLibraryDoesNot(t *testing.T) {
 
 func TestPlacementNeedsTheStandardLibraryOnly(t *testing.T) {
 	packages := builds(t)
-	placement, ok := packages[module+"/clusterkit/internal/control/placement"]
+	placement, ok := packages[module+"/clusterkit/internal/placement"]
 	if !ok {
-		t.Fatal("package clusterkit/internal/control/placement not found")
+		t.Fatal("package clusterkit/internal/placement not found")
 	}
 	for _, dep := range placement.Deps {
 		if !packages[dep].Standard {
-			t.Errorf("clusterkit/internal/control/placement depends on %s", dep)
+			t.Errorf("clusterkit/internal/placement depends on %s", dep)
 		}
 	}
 	for _, path := range []string{"time", "math/rand", "math/rand/v2", "log", "log/slog", "os", "net"} {
 		if slices.Contains(placement.Imports, path) {
-			t.Errorf("clusterkit/internal/control/placement imports %s, but must be a pure function", path)
+			t.Errorf("clusterkit/internal/placement imports %s, but must be a pure function", path)
 		}
 	}
 }

@@ -24,7 +24,8 @@ var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "i
 
 // The folders that all layers of the library may use.
 var belowLibrary = []string{
-	"clusterkit/topology", library + "fault", library + "jsonlimit", library + "wait", "internal/degraded", "internal/migration", "internal/peer",
+	"clusterkit/topology", library + "fault", library + "jsonlimit", library + "placement", library + "wait",
+	"internal/degraded", "internal/migration", "internal/peer",
 }
 
 // toolFolders are those that the load tester and the system tests may use for their shared code.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )

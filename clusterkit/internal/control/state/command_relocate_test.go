@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 

@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 

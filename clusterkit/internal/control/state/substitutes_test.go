@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 )
 
 // history is a cluster whose nodes join, leave, drain, and change their weight

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 )
 
 func request(nodes, partitions, zones int) placement.Request {

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 )
 
 // size limits the size of the generated clusters.

@@ -1,6 +1,6 @@
 package placement_test
 
-import "github.com/skshohagmiah/clusterkit/clusterkit/internal/control/placement"
+import "github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 
 // choice is a problem: choose need nodes for each partition, within bounds. It
 // shares no code with the planner.
