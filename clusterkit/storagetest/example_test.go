@@ -40,6 +40,6 @@ func ExampleTestStorage_brokenRule() {
 	fmt.Println(storagetest.TestStorage(context.Background(), storage, storagetest.Options{}))
 	// Output:
 	// storagetest: broken rule "round trip": after a Store of one item, Read(partition-200) yielded 0 of 1 items, want {key "key", value "value", epoch 2, counter 3} next
-	// 	fix: commit before Store returns, and keep Key, Value, Version.Epoch and Version.Counter
+	// 	fix: commit before Store returns, and keep Key, Value, and all 64 bits of Version.Epoch and Version.Counter. If after is empty, let Read begin at the first key
 	// the remaining rules were not checked
 }

@@ -37,7 +37,7 @@ var (
 var rules = []rule{
 	{
 		name: "round trip", check: checkRoundTrip, isBasic: true, bindsStoreAll: true,
-		fix: "commit before Store returns, and keep Key, Value, Version.Epoch and Version.Counter",
+		fix: "commit before Store returns, and keep Key, Value, and all 64 bits of Version.Epoch and Version.Counter. If after is empty, let Read begin at the first key",
 	},
 	{
 		name: "delete partition", check: checkDelete, isBasic: true,

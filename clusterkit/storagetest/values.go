@@ -12,17 +12,19 @@ import (
 // This file checks that a storage returns what it was given.
 
 func checkRoundTrip(ctx context.Context, s *subject) error {
-	id := s.newPartition()
-	item := clusterkit.Item{Key: "key", Value: []byte("value"), Version: version(2, 3)}
-	if err := s.store(ctx, id, item); err != nil {
-		return err
-	}
-	got, err := s.readPage(ctx, id, "", 16)
-	if err != nil {
-		return err
-	}
-	if err := compareItems(got, []clusterkit.Item{item}); err != nil {
-		return fmt.Errorf("after a Store of one item, Read(%s) %w", id, err)
+	for _, v := range []clusterkit.Version{version(2, 3), version(highestNumber-1, highestNumber)} {
+		id := s.newPartition()
+		item := clusterkit.Item{Key: "key", Value: []byte("value"), Version: v}
+		if err := s.store(ctx, id, item); err != nil {
+			return err
+		}
+		got, err := s.readPage(ctx, id, "", 16)
+		if err != nil {
+			return err
+		}
+		if err := compareItems(got, []clusterkit.Item{item}); err != nil {
+			return fmt.Errorf("after a Store of one item, Read(%s) %w", id, err)
+		}
 	}
 	return nil
 }

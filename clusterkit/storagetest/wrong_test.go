@@ -66,6 +66,9 @@ var wrongStorages = []struct {
 	{"round trip", "the epoch is not stored", func(m *memory) {
 		m.changeItems(func(it *item) { it.Version.Epoch = 0 })
 	}},
+	{"round trip", "the counter has 32 bits", func(m *memory) {
+		m.changeItems(func(it *item) { it.Version.Counter = uint64(uint32(it.Version.Counter)) })
+	}},
 	{"delete partition", "Delete removes one batch", func(m *memory) {
 		m.Delete = func(_ context.Context, id string) error {
 			m.partitions[id] = m.partitions[id][min(1000, len(m.partitions[id])):]
@@ -92,6 +95,18 @@ var wrongStorages = []struct {
 	{"exclusive cursor", "Read skips the item that its seek finds", func(m *memory) {
 		m.Read = func(ctx context.Context, id, after string, limit int, yield yieldFunc) error {
 			skips := after != "" && !hasKey(m.items(id), after)
+			return m.read(ctx, id, after, limit, func(it item) bool {
+				if skips {
+					skips = false
+					return true
+				}
+				return yield(it)
+			})
+		}
+	}},
+	{"exclusive cursor", "Read skips the key that follows after", func(m *memory) {
+		m.Read = func(ctx context.Context, id, after string, limit int, yield yieldFunc) error {
+			skips := after != ""
 			return m.read(ctx, id, after, limit, func(it item) bool {
 				if skips {
 					skips = false
@@ -192,9 +207,6 @@ var wrongStorages = []struct {
 	{"higher version wins", "only the counter counts", orderVersions(func(v clusterkit.Version) uint64 { return v.Counter })},
 	{"higher version wins", "versions are compared as text", orderVersions(func(v clusterkit.Version) string { return fmt.Sprint(v) })},
 	{"higher version wins", "a version is packed into 64 bits", orderVersions(func(v clusterkit.Version) uint64 { return v.Epoch<<32 | v.Counter })},
-	{"higher version wins", "the counter has 32 bits", func(m *memory) {
-		m.changeItems(func(it *item) { it.Version.Counter = uint64(uint32(it.Version.Counter)) })
-	}},
 	{"higher version wins", "an outdated item ends the call", func(m *memory) {
 		m.Store = func(ctx context.Context, id string, items []item) error {
 			held := m.items(id)
