@@ -236,7 +236,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-foreign-version", Broken: "a write is acknowledged although a version from another cluster hides it",
-		Edits: []Edit{{replicationDir + "versions.go", "if t.isChecked(t.partition.Index) {", "if true {"}},
+		Edits: []Edit{{replicationDir + "versions.go", "if t.isChecked() {", "if true {"}},
 	},
 	{
 		Name: "evacuate-once", Broken: "a last replica waits for a node with broken storage",
