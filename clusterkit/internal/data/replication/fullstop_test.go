@@ -86,13 +86,23 @@ func TestOnlyReplicasThatMissedNoWriteServe(t *testing.T) {
 		}
 		onThird := map[string]bool{}
 		written := map[string]bool{}
+		// The placement differs between runs. So every other partition with node-3 is written, and
+		// every other one without it.
+		kinds := map[bool][]string{}
 		for i := range 60 {
 			p := partitionOf(keyOf(i))
-			_, onThird[keyOf(i)] = p.MemberOf("node-3")
-			if p.Index%2 == 0 {
+			_, hasThird := p.MemberOf("node-3")
+			onThird[keyOf(i)] = hasThird
+			if !slices.Contains(kinds[hasThird], p.ID) {
+				kinds[hasThird] = append(kinds[hasThird], p.ID)
+			}
+			if slices.Index(kinds[hasThird], p.ID)%2 == 0 {
 				written[keyOf(i)] = true
 				w.must(w.put("node-3", keyOf(i), "new"))
 			}
+		}
+		if len(kinds[true]) < 2 || len(kinds[false]) < 2 {
+			t.Fatalf("node-3 has %v and lacks %v, want two partitions of each kind", kinds[true], kinds[false])
 		}
 		w.Stop("node-3")
 		w.endAll(w.Kill, 0, "node-4", "node-5")
