@@ -25,6 +25,11 @@ func wantTeams(t *testing.T, c *clustertest.Cluster, teams int) {
 	}
 }
 
+// copySlowly makes each copy take longer than the start of a node.
+func copySlowly(ck *clusterkit.ClusterKit) {
+	ck.OnPartitionChange(func(string, *clusterkit.Node, *clusterkit.Node) { <-time.After(100 * time.Millisecond) })
+}
+
 // The leader also plans from the replicas that exist, while earlier moves are unfinished.
 func TestTwelveNodesFormFourTeams(t *testing.T) {
 	short.Heavy(t)
@@ -35,7 +40,12 @@ func TestTwelveNodesFormFourTeams(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.New(t, clustertest.Config{Cluster: clusterkit.Config{PartitionCount: 128}, Zones: []string{"a", "b", "c"}})
+				c := clustertest.New(t, clustertest.Config{
+					Cluster: clusterkit.Config{PartitionCount: 128},
+					Zones:   []string{"a", "b", "c"},
+					Prepare: copySlowly,
+				})
+				c.WaitHealthy()
 				for i := 4; i <= 12; i++ {
 					c.Add(fmt.Sprint("node-", i))
 					afterJoin(c)

@@ -68,17 +68,18 @@ type layout = [][]string
 // that the node still has. A plan that starts from the existing replicas is then cheaper.
 func (r replanner) cheapestPlan() (layout, error) {
 	previous := r.layoutOf(r.previousNodes)
-	best, err := placement.PlanInTeams(r.requestFrom(previous))
-	if err != nil || sameReplicas(best, r.layoutOf(balancedNodes)) {
-		return best, err // a plan that is still balanced stays, because it may include manual moves
+	continued, err := placement.PlanInTeams(r.requestFrom(previous))
+	if err != nil || sameReplicas(continued, r.layoutOf(balancedNodes)) {
+		return continued, err // a plan that is still balanced stays, because it may include manual moves
 	}
 	assigned := r.layoutOf(assignedNodes)
 	filled := r.layoutOf(r.filledNodes)
 	planFrom := placement.PlanInTeams
-	if !sameReplicas(filled, previous) && placement.HasOnlyTeams(best) && r.isHalfway() {
+	if !sameReplicas(filled, previous) && placement.HasOnlyTeams(continued) && r.isHalfway() {
 		// If a change is undone halfway, the fewest copies would leave the replicas scattered for good.
 		planFrom = placement.PlanInTeamsAtAnyCost
 	}
+	plans := []layout{continued}
 	for _, start := range []layout{assigned, filled} {
 		if sameReplicas(start, previous) {
 			continue
@@ -87,24 +88,44 @@ func (r replanner) cheapestPlan() (layout, error) {
 		if err != nil {
 			return nil, err
 		}
-		moreToFinish := placement.Moves(filled, plan) - placement.Moves(filled, best)
-		moreToStart := placement.Moves(assigned, plan) - placement.Moves(assigned, best)
-		if cmp.Or(moreToFinish, moreToStart) < 0 {
-			best = plan
+		plans = append(plans, plan)
+	}
+	if slices.ContainsFunc(plans[1:], placement.HasOnlyTeams) {
+		// Complete teams are worth more copies, because the existing replicas lead to them within the limit.
+		plans = slices.DeleteFunc(plans, func(plan layout) bool { return !placement.HasOnlyTeams(plan) })
+	} else if r.isSingleJoin() {
+		// Saving a few copies would leave guests that the next joins cannot gather within their limit.
+		return continued, nil
+	}
+	return slices.MinFunc(plans, func(a, b layout) int {
+		moreToFinish := placement.Moves(filled, a) - placement.Moves(filled, b)
+		moreToStart := placement.Moves(assigned, a) - placement.Moves(assigned, b)
+		return cmp.Or(moreToFinish, moreToStart)
+	}), nil
+}
+
+// isSingleJoin reports whether the nodes are those of the previous plan, and one more that has no replicas.
+func (r replanner) isSingleJoin() bool {
+	planned, assigned := nodesIn(r.m, balancedNodes), nodesIn(r.m, assignedNodes)
+	added := slices.DeleteFunc(slices.Clone(r.nodes), func(n placement.Node) bool { return planned[n.ID] })
+	return len(added) == 1 && len(r.nodes) == len(planned)+1 && !assigned[added[0].ID]
+}
+
+// nodesIn returns the set of nodes that nodesOf lists for any partition.
+func nodesIn(m *topology.Map, nodesOf func(*topology.Partition) []string) map[string]bool {
+	nodes := make(map[string]bool)
+	for i := range m.Partitions {
+		for _, id := range nodesOf(&m.Partitions[i]) {
+			nodes[id] = true
 		}
 	}
-	return best, nil
+	return nodes
 }
 
 // isHalfway reports whether the existing replicas are between two plans: they are not balanced, even
 // for the nodes that hold them. For example, a drain is halfway once its first copy has finished.
 func (r replanner) isHalfway() bool {
-	hasReplica := make(map[string]bool)
-	for i := range r.m.Partitions {
-		for _, id := range r.filledNodes(&r.m.Partitions[i]) {
-			hasReplica[id] = true
-		}
-	}
+	hasReplica := nodesIn(r.m, r.filledNodes)
 	holders := replanner{m: r.m}
 	for _, n := range r.m.Nodes {
 		if hasReplica[n.ID] {

@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -57,6 +58,15 @@ func copiesBetween(before, after *topology.Map) (count int) {
 		}
 	}
 	return count
+}
+
+// replicaSets counts the different sets of planned nodes.
+func replicaSets(m *topology.Map) int {
+	sets := map[string]bool{}
+	for _, p := range m.Partitions {
+		sets[fmt.Sprint(slices.Sorted(slices.Values(p.Desired)))] = true
+	}
+	return len(sets)
 }
 
 func TestAnUndoMovesBackOnlyWhatHasMoved(t *testing.T) {
@@ -128,13 +138,9 @@ func TestAnUndoHalfwayRestoresTheTeams(t *testing.T) {
 					m = startMoves(t, startMoves(t, finishCopies(t, m, finishedInRound)))
 				}
 				undone := statetest.Settle(t, statetest.Apply(t, m, change.undo))
-				sets := map[string]bool{}
-				for _, p := range undone.Partitions {
-					sets[fmt.Sprint(slices.Sorted(slices.Values(p.Desired)))] = true
-				}
 				copies, finished := copiesBetween(m, undone), rounds*finishedInRound
-				if len(sets) != nodes/3 || copies > finished {
-					t.Errorf("%s on %d nodes: %d copies undo %d, and leave %d replica sets", name, nodes, copies, finished, len(sets))
+				if sets := replicaSets(undone); sets != nodes/3 || copies > finished {
+					t.Errorf("%s on %d nodes: %d copies undo %d, and leave %d replica sets", name, nodes, copies, finished, sets)
 				}
 			}
 		}
@@ -160,6 +166,51 @@ func TestAnUndoBeforeAnyCopyCostsNoMoreThanTheDirectWay(t *testing.T) {
 				if got, enough := copiesBetween(m, detour), copiesBetween(m, direct); got > enough {
 					t.Errorf("%d nodes, factor %d, joins %b: %d copies, but %d are enough", nodes, factor, settles, got, enough)
 				}
+			}
+		}
+	}
+}
+
+// joinInZone is the join of a node to one of three zones, in turn.
+func joinInZone(node int) state.Register {
+	join := joinOf(node)
+	join.Node.Zone = fmt.Sprint("zone", node%3)
+	return join
+}
+
+func threeZones(t *testing.T) *topology.Map {
+	return statetest.Settle(t, statetest.Apply(t, statetest.NewMap(128, 3), joinInZone(1), joinInZone(2), joinInZone(3)))
+}
+
+func TestNodesThatJoinBeforeAnyCopyFormTeamsInEveryOrder(t *testing.T) {
+	three := threeZones(t)
+	for seed := range uint64(16) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		m := three
+		for _, i := range random.Perm(9) {
+			m = statetest.Apply(t, m, joinInZone(4+i))
+			if random.IntN(2) == 0 { // otherwise the leader sees this join together with the next one
+				m = startMoves(t, m)
+			}
+		}
+		if sets := replicaSets(startMoves(t, m)); sets != 4 {
+			t.Errorf("seed %d: 12 nodes have %d replica sets", seed, sets)
+		}
+	}
+}
+
+func TestNodesThatJoinOneByOneFormTeamsAtEveryPace(t *testing.T) {
+	three := threeZones(t)
+	for seed := range uint64(16) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		m := three
+		for node := 4; node <= 12; node++ {
+			m = startMoves(t, m, joinInZone(node))
+			if sets := replicaSets(m); node%3 == 0 && sets != node/3 {
+				t.Errorf("seed %d: %d nodes have %d replica sets", seed, node, sets)
+			}
+			for range random.IntN(4) {
+				m = startMoves(t, finishCopies(t, m, random.IntN(40)))
 			}
 		}
 	}
