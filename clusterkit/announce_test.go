@@ -42,6 +42,7 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 			{"with what is in the map", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, other.node.ServerID()},
 			{"with itself", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, ck.node.ServerID()},
 			{"of another cluster", admission.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
+			{"for its log", admission.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, "DataDir belongs to cluster theirs, but JoinAddr points to cluster " + cluster},
 			{"of no cluster", admission.AnnounceRequest{From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
 			{"without an address", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n8/s8", 0, 1, "")}, http.StatusBadRequest, `"bad_request"`},
 			{"told again, from before", admission.AnnounceRequest{ClusterUUID: cluster, From: old}, http.StatusOK, now},

@@ -24,6 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/primary"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
@@ -161,9 +162,11 @@ func (ck *ClusterKit) buildData() {
 func (ck *ClusterKit) buildMonitoring() {
 	node := ck.node
 	view := apiNode{ck}
+	recorded := diagnostic.SettingsOf(ck)
+	recorded.SetFields("clusterkit", ck.opts.Options)
 	ck.api = httpapi.NewAPI(ck.life.Running(), httpapi.Config{
 		NodeID: node.ID, Node: view, Checks: view, Operator: view, Gate: apiGate{ck.gate, ck.membership},
-		AddressBook: node.AddressBook, Client: ck.dialer.HTTP, Gatherer: ck.opts.Gatherer,
+		AddressBook: node.AddressBook, Client: ck.dialer.HTTP, Gatherer: ck.opts.Gatherer, Settings: recorded,
 	})
 	ck.metrics = &metrics.Metrics{
 		Registerer: ck.opts.Registerer, NodeID: node.ID, Seen: metrics.NewMapCounters(node.Joined), Requests: ck.api.Requests,

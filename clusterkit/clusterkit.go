@@ -25,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -71,8 +72,12 @@ type ClusterKit struct {
 	metrics *metrics.Metrics
 	logs    *logqueue.Queue
 	// warningSource is the argument of HandleWarnings.
-	warningSource atomic.Pointer[func() []string]
+	warningSource  atomic.Pointer[func() []string]
+	settingsHolder //nolint:unused // diagnostic.SettingsOf calls its unexported method
 }
+
+// settingsHolder is the name under which a node embeds its [diagnostic.Settings].
+type settingsHolder = diagnostic.Holder //nolint:unused // see the field
 
 // monitorHolder is the name under which a node embeds its [degraded.Monitor].
 type monitorHolder = degraded.Holder

@@ -9,6 +9,7 @@ import (
 	"net/http/httptrace"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -71,7 +72,7 @@ func (c *connector) fetch(ctx context.Context, addr, path string, keepAlive bool
 	req.Close = !keepAlive
 	resp, err := c.reports.RoundTrip(req)
 	if err != nil {
-		r.err = cmp.Or(c.names.Unresolved(addr), context.Cause(ctx), err)
+		r.err = cmp.Or(c.names.Unresolved(addr), context.Cause(ctx), hostport.ExplainNotHTTP(err))
 		return r
 	}
 	defer resp.Body.Close()

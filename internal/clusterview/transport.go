@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -42,7 +43,7 @@ func (t *Transport) Send(cluster *Cluster, req *http.Request) (*http.Response, e
 		if cluster.UUID != "" && !errors.Is(err, context.Canceled) {
 			v.poller.checkSoon()
 		}
-		return nil, err
+		return nil, hostport.ExplainNotHTTP(err)
 	}
 	v.Ring.MarkResponsive(addr)
 	if resp.StatusCode == http.StatusBadGateway {

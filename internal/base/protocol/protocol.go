@@ -87,6 +87,10 @@ const LibraryWrites = 5
 // in the memory of stopping nodes.
 const Evacuations = 5
 
+// DebugReports is the first version whose programs report their settings, map and goroutines. Like
+// [BinaryConns], it depends only on the program of the other node.
+const DebugReports = 6
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

@@ -5,10 +5,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -25,7 +27,7 @@ func Unauthenticated(err error) bool {
 func (e Environment) Advice(err error, endpoints []string) string {
 	at := strings.Join(endpoints, ", ")
 	switch {
-	case strings.Contains(err.Error(), "malformed HTTP"):
+	case strings.Contains(hostport.ExplainNotHTTP(err).Error(), hostport.ErrNotHTTP.Error()):
 		return "This port does not speak HTTP. Use the HTTP port of a node, which is 8080 by default."
 	case Unauthenticated(err) && strings.Contains(err.Error(), "protocol version not supported"):
 		return "The server does not support TLS 1.3. If it is a proxy, enable TLS 1.3 there."
@@ -41,6 +43,8 @@ func (e Environment) Advice(err error, endpoints []string) string {
 		return fmt.Sprintf("DNS does not resolve %s. Check the names and the name servers, or specify other nodes with --endpoints or %s.", at, EndpointsVar) + e.ignoredVariableAdvice()
 	case stall.NotConnected(err):
 		return fmt.Sprintf("No node listens at %s. Start one with kvnode or docker compose up, or specify other nodes with --endpoints or %s.", at, EndpointsVar) + e.ignoredVariableAdvice()
+	case errors.Is(err, io.EOF): // a Raft or Redis port with TLS responds to plain HTTP like a node that crashes
+		return fmt.Sprintf("Check that the nodes at %s are running, and that these are their HTTP ports, not their Raft or Redis ports.", at)
 	default:
 		return fmt.Sprintf("Check that the nodes at %s are running. If kvctl status reports a healthy cluster, increase --timeout.", at)
 	}

@@ -111,6 +111,6 @@ func (e Environment) keepsLiteral(nodes Nodes, token setting.Reading) bool {
 	if login, _ := nodes.Accepted(context.Background(), logins...); login.JoinToken != token.Literal {
 		return false
 	}
-	e.Warn("a comment, quotes or invisible characters are part of this cluster's join token: rotate it as docs/operate/upgrade.md describes")
+	e.Warn("a comment, quotes or invisible characters are part of this cluster's join token: rotate it as docs/reference/old-releases.md describes")
 	return true
 }

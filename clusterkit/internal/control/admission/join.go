@@ -88,7 +88,7 @@ func (r JoinRequest) Refusal(m *topology.Map) error {
 		return ErrRemoved(id)
 	}
 	if r.ClusterUUID != "" && r.ClusterUUID != m.ClusterUUID {
-		return fmt.Errorf("%w: DataDir belongs to cluster %s, but JoinAddr points to cluster %s: correct one of the two", fault.ErrJoinRefused, r.ClusterUUID, m.ClusterUUID)
+		return fmt.Errorf("%w: %s", fault.ErrJoinRefused, OtherCluster(r.ClusterUUID, m.ClusterUUID))
 	}
 	if n := m.Node(r.NodeID); n != nil && n.Alive && n.RaftID != raftnode.ServerID(r.NodeID, r.Store) {
 		return lease.NodeIDInUse{
@@ -102,6 +102,12 @@ func (r JoinRequest) Refusal(m *topology.Map) error {
 		}
 	}
 	return nil
+}
+
+// OtherCluster explains the rejection of a node that belongs to another cluster. The text appears in the
+// log of the rejected node, so it takes that node's point of view.
+func OtherCluster(ofDataDir, atJoinAddr string) string {
+	return fmt.Sprintf("DataDir belongs to cluster %s, but JoinAddr points to cluster %s: correct JoinAddr, or join that cluster with an empty DataDir", ofDataDir, atJoinAddr)
 }
 
 // unreachable returns why the two nodes could not reach each other, or "" if they may:

@@ -48,6 +48,9 @@ func (k *Keeper) Handle(mux *http.ServeMux) {
 
 // Run keeps a companion running and informed until this node stops.
 func (k *Keeper) Run() {
+	if parent.err != nil {
+		k.Log.Warn("no companion process outlives this node in its container, so other nodes take over later after a crash", "error", parent.err)
+	}
 	for k.Life.Running().Err() == nil {
 		c, err := Start()
 		if err == nil {

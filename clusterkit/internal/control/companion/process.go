@@ -3,7 +3,6 @@ package companion
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -12,8 +11,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 )
 
 // roleVariable is the environment variable that tells a new process of this program what it
@@ -45,6 +42,9 @@ func Enabled() bool { return enabled }
 var parent struct {
 	pipe *os.File
 	used atomic.Bool
+	// err is why this process, the first one of a container, could not become the companion.
+	// Main runs before the program has a logger, so the [Keeper] logs it.
+	err error
 }
 
 // Main returns at once in a process that the user has started. In a companion, it returns
@@ -70,9 +70,7 @@ func Main() {
 		if err == nil {
 			os.Exit(code)
 		}
-		logs := logqueue.New()
-		fmt.Fprintf(logs.Writer(os.Stderr), "no companion process, so other nodes take over later after a crash: %v\n", err)
-		logs.Close()
+		parent.err = err
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 )
 
 // The paths that only other nodes call.
@@ -45,6 +46,9 @@ type API struct {
 	gate        Gate
 	addressBook *addresses.Book
 	client      *http.Client
+	settings    *diagnostic.Settings
+	// scrape is nil without a Gatherer.
+	scrape http.Handler
 }
 
 // NewAPI returns the API of a node. The context ends when the node stops.
@@ -52,7 +56,7 @@ func NewAPI(ctx context.Context, c Config) *API {
 	a := &API{
 		Endpoints: NewEndpoints(), Application: http.NewServeMux(), Changed: wait.NewBroadcast(),
 		nodeID: c.NodeID, node: c.Node, checks: c.Checks, operator: c.Operator, gate: c.Gate,
-		addressBook: c.AddressBook, client: c.Client,
+		addressBook: c.AddressBook, client: c.Client, settings: c.Settings,
 	}
 	a.polls, a.EndPolls = context.WithCancel(ctx)
 	a.Router = mux.NewRouter().UseEncodedPath()
@@ -64,11 +68,8 @@ func NewAPI(ctx context.Context, c Config) *API {
 		a.Router.Handle(r.path, a.Handler(r.path, a.guard(r.path, r.input.check(r.endpoint)))).Methods(methods...)
 	}
 	if gatherer := c.Gatherer; gatherer != nil {
-		scrape := promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{})
-		a.Router.Handle("/metrics", a.Handler("/metrics", a.guard("/metrics", func(w *Responder, r *http.Request) error {
-			scrape.ServeHTTP(w, r)
-			return nil
-		}))).Methods(http.MethodGet, http.MethodHead)
+		a.scrape = promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{})
+		a.Router.Handle("/metrics", a.Handler("/metrics", a.guard("/metrics", a.metrics))).Methods(http.MethodGet, http.MethodHead)
 	}
 	unknown := a.Handler(NoRoute, noEndpoint)
 	application := http.NewCrossOriginProtection().Handler(a.Application)
@@ -141,8 +142,17 @@ func (a *API) routes() []route {
 		{get, "/health/detailed", a.healthDetailed, query("survey")},
 		{get, "/livez", a.live, query("verbose")},
 		{get, "/readyz", a.ready, query("verbose")},
+		{get, diagnostic.Path + "{report}", a.debug, query(diagnostic.QueryNode)},
 		{get, "/openapi.json", serveOpenAPI, nothing},
 	}
+}
+
+func (a *API) metrics(w *Responder, r *http.Request) error {
+	if a.scrape == nil {
+		return Error{Code: fault.CodeNotFound, Message: "this node serves no metrics: set Options.Gatherer"}
+	}
+	a.scrape.ServeHTTP(w, r)
+	return nil
 }
 
 func noEndpoint(*Responder, *http.Request) error {
@@ -180,7 +190,7 @@ func serveOpenAPI(w *Responder, _ *http.Request) error {
 func (a *API) guard(path string, e Endpoint) Endpoint {
 	return func(w *Responder, r *http.Request) error {
 		if !a.gate.Serves(path, r) {
-			return Error{Code: fault.CodeForbidden, Message: "only nodes and tools with the cluster's token may do this: start them with the token, which kvctl reads from JOIN_TOKEN"}
+			return Error{Code: fault.CodeForbidden, Message: "only nodes and tools with the join token may do this: start them with the token, which kvctl reads from JOIN_TOKEN"}
 		}
 		return e(w, r)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/status"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 )
 
 // Config has all that the handlers need of a node. The methods of its interfaces may be called
@@ -27,6 +28,8 @@ type Config struct {
 	Client *http.Client
 	// Gatherer is the source of GET /metrics. If it is nil, that route does not exist.
 	Gatherer prometheus.Gatherer
+	// Settings are reported for debug bundles.
+	Settings *diagnostic.Settings
 }
 
 // Node is what the node knows of itself and of its cluster. No method blocks.

@@ -148,11 +148,7 @@ func (a *API) healthOf(ctx context.Context, n *topology.Node) (healthAnswer, err
 	if n.ID == a.nodeID {
 		return a.ownHealth(), nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.IP+identifyPath, http.NoBody)
-	if err != nil {
-		return healthAnswer{}, err
-	}
-	resp, err := a.client.Do(req)
+	resp, err := a.get(ctx, n, identifyPath, http.Header{})
 	if err != nil {
 		return healthAnswer{}, err
 	}
@@ -165,4 +161,14 @@ func (a *API) healthOf(ctx context.Context, n *topology.Node) (healthAnswer, err
 		return healthAnswer{}, fmt.Errorf("%s is not the server at %s", n.ID, n.IP)
 	}
 	return health, nil
+}
+
+// get sends a GET request to the address of another node.
+func (a *API) get(ctx context.Context, n *topology.Node, path string, header http.Header) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.IP+path, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	req.Header = header
+	return a.client.Do(req)
 }

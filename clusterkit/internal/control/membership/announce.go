@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -59,7 +60,9 @@ func (ms *Membership) announce() {
 			case errors.Is(err, fault.ErrNodeIDInUse):
 				conflict = err
 			case errors.Is(err, fault.ErrAnotherCluster) && !warned.Seen(err.Error()):
-				ms.Log.Warn("JoinAddr points to another cluster", "error", err)
+				ms.Log.Warn("JoinAddr points to another cluster", "error", rewordOtherCluster(err))
+			case errors.Is(err, hostport.ErrNotHTTP) && !warned.Seen(err.Error()):
+				ms.Log.Warn("JoinAddr has a wrong port", "error", err)
 			case errors.Is(err, transport.ErrAddressErased) && delay == maxAnnounceDelay && !warned.Seen(err.Error()):
 				ms.Log.Warn("waiting for another node of this fork", "error", err)
 			case err != nil:
@@ -164,7 +167,7 @@ func (ms *Membership) HandleAnnouncement(ctx context.Context, req admission.Anno
 	case req.ClusterUUID != own && wasLost(ms.Map(), req.ClusterUUID, server):
 		return admission.AnnounceResponse{}, errLost(server, own)
 	case req.ClusterUUID != own:
-		return admission.AnnounceResponse{}, fmt.Errorf("%w: this node belongs to cluster %s, not %s", fault.ErrAnotherCluster, own, req.ClusterUUID)
+		return admission.AnnounceResponse{}, fmt.Errorf("%w: %s", fault.ErrAnotherCluster, admission.OtherCluster(req.ClusterUUID, own))
 	case !req.From.IsUsable():
 		return admission.AnnounceResponse{}, fmt.Errorf("%w: server and raft_addr are required", fault.ErrBadRequest)
 	case ms.Raft() == nil || ms.Life.IsStopping():

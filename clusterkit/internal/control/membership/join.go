@@ -7,8 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
@@ -18,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
@@ -100,8 +105,11 @@ func askNode(ctx context.Context, client *http.Client, addr, path string, reques
 	}
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := client.Do(req)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		return fmt.Errorf("%w: the connection was closed without a response: check that this is the node's HTTP port, not its Raft or Redis port", err)
+	}
 	if err != nil {
-		return err
+		return hostport.ExplainNotHTTP(err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
@@ -168,10 +176,19 @@ func (ms *Membership) Join() {
 		}
 		if told != err.Error() {
 			told = err.Error()
-			ms.Log.Info("not joined yet, retrying", "error", err)
+			ms.Log.Log(ms.Life.Running(), joinLogLevel(err), "not joined yet, retrying", "error", err)
 		}
 		_ = sleep.For(ms.Life.Running(), delay)
 	}
+}
+
+// joinLogLevel returns the level for a failed attempt to join. It is normal that the other nodes have
+// not started yet, but only the operator can correct a wrong port.
+func joinLogLevel(err error) slog.Level {
+	if failed, ok := errors.AsType[joinError](err); ok && slices.Contains(failed.reasons, hostport.ErrNotHTTP) {
+		return slog.LevelWarn
+	}
+	return slog.LevelInfo
 }
 
 // Adopt records the cluster that has accepted this node.

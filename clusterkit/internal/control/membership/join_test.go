@@ -2,6 +2,7 @@ package membership_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/membership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
@@ -27,6 +29,17 @@ func TestConflictTellsTheLease(t *testing.T) {
 			if refusal, ok := errors.AsType[lease.NodeIDInUse](err); !ok || refusal.Lease != config.LeaseDuration || !errors.Is(err, fault.ErrNodeIDInUse) {
 				t.Errorf("%s: got %v, want a conflict with the lease %s", id, err, config.LeaseDuration)
 			}
+		}
+	})
+}
+
+func TestJoinAtTheRaftPortNamesTheFix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, clustertest.Config{Nodes: 1})
+		c.WaitReady()
+		err := membership.AskToJoin(t.Context(), c.HTTPClient(), c.Map().Nodes[0].RaftAddr, admission.JoinRequest{})
+		if err == nil || !strings.HasSuffix(err.Error(), hostport.ErrNotHTTP.Error()) {
+			t.Errorf("got %v", err)
 		}
 	})
 }

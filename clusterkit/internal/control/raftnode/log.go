@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,7 +36,22 @@ func (l logger) Log(level hclog.Level, msg string, args ...any) {
 	if level >= hclog.Warn && !isRoutine(msg, args) && !l.recent.Seen(msg) {
 		to = min(slog.LevelWarn, l.loudest)
 	}
-	l.log.Log(context.Background(), to, "raft: "+msg, args...)
+	l.log.Log(context.Background(), to, "raft: "+msg, withDistinctKeys(args)...)
+}
+
+// withDistinctKeys renames the keys of Raft that each line of the log already has. A log tool would
+// keep only one of the two values, or reject the line.
+func withDistinctKeys(args []any) []any {
+	args = slices.Clone(args)
+	for i := 0; i < len(args); i += 2 {
+		switch args[i] {
+		case "time":
+			args[i] = "elapsed"
+		case "node":
+			args[i] = "server"
+		}
+	}
+	return args
 }
 
 // isRoutine reports whether a warning of Raft describes what every new or restarted node does.

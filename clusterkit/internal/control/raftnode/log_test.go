@@ -9,6 +9,15 @@ import (
 	"time"
 )
 
+func TestRaftRepeatsNoKeyOfTheLine(t *testing.T) {
+	var out bytes.Buffer
+	to := slog.New(slog.NewTextHandler(&out, nil)).With("node", "n1")
+	NewLogger(to, slog.LevelWarn).Warn("failed to contact", "node", "n2", "time", time.Second)
+	if want := " node=n1 server=n2 elapsed=1s\n"; !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got %q, want the end %q", &out, want)
+	}
+}
+
 func TestRaftRepeatsItselfQuietly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
