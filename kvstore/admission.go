@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/console"
@@ -146,7 +147,7 @@ func neededRole(declared *rest.Route, r *http.Request) api.Role {
 	switch {
 	case declared.Role != "":
 		return declared.Role
-	case strings.HasPrefix(path, "/metadata"):
+	case strings.HasPrefix(path, "/metadata"), strings.HasPrefix(path, diagnostic.Path):
 		return api.RoleAdmin
 	case rest.IsRead(r):
 		return api.RoleReadOnly

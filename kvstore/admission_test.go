@@ -70,6 +70,7 @@ func TestNeededRoleOfEveryMethod(t *testing.T) {
 		{"/v1/locks/ /v1/locks/a /v1/locks/a/accept-data-loss /v1/locks%2Fa", reader, reader},
 		{"/v1/users/ /v1/users/a /v1/users/a/token /v1/users/a/b/c /v1/users/../kv/a /%76%31/users/a /v1/users%2Fa", admin, admin},
 		{"/metadata /metadata/a /metadatas /%6Detadata/a", admin, admin},
+		{"/clusterkit/debug/settings /clusterkit/%64ebug/goroutines /clusterkit%2Fdebug/map", admin, admin},
 		{"/v1/scan /v1/count /v1/watch /v1/stream /v1/history /v1/busy /v1/backup/cut", reader, operator},
 		{"/v1/migrations /v1/migrations/throttle /v1/partitions /v1/partitions/partition-0/verify", reader, operator},
 		{"/v1/kv /v1/locks /v1/users /v1/batch/ /v1/mget/a /v1/keys/ /v1/backup/changes/ //v1/kv/a /V1/kv/a /v1/ /unknown", reader, operator},

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -20,7 +21,7 @@ var ownPaths = []string{
 
 func isOwnPath(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return slices.Contains(ownPaths, first)
+	return slices.Contains(ownPaths, first) || strings.HasPrefix(path, diagnostic.Path)
 }
 
 // application has the routes of [Store.HandleFunc]. They need no credentials of the store. So
@@ -42,7 +43,7 @@ func (a *application) handle(pattern string, handler http.HandlerFunc) {
 	case handler == nil:
 		panic("kvstore: HandleFunc: the handler of " + pattern + " is nil")
 	case isOwnPath(path), path == "/{$}":
-		panic("kvstore: HandleFunc: " + pattern + " is among the paths of the store: choose a path that is not / and begins with none of /" + strings.Join(ownPaths, ", /"))
+		panic("kvstore: HandleFunc: " + pattern + " is among the paths of the store: choose a path that is not / and begins with none of /" + strings.Join(ownPaths, ", /") + ", " + diagnostic.Path)
 	}
 	a.routes.Handle(pattern, http.NewCrossOriginProtection().Handler(handler))
 	a.used.Store(true)

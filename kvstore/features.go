@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/slow"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 )
@@ -92,6 +93,7 @@ func (f *features) open(c *core.Core, o Options) error {
 
 	f.add(backup.New(c))
 	f.add(busy.New(c))
+	f.add(slow.New(c))
 	f.add(elements.New(c))
 	f.add(lostwrites.New(c))
 

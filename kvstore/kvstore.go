@@ -101,7 +101,7 @@ type Options struct {
 	// CleanupKeysPerSecond is how fast the keys of released copies are deleted.
 	CleanupKeysPerSecond int
 	// SlowRequest is the time from which on a request is logged as slow, at most one per
-	// second. 0 turns this off.
+	// second, and listed at [api.PathSlow]. 0 turns this off.
 	SlowRequest time.Duration
 	// LogRetainBytes is how much log is kept for replicas that return.
 	LogRetainBytes int64
@@ -225,6 +225,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	ck.HandleWarnings(func() []string {
 		return slices.Concat(ck.Warnings(), store.Engine.SlowWarnings())
 	})
+	n.recordOptions(o)
 	n.prepareHTTP()
 	n.prepareRedis(o)
 	n.SetLegacyJSON(o.LegacyJSON)
@@ -289,7 +290,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 	if err != nil {
 		return nil, err
 	}
-	store.Router.SetSlowRequest(o.SlowRequest)
+	store.Clients.SetThreshold(o.SlowRequest)
 	return store, nil
 }
 
@@ -304,7 +305,7 @@ func (n *Node) openFeatures(o Options) error {
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}
-	n.routes, err = rest.NewTable(rest.Guard(n.core.Router.Admission(), routes)...)
+	n.routes, err = rest.NewTable(rest.Guard(n.core.Router.Admission(), n.senderOf, routes)...)
 	return err
 }
 
@@ -312,11 +313,12 @@ func (n *Node) openFeatures(o Options) error {
 func (n *Node) prepareHTTP() {
 	conns := connlimit.New(connlimit.PerPort())
 	n.binary = binaryapi.New(n.core, conns, n.ck.FromNode)
+	tracked := httpConns{limit: conns, clients: n.core.Clients}
 	n.http = &http.Server{
 		Handler:           n.handler(conns),
 		BaseContext:       func(net.Listener) context.Context { return n.features.program.NewContext(context.Background()) },
-		ConnState:         conns.ConnState,
-		ConnContext:       conns.ConnContext,
+		ConnState:         tracked.connState,
+		ConnContext:       tracked.connContext,
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
@@ -338,6 +340,7 @@ func (n *Node) prepareRedis(o Options) {
 		Now:           n.core.Engine.TimeOfDay,
 		Logger:        n.log,
 		Recovered:     n.core.Router.Recovered,
+		Clients:       n.core.Clients,
 		Store:         n.core.Router,
 		AdmitWrites:   n.core.Router.AdmitWrites,
 		Admission:     n.core.Router.Admission(),
@@ -357,7 +360,6 @@ func (n *Node) prepareRedis(o Options) {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
 	}
 	n.redis = resp.New(redis)
-	n.redis.SetSlowRequest(o.SlowRequest)
 }
 
 // storeDir is the subdirectory of the data directory with the store.
@@ -436,12 +438,13 @@ func (n *Node) AddWarnings(source func() []string) { n.core.Engine.AddWarnings(s
 
 // SetSlowRequest changes [Options.SlowRequest].
 func (n *Node) SetSlowRequest(d time.Duration) {
-	n.core.Router.SetSlowRequest(d)
-	n.redis.SetSlowRequest(d)
+	n.recordOption("SlowRequest", d)
+	n.core.Clients.SetThreshold(d)
 }
 
 // SetCleanupRate changes [Options.CleanupKeysPerSecond]. The rate must be positive.
 func (n *Node) SetCleanupRate(keysPerSecond int) {
+	n.recordOption("CleanupKeysPerSecond", keysPerSecond)
 	n.core.Replicas.Storage().SetCollectRate(keysPerSecond)
 }
 

@@ -17,6 +17,9 @@ const legacyChoice = "this cluster was converted from release 0.0.1, so it rejec
 func (n *Node) SetLegacyJSON(legacy *bool) {
 	if legacy != nil {
 		legacy = new(*legacy)
+		n.recordOption("LegacyJSON", *legacy)
+	} else {
+		n.recordOption("LegacyJSON", "")
 	}
 	previous := n.legacyJSON.Swap(legacy)
 	if previous != nil {

@@ -17,12 +17,14 @@ const (
 )
 
 // ackTimer measures how long the followers of a partition take to acknowledge an entry, so that
-// package degraded can compare them. It times one entry at a time. The replica's lock guards it.
+// package degraded can compare them, and for the metrics. It times one entry at a time. The replica's lock guards it.
 type ackTimer struct {
 	lsn   uint64
 	began time.Time
 	// waiting are the followers that have not acknowledged the entry. The timer is idle without any.
 	waiting []partition.Member
+	// compares is set if the entry has several followers. Only then does package degraded get the times.
+	compares bool
 	// fastest is the time of the first acknowledgement, or 0.
 	fastest time.Duration
 	// largeLSN is that of the last large entry, or 0.
@@ -46,17 +48,17 @@ func (r *Replica) timeAcks(lsn uint64, size int) {
 			t.waiting = append(t.waiting, member)
 		}
 	}
-	if len(t.waiting) < 2 { // there is nothing to compare
-		t.waiting = t.waiting[:0]
+	if len(t.waiting) == 0 {
 		return
 	}
+	t.compares = len(t.waiting) > 1
 	t.lsn = lsn
 	t.began = time.Now()
 	t.fastest = 0
 }
 
 // observe records a message if it is an awaited acknowledgement.
-func (t *ackTimer) observe(m *partition.Message, to *degraded.Monitor) {
+func (t *ackTimer) observe(m *partition.Message, n *Node) {
 	if m.Kind != partition.AppendReply || m.Status != partition.OK || m.Durable < t.lsn {
 		return
 	}
@@ -69,22 +71,28 @@ func (t *ackTimer) observe(m *partition.Message, to *degraded.Monitor) {
 	if t.fastest == 0 {
 		t.fastest = took
 	}
-	to.RecordAck(m.From.Node, took, t.fastest)
+	t.record(n, m.From.Node, took)
+}
+
+// record reports the time of one follower.
+func (t *ackTimer) record(n *Node, follower string, took time.Duration) {
+	n.metrics.peerLatency.observe(follower, took)
+	if t.compares && t.fastest > 0 {
+		n.degraded.RecordAck(follower, took, t.fastest)
+	}
 }
 
 // tick suspends all timing on this node while a large entry is in flight. It also stops a timer that has run
 // for ackTimeout. The missing followers count as that slow, if another one has responded.
-func (t *ackTimer) tick(committed uint64, to *degraded.Monitor) {
+func (t *ackTimer) tick(committed uint64, n *Node) {
 	if committed < t.largeLSN {
-		to.SuspendAcks()
+		n.degraded.SuspendAcks()
 	}
 	if len(t.waiting) == 0 || time.Since(t.began) < ackTimeout {
 		return
 	}
 	for _, member := range t.waiting {
-		if t.fastest > 0 {
-			to.RecordAck(member.Node, ackTimeout, t.fastest)
-		}
+		t.record(n, member.Node, ackTimeout)
 	}
 	t.waiting = t.waiting[:0]
 }

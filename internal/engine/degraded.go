@@ -78,6 +78,9 @@ func (n *Node) stepAside(ctx context.Context) {
 // probation after that.
 func (n *Node) DiskSlow() bool { return n.disks.Verdict().Slow || n.isDegradedFor(degraded.SlowDisk) }
 
+// Degraded returns the nodes that are degraded, as far as this node knows.
+func (n *Node) Degraded() degraded.Set { return n.degraded.Set() }
+
 // DegradedReason returns why a running node is degraded, or "".
 func (n *Node) DegradedReason(m *clusterkit.Map, node string) string {
 	return string(n.degraded.Set().ReasonOf(m, node))
@@ -93,7 +96,7 @@ func (n *Node) SlowWarnings() []string {
 	if !n.DiskSlow() {
 		return nil
 	}
-	warning := fmt.Sprintf("%s: check the disk of %s, or drain the node", n.describeDisk(n.disks.Verdict()), n.dir)
+	warning := fmt.Sprintf("%s: check the disk of %s, or replace the node", n.describeDisk(n.disks.Verdict()), n.dir)
 	if m := n.cluster.Map(); m != nil && waitsForSlowDisks(m) {
 		warning += ". Writes wait for it until all nodes are upgraded"
 	}

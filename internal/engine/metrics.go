@@ -18,6 +18,8 @@ type metrics struct {
 	stale    prometheus.Counter
 	// compared counts comparisons of copies, by outcome.
 	compared *prometheus.CounterVec
+	// peerLatency has one series for each other node of the map.
+	peerLatency *peerLatency
 }
 
 // outcomes are the metric labels of the verdicts.
@@ -37,6 +39,7 @@ func newMetrics() *metrics {
 			Name: "copy_comparisons_total",
 			Help: "Replica consistency checks that this node ran as the primary. A different replica is replaced, and an undecided check is retried.",
 		}, []string{"outcome"}),
+		peerLatency: newPeerLatency(),
 	}
 	for _, outcome := range outcomes {
 		m.compared.WithLabelValues(outcome)
@@ -60,7 +63,7 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 	}
 	errs := []error{n.copies.Register(to)}
 	for _, c := range []prometheus.Collector{
-		m.rejected, m.stale, m.compared,
+		m.rejected, m.stale, m.compared, m.peerLatency,
 		gauge("partitions", "Partitions with a replica on this node.", func() float64 { return float64(len(n.allReplicas())) }),
 		gauge("partitions_served", "Partitions that this node serves as the primary.", func() float64 {
 			served := 0

@@ -224,6 +224,7 @@ func Open(opts Options) (*Node, error) {
 	n.AddWarnings(n.space.Warnings)
 	n.AddWarnings(n.damageWarnings)
 	n.AddWarnings(n.SlowWarnings)
+	n.AddWarnings(n.copies.Warnings)
 	n.addDetectors()
 	n.wg.Go(func() { n.preserver.run(ctx) })
 	n.wg.Go(func() { n.space.Run(ctx) })

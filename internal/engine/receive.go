@@ -50,7 +50,7 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 			if e.Message.Epoch < sm.Promise() {
 				n.metrics.stale.Inc()
 			}
-			r.acks.observe(&e.Message, n.degraded)
+			r.acks.observe(&e.Message, n)
 			sm.Step(e.Message)
 			if e.Message.Kind != partition.Committed {
 				wasDeferred = r.logDeferred

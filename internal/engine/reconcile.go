@@ -42,6 +42,7 @@ func (n *Node) reconcile(ctx context.Context) {
 			}
 			began := time.Now()
 			n.follow(m)
+			n.metrics.peerLatency.forgetRemoved(m)
 			n.tick()   // primaries then remove dead members at once
 			n.repair() // before the new primary hands a partition back to its damaged copy
 			n.balance()

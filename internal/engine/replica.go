@@ -233,7 +233,7 @@ func (r *Replica) tick(o *Outbox, now time.Duration, leased bool) {
 	if now < r.nextTick && leased {
 		return
 	}
-	r.acks.tick(r.sm.Commit(), r.node.degraded)
+	r.acks.tick(r.sm.Commit(), r.node)
 	r.sm.Tick(now)
 	if !leased {
 		r.sm.SessionInDoubt()

@@ -1,12 +1,14 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine/inflight"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
@@ -47,6 +49,10 @@ type Retries struct {
 	delay   time.Duration
 	until   time.Time
 	reason  error
+	// cause is that of the next wait.
+	cause trace.Cause
+	// Trace, if set, gets the waits in place of the context's trace.
+	Trace *trace.Request
 	// Deadline, if set, ends the attempts like the context.
 	Deadline time.Time
 	// Task, if set, is a caller that may only block between Leave and Return.
@@ -57,7 +63,9 @@ type Retries struct {
 }
 
 // Retries returns the attempts of one request.
-func (n *Node) Retries(ctx context.Context) Retries { return Retries{node: n, ctx: ctx} }
+func (n *Node) Retries(ctx context.Context) Retries {
+	return Retries{node: n, ctx: ctx, cause: trace.Cause{Kind: trace.Failover}}
+}
 
 // Next returns true at once for the first attempt. For the others it first waits
 // until a role or the map changes, or for a short time.
@@ -76,6 +84,7 @@ func (r *Retries) wait() bool {
 	if !r.Deadline.IsZero() && r.Deadline.Before(r.until) {
 		r.until = r.Deadline
 	}
+	defer cmp.Or(r.Trace, trace.From(r.ctx)).SinceOn(r.cause.Kind, r.cause.Node, time.Now())
 	if r.Task != nil {
 		r.Task.Leave()
 		defer r.Task.Return()
@@ -141,6 +150,7 @@ func (r *Route) Next() bool {
 		m := r.node.cluster.Map()
 		r.Partition = &m.Partitions[r.part]
 		r.Primary, r.Replica = m.Node(r.Partition.Primary), nil
+		r.cause = trace.Cause{Kind: trace.Failover}
 		if r.Primary == nil {
 			r.reason = fmt.Errorf("%s has no primary", r.Partition.ID)
 			continue
@@ -164,6 +174,10 @@ func (r *Route) Next() bool {
 func (r *Route) Again(err error) bool {
 	if !r.Retries.Again(err) {
 		return false
+	}
+	r.cause = trace.Cause{Kind: trace.Failover, Node: r.Primary.ID}
+	if r.Replica != nil {
+		r.cause = r.Replica.rejectionCause()
 	}
 	switch m := r.node.cluster.Map(); {
 	case len(m.Nodes) < m.Config.MinInSync:

@@ -3,7 +3,7 @@ package api
 import "encoding/json"
 
 // PathBusy answers GET with [Busy]. Any node can answer: it asks all others. [QueryLimit] is the
-// number of keys, from 1 to [MaxBusyKeys].
+// number of keys and clients, from 1 to [MaxBusyKeys].
 const PathBusy = "/v1/busy"
 
 const (
@@ -15,8 +15,11 @@ const (
 	MaxBusyKeyBytes = 256
 )
 
-// ReasonEarlierRelease is the [MissingNode.Reason] of a node that does not count its requests.
+// ReasonEarlierRelease is the [MissingNode.Reason] of a node that lacks the report.
 const ReasonEarlierRelease = "it runs an earlier release"
+
+// ReasonDown is the [MissingNode.Reason] of a node whose lease has ended.
+const ReasonDown = "it is down"
 
 // Busy shows where the requests of the last seconds went. A busy node estimates them from samples.
 type Busy struct {
@@ -26,8 +29,15 @@ type Busy struct {
 	Partitions []BusyPartition `json:"partitions"`
 	// Keys are the busiest keys that the user may read, the busiest first.
 	Keys []BusyKey `json:"keys"`
+	// Clients are the most expensive clients that the user may see, the most expensive first. The limit for the
+	// keys also applies to them.
+	Clients []BusyClient `json:"clients"`
+	// Restricted is set if the user is no admin, and so Clients has only its own.
+	Restricted bool `json:"restricted,omitempty"`
 	// Missing are the nodes whose requests the rates lack.
 	Missing []MissingNode `json:"missing,omitempty"`
+	// ClientsMissing are further nodes whose clients are not listed, because they run an earlier release.
+	ClientsMissing []MissingNode `json:"clients_missing,omitempty"`
 }
 
 // Rates are requests per second. A command counts once for each of its keys.

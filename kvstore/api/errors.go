@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 )
 
@@ -115,7 +116,18 @@ func (e *Error) With(name, value string) *Error {
 	return c
 }
 
-func (e *Error) Error() string { return e.Message }
+// Error returns the message. After a failed condition, it also names the current version of the key.
+func (e *Error) Error() string {
+	version := e.Details["version"]
+	if e.Code != CodeConditionFailed || version == "" {
+		return e.Message
+	}
+	quoted := strconv.Quote(version)
+	if strings.Contains(e.Message, quoted) {
+		return e.Message
+	}
+	return e.Message + ": the current version is " + quoted
+}
 
 // Is reports whether target is an [*Error] of the same code.
 func (e *Error) Is(target error) bool {

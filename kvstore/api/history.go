@@ -8,6 +8,9 @@ const PathHistory = "/v1/history"
 // QueryCluster is "true" to get the requests to all nodes from [PathHistory].
 const QueryCluster = "cluster"
 
+// PathClusterHistory is [PathHistory] for all nodes.
+const PathClusterHistory = PathHistory + "?" + QueryCluster + "=true"
+
 // QueryByNode is "true" to get [History.Nodes] too. It needs [QueryCluster].
 const QueryByNode = "by_node"
 

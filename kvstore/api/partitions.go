@@ -43,7 +43,7 @@ type PartitionState struct {
 	Primary string `json:"primary"`
 	// Blocked is the reason why the partition accepts no writes, or "" if it does.
 	Blocked string `json:"blocked,omitempty"`
-	// Usage is nil if the primary does not answer, runs release 0.1.0, or still counts its
-	// keys after a start.
+	// Usage is nil if the primary does not answer, does not serve yet, runs release 0.1.0, or
+	// still counts its keys after a start.
 	Usage *Usage `json:"usage,omitempty"`
 }

@@ -15,3 +15,6 @@ const LockTokenLSNBits = 40
 
 // UserMetadataPrefix begins the keys of the cluster's metadata that store the users.
 const UserMetadataPrefix = "kvstore.user."
+
+// KeyspaceEventsMetadataKey is the key of the cluster's metadata in which CONFIG SET stores notify-keyspace-events.
+const KeyspaceEventsMetadataKey = "kvstore/notify-keyspace-events"

@@ -96,6 +96,8 @@ type Partition struct {
 	// have every acknowledged write.
 	Members []Member `json:"members"`
 	InSync  []Member `json:"in_sync"`
+	// Desired are the IDs of the planned nodes, with the planned primary first.
+	Desired []string `json:"desired,omitempty"`
 	// Reason is the reason for the last change of the partition.
 	Reason string `json:"reason"`
 	// Blocked is the reason why the partition accepts no writes, or "" if it does.

@@ -9,6 +9,7 @@ package virtual
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -130,10 +131,25 @@ func (c *campaign) judgeSafety() {
 }
 
 // verifyReplicas reports replicas that are corrupt or differ. The cluster must be healthy.
+//
+// A healthy cluster may plan further moves a moment later, and release a replica during the comparison. That
+// decides nothing, so the comparison runs once more after those moves.
 func (c *campaign) verifyReplicas() {
+	mapVersion := c.cluster.Map().Version
+	found := c.compareReplicas()
+	isDecided := func(f check.Finding) bool { return f.Kind != check.Undecided }
+	onlyUndecided := len(found) > 0 && !slices.ContainsFunc(found, isDecided)
+	if onlyUndecided && c.cluster.Map().Version != mapVersion {
+		c.cluster.WaitHealthy()
+		found = c.compareReplicas()
+	}
+	c.story.add(found...)
+}
+
+func (c *campaign) compareReplicas() []check.Finding {
 	ctx, cancel := context.WithTimeout(c.t.Context(), healthyWithin)
 	defer cancel()
-	c.story.add(check.Copies(ctx, c.adminClient(), c.shape.partitions)...)
+	return check.Copies(ctx, c.adminClient(), c.shape.partitions)
 }
 
 // between returns a random duration from low to high.

@@ -132,7 +132,7 @@ func (c *Comparer) Begin(r Replica, v partition.Verify) {
 			return
 		}
 		if err != nil {
-			c.opts.Logger.Warn("cannot compare a copy with the primary", "partition", r.ID(), "node", v.Member.Node, "lsn", v.At, "err", err)
+			c.opts.Logger.Warn("cannot compare a copy with the primary", "partition", r.ID(), "peer", v.Member.Node, "lsn", v.At, "err", err)
 		}
 		c.opts.Node.Judged(verdict)
 		r.Do(func(sm *partition.Replica) { sm.Verified(v, verdict) })
@@ -143,7 +143,7 @@ func (c *Comparer) compare(r Replica, v partition.Verify) (partition.Verdict, er
 	if !c.opts.Node.Health(r.ID()).HasValidDigest() {
 		// A damaged copy proves nothing against another one. The other one may
 		// have to take over.
-		c.opts.Logger.Warn("a copy is accepted without comparison, because the copy of the primary is damaged", "partition", r.ID(), "node", v.Member.Node)
+		c.opts.Logger.Warn("a copy is accepted without comparison, because the copy of the primary is damaged", "partition", r.ID(), "peer", v.Member.Node)
 		return partition.Equal, nil
 	}
 	// A storage with a backlog reaches v.At only after several attempts. They must all ask for
@@ -151,7 +151,7 @@ func (c *Comparer) compare(r Replica, v partition.Verify) (partition.Verdict, er
 	var digests digestPair
 	err := c.fetch(r, v, &digests)
 	for errors.Is(err, errSlow) && awaitsVerdict(r, v) {
-		c.opts.Logger.Info("a comparison waits for the storage of a replica", "partition", r.ID(), "node", v.Member.Node, "lsn", v.At)
+		c.opts.Logger.Info("a comparison waits for the storage of a replica", "partition", r.ID(), "peer", v.Member.Node, "lsn", v.At)
 		err = c.fetch(r, v, &digests)
 	}
 	if err != nil {
@@ -164,7 +164,7 @@ func (c *Comparer) compare(r Replica, v partition.Verify) (partition.Verdict, er
 	}
 	why := fmt.Sprintf("at %d.%d the copy on %s has %d items with digest %x, the primary %d with %x",
 		own.Epoch, own.LSN, v.Member.Node, got.Count, got.Digest, own.Sum.Count, own.Sum.Digest)
-	c.opts.Logger.Error("a copy differs from the primary and is replaced", "partition", r.ID(), "node", v.Member.Node, "why", why)
+	c.opts.Logger.Error("a copy differs from the primary and is replaced", "partition", r.ID(), "peer", v.Member.Node, "why", why)
 	c.mu.Lock()
 	c.refuted[copyKey{r.ID(), v.Member}] = refutation{Partition: r.ID(), Member: v.Member, Generation: other.Generation, Why: why}
 	c.mu.Unlock()
@@ -226,7 +226,7 @@ func (c *Comparer) Refuse(part uint32, m partition.Member) {
 		ctx, cancel := context.WithTimeout(c.ctx, compareTimeout)
 		defer cancel()
 		if _, err := ask(ctx, c, m.Node, &refuteCall, about); err != nil {
-			c.opts.Logger.Debug("cannot tell a node to replace its copy", "partition", part, "node", m.Node, "err", err)
+			c.opts.Logger.Debug("cannot tell a node to replace its copy", "partition", part, "peer", m.Node, "err", err)
 			return
 		}
 		c.mu.Lock()

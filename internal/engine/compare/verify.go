@@ -157,7 +157,7 @@ func (c *Comparer) look(ctx context.Context, r Replica, m partition.Member, at u
 // disagree with it.
 func (c *Comparer) replace(ctx context.Context, part uint32, s sighting, verdict *VerifiedCopy) {
 	why := fmt.Sprintf("it has %d items with digest %x where the primary and most copies agree on others", s.answer.Count, s.answer.Digest)
-	c.opts.Logger.Error("a copy differs from the primary and is replaced", "partition", part, "node", s.member.Node, "why", why)
+	c.opts.Logger.Error("a copy differs from the primary and is replaced", "partition", part, "peer", s.member.Node, "why", why)
 	about := refutation{Partition: part, Member: s.member, Generation: s.answer.Generation, InSync: true, Why: why}
 	if _, err := ask(ctx, c, s.member.Node, &refuteCall, about); err != nil {
 		verdict.Replaced = false

@@ -68,7 +68,10 @@ func (c *copying) copySnapshot(ctx context.Context, w wantedSnapshot) {
 	var delay time.Duration
 	if ctx.Err() == nil && !errors.Is(err, errBusy) {
 		m.metrics.failed(err)
+		committed := w.replica.Committed()
 		c.mu.Lock()
+		c.watchdog.Observe(time.Since(c.began), c.progress.Bytes, committed)
+		c.watchdog.Failed(time.Since(c.began), err)
 		delay = min(minCopyDelay<<min(c.failures, 10), maxCopyDelay)
 		c.failures++
 		c.facts.Stalled = fmt.Sprintf("%v; the next attempt starts within %v", err, delay)

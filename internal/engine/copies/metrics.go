@@ -57,6 +57,8 @@ func (m *Manager) Register(to prometheus.Registerer) error {
 	var errs []error
 	for _, c := range []prometheus.Collector{
 		m.metrics.bytes, m.metrics.resumed, m.metrics.repeated, m.metrics.failures, copiesByPhase{m},
+		gauge("migration_stuck", "Migrations to this node that make no progress or keep failing, without those that are paused, queued or throttled.",
+			func() float64 { return float64(len(m.stuck())) }),
 		gauge("migration_snapshots_given", "Snapshots that this node holds open for other nodes.",
 			func() float64 { return float64(m.leases.count()) }),
 		gauge("migration_throttle_bytes_per_second", "Current migration rate limit in each direction.", m.throttle.Rate),

@@ -42,6 +42,7 @@ func TestMetrics(t *testing.T) {
 		"migration_failures_total gone":       1,
 		"migration_failures_total other":      1,
 		"migration_failures_total spoilt":     0,
+		"migration_stuck":                     0,
 		"migration_snapshots_given":           0,
 		"migration_throttle_bytes_per_second": 1 << 20,
 	} {

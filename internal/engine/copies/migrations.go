@@ -49,6 +49,7 @@ type copying struct {
 	resumed  uint64
 	meter    migration.Meter
 	failures int
+	watchdog migration.Watchdog
 	// pin is the ID of the snapshot that from holds for this copy, "" for none.
 	// taken is set when only the log above the snapshot is still needed.
 	pin   string
@@ -206,6 +207,7 @@ func (c *copying) standing() migration.Applicant {
 func (c *copying) note(f func(*migration.Facts)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.watchdog.Excuse(time.Since(c.began), c.facts)
 	f(&c.facts)
 }
 
@@ -239,7 +241,7 @@ func (c *copying) silent() time.Duration {
 }
 
 // keep regularly tells the source that its snapshot is still in use, until the
-// context ends.
+// context ends. It also updates the watchdog, which must see progress even if no operator looks.
 func (c *copying) keep(ctx context.Context) {
 	ticker := time.NewTicker(keepEvery)
 	defer ticker.Stop()
@@ -249,6 +251,7 @@ func (c *copying) keep(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
+		c.status()
 		c.mu.Lock()
 		from, pin, taken := c.from, c.pin, c.taken
 		c.mu.Unlock()

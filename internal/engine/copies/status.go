@@ -16,6 +16,8 @@ type Copy struct {
 	Phase        migration.Phase
 	// Waiting is the reason why the copy makes no progress now, or "" if it does.
 	Waiting string
+	// Stuck is the cause if the copy is stuck, and otherwise "". See [migration.Watchdog].
+	Stuck string
 	// Bytes have been received, Resumed of them in an earlier attempt. Total is
 	// the approximate size of the snapshot, or 0 while it is unknown.
 	Bytes, Total, Resumed uint64
@@ -32,12 +34,16 @@ type Copy struct {
 
 // Report returns the status as operators read it. partitionID is the name of the partition.
 func (c Copy) Report(partitionID string) migration.Report {
+	waiting := c.Waiting
+	if c.Stuck != "" {
+		waiting = "it is stuck: " + c.Stuck
+	}
 	return migration.Report{
 		Partition: partitionID,
 		Node:      c.Node,
 		Source:    c.Source,
 		Phase:     string(c.Phase),
-		Waiting:   c.Waiting,
+		Waiting:   waiting,
 		Bytes:     c.Bytes,
 		Total:     c.Total,
 		Resumed:   c.Resumed,
@@ -77,7 +83,8 @@ func (m *Manager) Limits() migration.Settings { return m.throttle.Current() }
 
 // status returns the status of the copy for operators.
 func (c *copying) status() Copy {
-	behind := c.behind()
+	committed, behind := c.logPosition()
+	share := c.manager.throttleShare()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f := c.facts
@@ -92,11 +99,14 @@ func (c *copying) status() Copy {
 	}
 	phase, waiting := f.Phase()
 	c.meter = c.meter.Observe(time.Since(c.began), c.progress.Bytes)
+	age := time.Since(c.began)
+	c.watchdog.Observe(age, c.progress.Bytes, committed)
+	c.watchdog.Excuse(age, f)
 	s := Copy{
 		Partition: c.partition, Node: c.member.Node, Source: f.Source,
-		Phase: phase, Waiting: waiting,
+		Phase: phase, Waiting: waiting, Stuck: c.watchdog.Stuck(age, f, share),
 		Bytes: c.progress.Bytes, Total: c.progress.Total(), Resumed: c.resumed, Behind: behind,
-		Reason: c.reason, Age: time.Since(c.began), Failures: c.failures,
+		Reason: c.reason, Age: age, Failures: c.failures,
 	}
 	if s.Source == "" {
 		s.Source = f.Primary
@@ -110,11 +120,19 @@ func (c *copying) status() Copy {
 	return s
 }
 
-// behind returns how many entries the primary has committed that this copy
-// lacks.
-func (c *copying) behind() uint64 {
+// logPosition returns the last committed entry of this copy, and how many entries the primary has
+// committed that it lacks.
+func (c *copying) logPosition() (committed, behind uint64) {
 	if r := c.manager.node.Replica(c.partition); r != nil {
-		return r.Behind()
+		return r.Committed(), r.Behind()
 	}
-	return 0
+	return 0, 0
+}
+
+// throttleShare returns the bytes per second that the throttle leaves to each copy, or 0 without a limit.
+func (m *Manager) throttleShare() float64 {
+	rate := m.Limits().BytesPerSecond
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return float64(rate) / float64(max(1, len(m.open)))
 }

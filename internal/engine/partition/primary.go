@@ -79,19 +79,12 @@ func (r *Replica) tryCommit() {
 	if r.role != Recovering && r.role != Serving || !r.enoughInSync() {
 		return
 	}
-	through := r.lastBeforeBarrier()
-	r.awaited(func(m Member) {
-		if m == r.self {
-			through = min(through, r.synced)
-		} else if p := r.peer(m); p != nil {
-			through = min(through, p.match)
-		} else {
-			through = 0
-		}
-	})
+	through, laggard := r.storedThrough()
 	if through > r.commit {
 		r.announceCommit(through)
+		r.laggards.committed(r.commit, through)
 	}
+	r.laggards.next = laggard
 	marked := r.commit >= r.mark
 	if r.advance(through); !marked && r.commit >= r.mark {
 		for _, p := range r.peers {
@@ -102,6 +95,30 @@ func (r *Replica) tryCommit() {
 		r.proven = true
 		r.setRole(Serving, r.epoch)
 	}
+}
+
+// storedThrough returns the last LSN that every awaited replica has on disk, and that no barrier holds back. It
+// also returns the replica that is furthest behind, or the zero Member if a barrier is the limit.
+func (r *Replica) storedThrough() (through uint64, laggard Member) {
+	through = r.lastBeforeBarrier()
+	r.awaited(func(m Member) {
+		if stored := r.storedBy(m); stored <= through {
+			through = stored
+			laggard = m
+		}
+	})
+	return through, laggard
+}
+
+// storedBy returns the last LSN that a member is known to have on disk.
+func (r *Replica) storedBy(m Member) uint64 {
+	if m == r.self {
+		return r.synced
+	}
+	if p := r.peer(m); p != nil {
+		return p.match
+	}
+	return 0
 }
 
 // stepReply handles an answer from a peer.

@@ -81,6 +81,7 @@ type Replica struct {
 	handover   handover
 	tickets    uint64   // the last ticket issued for a comparison
 	barriers   []uint64 // in ascending order: see [Replica.AddBarrier]
+	laggards   laggards
 
 	// slowNodes is the argument of SetSlow.
 	slowNodes []string

@@ -49,7 +49,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	conn, buf, from, err := accept(w, req, cluster, r.self)
 	if err != nil {
 		r.refused(Handshake)
-		r.log.Warn("replication connection refused", "remote", req.RemoteAddr, "node", from.Node, "err", err)
+		r.log.Warn("replication connection refused", "remote", req.RemoteAddr, "peer", from.Node, "err", err)
 		return
 	}
 	if !r.admit(from, conn) {

@@ -60,7 +60,7 @@ var partitionRules = []Rule{
 		Name: "ack-before-fsync", Broken: "replicas answer before the disk has the entries",
 		Edits: []Edit{
 			{follower, "if len(r.writes) == 0 {", "if true {"},
-			{primary, "through = min(through, r.synced)", ""},
+			{primary, "return r.synced", "return r.log.last"},
 		},
 	},
 	{

@@ -29,6 +29,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
@@ -54,6 +55,8 @@ type Core struct {
 	Batches  *batch.Runner
 	Replicas *replica.Node
 	Engine   *engine.Node
+	// Clients observes the requests of this node's clients, in all APIs.
+	Clients *clients.Monitor
 
 	Log *slog.Logger
 	// Metrics is where features register their metrics. It puts "kvstore_" before each name.
@@ -106,6 +109,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	if err != nil {
 		return nil, errors.Join(err, c.Replicas.Close())
 	}
+	c.Clients = clients.New(clients.Options{Node: c.ID, Logger: c.Log, Partition: c.Router.Partition})
 	c.Buffers = opts.Buffers
 	c.Batches = batch.New(c.Router, cluster)
 	return c, nil

@@ -68,6 +68,33 @@ func TestTargetDiskFull(t *testing.T) {
 	})
 }
 
+// Every node needs every partition, so the cluster cannot place the replicas elsewhere.
+func TestStuckMigrationsAreReported(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	config := blobCluster()
+	config.Cluster.ReplicationFactor = 4
+	run(t, config, func(t *testing.T, w *world) {
+		w.setBlobs(blobs)
+		w.KillAndRestart(w.IDs()...) // so that the nodes delete the log with the blobs
+		w.settle()
+		w.throttle(slowRate)
+		w.Add(newcomer)
+		m := w.awaitCopy("has begun", func(m api.Migration) bool { return m.Bytes > 0 })
+		w.Disk(newcomer).SetFree(450 << 20)
+		w.awaitWaiting(m.Partition, "it is stuck: no progress for")
+		w.wantWarning("node-1", "to "+newcomer, "stuck", "free up space")
+		if stuck := w.Metric(newcomer, "kvstore_migration_stuck"); stuck == 0 {
+			t.Error("the metric has no stuck migration")
+		}
+
+		w.Disk(newcomer).SetFree(0)
+		w.throttle(0)
+		w.settle()
+		w.awaitWarning("stuck", false)
+	})
+}
+
 // Each of three nodes has about two thirds of the data.
 func TestOldDataLeaveTheDisk(t *testing.T) {
 	t.Parallel()

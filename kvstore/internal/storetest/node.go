@@ -247,7 +247,7 @@ func (p *Node) routes() http.Handler {
 	if p.WrapCopies != nil {
 		peers.Handle(engine.CopiesPath, p.WrapCopies(ofEngine))
 	}
-	r := rest.NewRouter(rest.Guard(p.Core.Router.Admission(), routes)...)
+	r := rest.NewRouter(rest.Guard(p.Core.Router.Admission(), nil, routes)...)
 	p.calls = multiplex.NewServer(peers)
 	r.Handle(multiplex.Path, p.calls)
 	r.PathPrefix(engine.Path).Handler(peers)

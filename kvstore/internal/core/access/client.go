@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -29,4 +30,9 @@ func ClientOf(r *http.Request) (route.Client, error) {
 	var err error
 	client.Database, err = rest.Database(r.URL.Query())
 	return client, err
+}
+
+// SenderOf identifies the client of an HTTP request, or of the binary connection that it opens.
+func SenderOf(r *http.Request, apiName string) clients.Identity {
+	return clients.Identity{API: apiName, User: From(r.Context()).User().Name, Name: r.UserAgent()}
 }

@@ -28,7 +28,7 @@ var redisCommands = setOf(
 	// Functions, and the control of the server
 	"fcall fcall_ro function script|debug",
 	"acl bgrewriteaof bgsave failover monitor psync replicaof save shutdown slaveof sync",
-	"client|kill client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite",
+	"client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite",
 	"cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots",
 	"cluster|forget cluster|meet cluster|replicate cluster|reset cluster|setslot",
 	// Redis clients can send these to this server, but scripts cannot call them. They can call KEYS once
@@ -46,7 +46,7 @@ func setOf(lines ...string) map[string]bool {
 }
 
 // RedisHas reports whether Redis would execute a command that is unknown here. A subcommand is written
-// as in "client|kill". Any name with a dot counts, because it belongs to a module of Redis, as
+// as in "client|pause". Any name with a dot counts, because it belongs to a module of Redis, as
 // JSON.SET does.
 func RedisHas(name []byte) bool {
 	const longest = 64

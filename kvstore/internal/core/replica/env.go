@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -11,6 +12,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
+
+// longSleep is well below the interval at which [task.Task.Await] wakes up, which divides a long wait.
+const longSleep = 20 * time.Millisecond
 
 // env connects one request to this node's log, keys and scheduler. It implements [primary.Log],
 // [primary.Keys] and [primary.Task]. The methods that need nothing of the request come from the embedded
@@ -23,6 +27,8 @@ type env struct {
 	// write to the disk and send to the other replicas. [Attempt.Start] passes it to the node's
 	// [outbox].
 	appended engine.Outbox
+	// awaited is the LSN whose commit the request waits for. Until it is set, the request can only wait for keys.
+	awaited uint64
 }
 
 func (e *env) interfaces() primary.Env {
@@ -50,9 +56,13 @@ func (e *env) Append(entry []byte) (partition.Position, error) {
 	return e.Replica.Append(&e.appended, entry)
 }
 
-func (e *env) WaitFor(lsn uint64) <-chan error { return e.Replica.WaitFor(lsn, e.task.Wake) }
+func (e *env) WaitFor(lsn uint64) <-chan error {
+	e.awaited = lsn
+	return e.Replica.WaitFor(lsn, e.task.Wake)
+}
 
 func (e *env) Confirm(epoch uint64) error {
+	defer e.task.Trace.Since(trace.Lease, time.Now())
 	e.task.Leave()
 	defer e.task.Return()
 	ctx, cancel := context.WithDeadline(e.ctx, e.deadline)
@@ -71,6 +81,22 @@ func errSlow(partition uint32) error {
 	return api.Errorf(api.CodeUnavailable, "partition-%d: the request timed out while it read its keys, and was not executed", partition)
 }
 
-func (e *env) Sleep() bool { return e.task.Await(e.ctx, e.deadline) }
+func (e *env) Sleep() bool {
+	defer e.traceSleep(time.Now())
+	return e.task.Await(e.ctx, e.deadline)
+}
+
+// traceSleep records a sleep that ends now. To name a replica takes the lock of the log, so only a long wait does.
+func (e *env) traceSleep(began time.Time) {
+	took := time.Since(began)
+	cause := trace.Cause{Kind: trace.Commit}
+	switch {
+	case e.awaited == 0:
+		cause.Kind = trace.Lock
+	case took >= min(e.task.Trace.Detail(), longSleep):
+		cause = e.CommitCause(e.awaited)
+	}
+	e.task.Trace.Add(cause, took)
+}
 
 func (e *env) Waker() primary.Waker { return e.task }

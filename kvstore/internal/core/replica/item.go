@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -31,6 +32,7 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 	}
 
 	if !r.node.readLatency.quick() {
+		defer t.Trace.Since(trace.Disk, time.Now())
 		t.Leave()
 		defer t.Return()
 	}

@@ -26,9 +26,6 @@ func (a *Attempt) orderAfter(earlier engine.Appended) {
 	a.Barrier = &a.barrier
 }
 
-// Deadline returns the time at which the attempt gives up.
-func (a *Attempt) Deadline() time.Time { return a.env.deadline }
-
 // Entry returns the log entry whose commit the request waits for.
 func (a *Attempt) Entry() engine.Appended {
 	return engine.Appended{Replica: a.env.Replica.Replica, Position: partition.Position{Epoch: a.Epoch(), LSN: a.Result().After}}
@@ -44,6 +41,9 @@ func (a *Attempt) Received() bool {
 	}
 	return a.env.Received(a.Epoch(), a.Result().After, a.env.task.Wake)
 }
+
+// Sleep waits like the write procedure does, for example until [Attempt.Received] may have changed.
+func (a *Attempt) Sleep() bool { return a.env.Sleep() }
 
 // pipelineDelay is the longest time that a write in a client's pipeline is held back from the disk,
 // while it waits for the remaining commands of that pipeline.

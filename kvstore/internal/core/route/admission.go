@@ -1,6 +1,9 @@
 package route
 
 import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -14,6 +17,7 @@ func (rt *Router) LargeLimits() *limits.Request { return rt.admission.Limits }
 // acquire blocks until a call has a slot, so its task must have left the event loop: see [task.Task.Leave].
 // The caller calls release exactly once.
 func (c *call) acquire(slots admission.Semaphore) (release func(), err error) {
+	defer c.caller.Task.Trace.Since(trace.Admission, time.Now())
 	if err := slots.Acquire(c.caller.Context, admission.MaxWait(c.deadline)); err != nil {
 		return nil, err
 	}

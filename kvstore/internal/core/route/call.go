@@ -72,7 +72,7 @@ func (c *call) open(rt *Router, caller *Caller, timeout time.Duration) {
 	c.partition = -1
 	c.elsewhere = caller.Elsewhere
 	c.memory = caller.Memory
-	c.start = time.Now()
+	c.start = rt.now()
 	c.deadline = caller.deadline(c.start, timeout)
 }
 
@@ -82,6 +82,7 @@ func (c *call) retryUntil(deadline time.Time) {
 	c.route = c.router.engine.Route(c.caller.Context, c.partition)
 	c.route.Deadline = deadline
 	c.route.Task = c.caller.Task
+	c.route.Trace = c.caller.Task.Trace
 }
 
 // begin makes attempts until one is in flight, or until the call has its result.

@@ -45,7 +45,7 @@ type Caller struct {
 	// requests need not read the clock again.
 	RespondedAt time.Time
 	// Forwarded is set if the caller is another node, which sends steps of transactions or the requests of
-	// its own clients. That node reports their latency, so this one does not.
+	// its own clients. That node counts them as reads, so this one does not.
 	Forwarded bool
 	// Relayed is set with Forwarded, unless that node uses HTTP. Its router decides whether to retry with
 	// higher limits or more time, so this one only returns the error.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -28,10 +29,12 @@ type Client struct {
 // callers has unused callers. A caller is large, because it contains the memory for its request.
 var callers = sync.Pool{New: func() any { return new(Caller) }}
 
-// NewCaller returns a caller for the client's Redis commands. Its task must be closed.
+// NewCaller returns a caller for the client's Redis commands. Its task must be closed, and has the trace of
+// the context.
 func (c Client) NewCaller(ctx context.Context) *Caller {
 	caller, _ := callers.Get().(*Caller)
 	*caller = Caller{Context: ctx, Task: task.New(), Permissions: c.Permissions, Database: c.Database, BeforeLarge: c.BeforeLarge, Memory: c.Memory}
+	caller.Task.Trace = trace.From(ctx)
 	if c.NoForward {
 		caller.Elsewhere = Reject
 	}

@@ -10,7 +10,9 @@ import (
 // startGroup starts the coordinator of a group that the waitlist has formed. The coordinator has a task
 // of its own, because it works for many callers, and goes on after they have their responses.
 func (rt *Router) startGroup(group *txn.Group) {
+	group.Trace.Start(group.Submissions[0].Detail)
 	rt.coordinators.Go(func(t *task.Task) {
+		t.Trace = &group.Trace.Request
 		if releaseSlot := group.Submissions[0].ReleaseSlot; releaseSlot != nil {
 			defer releaseSlot()
 		}

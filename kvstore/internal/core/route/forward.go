@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -65,6 +66,9 @@ func (c *call) send(m message.Request, options rpcOptions) error {
 		return &peer.NotExecuted{Cause: err}
 	}
 	frame := binaryconn.Options{Timeout: deadline.Sub(now), NoForward: true, Pipelined: options.pipelined}
+	if c.caller.Task.Trace != nil {
+		frame.ExplainAfter = c.caller.Task.Trace.Detail()
+	}
 	if c.memory != nil {
 		frame.Quota = c.router.Quota()
 		frame.MayDrop = options.droppable
@@ -104,6 +108,7 @@ func (c *call) receive() ([]message.Reply, error) {
 }
 
 func (c *call) awaitResponse() ([]message.Reply, error) {
+	defer c.traceForward(time.Now())
 	sent := c.remote.sent
 	for !sent.Done() {
 		if !c.awaitPrimary() && !sent.Done() {
@@ -112,6 +117,12 @@ func (c *call) awaitResponse() ([]message.Reply, error) {
 		}
 	}
 	return sent.Response(c.remote.commands)
+}
+
+// traceForward records a wait for the primary that ends now, as far as possible with the primary's own causes.
+func (c *call) traceForward(began time.Time) {
+	forward := trace.Cause{Kind: trace.Forward, Node: c.route.Primary.ID}
+	c.caller.Task.Trace.AddExplained(forward, time.Since(began), c.remote.sent.TakeExplanation())
 }
 
 // awaitPrimary waits until the primary sends something about the RPC. It returns false if the time

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
@@ -26,9 +27,6 @@ type metrics struct {
 	// panicLog limits the stacks in the log, because clients retry a request that fails.
 	panicLog rate.Sometimes
 
-	slowRequest atomic.Int64 // a time.Duration
-	slowLog     rate.Sometimes
-	onResponse  atomic.Pointer[func(took time.Duration, err error)]
 	onRejection atomic.Pointer[func(command.Refusal)]
 }
 
@@ -60,7 +58,6 @@ func newMetrics() *metrics {
 			Help: "Requests that failed because of a bug in this node. The log has the stack trace.",
 		}),
 		panicLog: rate.Sometimes{First: 10, Interval: time.Second},
-		slowLog:  rate.Sometimes{Interval: time.Second},
 	}
 	m.readsHere = m.reads.WithLabelValues("here")
 	m.readsElsewhere = m.reads.WithLabelValues("elsewhere")
@@ -83,14 +80,6 @@ func (rt *Router) registerMetrics(to prometheus.Registerer) error {
 	return errors.Join(to.Register(m.requests), to.Register(m.duration), to.Register(m.reads), to.Register(m.panics), to.Register(stuck), to.Register(quota))
 }
 
-// SetSlowRequest sets the time from which on a request is logged as slow, at most one per
-// second. 0 turns this off.
-func (rt *Router) SetSlowRequest(d time.Duration) { rt.metrics.slowRequest.Store(int64(d)) }
-
-// OnResponse sets a function that is called for each request which a client has sent to this node. It
-// must not block.
-func (rt *Router) OnResponse(f func(took time.Duration, err error)) { rt.metrics.onResponse.Store(&f) }
-
 // Declare creates the metrics for an operation that a feature will pass to [Router.Observe], such as
 // "scan". They then show 0 before its first request, instead of being absent.
 func (rt *Router) Declare(op string) {
@@ -98,13 +87,10 @@ func (rt *Router) Declare(op string) {
 	rt.metrics.duration.WithLabelValues(op)
 }
 
-// Observe counts a request that began at start, and logs it if it was slow. The partition is -1 if it is
-// unknown. forwarded is set if another node has received the request from the client.
-//
-// It is for operations that do not pass through [Router.Do] or [Router.Place], such as scans. Those two
-// count their requests themselves.
-func (rt *Router) Observe(op string, partition int, forwarded bool, start time.Time, err error) {
-	rt.observe(op, partition, forwarded, time.Since(start), err)
+// Observe counts a request that began at start. It is for operations that do not pass through [Router.Do] or
+// [Router.Place], such as scans. Those two count their requests themselves.
+func (rt *Router) Observe(op string, start time.Time, err error) {
+	rt.observe(op, time.Since(start), err)
 }
 
 // record counts a request that has ended, and tells its caller about it.
@@ -138,7 +124,10 @@ func (r *request) outcome() error {
 // and not if it is invalid or was redirected.
 func (c *call) count(request *command.Request, took time.Duration, err error) {
 	rt := c.router
-	rt.observe(request.Label, c.partition, c.caller.Forwarded, took, err)
+	rt.observe(request.Label, took, err)
+	if t := c.caller.Task.Trace; t.NeedsName() {
+		t.Name(c.subject(request))
+	}
 	switch {
 	case c.caller.Forwarded, request.Writes && !request.ProbablyReads:
 	case c.sentRPC:
@@ -148,14 +137,21 @@ func (c *call) count(request *command.Request, took time.Duration, err error) {
 	}
 }
 
-func (rt *Router) observe(op string, partition int, forwarded bool, took time.Duration, err error) {
+// subject describes a request of the call for its trace.
+func (c *call) subject(request *command.Request) trace.Subject {
+	subject := trace.Subject{Op: request.Label, Database: request.Database, Partition: c.partition}
+	if len(request.Keys) > 0 {
+		subject.Key = request.Keys[0]
+	}
+	isValid := c.partition >= 0
+	if isValid && !request.Operations && len(request.Commands) == 1 {
+		subject.Op = command.Lookup(request.Commands[0][0]).Name
+	}
+	return subject
+}
+
+func (rt *Router) observe(op string, took time.Duration, err error) {
 	m := rt.metrics
-	if onResponse := m.onResponse.Load(); onResponse != nil && !forwarded {
-		(*onResponse)(took, err)
-	}
-	if slow := time.Duration(m.slowRequest.Load()); slow > 0 && took >= slow {
-		m.slowLog.Do(func() { rt.log.Warn("slow request", "op", op, "partition", partition, "took", took, "err", err) })
-	}
 	if s, ok := m.succeeded[op]; ok && err == nil {
 		s.requests.Inc()
 		s.duration.Observe(took.Seconds())

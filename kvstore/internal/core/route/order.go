@@ -78,7 +78,7 @@ func (o *pipelineOrder) awaitReceived() {
 		if len(oldest.route.Partition.InSync) < 2 { // no other replica can receive it, so it needs the disk
 			oldest.router.replicas.FlushPipelines(oldest.caller.Task)
 		}
-		if !oldest.caller.sleep(oldest.local.Deadline()) {
+		if !oldest.local.Sleep() {
 			for _, write := range o.writes {
 				write.await()
 			}

@@ -1,6 +1,8 @@
 package route
 
 import (
+	"time"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -76,6 +78,7 @@ func (p *pipelineCall) fixOrder() bool {
 // awaitAppend waits until the primary on another node reports that it has appended the request to its log.
 // It returns false if the response comes first, or if the time is up.
 func (p *pipelineCall) awaitAppend() bool {
+	defer p.traceForward(time.Now())
 	for !p.remote.sent.Done() {
 		if size, appended := p.remote.sent.Placed(); appended {
 			p.reportedSize = size

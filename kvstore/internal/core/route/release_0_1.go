@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -35,6 +37,7 @@ func (r *request) forwardOverHTTP() (err error) {
 }
 
 func (r *request) executeOnOld() ([]message.Reply, error) {
+	defer r.caller.Task.Trace.SinceOn(trace.Forward, r.route.Primary.ID, time.Now())
 	r.caller.Task.Leave()
 	defer r.caller.Task.Return()
 	ctx, cancel := context.WithDeadline(r.caller.Context, r.deadline)

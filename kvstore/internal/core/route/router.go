@@ -70,6 +70,8 @@ type Router struct {
 	// [Router.NewRound].
 	round atomic.Uint64
 
+	// created is the base of [Router.now].
+	created time.Time
 	// started is closed when requests no longer wait for this node to get a current cluster map after its
 	// start: see [Router.AwaitStart].
 	started chan struct{}
@@ -89,6 +91,7 @@ func New(opts Options) (*Router, error) {
 		log:       opts.Logger,
 		metrics:   newMetrics(),
 		admission: opts.Admission,
+		created:   time.Now(),
 		started:   make(chan struct{}),
 	}
 	if err := rt.registerMetrics(opts.Registerer); err != nil {
@@ -119,6 +122,9 @@ func (rt *Router) Close() {
 	rt.conns.Close()
 	rt.largeConns.Close()
 }
+
+// now is [time.Now] for timeouts and durations. It costs half as much, because it does not read the time of day.
+func (rt *Router) now() time.Time { return rt.created.Add(time.Since(rt.created)) }
 
 // Partition returns the partition of a key.
 func (rt *Router) Partition(key []byte) (int, error) {

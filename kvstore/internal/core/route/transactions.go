@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
@@ -116,6 +117,7 @@ func (t transaction) commit() ([]command.Response, error) {
 		Home:     coordinator.ID(),
 		Deadline: t.deadline.Add(-min(reportTime, time.Until(t.deadline)/8)),
 		Wake:     t.caller.Task.Wake,
+		Detail:   t.caller.Task.Trace.Detail(),
 	}
 	if requests.Large {
 		t.caller.Task.Leave()
@@ -147,6 +149,7 @@ func (t transaction) commit() ([]command.Response, error) {
 // awaitSubmission waits for the responses to a submission. At the deadline it takes it off the waitlist.
 func (t transaction) awaitSubmission(submission *txn.Submission) ([]command.Response, error) {
 	waitlist := t.router.waitlist
+	defer t.traceSubmission(submission, time.Now())
 	for {
 		responses, done, err := waitlist.Result(submission)
 		if done {
@@ -161,4 +164,17 @@ func (t transaction) awaitSubmission(submission *txn.Submission) ([]command.Resp
 		return nil, errUncommitted
 	}
 	return nil, errKeysLocked
+}
+
+// traceSubmission records the wait for a submission that has ended. Its group explains the time since it started.
+// Before that, the submission has waited for the keys of other transactions.
+func (t transaction) traceSubmission(submission *txn.Submission, began time.Time) {
+	took := time.Since(began)
+	var ran time.Duration
+	if group := t.router.waitlist.GroupOf(submission); group != nil {
+		elapsed, explanation := group.Trace.Explain()
+		ran = min(took, elapsed)
+		t.caller.Task.Trace.AddExplained(trace.Cause{Kind: trace.Commit}, ran, explanation)
+	}
+	t.caller.Task.Trace.Add(trace.Cause{Kind: trace.Lock}, took-ran)
 }

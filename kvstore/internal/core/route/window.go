@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -43,7 +44,9 @@ func (rt *Router) AdmitWrites(ctx context.Context, t *task.Task, requests ...mes
 	timeout := rt.windowTimeout(ctx)
 	if slot == nil {
 		slot = rt.admission.Window.Enter(ctx, weight, timeout)
+		t.Trace.Since(trace.Admission, began)
 	}
+	defer t.Trace.Since(trace.Backpressure, time.Now())
 	rt.replicas.AwaitStorage(ctx, min(maxStorageWait, timeout-time.Since(began)))
 	return slot
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
@@ -23,6 +24,8 @@ type Group struct {
 	Submissions []*Submission
 	// Home is the partition whose primary coordinates the transaction: see [Home].
 	Home Home
+	// Trace has the waits of the task that coordinates the group, and of the earlier groups that it continues.
+	Trace trace.Helper
 
 	waitlist *Waitlist
 	// requests is the result of [Group.Requests], or nil before its first call.
@@ -243,6 +246,7 @@ func (g *Group) restart(submissions []*Submission, patient bool) {
 		next.Home = next.Submissions[0].Home
 	}
 	if len(next.Submissions) > 0 {
+		next.Trace.Continue(&g.Trace)
 		g.waitlist.start(next)
 	}
 }

@@ -22,6 +22,8 @@ type Submission struct {
 	Deadline time.Time
 	// Wake is called when [Waitlist.Result] has the result. It must not block.
 	Wake func()
+	// Detail is [trace.Request.Detail] of the caller, for [Group.Trace].
+	Detail time.Duration
 	// ReleaseSlot is set for a large request, which holds a semaphore slot. The task that coordinates its group calls
 	// it when the transaction has ended, which is after the result.
 	ReleaseSlot func()

@@ -155,6 +155,13 @@ func (w *Waitlist) Result(s *Submission) (answers []command.Response, done bool,
 	return s.answers, s.ended, s.err
 }
 
+// GroupOf returns the last group that has started with a submission, or nil.
+func (w *Waitlist) GroupOf(s *Submission) *Group {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return s.group
+}
+
 // Leave withdraws a submission whose caller gives up, for example at its deadline. It returns false
 // if the requests are certain never to take effect. It returns true if it is too late for that,
 // because the [Home] has begun to append the writes of their group.

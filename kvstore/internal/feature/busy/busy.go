@@ -1,8 +1,9 @@
-// Package busy tells operators which partitions and keys get the most requests.
+// Package busy tells operators which partitions and keys get the most requests, and which clients cost the most.
+// It also lets them disconnect a client.
 //
 // Each node samples the commands that it executes, and keeps the last seconds. A
 // transaction counts on its home, for the partitions of all its keys. The node that a user asks adds
-// up the reports of all nodes, and leaves out the keys that the user may not read.
+// up the reports of all nodes, and leaves out the keys and clients that the user may not see.
 package busy
 
 import (
@@ -10,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
@@ -21,6 +24,8 @@ type Service struct {
 	core    *core.Core
 	sampler *sampler
 	window  window
+	reports feature.Survey[peer.None, report]
+	kills   feature.Survey[api.ClientFilter, int]
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -30,6 +35,8 @@ type Service struct {
 func New(c *core.Core) *Service {
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Service{core: c, sampler: newSampler(c.Router.Partition), stop: stop}
+	s.reports = feature.Survey[peer.None, report]{Endpoint: &reportEndpoint, Serve: s.report}
+	s.kills = feature.Survey[api.ClientFilter, int]{Endpoint: &killEndpoint, Serve: s.killHere}
 	c.Replicas.OnRequest(s.sampler.observe)
 	s.running.Go(func() { s.run(ctx) })
 	return s
@@ -46,7 +53,7 @@ func (s *Service) run(ctx context.Context) {
 			return
 		case <-ticker.C:
 			now := time.Now()
-			s.window.add(s.sampler.take(), now.Sub(began))
+			s.window.add(s.sampler.take(), s.core.Clients.TakeUsage(), now.Sub(began))
 			began = now
 		}
 	}

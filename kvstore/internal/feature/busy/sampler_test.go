@@ -58,7 +58,7 @@ func TestOneBusyKeyAmongManyIsFoundBySampling(t *testing.T) {
 			for range hot {
 				s.observe(write)
 			}
-			w.add(s.take(), time.Second)
+			w.add(s.take(), nil, time.Second)
 		}
 
 		r := w.report()
@@ -99,7 +99,7 @@ func TestSuddenLoadOnManyKeysNeedsLittleMemory(t *testing.T) {
 		t.Errorf("%d keys were kept, and the counts are %+v", len(second.keys), all)
 	}
 	var w window
-	w.add(second, time.Second)
+	w.add(second, nil, time.Second)
 	if kept := len(w.seconds[0].keys); kept != keptKeys {
 		t.Errorf("the window has %d keys of a second, want %d", kept, keptKeys)
 	}
@@ -133,7 +133,7 @@ func TestLongKeyIsTruncated(t *testing.T) {
 	s := newSampler(hashPartition)
 	s.observe(planOf(t, "GET "+strings.Repeat("k", api.MaxKeyBytes)))
 	var w window
-	w.add(s.take(), time.Second)
+	w.add(s.take(), nil, time.Second)
 	if keys := w.report().Keys; len(keys) != 1 || len(keys[0].Name) != api.MaxBusyKeyBytes || !keys[0].Truncated {
 		t.Errorf("the keys are %+v", keys)
 	}
@@ -152,7 +152,7 @@ func BenchmarkSampling(b *testing.B) {
 					for _, plan := range plans {
 						s.observe(plan)
 					}
-					w.add(s.take(), time.Second)
+					w.add(s.take(), nil, time.Second)
 				}
 				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*perSecond), "ns/command")
 			})

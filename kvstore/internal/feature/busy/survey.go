@@ -3,7 +3,6 @@ package busy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -26,50 +26,42 @@ var reportEndpoint = peer.Endpoint[peer.None, report]{
 	MaxAnswerBytes: maxReportBytes,
 }
 
-// PeerRoutes adds the route on which other nodes ask for this node's report.
+// PeerRoutes adds the routes on which other nodes ask for this node's report, and have it close connections.
 func (s *Service) PeerRoutes(mux *http.ServeMux) {
-	serve := func(context.Context, peer.None) (report, error) { return s.window.report(), nil }
-	mux.Handle(reportEndpoint.Pattern(), reportEndpoint.Serve(serve))
+	s.reports.Register(mux)
+	s.kills.Register(mux)
 }
 
-// survey returns the rates of the whole cluster, with at most limit keys that the rights cover.
-func (s *Service) survey(ctx context.Context, rights rest.Permissions, limit int) (api.Busy, error) {
+// report returns the report of this node.
+func (s *Service) report(context.Context, peer.None) (report, error) {
+	r := s.window.report()
+	usage, length := s.window.usage()
+	r.Clients = reportClients(s.core.Clients.MergeClosed(usage), length)
+	return r, nil
+}
+
+// survey returns the rates of the whole cluster, with at most limit keys and clients that the user may see.
+func (s *Service) survey(ctx context.Context, session *access.Session, limit int) (api.Busy, error) {
 	m, err := s.core.Map()
 	if err != nil {
 		return api.Busy{}, err
 	}
-	busy := api.Busy{Seconds: windowSeconds}
-	reports := map[string]report{}
-	for _, result := range peer.Survey(ctx, s.core.ID, s.core.Cluster.HoldsLease(), m, s.ask) {
-		if result.Err != nil {
-			busy.Missing = append(busy.Missing, api.MissingNode{Node: result.Node.ID, Reason: reasonOf(result.Err)})
-			continue
+	reports, missing := s.reports.Run(ctx, s.core, m, peer.None{})
+	user := session.User()
+	busy := api.Busy{
+		Seconds:    windowSeconds,
+		Partitions: sumPartitions(m, reports),
+		Keys:       sumKeys(m, reports, session, limit),
+		Clients:    rankClients(reports, user, limit),
+		Restricted: !user.Role.Includes(api.RoleAdmin),
+		Missing:    missing,
+	}
+	for _, node := range slices.Sorted(maps.Keys(reports)) {
+		if reports[node].Clients == nil {
+			busy.ClientsMissing = append(busy.ClientsMissing, api.MissingNode{Node: node, Reason: api.ReasonEarlierRelease})
 		}
-		reports[result.Node.ID] = result.Answer
 	}
-	busy.Partitions = sumPartitions(m, reports)
-	busy.Keys = sumKeys(m, reports, rights, limit)
 	return busy, nil
-}
-
-func (s *Service) ask(ctx context.Context, n *clusterkit.Node) (_ report, err error) {
-	defer s.core.Router.Recover(func(panicked error) { err = panicked })
-	if n.ID == s.core.ID {
-		return s.window.report(), nil
-	}
-	return reportEndpoint.Call(ctx, s.core.Engine.Peers(), n.IP, peer.None{})
-}
-
-// reasonOf says why a node has not reported.
-func reasonOf(err error) string {
-	switch {
-	case errors.Is(err, peer.ErrDown):
-		return "it is down"
-	case peer.StatusOf(err) == http.StatusNotFound:
-		return api.ReasonEarlierRelease
-	default:
-		return "it is not responding"
-	}
 }
 
 // sumPartitions returns all partitions, the busiest first. reports are by node.

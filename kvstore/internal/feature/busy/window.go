@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 )
 
 const (
@@ -25,13 +26,16 @@ type window struct {
 // second does not change once it is in the window. It is longer than its name on a node that stalls.
 type second struct {
 	tally
-	length time.Duration
+	clients clients.Tally
+	length  time.Duration
 }
 
 // report is what a node tells the others about its window. Its JSON must not change between releases.
 type report struct {
 	Partitions map[int]api.Rates `json:"partitions"`
 	Keys       []reportedKey     `json:"keys"`
+	// Clients is nil before protocol 6.
+	Clients []reportedClient `json:"clients"`
 }
 
 type reportedKey struct {
@@ -47,17 +51,30 @@ func (k reportedKey) id() keyID {
 }
 
 // add appends a second, and drops the oldest one if the window is full.
-func (w *window) add(samples tally, length time.Duration) {
+func (w *window) add(samples tally, usage clients.Tally, length time.Duration) {
 	samples.keys = busiest(samples.keys, keptKeys)
+	usage = usage.Limit(keptClients)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.seconds) == windowSeconds {
 		w.seconds = slices.Delete(w.seconds, 0, 1)
 	}
-	w.seconds = append(w.seconds, second{samples, length})
+	w.seconds = append(w.seconds, second{samples, usage, length})
 }
 
-// report returns the rates over the whole window.
+// usage returns what the clients have cost in the whole window, and its length.
+func (w *window) usage() (sum clients.Tally, length time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sum = clients.Tally{}
+	for _, s := range w.seconds {
+		sum.AddLater(s.clients)
+		length += s.length
+	}
+	return sum, length
+}
+
+// report returns the rates of the partitions and keys over the whole window.
 func (w *window) report() report {
 	w.mu.Lock()
 	seconds := slices.Clone(w.seconds)

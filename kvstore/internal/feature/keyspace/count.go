@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -106,6 +108,7 @@ func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node, v View) (ma
 	if n.ID == k.core.ID {
 		return k.CountKeys(ctx, v.Database), nil
 	}
+	defer trace.From(ctx).SinceOn(trace.Forward, n.ID, time.Now())
 	return countsEndpoint.Call(ctx, k.core.Engine.Peers(), n.IP, v.Database)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -90,6 +91,9 @@ func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (
 
 	if target.Replica != nil || !keepsQueues(target.Primary) {
 		return l.serve(ctx, target, q)
+	}
+	if q.Wait == 0 {
+		defer trace.From(ctx).SinceOn(trace.Forward, target.Primary.ID, time.Now())
 	}
 	a, err := l.send(ctx, target.Primary.IP, q)
 	if q.Action == actionJoin && errors.As(err, new(*peer.NotExecuted)) {

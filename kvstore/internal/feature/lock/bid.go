@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -74,6 +75,8 @@ type outcome struct {
 	// Error says why the [bid] has not got the lock, for example because it is held. An error in asking
 	// the queue is in Queue.Error instead.
 	Error *api.Error `json:"error,omitempty"`
+	// Waits explain a [bid] that was slow.
+	Waits []trace.Wait `json:"waits,omitempty"`
 }
 
 // submit executes a [bid] for a client, and returns the lock if the bid has got it. If the client has
@@ -87,7 +90,7 @@ func (l *Locks) submit(client context.Context, b *bid) (api.Lock, outcome, error
 	if d, ok := client.Deadline(); ok && d.Before(deadline) {
 		deadline = d
 	}
-	ctx, cancel := context.WithDeadline(l.running, deadline)
+	ctx, cancel := context.WithDeadline(trace.With(l.running, trace.From(client)), deadline)
 	defer cancel()
 
 	o, err := l.settle(ctx, b)

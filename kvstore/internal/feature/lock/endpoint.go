@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -126,7 +127,9 @@ func (l *Locks) sendBid(ctx context.Context, target *engine.Route, b bid) (outco
 		return outcome{}, err
 	}
 	defer done()
+	began := time.Now()
 	o, err := bidEndpoint.Call(ctx, l.core.Engine.Peers(), target.Primary.IP, b)
+	traceBid(trace.From(ctx), target.Primary.ID, &b, time.Since(began), o.Waits)
 	switch {
 	case errors.Is(err, peer.ErrOutcomeUnknown), peer.StatusOf(err) == http.StatusInternalServerError:
 		return o, errInDoubt(b.name())
@@ -137,9 +140,25 @@ func (l *Locks) sendBid(ctx context.Context, target *engine.Route, b bid) (outco
 	}
 }
 
+// traceBid records the time that a [bid] has taken on a primary. If it was allowed to wait in the queue, only the
+// waits that the primary names count, and not the rest of the time.
+func traceBid(t *trace.Request, primary string, b *bid, took time.Duration, explanation []trace.Wait) {
+	if b.Question.Wait == 0 {
+		t.AddExplained(trace.Cause{Kind: trace.Forward, Node: primary}, took, explanation)
+		return
+	}
+	for _, wait := range explanation {
+		if wait.Kind != trace.Execution {
+			t.Add(wait.On(primary), wait.Took)
+		}
+	}
+}
+
 // answerBid executes a [bid] that another node has sent. It returns any error as part of the outcome.
 func (l *Locks) answerBid(ctx context.Context, b bid) (outcome, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	var helper trace.Helper
+	helper.Start(l.core.Clients.Detail())
+	ctx, cancel := context.WithCancel(trace.With(ctx, &helper.Request))
 	defer cancel()
 	stop := context.AfterFunc(l.running, cancel)
 	defer stop()
@@ -150,6 +169,7 @@ func (l *Locks) answerBid(ctx context.Context, b bid) (outcome, error) {
 		return err
 	})
 	o.Queue.Error = asAPIError(err)
+	_, o.Waits = helper.Explain()
 	return o, nil
 }
 

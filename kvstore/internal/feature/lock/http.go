@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -51,6 +52,7 @@ func withName(handle func(w http.ResponseWriter, r *http.Request, name string) (
 			rest.Fail(w, api.Errorf(api.CodeBadRequest, "the name of the lock is missing or not percent-encoded"))
 			return
 		}
+		trace.From(r.Context()).Name(trace.Subject{Op: "lock", Key: key(name), Partition: -1})
 		lock, err := handle(w, r, name)
 		if err != nil || lock == nil {
 			rest.RespondEmpty(w, err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -70,6 +71,7 @@ func (t term) awaitOpen(ctx context.Context) error {
 	if left <= 0 {
 		return nil
 	}
+	defer trace.From(ctx).Since(trace.Failover, time.Now())
 	return sleep.ForCause(ctx, left)
 }
 

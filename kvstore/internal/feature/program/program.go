@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -167,15 +168,26 @@ func (h *Host) use(ctx context.Context, f func(context.Context) error) error {
 	return f(ctx)
 }
 
+// call is the memory for one [Host.Do], in one allocation.
+type call struct {
+	caller   route.Caller
+	observed clients.Request
+}
+
 // Do is [route.Router.Do] for one command whose reply is a value.
 func (h *Host) Do(ctx context.Context, timeout time.Duration, args ...[]byte) (value []byte, err error) {
 	err = h.use(ctx, func(ctx context.Context) error {
-		caller := &route.Caller{Context: ctx, Task: task.New(), Timeout: timeout}
-		defer caller.Task.Close()
-		replies, err := h.Router.Do(caller, message.Request{Commands: []message.Args{args}})
+		c := &call{caller: route.Caller{Context: ctx, Task: task.New(), Timeout: timeout}}
+		defer c.caller.Task.Close()
+		c.observed.Begin(h.Clients.Embedded(), clients.Identity{API: api.APIEmbedded})
+		c.caller.Task.Trace = &c.observed.Trace
+		request := message.Request{Commands: []message.Args{args}}
+		replies, err := h.Router.Do(&c.caller, request)
 		if err == nil {
 			value = replies[0].Bytes
 		}
+		c.observed.Transferred(message.RequestBytes(request), len(value))
+		c.observed.End("call", err)
 		return err
 	})
 	return value, err

@@ -38,6 +38,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -161,7 +162,9 @@ func (b *Broker) await(caller *route.Caller, try func() error) error {
 		if !again {
 			return err
 		}
+		began := time.Now()
 		inTime := caller.Task.Await(caller.Context, deadline)
+		caller.Task.Trace.Since(trace.Publish, began)
 		b.mu.Lock()
 		delete(b.waiting, caller.Task)
 		b.mu.Unlock()

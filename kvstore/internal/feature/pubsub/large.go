@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -41,9 +42,11 @@ func (b *Broker) checkSize(channel, payload []byte) error {
 func (b *Broker) publishLarge(caller *route.Caller, m *Message) *Publication {
 	caller.Task.Leave()
 	defer caller.Task.Return()
+	began := time.Now()
 	b.largeTurn <- struct{}{} // each earlier one has a deadline, and gives up when its node stops
 	defer func() { <-b.largeTurn }()
 	b.awaitRoom(caller.Context)
+	caller.Task.Trace.Since(trace.Admission, began)
 	p := b.publish(caller, m)
 	p.awaitLinks(caller)
 	return p

@@ -20,7 +20,7 @@ import (
 
 // eventsKey is the key in the cluster's metadata under which [Broker.SetEvents] stores
 // notify-keyspace-events. If it is set, it overrides each node's own setting.
-const eventsKey = "kvstore/notify-keyspace-events"
+const eventsKey = api.KeyspaceEventsMetadataKey
 
 // notifier makes the keyspace notifications for the subscribers of this node, from a watch of all keys
 // of the cluster. Each node makes its own, so notifications are never sent between nodes. [Broker.mu]

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -78,6 +79,10 @@ func (p *Publication) Wait(caller *route.Caller) (receivers int, err error) {
 
 // awaitLinks waits until no link has the message any more, or until its deadline.
 func (p *Publication) awaitLinks(caller *route.Caller) {
+	if p.pending.Load() == 0 {
+		return
+	}
+	defer caller.Task.Trace.Since(trace.Publish, time.Now())
 	for p.pending.Load() > 0 {
 		if !caller.Task.Await(caller.Context, p.deadline) {
 			return

@@ -87,7 +87,7 @@ func (sc *Scanner) firstPage(ctx context.Context, query Query, c cursor) (answer
 		case query.NoForward:
 			err = notPrimary(route.Primary)
 		default:
-			answer, err = sc.forward(ctx, route.Primary.IP, query, c)
+			answer, err = sc.forward(ctx, route.Primary, query, c)
 		}
 		if !route.Again(err) {
 			return answer, err
@@ -127,7 +127,7 @@ func (sc *Scanner) laterPage(ctx context.Context, query Query, c cursor) (api.Sc
 		if query.NoForward {
 			return api.ScanAnswer{}, notPrimary(holder)
 		}
-		answer, err := sc.forward(ctx, holder.IP, query, c)
+		answer, err := sc.forward(ctx, holder, query, c)
 		if !retries.Again(err) {
 			return answer, err
 		}

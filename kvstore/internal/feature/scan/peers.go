@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -75,11 +76,12 @@ func (sc *Scanner) serveRun(ctx context.Context, q runQuery) (run, error) {
 }
 
 // forward requests the page at the cursor from another node.
-func (sc *Scanner) forward(ctx context.Context, addr string, query Query, c cursor) (api.ScanAnswer, error) {
+func (sc *Scanner) forward(ctx context.Context, node *clusterkit.Node, query Query, c cursor) (api.ScanAnswer, error) {
+	defer trace.From(ctx).SinceOn(trace.Scan, node.ID, time.Now())
 	query.Cursor = c.encode()
-	answer, err := pageEndpoint.Call(ctx, sc.core.Engine.Peers(), addr, query)
+	answer, err := pageEndpoint.Call(ctx, sc.core.Engine.Peers(), node.IP, query)
 	if errors.Is(err, peer.ErrMalformed) {
-		err = &peer.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", addr, err)}
+		err = &peer.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", node.IP, err)}
 	}
 	if route.IsRetryAsLarge(err) {
 		err = cmp.Or(rest.TicketOf(ctx).CheckClient(), errNeedsSpace)
@@ -115,6 +117,7 @@ func (sc *Scanner) readRun(ctx context.Context, primary *clusterkit.Node, q runQ
 
 // remoteRun reads a run on another node. Each of its errors allows a retry, here or in [outlastLarge].
 func (sc *Scanner) remoteRun(ctx context.Context, primary *clusterkit.Node, q runQuery) (run, error) {
+	defer trace.From(ctx).SinceOn(trace.Scan, primary.ID, time.Now())
 	r, err := runEndpoint.Call(ctx, sc.core.Engine.Peers(), primary.IP, q)
 	if txn.IsBehindLarge(err) {
 		return run{}, err

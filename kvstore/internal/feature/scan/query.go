@@ -3,6 +3,7 @@ package scan
 import (
 	"bytes"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -175,4 +176,13 @@ func errBadCursor(err error) error { return api.Errorf(api.CodeBadRequest, "curs
 
 func errPartition(partition, count int) error {
 	return api.Errorf(api.CodeBadRequest, "partition: %d is out of range, there are %d partitions", partition, count)
+}
+
+// addTo records a page of the query in the trace of a client's request.
+func (query Query) addTo(t *trace.Request, page api.ScanAnswer) {
+	t.AddScanned(len(page.Items))
+	if t.NeedsName() {
+		prefix, _ := query.KeyPrefix() // a query with a bad cursor has none
+		t.Name(trace.Subject{Op: "scan", Database: query.KeyDatabase(), Key: prefix, Partition: query.Partition})
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -74,7 +75,8 @@ func (sc *Scanner) Scan(ctx context.Context, query Query) (answer api.ScanAnswer
 	start := time.Now()
 	defer func() {
 		if !route.IsRetryAsLarge(err) {
-			sc.core.Router.Observe("scan", query.Partition, query.NoForward, start, err)
+			sc.core.Router.Observe("scan", start, err)
+			query.addTo(trace.From(ctx), answer)
 		}
 	}()
 

@@ -37,7 +37,8 @@ func (s *Service) report(ctx context.Context, m *clusterkit.Map) capacity.Report
 	led := map[int]capacity.Partition{}
 	for i := range m.Partitions {
 		r := c.Replicas.Replica(i)
-		if r != nil && m.Partitions[i].Primary == c.ID {
+		// Until a primary serves, it may not have applied its log, and would count too few keys.
+		if r != nil && m.Partitions[i].Primary == c.ID && r.Serving() != 0 {
 			led[i] = metered{replica: r, storage: c.Replicas.Storage()}
 		}
 	}

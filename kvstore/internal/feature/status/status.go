@@ -47,10 +47,11 @@ func New(c *core.Core) (*Service, error) {
 	}
 	s.history.Node = c.ID
 	s.history.HoldsLease = c.Cluster.HoldsLease
+	s.history.Degraded = c.Engine.Degraded
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
 	}
-	c.Router.OnResponse(s.history.Observe)
+	c.Clients.OnResponse(s.history.Observe)
 	c.Router.OnRejection(s.refusals.Add)
 
 	ctx, stop := context.WithCancel(context.Background())

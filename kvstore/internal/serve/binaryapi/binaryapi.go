@@ -3,7 +3,7 @@
 //
 // binaryapi.go accepts a connection. execute.go takes each request, such as a SET that another node
 // forwards, to [route.Router.Do] and sends the response. admit.go does admission control on the way.
-// pipeline.go and large.go have the other kinds of request, and ping.go tells clients the routes.
+// observe.go times it. pipeline.go and large.go have the other kinds of request, and ping.go tells clients the routes.
 package binaryapi
 
 import (
@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -104,6 +105,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer c.counted.Remove()
 	if fromPeer {
 		c.served.TrustAsNode()
+	} else {
+		c.sender = access.SenderOf(r, api.APIBinary)
+		c.observed = s.core.Clients.Open(conn)
+		defer c.observed.Close()
+		c.observed.Add(c.sender, clients.Usage{})
 	}
 	c.counted.SetBusy()
 

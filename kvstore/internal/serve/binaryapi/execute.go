@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -22,7 +23,7 @@ var (
 	errCongested = api.Errorf(api.CodeUnavailable, "too many large answers wait for this connection: retry")
 	errReplaced  = api.Errorf(api.CodeUnavailable, "this connection has made room for another one, and the request was not executed: retry")
 
-	callers = sync.Pool{New: func() any { return new(route.Caller) }}
+	executions = sync.Pool{New: func() any { return new(execution) }}
 )
 
 // client is the other end of one binary connection. It implements [binaryconn.Handler].
@@ -35,6 +36,15 @@ type client struct {
 	session     *access.Session
 	served      *binaryconn.Served
 	counted     *connlimit.Conn
+	// observed and sender describe the connection of a client. observed is nil with fromPeer.
+	observed *clients.Conn
+	sender   clients.Identity
+}
+
+// execution is the memory for one request.
+type execution struct {
+	caller route.Caller
+	observation
 }
 
 // Execute executes one request of the connection, and sends the response.
@@ -43,10 +53,11 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 		r.Respond(nil, errReplaced)
 		return
 	}
-	caller, _ := callers.Get().(*route.Caller)
-	defer recycle(caller)
+	e, _ := executions.Get().(*execution)
+	defer recycle(e)
+	t.Trace = e.begin(c, r)
 	r.Memory = c.server.core.Router.Quota().NewClaim()
-	*caller = route.Caller{
+	e.caller = route.Caller{
 		Context:     c.server.running,
 		Task:        t,
 		Timeout:     rest.WithoutMargin(r.Timeout),
@@ -57,9 +68,10 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 		Relayed:     c.fromPeer,
 	}
 	if r.NoForward {
-		caller.Elsewhere = route.Reject
+		e.caller.Elsewhere = route.Reject
 	}
-	replies, err := c.run(caller, r)
+	replies, err := c.run(e, r)
+	e.explain(r)
 	switch {
 	case txn.IsStep(r.Request):
 		respondToStep(t, r, replies, err)
@@ -68,10 +80,11 @@ func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	default:
 		respond(r, replies, err)
 	}
+	e.end(r, err)
 }
 
 // run passes the request to the router, if the budget of its partition admits it.
-func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.Reply, err error) {
+func (c *client) run(e *execution, r *binaryconn.Incoming) (_ []message.Reply, err error) {
 	s := c.server
 	defer func() {
 		if value := recover(); value != nil {
@@ -90,11 +103,11 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 		r.Listings = nil
 	}
 	if r.Pipelined {
-		return c.runPipelined(caller, r)
+		return c.runPipelined(e, r)
 	}
-	slot := c.admitWrites(caller, r)
+	slot := c.admitWrites(&e.caller, r)
 	defer slot.Leave()
-	return s.core.Router.Do(caller, r.Request)
+	return s.core.Router.Do(&e.caller, r.Request)
 }
 
 // respond sends the replies or the error.
@@ -113,8 +126,8 @@ func mustDrop(r *binaryconn.Incoming, replies []message.Reply) bool {
 
 func writes(args message.Args) bool { return command.Lookup(args[0]).Writes() }
 
-// recycle returns a caller to the pool. It clears the caller, whose last replies would stay in memory.
-func recycle(caller *route.Caller) {
-	*caller = route.Caller{}
-	callers.Put(caller)
+// recycle returns an execution to the pool. It clears the caller, whose last replies would stay in memory.
+func recycle(e *execution) {
+	*e = execution{}
+	executions.Put(e)
 }

@@ -9,9 +9,11 @@ import (
 
 // runPipelined executes a request of a pipeline. It tells the sender as soon as the request has its
 // position in the log, so that the next one can start before this one commits.
-func (c *client) runPipelined(caller *route.Caller, r *binaryconn.Incoming) ([]message.Reply, error) {
-	placed := route.PlaceOne(c.server.core.Router, caller, r.Request)
+func (c *client) runPipelined(e *execution, r *binaryconn.Incoming) ([]message.Reply, error) {
+	placed := route.PlaceOne(c.server.core.Router, &e.caller, r.Request)
 	if !placed.Done() {
+		e.explain(r)
+		e.restart(r)
 		r.Placed(placed.Size())
 	}
 	return placed.Wait()

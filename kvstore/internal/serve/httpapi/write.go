@@ -159,7 +159,7 @@ func checkIfMatch(h http.Header, version string) error {
 			return nil
 		}
 	}
-	return api.Errorf(api.CodeConditionFailed, "header If-Match: the value has the version %q", version)
+	return api.Errorf(api.CodeConditionFailed, "header If-Match: the value has the version %q", version).With("version", version)
 }
 
 func unquote(tag string) (version string, ok bool) {

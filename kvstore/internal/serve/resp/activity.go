@@ -7,11 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
 )
 
-// activity records what a connection does, for SLOWLOG and CLIENT LIST. Other clients read only origin
-// and the atomic fields. All times count from the start of the server.
+// activity records what a connection does, and times its commands for the [observer] and for SLOWLOG. Other
+// clients read only origin and the atomic fields. All times count from the start of the server.
 type activity struct {
 	client *client
 	origin origin
@@ -22,6 +23,8 @@ type activity struct {
 	outdated bool
 	// current is the start of the command that has no response yet.
 	current commandStart
+	// inputDelay is how long the command that is arriving has waited for memory.
+	inputDelay time.Duration
 	// arguments is the memory for the arguments of the commands in progress.
 	arguments args
 
@@ -31,13 +34,18 @@ type activity struct {
 	state       atomic.Pointer[connectionState]
 }
 
-// commandStart is what the slow log needs to know about a command when its response is ready. A count
-// of 0 stands for a command that was not executed.
+// commandStart is what [activity.noteEnd] needs to know about a command when its response is ready.
 type commandStart struct {
-	at time.Duration
+	// cmd is nil for a command that was not executed.
+	cmd *row
+	at  time.Duration
 	// args are the first of count arguments. Their bytes are valid until the next read.
 	args  args
 	count int
+	// bytes is the size of all arguments.
+	bytes int
+	// blocked is set for a command that has waited on purpose, such as BLPOP.
+	blocked bool
 }
 
 // keptArguments is how many arguments an idle client keeps room for.
@@ -51,10 +59,18 @@ func (act *activity) readClock() {
 // expireClock records that the connection may have waited since the last reading of the clock.
 func (act *activity) expireClock() { act.outdated = true }
 
+// notePause records that the connection has waited for its client. That time counts for no command.
+func (act *activity) notePause() {
+	act.readClock()
+	act.client.observer.skipTo(act.now)
+}
+
 // noteInput records that commands have arrived.
 func (act *activity) noteInput() {
-	act.readClock()
+	c := act.client
+	act.notePause()
 	act.lastInput.Store(int64(act.now))
+	c.observer.trace.SetDetail(c.server.opts.Clients.Detail())
 }
 
 // noteStart records the start of a valid command. The responses to all earlier commands must be sent
@@ -64,18 +80,44 @@ func (act *activity) noteStart(cmd *row, a args) {
 	if name := fullName(cmd, a); act.lastCommand.Load() != name {
 		act.lastCommand.Store(name)
 	}
-	if act.client.features.queuesInTransaction(cmd) {
+	c := act.client
+	size := sizeOf(a)
+	c.observer.usage.Received += int64(size)
+	if c.features.queuesInTransaction(cmd) {
 		return // it runs as a part of EXEC
 	}
-	if !act.client.features.hasQueuedResponses() {
+	if !c.features.hasQueuedResponses() {
 		act.forgetArguments()
+		c.observer.trace.Reset()
 	}
 	first := len(act.arguments)
 	act.arguments = append(act.arguments, a[:min(len(a), slowlog.MaxArgs)]...)
-	act.current = commandStart{at: act.now, args: act.arguments[first:], count: len(a)}
+	act.current = commandStart{cmd: cmd, at: act.now, args: act.arguments[first:], count: len(a), bytes: size}
+	if act.inputDelay > 0 {
+		act.addInputDelay()
+	}
 }
 
-// noteArguments records a command for [countRejection], but not for the slow log.
+// addInputDelay counts the current command from before its waits for memory.
+func (act *activity) addInputDelay() {
+	o := &act.client.observer
+	act.current.at -= act.inputDelay
+	o.chargedUntil -= act.inputDelay
+	o.trace.Add(trace.Cause{Kind: trace.Admission}, act.inputDelay)
+	act.inputDelay = 0
+}
+
+// noteBlocked records that a command begins to wait on purpose. All earlier commands must have ended.
+func (act *activity) noteBlocked(start commandStart) {
+	start.args = slices.Clone(start.args)
+	start.blocked = true
+	act.current = start
+	act.publishState()
+	act.client.observer.trace.Reset()
+	act.client.observer.flush()
+}
+
+// noteArguments records a command that was not executed, for [countRejection].
 func (act *activity) noteArguments(a args) {
 	act.current = commandStart{args: slices.Clone(a[:min(len(a), slowlog.MaxArgs)])}
 }
@@ -95,7 +137,7 @@ func (act *activity) takeStart() commandStart {
 	return start
 }
 
-// noteEnd adds a command to the slow log if it has taken long.
+// noteEnd passes a command that has its response to the observer, and to SLOWLOG if it has taken long.
 func (act *activity) noteEnd(r *response) {
 	c := act.client
 	switch {
@@ -106,14 +148,19 @@ func (act *activity) noteEnd(r *response) {
 	case act.outdated:
 		act.readClock()
 	}
-	took := act.now - r.start.at
-	if r.start.count > 0 && c.server.slowLog.IsSlow(took) {
-		act.logSlow(r.start, r.attached.exec, took)
+	switch {
+	case r.start.cmd == nil:
+	case r.start.blocked:
+		act.notePause()
+		c.observer.commandEnded(r, c.observer.trace.Total(), act.now)
+	default:
+		took := act.now - r.start.at
+		c.observer.commandEnded(r, took, act.now)
+		if c.server.opts.Clients.IsSlow(took) {
+			act.logSlow(r.start, r.attached.exec, took)
+		}
 	}
 }
-
-// SetSlowRequest sets the time from which on a command enters the slow log. 0 turns the log off.
-func (s *Server) SetSlowRequest(d time.Duration) { s.slowLog.SetThreshold(d) }
 
 // logSlow adds a command of this client to the slow log. An EXEC gets its commands as arguments.
 func (act *activity) logSlow(start commandStart, exec *transaction, took time.Duration) {
@@ -162,6 +209,7 @@ func (act *activity) publishState() {
 		name:     shortName(c.name),
 		library:  c.library,
 		session:  c.session,
+		userName: c.userName,
 		database: c.caller.Database,
 		version3: c.out.version3,
 	}

@@ -24,7 +24,7 @@ func inMemory(t *testing.T, o Options, test func(t *testing.T, s *store, connect
 		s := newStore()
 		o.Store, o.Map = s, testMap
 		server := New(o)
-		server.SetSlowRequest(time.Second)
+		server.opts.Clients.SetThreshold(time.Second)
 		t.Cleanup(server.loops.Wait)
 		test(t, s, func() *talker {
 			here, there := net.Pipe()
@@ -178,7 +178,7 @@ func TestClientListDescribesOtherConnections(t *testing.T) {
 
 func TestGoRedisReadsTheReports(t *testing.T) {
 	server, addr := serve(t, polledConns, newStore(), nil)
-	server.SetSlowRequest(time.Nanosecond)
+	server.opts.Clients.SetThreshold(time.Nanosecond)
 	for _, protocol := range []int{2, 3} {
 		c := redis.NewClient(&redis.Options{Addr: addr, Protocol: protocol, ClientName: "worker"})
 		defer c.Close()
@@ -203,7 +203,7 @@ func BenchmarkActivity(b *testing.B) {
 		b.Run(fmt.Sprint("pipeline=", pipeline), func(b *testing.B) {
 			server := New(Options{Store: newStore(), Map: testMap})
 			defer server.Shutdown(context.Background()) //nolint:errcheck // it has no clients
-			server.SetSlowRequest(time.Second)
+			server.opts.Clients.SetThreshold(time.Second)
 			c := server.newClient(1)
 			cmd, a := server.commands["get"], args{[]byte("GET"), []byte("key")}
 			for b.Loop() {

@@ -11,11 +11,7 @@ import (
 
 // admit is the admission of a single command that has arrived. Only a heavy write waits here: see [admitRequests].
 func (c *client) admit(a args) {
-	size := 0
-	for _, arg := range a {
-		size += len(arg)
-	}
-	if size >= admission.Heavy {
+	if sizeOf(a) >= admission.Heavy {
 		admitRequests(c, message.Request{Commands: []args{a}})
 	}
 }

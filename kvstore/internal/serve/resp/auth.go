@@ -77,6 +77,7 @@ func (c *client) logIn(name, token string) error {
 		return refusal("WRONGPASS " + err.Error())
 	}
 	c.session = session
+	c.userName = session.User().Name
 	c.caller.Permissions = session
 	c.features.onLogin(session)
 	c.conn.chooseIdleTimeout()
@@ -86,6 +87,7 @@ func (c *client) logIn(name, token string) error {
 // logOut gives the connection the permissions of a new one.
 func (c *client) logOut() {
 	c.session = nil
+	c.userName = ""
 	c.caller.Permissions = nil
 	c.conn.chooseIdleTimeout()
 }

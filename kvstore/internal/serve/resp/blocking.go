@@ -97,8 +97,7 @@ func (b *blocker) run(wait func(context.Context) (reply, error)) (reply, error) 
 	if c.out.broken {
 		return reply{}, errBroken
 	}
-	c.activity.noteArguments(start.args) // it is not slow because it waits, but it may fail for a limit
-	c.activity.publishState()
+	c.activity.noteBlocked(start)
 	c.memory.reservation.ReleasePool() // the wait may take hours
 
 	ctx, cancel := context.WithCancel(c.caller.Context)

@@ -13,8 +13,8 @@ import (
 const commandsPerYield = 128
 
 // client is one connection. A single task reads its commands, executes them in order, and writes
-// the replies. Other goroutines may use server and id, and those methods of conn, activity and
-// memory that say so.
+// the replies. Other goroutines may use server and id, and those methods of conn, activity, observer
+// and memory that say so.
 type client struct {
 	server *Server
 	conn   *socket
@@ -31,6 +31,8 @@ type client struct {
 	arrival layout.Arrival
 	// session has the permissions of the client. It is nil before AUTH.
 	session Session
+	// userName is that of the session's user. It stays if the user is deleted.
+	userName string
 
 	// caller represents the connection to the router. It has the task, the timeout and the database.
 	caller route.Caller
@@ -38,6 +40,7 @@ type client struct {
 	single [1]args
 
 	activity activity
+	observer observer
 	memory   memoryAccount
 	features features
 }
@@ -112,6 +115,7 @@ func (c *client) rejectInput(err error) {
 func (c *client) read() (open bool) {
 	c.single[0] = nil // it points into the input buffer
 	c.in.Release()
+	c.observer.flush()
 	if admitted := c.memory.admitInput(); !admitted {
 		return false
 	}
@@ -127,7 +131,9 @@ func (c *client) read() (open bool) {
 }
 
 // closing reports whether the connection executes no further commands.
-func (c *client) closing() bool { return c.quit || c.out.broken || c.conn.overflow != nil }
+func (c *client) closing() bool {
+	return c.quit || c.out.broken || c.conn.overflow != nil || c.killed()
+}
 
 // warn logs a problem with this client.
 func (c *client) warn(text string, attributes ...any) {

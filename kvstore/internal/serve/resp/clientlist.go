@@ -33,6 +33,7 @@ type connectionState struct {
 	name     string
 	library  library
 	session  Session
+	userName string
 	database int
 	// queued is the number of commands in the transaction, or -1 outside of one.
 	queued   int
@@ -74,7 +75,7 @@ func clientList(c *client, filter args) (reply, error) {
 			c.caller.Task.Yield()
 		}
 		state := other.activity.state.Load()
-		if !viewer.seesConnectionOf(userOf(state.session)) {
+		if other.killed() || !viewer.seesConnectionOf(userOf(state.session)) {
 			continue
 		}
 		line := infoLine(other, state)
@@ -109,13 +110,22 @@ func (s *Server) allClients() []*client {
 }
 
 func (s *Server) clientsOfType(name []byte) ([]*client, error) {
+	hasType, err := typeFilter(name)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(s.allClients(), func(c *client) bool { return !hasType(c) }), nil
+}
+
+// typeFilter returns a function that reports whether a client has the type with this name.
+func typeFilter(name []byte) (func(*client) bool, error) {
 	switch strings.ToLower(string(excerpt(name, 128))) {
 	case "normal":
-		return slices.DeleteFunc(s.allClients(), showsSubscriptions), nil
+		return func(c *client) bool { return !showsSubscriptions(c) }, nil
 	case "pubsub":
-		return slices.DeleteFunc(s.allClients(), func(c *client) bool { return !showsSubscriptions(c) }), nil
+		return showsSubscriptions, nil
 	case "master", "replica", "slave":
-		return nil, nil
+		return func(*client) bool { return false }, nil
 	default:
 		return nil, refusal(fmt.Sprintf("ERR Unknown client type '%s'", excerpt(name, 128)))
 	}

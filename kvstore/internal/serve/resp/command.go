@@ -45,7 +45,12 @@ const (
 	// publishes marks those that send a message, and subscribes those that change the subscriptions.
 	publishes
 	subscribes
+	// onKeys marks the commands with a run function that still read or write keys.
+	onKeys
 )
+
+// usesStore reports whether the command counts as a request to the store.
+func (r *row) usesStore() bool { return r.run == nil || r.traits&onKeys != 0 }
 
 func own(name string, arity int, op api.Op, run func(*client, args) (reply, error), t traits) row {
 	return row{command.Spec{Name: name, Arity: arity, Op: op}, run, t}
@@ -59,17 +64,17 @@ func onServer(run func(*Server, args) (reply, error)) func(*client, args) (reply
 // commandTable returns all commands by name.
 func commandTable(withChannels bool) map[string]*row {
 	rows := []row{
-		own("scan", -2, api.OpGet, scanCommand, 0),
-		own("keys", 2, api.OpGet, keysCommand, 0),
-		own("dbsize", 1, api.OpGet, dbSizeCommand, 0),
-		own("randomkey", 1, api.OpGet, randomKeyCommand, 0),
-		own("flushall", -1, api.OpDelete, flushAllCommand, 0),
-		own("flushdb", -1, api.OpDelete, flushDBCommand, 0),
+		own("scan", -2, api.OpGet, scanCommand, onKeys),
+		own("keys", 2, api.OpGet, keysCommand, onKeys),
+		own("dbsize", 1, api.OpGet, dbSizeCommand, onKeys),
+		own("randomkey", 1, api.OpGet, randomKeyCommand, onKeys),
+		own("flushall", -1, api.OpDelete, flushAllCommand, onKeys),
+		own("flushdb", -1, api.OpDelete, flushDBCommand, onKeys),
 
 		own("multi", 1, "", multiCommand, immediate|overtakes),
-		own("exec", 1, "", execCommand, immediate|overtakes),
+		own("exec", 1, "", execCommand, immediate|overtakes|onKeys),
 		own("discard", 1, "", discardCommand, immediate|overtakes),
-		{command.Spec{Name: "watch", Arity: -2, Keys: command.Keys{First: 1, Last: -1, Step: 1}}, watchCommand, immediate},
+		{command.Spec{Name: "watch", Arity: -2, Keys: command.Keys{First: 1, Last: -1, Step: 1}}, watchCommand, immediate | onKeys},
 		own("unwatch", 1, "", unwatchCommand, overtakes),
 
 		own("wait", 3, "", waitInTransaction, 0),
@@ -115,6 +120,7 @@ var subcommands = map[string]map[string]*int{
 	"client": {
 		"setinfo": new(4), "setname": new(3), "getname": new(2), "id": new(2), "no-touch": new(3),
 		"tracking": new(-3), "caching": new(3), "trackinginfo": new(2), "getredir": new(2), "list": new(-2), "info": new(2),
+		"kill": new(-3),
 	},
 	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
 	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},

@@ -306,7 +306,7 @@ func TestCommands(t *testing.T) {
 			CLIENT SETNAME me  | +OK
 			CLIENT GETNAME     | "me"
 			CLIENT ID          | :1
-			CLIENT KILL        | -UNSUPPORTED unknown subcommand 'KILL': Redis has it, but this server does not
+			CLIENT PAUSE       | -UNSUPPORTED unknown subcommand 'PAUSE': Redis has it, but this server does not
 			HELLO 4            | -NOPROTO unsupported protocol version
 			HELLO 2 AUTH a b   | -ERR AUTH is not needed: this node lets clients in without credentials
 			HELLO 2 SETNAME you | ["server" "redis" "version" "7.4.0" "proto" :2 "id" :1 "mode" "cluster" "role" "master" "modules" []]

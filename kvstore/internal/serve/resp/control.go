@@ -105,6 +105,8 @@ func clientCommand(c *client, a args) (reply, error) {
 		return message.Number(c.id), nil
 	case command.Is(sub, "LIST"):
 		return clientList(c, a[2:])
+	case command.Is(sub, "KILL"):
+		return clientKill(c, a[2:])
 	case command.Is(sub, "INFO"):
 		return clientInfo(c), nil
 	case command.Is(sub, "TRACKING"):

@@ -8,7 +8,7 @@ type response struct {
 	err   error
 	// key is the first key of the request. The error MOVED names its slot.
 	key []byte
-	// start is for the slow log.
+	// start is for [activity.noteEnd].
 	start commandStart
 	// attached is what optional features keep with the response. It is zero for a plain command.
 	attached attachments

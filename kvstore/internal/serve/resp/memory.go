@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
@@ -56,7 +57,10 @@ func (m *memoryAccount) admitInput() bool {
 		return true
 	}
 	m.record()
-	return m.reservation.AwaitInput(c.in.Needs()+c.features.transactionMemory(), m.sleepFor(never))
+	began := time.Now()
+	admitted := m.reservation.AwaitInput(c.in.Needs()+c.features.transactionMemory(), m.sleepFor(never))
+	c.activity.inputDelay += time.Since(began)
+	return admitted
 }
 
 // claimInput takes the memory of the arriving command and its transaction from the input quota. If that
@@ -107,6 +111,7 @@ func (m *memoryAccount) admitLarge() error {
 // reserve waits until the pool covers the connection's current usage and some more bytes.
 func (m *memoryAccount) reserve(more int) error {
 	m.record()
+	defer m.client.observer.trace.Since(trace.Admission, time.Now())
 	if !m.reservation.AwaitLarge(m.usage()+more, m.sleepFor(txn.LargeTimeout)) {
 		return admission.ErrNoRoom
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -25,6 +26,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -81,6 +83,9 @@ type Options struct {
 	Parts    Parts
 	Keyspace Keyspace
 	Replicas Replicas
+	// Clients observes the connections and their commands, and has the threshold for SLOWLOG. The default
+	// considers no command slow.
+	Clients *clients.Monitor
 	// AdmitWrites, if set, is [route.Router.AdmitWrites].
 	AdmitWrites func(context.Context, *task.Task, ...message.Request) *admission.Slot
 	// Writes reports the writes of the cluster to clients that cache.
@@ -198,6 +203,9 @@ func New(o Options) *Server {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
+	if o.Clients == nil {
+		o.Clients = clients.New(clients.Options{Node: o.Node, Logger: slog.New(slog.DiscardHandler)})
+	}
 	s := &Server{opts: o, commands: commandTable(o.Broker != nil), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
 	s.buffers = o.Admission.NewBuffers(o.MaxMemory)
 	s.started = time.Now()
@@ -276,11 +284,14 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	c.attach(raw, port.Secure)
 	if s.conns.MakeRoom() {
 		c.conn.counted = s.conns.Add(raw)
+		c.observer.conn = s.opts.Clients.Open(raw)
+		c.observer.flush()
 		s.clients[c] = struct{}{}
 	}
 	start(func(t *task.Task) {
 		defer c.conn.Close()
 		c.caller.Task = t
+		t.Trace = &c.observer.trace
 		if c.conn.counted == nil {
 			_ = raw.SetDeadline(time.Now().Add(time.Second)) // with TLS, the write waits for the client
 			_, _ = c.conn.Conn.Write([]byte("-ERR max number of clients reached\r\n"))
@@ -302,11 +313,13 @@ func (s *Server) newClient(id int64) *client {
 	c := &client{server: s, id: id}
 	c.out = writer{client: c}
 	c.activity = activity{client: c}
+	c.observer.client = c
+	c.observer.trace.Name(trace.Subject{}) // the observer names each command, so the router need not
 	c.features = features{client: c}
 	c.memory = memoryAccount{client: c}
 	c.memory.reservation = s.opts.Admission.ForConnection(&c.memory, s.buffers)
 	c.caller = route.Caller{
-		Context:           s.ctx,
+		Context:           trace.With(s.ctx, &c.observer.trace),
 		Timeout:           s.opts.Timeout,
 		Patient:           true,
 		BeforeLarge:       c.memory.admitLarge,
@@ -330,6 +343,8 @@ func (s *Server) startLoops() {
 }
 
 func (s *Server) forget(c *client) {
+	defer c.observer.conn.Close() // last, because CLIENT KILL waits for it
+	c.observer.flush()
 	c.features.onClose()
 	c.conn.counted.Remove()
 	c.memory.reservation.Release()

@@ -129,7 +129,7 @@ func (w *writer) pauseIfDue() {
 func (w *writer) pause() {
 	w.pauseDue = false
 	w.client.caller.Task.Yield()
-	w.client.activity.readClock() // the next command is not slow because the client reads slowly
+	w.client.activity.notePause() // the next command is not slow because the client reads slowly
 }
 
 // flush writes the encoded replies, and frees an oversized buffer.
@@ -156,6 +156,7 @@ func (w *writer) write(b []byte) {
 		return
 	}
 	c := w.client
+	c.observer.usage.Sent += int64(len(b))
 	c.memory.beginTransfer()
 	_, err := c.conn.Write(b)
 	c.memory.endTransfer(max(0, len(b)-c.conn.outbox.Len()))

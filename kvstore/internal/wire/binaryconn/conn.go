@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -75,9 +76,11 @@ type Call struct {
 	waker Waker
 	// placed is one more than the size of the response, once the node has reported it.
 	placed atomic.Int64
-	done   atomic.Bool
-	answer []byte
-	err    error
+	// explanation is the result of [Call.TakeExplanation].
+	explanation atomic.Pointer[[]trace.Wait]
+	done        atomic.Bool
+	answer      []byte
+	err         error
 	// claim counts the response towards [Options.Quota].
 	claim   admission.Claim
 	mayDrop bool
@@ -253,6 +256,8 @@ func (c *Conn) receive() error {
 			c.receiveResponse(id, body)
 		case kindPlaced:
 			c.receivePlaced(id, body)
+		case kindExplanation:
+			c.receiveExplanation(id, body)
 		case kindPong:
 			c.receivePong(body)
 		case kindGoodbye:

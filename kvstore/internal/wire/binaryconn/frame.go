@@ -19,7 +19,8 @@
 //  4. conn.go: the connection wakes the caller, which takes the result with [Call.Response].
 //
 // multipart.go has the messages that need several frames, pipeline.go the additions for pipelines,
-// ping.go the heartbeats, and slow.go what keeps a slow client from delaying others.
+// ping.go the heartbeats, slow.go what keeps a slow client from delaying others, and explain.go how a
+// primary reports why a forwarded request was slow.
 package binaryconn
 
 import (
@@ -60,6 +61,8 @@ const (
 	// kindGoodbye asks the client to send no more requests, and to close the connection after the
 	// last response.
 	kindGoodbye
+	// kindExplanation has the waits of a request in JSON. It precedes kindPlaced or kindResponse.
+	kindExplanation
 
 	// inParts is added to the kind of all frames of a large message, and unfinished to all but its
 	// last. The parts of two messages never alternate.

@@ -62,8 +62,8 @@ func (s *Served) TrustAsNode() {
 type Incoming struct {
 	message.Request
 	Options
-	// Size is that of the encoded request.
-	Size int
+	// Size is that of the encoded request, and ResponseSize that of the response, after [Incoming.Respond].
+	Size, ResponseSize int
 	// Memory is for the handler to count what the request reads. The connection releases it when it has sent
 	// the response.
 	Memory admission.Claim
@@ -73,7 +73,11 @@ type Incoming struct {
 
 // Respond queues the replies or the error, which are sent at the end of the round.
 func (r *Incoming) Respond(replies []message.Reply, err error) {
-	encode := func(b []byte) []byte { return message.AppendResponse(b, replies, err) }
+	encode := func(b []byte) []byte {
+		extended := message.AppendResponse(b, replies, err)
+		r.ResponseSize = len(extended) - len(b)
+		return extended
+	}
 	r.served.out.addClaimed(kindResponse, r.id, encode, &r.Memory)
 }
 

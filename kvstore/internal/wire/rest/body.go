@@ -205,7 +205,12 @@ func (b *arrivingBody) fill() error {
 // readSome reads at most chunkBytes, because one read of a chunked body can last until its buffer is full.
 func (b *arrivingBody) readSome() (int, error) {
 	free := b.data[len(b.data):cap(b.data)]
+	began := time.Now()
 	n, err := b.src.Read(free[:min(len(free), chunkBytes)])
+	if b.ticket != nil {
+		b.ticket.traceClient(began)
+		b.ticket.observed.Transferred(n, 0)
+	}
 	b.data = b.data[:len(b.data)+n]
 	return n, err
 }

@@ -19,6 +19,10 @@ func Fail(w http.ResponseWriter, err error) {
 }
 
 func writeError(w http.ResponseWriter, status int, e *api.Error) {
+	e = &api.Error{Code: e.Code, Message: e.Error(), Details: e.Details}
+	if answer, ok := w.(answerWriter); ok {
+		answer.failure = e
+	}
 	encoded, _ := api.Marshal(api.ErrorBody{Error: e}) // plain data can always be encoded
 	encoded = append(encoded, '\n')
 	w.Header().Set("Content-Type", "application/json")

@@ -1,16 +1,21 @@
 package rest
 
 import (
-	"context"
 	"net/http"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 )
+
+// SenderFunc returns the sender of a request. isClient is false if another node has sent it.
+type SenderFunc func(r *http.Request) (sender clients.Identity, isClient bool)
 
 // Guard returns routes whose requests each get a [Ticket] for a node's admission controller. It changes only
 // those with a [ClientTimeout], because the others carry no values.
-func Guard(controller *admission.Controller, routes []Route) []Route {
+//
+// The ticket also reports a client's request to the [clients.Conn] in its context. Only then does it call senderOf.
+func Guard(controller *admission.Controller, senderOf SenderFunc, routes []Route) []Route {
 	routes = slices.Clone(routes)
 	for i := range routes {
 		route := &routes[i]
@@ -19,19 +24,47 @@ func Guard(controller *admission.Controller, routes []Route) []Route {
 		}
 		route.Methods = slices.Clone(route.Methods)
 		for k := range route.Methods {
-			route.Methods[k].Handle = withTicket(controller, route.Methods[k].Handle)
+			method := &route.Methods[k]
+			g := &guarded{controller: controller, senderOf: senderOf, route: route, op: method.Name + " " + route.Path, handle: method.Handle}
+			method.Handle = g.serve
 		}
 	}
 	return routes
 }
 
-func withTicket(controller *admission.Controller, handle http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		t := &Ticket{limits: controller.Limits, writer: w, request: r, unread: r.ContentLength > smallBytes}
-		t.reservation = controller.ForRequest(t, NoForward(r))
-		defer t.reservation.Release()
-		handle(answerWriter{t}, r.WithContext(context.WithValue(r.Context(), ticketKey{}, t)))
-		t.reservation.Release() // before the drain, which may take long
-		t.drain()
+// guarded is one method of a route whose requests get tickets.
+type guarded struct {
+	controller *admission.Controller
+	senderOf   SenderFunc
+	route      *Route
+	// op names the requests that do not reach the store.
+	op     string
+	handle http.HandlerFunc
+}
+
+func (g *guarded) serve(w http.ResponseWriter, r *http.Request) {
+	t := &Ticket{limits: g.controller.Limits, writer: w, request: r, unread: r.ContentLength > smallBytes}
+	g.observe(t)
+	t.reservation = g.controller.ForRequest(t, NoForward(r))
+	defer t.reservation.Release()
+	g.handle(answerWriter{t}, r.WithContext(&ticketContext{Context: r.Context(), ticket: t}))
+	t.observed.End(g.op, t.failure)
+	t.reservation.Release() // before the drain, which may take long
+	t.drain()
+}
+
+// observe begins to observe a request, if a client has sent it.
+func (g *guarded) observe(t *Ticket) {
+	r := t.request
+	conn := clients.From(r.Context())
+	if conn == nil {
+		return
 	}
+	sender, isClient := g.senderOf(r)
+	if !isClient {
+		return
+	}
+	t.observed.Begin(conn, sender)
+	t.observed.Blocks = g.route.Lasts != nil && g.route.Lasts(r)
+	t.observed.Transferred(len(r.RequestURI), 0)
 }

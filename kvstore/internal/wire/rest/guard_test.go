@@ -25,7 +25,7 @@ func newController(inputBytes int) *admission.Controller {
 }
 
 func guard(controller *admission.Controller, handle http.HandlerFunc) http.Handler {
-	return rest.NewRouter(rest.Guard(controller, []rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
+	return rest.NewRouter(rest.Guard(controller, nil, []rest.Route{{Path: "/v1/x", Methods: []rest.Method{rest.Put(handle)}}})...)
 }
 
 func roomFor(handle http.HandlerFunc) http.Handler { return guard(newController(0), handle) }

@@ -123,3 +123,11 @@ func OrList[S ~string](words []S) string {
 	}
 	return b.String()
 }
+
+// Limit returns the parameter [api.QueryLimit], which may be from 1 to highest.
+func Limit(query url.Values, ifAbsent, highest int) (int, error) {
+	if !query.Has(api.QueryLimit) {
+		return ifAbsent, nil
+	}
+	return Number(api.QueryLimit, query.Get(api.QueryLimit), 1, highest)
+}

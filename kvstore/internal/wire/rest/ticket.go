@@ -6,9 +6,11 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -50,9 +52,30 @@ type Ticket struct {
 	unread bool
 	// status is that of the answer, or 0 until it begins.
 	status int
+	// failure is the error that the response has, if any.
+	failure error
+	// observed times the request, and has its trace.
+	observed clients.Request
 }
 
 type ticketKey struct{}
+
+// ticketContext is the context of a request with a ticket. It also has the request's trace.
+type ticketContext struct {
+	context.Context
+	ticket *Ticket
+}
+
+func (c *ticketContext) Value(key any) any {
+	switch key.(type) {
+	case ticketKey:
+		return c.ticket
+	case trace.ContextKey:
+		return &c.ticket.observed.Trace
+	default:
+		return c.Context.Value(key)
+	}
+}
 
 // TicketOf returns the ticket of the request that has this context, or nil.
 func TicketOf(ctx context.Context) *Ticket {
@@ -113,6 +136,7 @@ func (t *Ticket) AwaitTurn() error {
 	if !t.reservation.AwaitLarge(t.largeBytes(), t.sleepUntil(deadline)) {
 		return admission.ErrNoRoom
 	}
+	defer t.observed.Trace.Since(trace.Admission, time.Now())
 	return t.reservation.AwaitTurn(t.request.Context(), time.Until(deadline))
 }
 
@@ -196,6 +220,7 @@ func (t *Ticket) sleepUntil(deadline time.Time) admission.Sleep {
 	}
 	return func() bool {
 		defer t.waiter.Close()
+		defer t.observed.Trace.Since(trace.Admission, time.Now())
 		return t.waiter.Await(t.request.Context(), deadline)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 )
 
 const (
@@ -11,6 +13,8 @@ const (
 	slowestLink = 1 << 20
 	// chunkBytes is the unit in which the node measures the progress of a large answer.
 	chunkBytes = 256 << 10
+	// bufferedBytes of a response fit into the server's buffer, so writing them never waits for the client.
+	bufferedBytes = 2 << 10
 )
 
 // answerWriter is the [http.ResponseWriter] of a request with a ticket.
@@ -38,6 +42,10 @@ func (w answerWriter) begin(status int) {
 // Write releases all that the request holds. So a handler writes a large answer, or each large part of a
 // stream, with a single call, or calls [Ticket.BeginLargeEvent].
 func (w answerWriter) Write(p []byte) (int, error) {
+	w.observed.Transferred(0, len(p))
+	if w.observed.Sent() > bufferedBytes {
+		defer w.traceClient(time.Now())
+	}
 	if w.status == 0 {
 		w.begin(http.StatusOK)
 	}
@@ -58,9 +66,17 @@ func (w answerWriter) Write(p []byte) (int, error) {
 
 // FlushError is for [http.ResponseController].
 func (w answerWriter) FlushError() error {
+	defer w.traceClient(time.Now())
 	w.reservation.BeginTransfer()
 	defer w.reservation.EndTransfer(0)
 	return http.NewResponseController(w.writer).Flush()
+}
+
+// traceClient records a wait for the client that ends now. That of a stream is no delay of any request.
+func (t *Ticket) traceClient(began time.Time) {
+	if !t.observed.Blocks {
+		t.observed.Trace.Since(trace.Client, began)
+	}
 }
 
 // holdAnswer exchanges what the request holds for the memory of its answer.

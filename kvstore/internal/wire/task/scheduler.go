@@ -55,6 +55,7 @@ func (t *Task) main(yield func(pause) bool) {
 	for t.run != nil {
 		t.run(t)
 		t.run = nil
+		t.Trace = nil
 		yield(done)
 	}
 }

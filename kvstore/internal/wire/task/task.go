@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 )
 
 // Flusher sends what tasks have collected.
@@ -25,6 +27,9 @@ type Flusher interface{ Flush() }
 //   - A task of a scheduler is in one state: running in a round, ready, parked, away, or spare.
 //   - No Wake is lost. It makes a parked task ready, and otherwise leaves a token in signal.
 type Task struct {
+	// Trace gets the waits of the task's current request. It is nil until the task sets it.
+	Trace *trace.Request
+
 	scheduler *Scheduler
 	// resume continues the coroutine until it calls yield, and stop ends it.
 	resume func() (pause, bool)

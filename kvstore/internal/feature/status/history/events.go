@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -57,6 +58,9 @@ func eventsBetween(before, after *clusterkit.Map) (events []string) {
 			events = append(events, n.ID+" is down")
 		case !old.Alive && n.Alive:
 			events = append(events, n.ID+" is back")
+			if old.Process == n.Process && n.Process != "" {
+				events = append(events, n.ID+" was paused or cut off, and has not restarted")
+			}
 		}
 		if old != nil && old.Draining != n.Draining {
 			events = append(events, n.ID+map[bool]string{true: " is being drained", false: " is no longer draining"}[n.Draining])
@@ -85,6 +89,21 @@ func eventsBetween(before, after *clusterkit.Map) (events []string) {
 			events = append(events, w.from+" is no longer the primary of "+count)
 		case w.from != "":
 			events = append(events, fmt.Sprintf("%s took over %s from %s", w.to, count, w.from))
+		}
+	}
+	return events
+}
+
+// degradedEvents describes how the set of degraded nodes has changed.
+func degradedEvents(before, after degraded.Set) (events []string) {
+	for _, node := range after.Nodes() {
+		if verdict := after[node]; verdict.Reason != before[node].Reason {
+			events = append(events, fmt.Sprintf("%s is degraded (%s): %s", node, verdict.Reason, verdict.Detail))
+		}
+	}
+	for _, node := range before.Nodes() {
+		if !after.Has(node) {
+			events = append(events, node+" is no longer degraded")
 		}
 	}
 	return events

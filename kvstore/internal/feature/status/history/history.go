@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -31,6 +32,8 @@ type Recorder struct {
 	// HoldsLease reports whether the node holds its lease. Before it first does, a starting node
 	// passes through the maps of the past, whose changes are no new events. Nil means always.
 	HoldsLease func() bool
+	// Degraded, if set, returns the degraded nodes, which the map does not have.
+	Degraded func() degraded.Set
 
 	counters counters
 
@@ -63,6 +66,7 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 	defer timer.Stop()
 	var before Counts
 	var known *clusterkit.Map
+	var knownDegraded degraded.Set
 	caughtUp := h.HoldsLease == nil
 	for {
 		select {
@@ -73,6 +77,7 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 				return
 			}
 			caughtUp = caughtUp || h.HoldsLease()
+			knownDegraded = h.noteDegraded(knownDegraded) // first, because it explains the new primaries
 			if known != nil && caughtUp {
 				h.note(time.Now(), eventsBetween(known, m))
 			}
@@ -80,6 +85,7 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 			known = m
 		case <-timer.C:
 			caughtUp = caughtUp || h.HoldsLease()
+			knownDegraded = h.noteDegraded(knownDegraded)
 			counts := h.counters.since(&before)
 			counts.Time = time.Now().Round(sampleEvery).UTC()
 			h.add(counts)
@@ -123,4 +129,14 @@ func (h *Recorder) dropOld(now time.Time) {
 		old++
 	}
 	h.events = slices.Delete(h.events, 0, old)
+}
+
+// noteDegraded records how the degraded nodes differ from an earlier set, and returns the current one.
+func (h *Recorder) noteDegraded(before degraded.Set) degraded.Set {
+	if h.Degraded == nil {
+		return nil
+	}
+	current := h.Degraded()
+	h.note(time.Now(), degradedEvents(before, current))
+	return current
 }

@@ -4,7 +4,6 @@ package slowlog
 import (
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -17,11 +16,8 @@ const (
 	maxArgBytes = 128
 )
 
-// Log has the entries. The zero value is empty and takes no command for slow. It is safe for
-// concurrent use.
+// Log has the entries. The zero value is empty. It is safe for concurrent use.
 type Log struct {
-	threshold atomic.Int64 // a time.Duration
-
 	mu      sync.Mutex
 	entries []*Entry // the oldest first
 	nextID  int
@@ -38,15 +34,6 @@ type Entry struct {
 	User          api.User
 
 	id int
-}
-
-// SetThreshold sets the time from which on a command is slow. 0 turns the log off.
-func (l *Log) SetThreshold(d time.Duration) { l.threshold.Store(int64(d)) }
-
-// IsSlow reports whether a command belongs into the log.
-func (l *Log) IsSlow(took time.Duration) bool {
-	threshold := time.Duration(l.threshold.Load())
-	return threshold > 0 && took >= threshold
 }
 
 // Add gives the entry its ID, and drops the oldest one if the log is full.

@@ -1,0 +1,48 @@
+package copies
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+)
+
+// stuck returns the copies to this node that are stuck, in the order of their partitions.
+func (m *Manager) stuck() []Copy {
+	received, _ := m.Status()
+	return slices.DeleteFunc(received, func(c Copy) bool { return c.Stuck == "" })
+}
+
+// Warnings reports the stuck copies to this node, with the cause of the first.
+func (m *Manager) Warnings() []string {
+	stuck := m.stuck()
+	if len(stuck) == 0 {
+		return nil
+	}
+	return []string{stuckWarning(m.node.Map(), m.self.Node, stuck)}
+}
+
+// stuckWarning returns the text of the warning. kvctl and the console recognize it by its first words.
+func stuckWarning(m *clusterkit.Map, node string, stuck []Copy) string {
+	count := fmt.Sprintf("%d migrations to %s are stuck", len(stuck), node)
+	if len(stuck) == 1 {
+		count = fmt.Sprintf("1 migration to %s is stuck", node)
+	}
+	if pending := pendingCopies(m, node); pending > len(stuck) {
+		count += fmt.Sprintf(", of %d pending", pending)
+	}
+	first := stuck[0]
+	return fmt.Sprintf("%s. %s: %s (kvctl migration ls lists all)", count, m.Partitions[first.Partition].ID, first.Stuck)
+}
+
+// pendingCopies counts the replicas that are planned for a node and not in sync. The cluster starts only
+// some of them at a time, so the others wait for those that are stuck.
+func pendingCopies(m *clusterkit.Map, node string) (n int) {
+	isOnNode := func(c clusterkit.Member) bool { return c.Node == node }
+	for _, p := range m.Partitions {
+		if slices.Contains(p.Desired, node) && !slices.ContainsFunc(p.InSync, isOnNode) {
+			n++
+		}
+	}
+	return n
+}
