@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,14 +33,16 @@ PARTITION     DB   READS/S   WRITES/S   SHARE   KEY
 `
 		const secret = "partition-0   0    0         0.3        60%     secret\n"
 		const own = "partition-0   0    0         0.1        20%     ann/own\n"
+		const onlyOwnClients = "Only an admin sees the clients of other users.\n"
 		const other = "partition-0   1    0         0.1        20%     ann/other\n"
 		for _, tc := range []struct{ name, got, keys string }{
 			{"the owner", owner.run("busy"), secret + own + other},
 			{"the owner with a limit", owner.run("busy", "--limit", "1"), secret},
-			{"ann", ann.run("busy"), own},
-			{"ann with a limit", ann.run("busy", "--limit", "1"), own},
+			{"ann", ann.run("busy"), own + onlyOwnClients},
+			{"ann with a limit", ann.run("busy", "--limit", "1"), own + onlyOwnClients},
 		} {
-			if tc.got != partitions+tc.keys {
+			tables, _, hasClients := strings.Cut(tc.got, "\nCLIENT ")
+			if tables != partitions+tc.keys || hasClients != strings.Contains(tc.name, "owner") {
 				t.Errorf("%s sees:\n%s\nwant:\n%s", tc.name, tc.got, partitions+tc.keys)
 			}
 		}

@@ -1,8 +1,13 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 // Of three nodes, n2 runs release 0.1.0 and n3 does not answer.
@@ -16,7 +21,7 @@ func TestUnknownFiguresAreNotZero(t *testing.T) {
 		want                 []string
 	}{
 		{"status", "n1", states, []string{"z 4.0 KiB 1.0 KiB LOW 1.0 MiB 1d1h v9", "n2 h:2 yes - 0 0 - ? ? ? ? ?", "n3 h:3 yes",
-			"about 8 keys, 2.0 KiB in 2 of 3 partitions", "Largest: p0 with 7 keys, 2.0 KiB (", "2 of 3 nodes answer. No answer from n3"}},
+			"Data: at least about 8 keys, 2.0 KiB in 2 of 3 partitions", "Largest: p0 with 7 keys, 2.0 KiB (", "2 of 3 nodes answer. No answer from n3"}},
 		{"status", "n1", states, []string{"still to be reclaimed from former replicas: 3.0 KiB on n1."}},
 		{"status", "", states, []string{"n2 h:2 yes", "n3 h:3 NO"}},
 		{"status", "", `200 {}`, []string{"n3 h:3 ? -", "Data: unknown"}},
@@ -38,4 +43,27 @@ func TestUnknownFiguresAreNotZero(t *testing.T) {
 			}
 		}
 	}
+}
+
+// After a restart, the keys are only in the log. A primary applies it when it starts to serve.
+func TestKeysAreNotUndercountedAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 1, MinInSync: 3}})
+		o := operatorOf(t, c)
+		o.says("set k v")
+		primary := c.WaitPrimary("k")
+		others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == primary })
+		for _, id := range c.IDs() {
+			c.Kill(id)
+		}
+		c.Restart(primary)
+		c.Restart(others[0])
+		c.Eventually("a status with a leader", func() bool {
+			got := o.try(t.Context(), "", "status").stdout
+			if strings.Contains(got, "Data: 0 keys") {
+				t.Fatalf("the status lacks the key:\n%s", got)
+			}
+			return strings.Contains(got, "1 unavailable")
+		})
+	})
 }

@@ -78,6 +78,39 @@ func TestADecommissionNamesThePauseThatBlocksIt(t *testing.T) {
 	})
 }
 
+func TestACommandThatStopsWaitingSaysWhatContinues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var hangs atomic.Bool
+		o := libraryOperator(t, clusterWithGate(t, func(ctx context.Context) {
+			if hangs.Load() {
+				<-ctx.Done()
+			}
+		}), "")
+		hangs.Store(true)
+		for _, tc := range []struct {
+			command     string
+			signalAfter time.Duration
+			code        int
+			want        string
+		}{
+			{decommissionNode, time.Second, session.ExitInterrupted, "continues to drain"}, // before the first response
+			{decommissionNode, time.Minute, session.ExitInterrupted, "kvctl node undrain node-5"},
+			{decommissionNode + " --wait 1s", time.Minute, session.ExitUnavailable, "continues to drain"},
+			{watchMoves, time.Second, session.ExitInterrupted, "rebalancing continues"},
+			{awaitBalance, time.Second, session.ExitInterrupted, "rebalancing continues"},
+		} {
+			ctx, signal := context.WithCancel(t.Context())
+			timer := time.AfterFunc(tc.signalAfter, signal)
+			got := o.try(ctx, "", strings.Fields(tc.command)...)
+			timer.Stop()
+			signal()
+			if got.code != tc.code || !strings.Contains(got.stderr, tc.want) || strings.Contains(got.stderr, "Check that the nodes") {
+				t.Errorf("%s: %+v, want exit code %d and %q", tc.command, got, tc.code, tc.want)
+			}
+		}
+	})
+}
+
 // clusterWithGate returns five balanced nodes. Each copy of a partition calls gate first.
 func clusterWithGate(t *testing.T, gate func(context.Context)) *clustertest.Cluster {
 	storage := fixedItems(0)

@@ -120,3 +120,39 @@ func TestStatusBlamesACutLinkAndNotANode(t *testing.T) {
 		})
 	})
 }
+
+func TestStatusTellsARebalanceFromTrouble(t *testing.T) {
+	const (
+		cluster = `200 {"leader":"n1","config":{"replication_factor":2,"min_in_sync":1},"nodes":[{"id":"n1","alive":true},{"id":"n2","alive":true}]}`
+		moving  = `"members":[{"node":"n1"},{"node":"n2"}],"in_sync":[{"node":"n1"},{"node":"n2"}],"desired":["n2","n1"]`
+		growing = `"members":[{"node":"n1"},{"node":"n2"}],"in_sync":[{"node":"n1"}],"desired":["n1","n2"]`
+		lacking = `"members":[{"node":"n1"}],"in_sync":[{"node":"n1"}],"desired":["n1"]`
+		stuck   = `"warnings":[{"node":"n2","message":"12 migrations to n2 are stuck. p0: no space"}]`
+	)
+	for _, tc := range []struct {
+		partition, states, args string
+		code                    int
+		want                    string
+	}{
+		{moving, "", "status", session.ExitOK, "Rebalancing: 1 of 1 partitions still have to move"},
+		{moving, stuck, "status", session.ExitOK, "12 migrations to n2 are stuck. p0: no space"},
+		{moving, "", "cluster wait --for balanced", session.ExitUnhealthy, "kvctl: the cluster is not balanced yet"},
+		{moving, stuck, "cluster wait --for balanced", session.ExitUnhealthy, "have to move, and 12 migrations to n2 are stuck"},
+		{growing, "", "status", session.ExitUnhealthy, "kvctl: the cluster is rebalancing"},
+		{growing, stuck, "status", session.ExitUnhealthy, "unhealthy: p0 has only 1 in-sync replicas, and 12 migrations to n2 are stuck"},
+		{growing, `"nodes":[{"node":"n2","answers":false}]`, "status", session.ExitUnhealthy, "unhealthy"},
+		{lacking, "", "status", session.ExitUnhealthy, "unhealthy"},
+	} {
+		runInBubble(t, tc.want, func(t *testing.T) {
+			addr := script(t, map[string]string{
+				"GET /cluster": cluster, "GET /partitions": `200 {"partitions":[{"id":"p0","primary":"n1",` + tc.partition + `}]}`,
+				"GET /v1/partitions": "200 {" + tc.states + "}", "GET /partitions/stats": `200 {"partitions":1,"moving":1}`,
+			})
+			got := kvctlRun(t, "", append([]string{"--endpoints", addr}, strings.Fields(tc.args)...)...)
+			output := got.stdout + got.stderr
+			if got.code != tc.code || !strings.Contains(output, tc.want) || strings.Contains(output, "unhealthy") != strings.Contains(tc.want, "unhealthy") {
+				t.Errorf("want exit code %d, got %+v", tc.code, got)
+			}
+		})
+	}
+}

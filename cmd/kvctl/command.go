@@ -59,7 +59,8 @@ func run(ctx context.Context, args []string, getenv func(string) string, dial id
 		err = cmp.Or(hint.Command(args), err)
 	}
 	fmt.Fprintln(stderr, "kvctl:", strings.TrimPrefix(err.Error(), session.ErrUsage.Error()+": "))
-	if advice := k.Environment().Advice(err, k.Endpoints); advice != "" && ctx.Err() == nil {
+	stoppedWaiting := ctx.Err() != nil || errors.As(err, new(session.StoppedWaiting))
+	if advice := k.Environment().Advice(err, k.Endpoints); advice != "" && !stoppedWaiting {
 		fmt.Fprintln(stderr, advice)
 	}
 	if !started {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -112,6 +113,8 @@ func containers(t *testing.T) http.HandlerFunc {
 			fmt.Fprintf(w, `{"leader":"n1","config":{"partition_count":3},"nodes":[{"id":"n1","ip":%q,"alive":true},{"id":"n2","ip":%[1]q,"alive":true}]}`, advertised)
 		case path == "/health/detailed":
 			_, _ = io.WriteString(w, `{"holds_lease":true}`)
+		case path == "/health", path == "/clusterkit/debug/ping":
+			fmt.Fprintf(w, `{"node_id":%q}`, cmp.Or(r.URL.Query().Get(api.QueryNode), "n1"))
 		case path == "/partitions":
 			fmt.Fprintf(w, `{"partitions":[{"id":"partition-0",%s},{"id":"partition-1",%[1]s},{"id":"partition-2",%[1]s}]}`, `"primary":"n2","in_sync":[{"node":"n2"}]`)
 		case path == api.PathMigrations:
@@ -124,6 +127,8 @@ func containers(t *testing.T) http.HandlerFunc {
 			io.WriteString(w, `{"ok":true,"copies":[{"node":"n2","state":"ok"}]}`)
 		case path == api.PathQuarantine:
 			io.WriteString(w, `{"replicas":[{"id":"partition-0-1.2@n2","loss":"certain"}]}`)
+		case path == api.PathClients:
+			fmt.Fprint(w, `{"connections":1}`)
 		case path == api.PathWatch:
 			refuse(w, api.ErrHistoryGone)
 		case strings.HasPrefix(path, api.PathLocks) && r.Method == http.MethodGet:

@@ -105,3 +105,17 @@ func TestDurationsHaveDays(t *testing.T) {
 		o.says("locate k", "partition-0", "node-1", "primary")
 	})
 }
+
+func TestVersionConflictNamesTheCurrentVersion(t *testing.T) {
+	runInBubble(t, "one node", func(t *testing.T) {
+		o := operatorOf(t, kvtest.New(t, singleNode(1)))
+		o.says("set k v")
+		const want = `the current version is "1.2"`
+		o.refused(want, "set", "k", "w", "--if-version", "1.1")
+		o.refused(want, "del", "k", "--if-version", "1.1")
+		const batch = `{"commands":[{"op":"set","key":"k","value":"w","if":"version","version":"1.1"}]}`
+		if _, body := o.request(http.MethodPost, api.PathBatch, batch); !strings.Contains(body, `the current version is \"1.2\"`) {
+			t.Errorf("HTTP: %s", body)
+		}
+	})
+}

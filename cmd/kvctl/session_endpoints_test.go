@@ -99,3 +99,29 @@ func TestHTTPSEndpointsNeverFallBackToPlaintext(t *testing.T) {
 		}
 	})
 }
+
+func TestRaftPortAsEndpointNamesTheFix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, singleNode(1))
+		o := operatorOf(t, c, "KVCTL_ENDPOINTS="+c.Map().Nodes[0].RaftAddr)
+		for _, command := range []string{"get k", "set k v", "node ls"} {
+			got := o.try(t.Context(), "", strings.Fields(command)...)
+			if got.code != session.ExitUnavailable || !strings.Contains(got.stderr, "not its Raft or Redis port") || strings.Contains(got.stderr, "malformed") {
+				t.Errorf("%s: %+v", command, got)
+			}
+		}
+	})
+}
+
+func TestPortThatClosesConnectionsMayBeTheWrongOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+		server.Start()
+		for _, command := range [][]string{{"status"}, {"node", "ls"}} {
+			got := kvctlRun(t, "", append(command, "--endpoints", server.Listener.Addr().String())...)
+			if !strings.Contains(got.stderr, "these are their HTTP ports") {
+				t.Errorf("%s: %+v", command, got)
+			}
+		}
+	})
+}

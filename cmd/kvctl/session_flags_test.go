@@ -15,7 +15,7 @@ import (
 
 // eachCommand calls visit for all commands that do something, with the words of a valid command line.
 func eachCommand(visit func(cmd *cobra.Command, name, arguments []string)) {
-	required := map[string]string{"quarantine dismiss": "--all --yes", "cluster set": "--min-in-sync=1", "partition move": "1 --primary=1", "partition verify": "1", "lock": "1 1"}
+	required := map[string]string{"quarantine dismiss": "--all --yes", "cluster set": "--min-in-sync=1", "partition move": "1 --primary=1", "partition verify": "1", "lock": "1 1", "disconnect": "192.0.2.1"}
 	k := &kvctl{session.New(noEnv, loopback.DialContext, nil, io.Discard, io.Discard)}
 	for pending := k.rootCommand().Commands(); len(pending) > 0; {
 		cmd := pending[0]

@@ -103,7 +103,7 @@ func checkStoreCommandsAreRefused(o operator) {
 	dir := filepath.Join(o.t.TempDir(), "backup")
 	for _, command := range []string{
 		"set k v", "get k", "del k", "incr k", "append k v", "expire k 1s", "mget k", "scan", "count", "watch", "batch",
-		"import -", "export", "lock name -- true", "backup " + dir, "restore " + dir, "login",
+		"import -", "export", "lock name -- true", "backup " + dir, "restore " + dir, "login", "events",
 		"user ls", "user create ann", "user rotate ann", "user delete ann",
 		"partition verify --all", "migration throttle", "migration throttle --copies 1",
 	} {

@@ -22,11 +22,11 @@ const rateTitles = "READS/S\tWRITES/S\tSHARE"
 func (k *kvctl) busyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "busy",
-		Short: "Show hot keys and hot partitions by recent request rate",
+		Short: "Show hot keys, hot partitions and the most expensive clients",
 		Args:  session.Named(),
 	}
 	o := session.OutputOf(cmd)
-	limit := cmd.Flags().Int("limit", api.DefaultBusyKeys, "number of partitions and keys to show; JSON output includes all partitions")
+	limit := cmd.Flags().Int("limit", api.DefaultBusyKeys, "number of partitions, keys and clients to show; JSON output includes all partitions")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *limit < 1 || *limit > api.MaxBusyKeys {
 			return fmt.Errorf("%w: --limit is %d: use 1 to %d", session.ErrUsage, *limit, api.MaxBusyKeys)
@@ -36,13 +36,27 @@ func (k *kvctl) busyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, missing := range busy.Missing {
-				fmt.Fprintf(k.Stderr, "The statistics exclude requests to %s: %s.\n", missing.Node, missing.Reason)
-			}
+			printBusyNotes(k.Stderr, busy)
 			return k.Print(o, busy, func() error { return printBusy(k.Stdout, busy, *limit) })
 		})
 	}
 	return cmd
+}
+
+// printBusyNotes says what the statistics lack.
+func printBusyNotes(w io.Writer, busy api.Busy) {
+	for _, missing := range busy.Missing {
+		fmt.Fprintf(w, "The statistics exclude requests to %s: %s.\n", missing.Node, missing.Reason)
+	}
+	for _, missing := range busy.ClientsMissing {
+		fmt.Fprintf(w, "The clients of %s are not listed: %s.\n", missing.Node, missing.Reason)
+	}
+	if busy.Clients == nil {
+		fmt.Fprintln(w, "No clients are listed, because the endpoint runs an earlier release.")
+	}
+	if busy.Restricted {
+		fmt.Fprintln(w, "Only an admin sees the clients of other users.")
+	}
 }
 
 func printBusy(w io.Writer, busy api.Busy, limit int) error {
@@ -56,8 +70,10 @@ func printBusy(w io.Writer, busy api.Busy, limit int) error {
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(tw, "%s reads and %s writes per second in the last %d seconds\n", perSecond(all.Reads), perSecond(all.Writes), busy.Seconds)
+	printScanned(tw, busy.Clients)
 	printBusyPartitions(tw, busy.Partitions, all, limit)
 	printBusyKeys(tw, w, busy.Keys, all)
+	printBusyClients(tw, w, busy)
 	return tw.Flush()
 }
 
@@ -112,7 +128,7 @@ func keyCell(name string, truncated bool) string {
 	switch {
 	case truncated:
 		return quoted + "..."
-	case quoted != `"`+name+`"` || strings.Contains(name, " "):
+	case quoted != `"`+name+`"` || strings.Contains(name, " ") || name == "-": // a dash stands for an empty cell
 		return quoted
 	default:
 		return name

@@ -75,7 +75,7 @@ func dataNote(partitions []client.Partition) string {
 	}
 	note := "Data: " + holds(total)
 	if missing > 0 {
-		note += fmt.Sprintf(" in %d of %d partitions; the rest is unknown", len(partitions)-missing, len(partitions))
+		note = fmt.Sprintf("Data: at least %s in %d of %d partitions; the rest is unknown", holds(total), len(partitions)-missing, len(partitions))
 	}
 	filled := slices.DeleteFunc(slices.Clone(partitions), func(p client.Partition) bool { return p.Usage == nil || p.Usage.Bytes == 0 })
 	slices.SortStableFunc(filled, func(a, b client.Partition) int { return cmp.Compare(b.Usage.Bytes, a.Usage.Bytes) })

@@ -17,10 +17,11 @@ type kvctl struct{ *session.Session }
 // Commands returns the commands for the cluster and its users.
 func Commands(s *session.Session) session.Commands {
 	k := &kvctl{s}
-	reports := k.NeedStore(noRequests, k.busyCommand())
+	reports := k.NeedStore(noRequests, k.busyCommand(), k.slowCommand(), k.disconnectCommand())
+	reports = append(reports, k.NeedStore(noEvents, k.eventsCommand())...)
 	return session.Commands{
 		Keys:    k.NeedStore(session.NoKeys, k.WithDatabase(k.largestCommand())...),
-		Cluster: append(reports, k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand()),
+		Cluster: append(reports, k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand(), k.debugCommand()),
 		Users:   k.NeedStore(session.NoUsers, k.userCommand()),
 	}
 }

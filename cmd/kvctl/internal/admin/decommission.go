@@ -59,19 +59,13 @@ func (a *admin) decommission(ctx context.Context, progress io.Writer, id string)
 	}
 	d := decommissioning{admin: a, id: id, raftID: meant.RaftID, progress: progress}
 	err := d.run(ctx)
-	switch {
-	case d.reportedAt.IsZero():
-		return err
-	case err == nil:
-		fmt.Fprintln(progress, id+" is removed, and can be switched off")
-		return nil
-	case ctx.Err() == nil:
-		return err
-	case d.replicas == 0:
-		return api.Errorf(api.CodeUnavailable, "%s holds no replicas, but is still needed as a Raft voter: keep it running, and rerun the command", id)
-	default:
-		return api.Errorf(api.CodeUnavailable, "%s still holds %d replicas and continues to drain: rerun the command, or see kvctl migration ls", id, d.replicas)
+	if err != nil && ctx.Err() != nil {
+		return d.explainStop(ctx, err)
 	}
+	if err == nil && !d.reportedAt.IsZero() {
+		fmt.Fprintln(progress, id+" is removed, and can be switched off")
+	}
+	return err
 }
 
 // checkQuarantine fails if a node has the last copy of acknowledged writes, because a drain does not move
@@ -118,6 +112,32 @@ func (d *decommissioning) run(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// explainStop returns the error for a signal or the end of --wait, after which the drain continues.
+func (d *decommissioning) explainStop(ctx context.Context, err error) error {
+	if d.reportedAt.IsZero() && !d.hasBegun(ctx) {
+		return err
+	}
+	state := fmt.Sprintf("%s still holds %d replicas and continues to drain", d.id, d.replicas)
+	if d.replicas == 0 {
+		state = d.id + " holds no replicas, but is still needed as a Raft voter"
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		state = "interrupted: " + state
+	}
+	const next = "keep it running, and rerun the command to remove it, or cancel with kvctl node undrain"
+	return session.StoppedWaiting{Err: api.Errorf(api.CodeUnavailable, "%s: %s %s", state, next, d.id)}
+}
+
+// hasBegun reports whether the node is draining, and records its replicas. The first request of a
+// decommission gets no response for five seconds, so the command may end before it knows that.
+func (d *decommissioning) hasBegun(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	nodes, loads, err := d.nodes(ctx)
+	d.replicas = loads[d.id].copies()
+	return err == nil && slices.ContainsFunc(nodes, func(n node) bool { return n.RaftID == d.raftID && n.Draining })
 }
 
 // awaitEmpty waits until the node has no replicas or is gone. It fails if the drain is cancelled.

@@ -24,16 +24,37 @@ func diagnose(s *client.Status) error {
 			return cmp.Or(badNetwork(s, "the network of "+n.ID+" "), fmt.Errorf("%w: %s is down", session.ErrUnhealthy, n.ID))
 		}
 	}
+	var underReplicated []client.Partition
 	for _, p := range s.Partitions {
 		switch s.Health(p) {
 		case client.Unavailable:
 			reason := cmp.Or(p.Blocked, fmt.Sprintf("it has no live primary, or fewer than %d in-sync replicas", s.MinInSync))
 			return fmt.Errorf("%w: %s accepts no writes: %s", session.ErrUnhealthy, p.ID, reason)
 		case client.UnderReplicated:
-			return cmp.Or(slowDisk(s), badNetwork(s, "the network is slow"), degradedNode(s), fmt.Errorf("%w: %s has only %d in-sync replicas", session.ErrUnhealthy, p.ID, len(p.InSync)))
+			underReplicated = append(underReplicated, p)
 		}
 	}
-	return slowDisk(s)
+	if len(underReplicated) == 0 {
+		return slowDisk(s)
+	}
+	return cmp.Or(slowDisk(s), badNetwork(s, "the network is slow"), degradedNode(s), tooFewReplicas(s, underReplicated))
+}
+
+// tooFewReplicas returns the error for under-replicated partitions. It is [pending] if all of them
+// are getting their replicas.
+func tooFewReplicas(s *client.Status, partitions []client.Partition) error {
+	for _, p := range partitions {
+		if isGettingReplicas(s, p) {
+			continue
+		}
+		err := fmt.Errorf("%w: %s has only %d in-sync replicas", session.ErrUnhealthy, p.ID, len(p.InSync))
+		if stuck := stuckMigrations(s.Warnings); stuck != "" {
+			return fmt.Errorf("%w, and %s", err, stuck)
+		}
+		return err
+	}
+	p := partitions[0]
+	return pendingf("the cluster is rebalancing: %s has only %d in-sync replicas until its migration ends", p.ID, len(p.InSync))
 }
 
 // slowDisk returns ErrUnhealthy if a node warns that its disk is slow. That is also the reason

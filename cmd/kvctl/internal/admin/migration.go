@@ -58,7 +58,11 @@ func (k *kvctl) migrationListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cmp.Or(k.Print(o, l.moves, func() error { return l.print(k.Stdout) }), l.incomplete())
+			printList := func() error {
+				defer l.printLowLimit(k.Stderr)
+				return l.print(k.Stdout)
+			}
+			return cmp.Or(k.Print(o, l.moves, printList), l.incomplete())
 		})
 	}
 	return cmd

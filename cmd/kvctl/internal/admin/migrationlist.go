@@ -315,3 +315,21 @@ func (l *migrations) summary() string {
 	}
 	return text
 }
+
+// printLowLimit names a rate limit below the default, because it is the usual cause of a slow rebalance.
+func (l *migrations) printLowLimit(w io.Writer) {
+	lowest := int64(migration.DefaultBytesPerSecond)
+	lower := func(throttle *api.ThrottleState) {
+		if throttle != nil && throttle.BytesPerSecond > 0 {
+			lowest = min(lowest, throttle.BytesPerSecond)
+		}
+	}
+	lower(l.Throttle)
+	for _, of := range l.nodes {
+		lower(&of.Throttle)
+	}
+	if len(l.Moves) > 0 && lowest < migration.DefaultBytesPerSecond {
+		fmt.Fprintf(w, "Migrations are throttled to %s/s, and the default is %s/s: see kvctl migration throttle\n",
+			size(float64(lowest)), size(migration.DefaultBytesPerSecond))
+	}
+}

@@ -35,7 +35,7 @@ func (k *kvctl) migrationWatchCommand() *cobra.Command {
 				if err == nil && last.Paused {
 					k.Environment().Warn("rebalancing is paused, so more moves may follow after kvctl migration resume")
 				}
-				return err
+				return explainInterrupt(ctx, err)
 			})
 		},
 	}

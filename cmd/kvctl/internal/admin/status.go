@@ -28,7 +28,8 @@ func (k *kvctl) statusCommand() *cobra.Command {
 
 The exit code is 5 if there is no Raft leader, a node is down or degraded, a network link
 has failed, a partition is unavailable, under-replicated or corrupted, or acknowledged writes
-were lost.`,
+were lost. A rebalance changes it only while partitions are under-replicated, as after a rise
+of the replication factor. Stuck migrations appear as a warning.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if print[output] == nil {
 				return fmt.Errorf("--output is %q: use table or json", output)
@@ -117,6 +118,9 @@ func printTable(w io.Writer, s *client.Status) error {
 	}
 	if nodes := notUpgraded(s); len(nodes) > 0 {
 		fmt.Fprintf(w, "\nAn upgrade is not complete: %s must run the new version\n", strings.Join(nodes, ", "))
+	}
+	for _, note := range rebalancingNotes(s) {
+		printNote(w, note)
 	}
 	summary := fmt.Sprintf("%d healthy, %d under-replicated, %d unavailable",
 		t.health[client.Healthy], t.health[client.UnderReplicated], t.health[client.Unavailable])

@@ -48,7 +48,7 @@ func (k *kvctl) waitCommand() *cobra.Command {
 				}
 				return err
 			}
-			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
+			err := k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 				if nodes > 0 {
 					if err := waitUntil(ctx, 1, func() error { return report(a.joined(ctx, nodes)) }); err != nil {
 						return err
@@ -64,11 +64,20 @@ func (k *kvctl) waitCommand() *cobra.Command {
 				defer c.Close()
 				return waitUntil(ctx, 1, func() error { return report(a.healthy(ctx, c)) })
 			})
+			return explainInterrupt(cmd.Context(), err)
 		},
 	}
 	cmd.Flags().StringVar(&name, "for", "healthy", "state to wait for: healthy or balanced; use balanced before stopping a drained node")
 	cmd.Flags().IntVar(&nodes, "nodes", 0, "minimum number of nodes that must have joined")
 	return cmd
+}
+
+// explainInterrupt replaces the error of a command that only observes the cluster, if a signal has ended it.
+func explainInterrupt(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return errors.New("interrupted: any rebalancing continues in the cluster; see kvctl migration ls")
+	}
+	return err
 }
 
 // joined returns ErrUnhealthy until the cluster has that many nodes. If they are enough to
@@ -87,9 +96,9 @@ func (a *admin) joined(ctx context.Context, nodes int) error {
 	}
 	switch {
 	case len(cluster.Nodes) < nodes:
-		return fmt.Errorf("%w: %d of %d nodes have joined", session.ErrUnhealthy, len(cluster.Nodes), nodes)
+		return pendingf("the cluster is not ready: %d of %d nodes have joined", len(cluster.Nodes), nodes)
 	case min(nodes, staying) >= majority.SafeVoters && voters < majority.SafeVoters:
-		return fmt.Errorf("%w: only %d of the nodes are Raft voters so far", session.ErrUnhealthy, voters)
+		return pendingf("the cluster is not ready: only %d of the nodes are Raft voters so far", voters)
 	default:
 		return nil
 	}
@@ -111,13 +120,13 @@ func (a *admin) healthy(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	if survey.Unready != "" {
-		return unhealthyIf(survey.Unready)
+		return fmt.Errorf("%w: %s", session.ErrUnhealthy, survey.Unready)
 	}
 	votes, err := a.votes(ctx)
 	if err != nil {
 		return err
 	}
-	return unhealthyIf(votes.WhyNoSpareVote())
+	return notReadyIf(votes.WhyNoSpareVote())
 }
 
 // balanced returns ErrUnhealthy while copies, primaries or votes still have to move, and while one
@@ -131,36 +140,45 @@ func (a *admin) balanced(ctx context.Context, waited time.Duration) error {
 		return err
 	}
 	if stats.Moving > 0 {
-		err := fmt.Errorf("%w: %d of %d partitions still have to move", session.ErrUnhealthy, stats.Moving, stats.Partitions)
+		err := pendingf("the cluster is not balanced yet: %d of %d partitions still have to move", stats.Moving, stats.Partitions)
 		if waited < session.NoticeDelay {
 			return err
 		}
-		return a.nameDegraded(ctx, err)
+		return a.nameObstacle(ctx, err)
 	}
 	survey, err := a.survey(ctx)
 	if err != nil {
 		return err
 	}
+	if survey.Unready != "" {
+		return fmt.Errorf("%w: %s", session.ErrUnhealthy, survey.Unready)
+	}
 	if survey.Unsettled != "" {
-		return unhealthyIf(survey.Unsettled)
+		return notReadyIf(survey.Unsettled)
 	}
 	// The survey of a node of release 0.3.0 ignores the votes.
 	votes, err := a.votes(ctx)
 	if err != nil {
 		return err
 	}
-	return unhealthyIf(votes.WhyNotStop())
+	return notReadyIf(votes.WhyNotStop())
 }
 
-// nameDegraded adds a degraded node to the reason for a wait, because moves wait for such a node.
-func (a *admin) nameDegraded(ctx context.Context, reason error) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second) // a survey waits for a node that hangs
+// nameObstacle adds what holds up the moves to the reason for a wait, if anything is known.
+func (a *admin) nameObstacle(ctx context.Context, reason error) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the response waits for a node that hangs
 	defer cancel()
-	survey, _ := a.survey(ctx) // the reason holds without it
-	for _, n := range survey.Nodes {
-		if n.Degraded != "" {
+	states := a.states(ctx)
+	for _, n := range states.Nodes {
+		switch {
+		case n.Degraded != "":
 			return fmt.Errorf("%w, and %s is degraded (%s)", reason, n.Node, n.Degraded)
+		case !n.Answers:
+			return fmt.Errorf("%w, and %s does not respond", reason, n.Node)
 		}
+	}
+	if stuck := stuckMigrations(states.Warnings); stuck != "" {
+		return fmt.Errorf("%w, and %s: see kvctl status", reason, stuck)
 	}
 	return reason
 }
@@ -171,8 +189,6 @@ type surveyReasons struct {
 	Unready string `json:"unready"`
 	// Unsettled is that, a pause that holds back a plan, or a vote that Raft cannot spare.
 	Unsettled string `json:"unsettled"`
-	// Nodes has the reason for which each node is degraded, or "".
-	Nodes []api.NodeState `json:"nodes"`
 }
 
 // survey has one node ask all others. It returns ErrUnhealthy if the map of that node may be outdated.
@@ -192,12 +208,12 @@ func (a *admin) survey(ctx context.Context) (surveyReasons, error) {
 	return health.Survey, nil
 }
 
-// unhealthyIf returns ErrUnhealthy with the reason, or nil if the reason is "".
-func unhealthyIf(reason string) error {
+// notReadyIf returns a [pending] error with the reason, or nil if the reason is "".
+func notReadyIf(reason string) error {
 	if reason == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: %s", session.ErrUnhealthy, reason)
+	return pending("the cluster is not ready: " + reason)
 }
 
 // waitUntil calls look until it has returned nil the given number of times in a

@@ -134,6 +134,10 @@ func (a *Admin) Call(ctx context.Context, method, path string, body, to any) (st
 		status, err = a.Ask(attempt, addr, method, path, encoded, to)
 		return err
 	})
+	wasInterrupted := errors.Is(err, api.ErrUnavailable) && errors.Is(ctx.Err(), context.Canceled)
+	if wasInterrupted && method != http.MethodGet && !stall.NotConnected(err) {
+		return 0, api.Errorf(api.CodeOutcomeUnknown, "interrupted: the cluster may still execute the request")
+	}
 	return status, err
 }
 

@@ -94,6 +94,14 @@ func (e ExitStatus) Error() string {
 	return fmt.Sprintf("the command exited with code %d", int(e))
 }
 
+// StoppedWaiting is the error of a command that stops waiting for work which continues in the cluster.
+// The nodes have responded, so the user needs no advice on how to reach them.
+type StoppedWaiting struct{ Err error }
+
+func (s StoppedWaiting) Error() string { return s.Err.Error() }
+
+func (s StoppedWaiting) Unwrap() error { return s.Err }
+
 // OrInterrupted replaces an error that only follows from a signal.
 func OrInterrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
