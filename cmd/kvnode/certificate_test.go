@@ -74,7 +74,7 @@ func TestNodeReportsItsCertificateWithoutAnyClient(t *testing.T) {
 	writePair(t, files, old, old)
 	env := valid(t).with("JOIN_TOKEN", secret, "ANONYMOUS", "false", "TLS_CERT_FILE", files.cert, "TLS_KEY_FILE", files.key)
 	var said output
-	if code := run(t.Context(), []string{"config"}, env.getenv, io.Discard, &said); code != exitOK || !strings.Contains(said.String(), "expires at") {
+	if code := run(t.Context(), []string{"config"}, env, io.Discard, &said); code != exitOK || !strings.Contains(said.String(), "expires at") {
 		t.Errorf("kvnode config: exit code %d: %s", code, &said)
 	}
 	log, stop := start(t, env)

@@ -32,6 +32,9 @@ func (c *config) check(set func(flag string) bool) error {
 }
 
 func (c *config) checkDataDir() error {
+	if c.isRemoved() {
+		return nil // its files are not opened again, and a crash may have interrupted their archiving
+	}
 	dir, node := c.control.DataDir, c.literals.node
 	if err := notation.CheckPath(dir); err != nil && node == nil {
 		return fmt.Errorf("DATA_DIR: %q: %w", dir, err)
@@ -60,7 +63,7 @@ func (c *config) checkTokenFile() error {
 		return fmt.Errorf("JOIN_TOKEN_FILE: %q: %w", c.JoinTokenFile, err)
 	}
 	if err := checkWritable(dir); err != nil {
-		return fmt.Errorf("JOIN_TOKEN_FILE: %q is missing and cannot be created: %w: write the token of the cluster into it", c.JoinTokenFile, err)
+		return fmt.Errorf("JOIN_TOKEN_FILE: %q is missing and cannot be created: %w: write the join token into it", c.JoinTokenFile, err)
 	}
 	return nil
 }

@@ -31,9 +31,9 @@ type usageError struct{ error }
 func (u usageError) Unwrap() error { return u.error }
 
 // run runs the program and returns its exit code. Tests call it instead of main.
-func run(ctx context.Context, args []string, getenv func(string) string, stdout, stderr io.Writer) int {
+func run(ctx context.Context, args []string, env environment, stdout, stderr io.Writer) int {
 	out := newOutputs(stdout, stderr)
-	root := newCommand(args, getenv, out)
+	root := newCommand(args, env, out)
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
@@ -56,37 +56,45 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 	return exitError
 }
 
-func newCommand(args []string, getenv func(string) string, out *outputs) *cobra.Command {
+func newCommand(args []string, env environment, out *outputs) *cobra.Command {
 	cfg, from := new(config), sources{}
+	// commandLineError lets a node report a bad command line in the format of its log.
+	commandLineError := func(cmd *cobra.Command, err error) error {
+		if err != nil && !cmd.HasParent() {
+			partial, _, _ := readConfig(args, env)
+			out.format = partial.LogFormat
+		}
+		return err
+	}
 	root := &cobra.Command{
-		Use:           "kvnode",
-		Short:         "Run one node of the distributed key-value service",
-		Long:          "Run one node of the distributed key-value service.\nWithout settings, it starts a single-node cluster on loopback, which grows to three replicas as nodes join.\nSIGTERM or Ctrl-C shuts it down gracefully.\n\nEach flag can also be set as an environment variable, or in the configuration file: --node-id is NODE_ID.\nFlags override environment variables, which override the file.\n" + reloadHelp(),
-		Version:       fmt.Sprintf("%s, protocol version %d", version.String(), protocol.Latest),
-		Args:          noArgs,
+		Use:     "kvnode",
+		Short:   "Run one node of the distributed key-value service",
+		Long:    "Run one node of the distributed key-value service.\nWithout settings, it starts a single-node cluster on loopback, which grows to three replicas as nodes join.\nSIGTERM or Ctrl-C shuts it down gracefully.\n\nEach flag can also be set as an environment variable, or in the configuration file: --node-id is NODE_ID.\nFlags override environment variables, which override the file.\n" + reloadHelp(),
+		Version: fmt.Sprintf("%s, protocol version %d", version.String(), protocol.Latest),
+		Args: func(cmd *cobra.Command, words []string) error {
+			return commandLineError(cmd, noArgs(cmd, words))
+		},
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) (err error) {
-			from, err = fill(cfg, cmd.Flags(), getenv)
+			from, err = fill(cfg, cmd.Flags(), env)
+			if !cmd.HasParent() {
+				out.format = cfg.LogFormat
+			}
 			return err
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cfg.check(cmd.Flags().Changed); err != nil {
-				return err
-			}
-			r := &reloader{args: args, getenv: getenv, cfg: cfg, flags: cmd.Flags()}
-			r.level.Set(cfg.LogLevel)
 			restore := out.captureStandardLog()
 			defer restore()
-			return serve(cmd.Context(), cfg, r, out.queuedStdout(), out.logger(&r.level))
+			return runNode(cmd.Context(), &reloader{args: args, env: env, cfg: cfg, flags: cmd.Flags()}, out)
 		},
 	}
 	cfg.register(root.PersistentFlags())
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-			return notValid(e.GetFlag(), e.GetValue(), e)
+			return commandLineError(cmd, notValid(e.GetFlag(), e.GetValue(), e))
 		}
-		return usageError{err}
+		return commandLineError(cmd, usageError{err})
 	})
 	root.AddCommand(&cobra.Command{
 		Use:   "healthcheck",
@@ -112,7 +120,7 @@ func newCommand(args []string, getenv func(string) string, out *outputs) *cobra.
 			return err
 		},
 	})
-	root.AddCommand(newForkCommand(), newRecoverCommand(cfg, getenv))
+	root.AddCommand(newJoinCommand(cfg), newForkCommand(), newRecoverCommand(cfg, env))
 	return root
 }
 

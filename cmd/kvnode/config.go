@@ -34,6 +34,8 @@ type config struct {
 	JoinTokenFile           string
 	TLSCertFile, TLSKeyFile string
 	LogLevel                slog.Level
+	LogFormat               logFormat
+	Standby                 standbyMode
 
 	createsToken bool
 	// needsID says why a node without a NODE_ID has no default for it.
@@ -45,6 +47,8 @@ type config struct {
 	literals *literals
 	// ineffective has a warning for each setting that does less than it seems to.
 	ineffective []string
+	// misspelled has a warning for each environment variable that resembles a setting.
+	misspelled []string
 }
 
 // register declares the settings, and gives them their defaults. A row has all about one setting: its
@@ -65,6 +69,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.PprofAddr, "pprof-addr", "", "loopback address that serves Go profiles at /debug/pprof/ (default: disabled)")
 	f.BoolVar(&c.control.Bootstrap, "bootstrap", false, "create a new cluster; ignored if the data directory is already initialized")
 	f.StringVar(&c.control.JoinAddr, "join-addr", "", "comma-separated HTTP addresses of existing nodes to join; after a restart, also used to find nodes whose addresses changed")
+	f.TextVar(&c.Standby, "standby", standbyOff, "`when` to keep running outside the cluster until kvnode join: off, removed (after a decommission, instead of exiting), or spare (also as a new node)")
 	f.StringVar(&c.control.DataDir, "data-dir", defaultDataDir, "directory for all data of this node")
 	f.StringVar(&c.control.Config.ClusterName, "cluster-name", "", `name of the cluster (default "clusterkit")`)
 	f.IntVar(&c.control.Config.PartitionCount, "partition-count", 0, "number of partitions; it cannot change after bootstrap (default 16)")
@@ -91,8 +96,9 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.BoolVar(&c.store.AllowFlush, "allow-flush", false, "enable the Redis commands FLUSHALL and FLUSHDB, which delete all keys")
 	f.StringVar(&c.store.NotifyKeyspaceEvents, "notify-keyspace-events", "", "keyspace notifications for subscribers on this node, as Redis event flags such as KEA; CONFIG SET overrides it on all nodes (default: none)")
 	f.BoolVar(&c.control.Companion, "companion", true, "run a small watchdog process that reports a crash of this process immediately; without it, failover waits for the lease to expire")
-	f.DurationVar(&c.store.SlowRequest, "slow-request", time.Second, "log requests that take at least this long, at most one per second; 0 disables")
+	f.DurationVar(&c.store.SlowRequest, "slow-request", time.Second, "log requests that take at least this long, at most one per second, and keep them for kvctl slow; 0 disables")
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")
+	f.TextVar(&c.LogFormat, "log-format", logText, "`format` of the log: text or json")
 	notation.Apply(f, "log-retain-bytes", "memory-budget", "migration-bytes-per-second", "scrub-bytes-per-second")
 	// This flag reads its own text, which can be empty.
 	f.VarPF(optionalBool{&c.store.LegacyJSON}, "legacy-json", "", "encoding of keys and values in JSON requests without an API version: true is base64 as in release 0.0.1, false is text. If unset, it is text, but a cluster converted from 0.0.1 rejects such requests").NoOptDefVal = "true"

@@ -16,7 +16,7 @@ func TestOnlyANodeWithoutClusterSettingsCreatesItsOwnCluster(t *testing.T) {
 		env := map[string]string{"DATA_DIR": t.TempDir(), "COMPANION": "false"}
 		env[name] = value
 		var stderr strings.Builder
-		code := run(t.Context(), []string{"config"}, func(name string) string { return env[name] }, io.Discard, &stderr)
+		code := run(t.Context(), []string{"config"}, env, io.Discard, &stderr)
 		if (code == exitOK) != (refusal == "") || !strings.Contains(stderr.String(), refusal) {
 			t.Errorf("%s=%s: exit code %d and %q, want %q", name, value, code, &stderr, refusal)
 		}

@@ -13,8 +13,8 @@ func TestForkCommand(t *testing.T) {
 	fork := func(code int, text string, args ...string) {
 		t.Helper()
 		var out strings.Builder
-		getenv := func(name string) string { return map[string]string{"DATA_DIR": dir}[name] }
-		if got := run(t.Context(), append([]string{"fork", "--name"}, args...), getenv, &out, &out); got != code || !strings.Contains(out.String(), text) {
+		env := environment{"DATA_DIR": dir}
+		if got := run(t.Context(), append([]string{"fork", "--name"}, args...), env, &out, &out); got != code || !strings.Contains(out.String(), text) {
 			t.Errorf("fork %q: exit code %d and %q, want %d and %q", args, got, &out, code, text)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func shown(t *testing.T, env environment, name string, args ...string) (value, warnings string) {
 	t.Helper()
 	var stdout, stderr output
-	if code := run(t.Context(), append([]string{"config"}, args...), env.getenv, &stdout, &stderr); code != exitOK {
+	if code := run(t.Context(), append([]string{"config"}, args...), env, &stdout, &stderr); code != exitOK {
 		t.Fatalf("exit code %d: %s", code, &stderr)
 	}
 	return regexp.MustCompile(`(?m)^` + name + ` +(.*?)   `).FindStringSubmatch(stdout.String())[1], stderr.String()
@@ -145,7 +145,7 @@ func TestConfigPrintsTheTableAndWritesNothing(t *testing.T) {
 	env := valid(t).with("ANONYMOUS", "no") // a start would create a token
 	for weight, want := range map[string]int{"5": exitOK, "5000": exitUsage} {
 		var stdout, stderr output
-		if code := run(t.Context(), []string{"config"}, env.with("WEIGHT", weight).getenv, &stdout, &stderr); code != want || !strings.Contains(stdout.String(), "WEIGHT") {
+		if code := run(t.Context(), []string{"config"}, env.with("WEIGHT", weight), &stdout, &stderr); code != want || !strings.Contains(stdout.String(), "WEIGHT") {
 			t.Errorf("WEIGHT=%s: exit code %d:\n%s%s", weight, code, &stdout, &stderr)
 		}
 	}

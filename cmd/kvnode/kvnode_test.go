@@ -32,11 +32,6 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// environment is the environment of a node process.
-type environment map[string]string
-
-func (e environment) getenv(name string) string { return e[name] }
-
 // with returns a copy of e with some variables changed.
 func (e environment) with(pairs ...string) environment {
 	changed := maps.Clone(e)
@@ -88,7 +83,7 @@ func wantRefusal(t *testing.T, env environment, args []string, code int, words .
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var stdout, stderr output
-	got := run(ctx, args, env.getenv, &stdout, &stderr)
+	got := run(ctx, args, env, &stdout, &stderr)
 	if ctx.Err() != nil {
 		t.Fatalf("the node has started:\n%s", stderr.String())
 	}
@@ -111,7 +106,7 @@ func wantRefusal(t *testing.T, env environment, args []string, code int, words .
 		code, words = exitOK, nil
 	}
 	var said output
-	got = run(ctx, append([]string{"config"}, args...), env.getenv, io.Discard, &said)
+	got = run(ctx, append([]string{"config"}, args...), env, io.Discard, &said)
 	if got != code || slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(said.lastLine(), word) }) {
 		t.Errorf("kvnode config: exit code %d, want %d and %q: %s", got, code, words, &said)
 	}
@@ -223,7 +218,7 @@ func start(t *testing.T, env environment) (log *output, stop func() int) {
 	ctx, cancel := context.WithCancel(t.Context())
 	stdout, stderr := new(output), new(output)
 	code := make(chan int, 1)
-	go func() { code <- run(ctx, nil, env.getenv, stdout, stderr) }()
+	go func() { code <- run(ctx, nil, env, stdout, stderr) }()
 	t.Cleanup(cancel)
 	await.NoError(t, "the start of the node", func() error {
 		if len(code) > 0 {
@@ -248,7 +243,7 @@ func TestLifeOfANode(t *testing.T) {
 	env := valid(t)
 	_, stop := start(t, env)
 	var stdout, stderr output
-	if code := run(t.Context(), []string{"healthcheck"}, env.getenv, &stdout, &stderr); code != exitOK {
+	if code := run(t.Context(), []string{"healthcheck"}, env, &stdout, &stderr); code != exitOK {
 		t.Errorf("healthcheck: exit code %d: %s", code, stderr.String())
 	}
 	wantRefusal(t, env.with("HTTP_ADDR", freeport.Addr(t), "RAFT_ADDR", freeport.Addr(t)), nil, exitUsage, "DATA_DIR", "in use")
@@ -333,7 +328,7 @@ func TestHealthcheck(t *testing.T) {
 	_, port, _ := net.SplitHostPort(addr)
 	check := func(addr string) (int, string) {
 		var stdout, stderr output
-		code := run(t.Context(), []string{"healthcheck"}, environment{"HTTP_ADDR": addr}.getenv, &stdout, &stderr)
+		code := run(t.Context(), []string{"healthcheck"}, environment{"HTTP_ADDR": addr}, &stdout, &stderr)
 		return code, stderr.String()
 	}
 	for _, addr := range []string{addr, ":" + port, "0.0.0.0:" + port} {
@@ -373,7 +368,7 @@ func TestSignalDuringTheStart(t *testing.T) {
 	defer cancel()
 	stdout, stderr := new(output), new(output)
 	code := make(chan int, 1)
-	go func() { code <- run(ctx, nil, env.getenv, stdout, stderr) }()
+	go func() { code <- run(ctx, nil, env, stdout, stderr) }()
 	<-asked
 	cancel()
 	if got := <-code; got != exitOK {

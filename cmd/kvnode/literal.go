@@ -260,7 +260,7 @@ func literalWarning(name string, r setting.Reading) string {
 	if name == tokenSetting {
 		return "JOIN_TOKEN or the content of JOIN_TOKEN_FILE: " + kept + " that token, which may be easy to guess. " +
 			"Deleting only the comment cuts the node off. Replace the token with NEW from kvctl token create: " +
-			"set OLD,NEW on all nodes, then NEW,OLD, then NEW, where OLD is the whole present text (see docs/operate/upgrade.md)"
+			"set OLD,NEW on all nodes, then NEW,OLD, then NEW, where OLD is the whole present text (see docs/reference/old-releases.md)"
 	}
 	warning := fmt.Sprintf("%s: %s it. To confirm the value, set it to %s with the quotes (a shell and systemd need a second pair around them)", name, kept, setting.Quote(r.Literal))
 	if r.Value != "" && (name == "DATA_DIR" || name == "JOIN_TOKEN_FILE") {

@@ -95,7 +95,7 @@ func TestNewNodeNeverTakesACommentForItsToken(t *testing.T) {
 func TestErrorsDoNotShowTheToken(t *testing.T) {
 	for _, line := range []string{secret, secret + "==", "JOIN_TOKEN " + secret, "JOIN_TOKEN:" + secret + "=", `JOIN_TOKEN="` + secret} {
 		var said output
-		code := run(t.Context(), []string{"config"}, valid(t).with("CONFIG_FILE", settingsFile(t, line)).getenv, &said, &said)
+		code := run(t.Context(), []string{"config"}, valid(t).with("CONFIG_FILE", settingsFile(t, line)), &said, &said)
 		if code != exitUsage || strings.Contains(said.String(), secret) || !strings.Contains(said.String(), "kvnode.conf:1") {
 			t.Errorf("%q: exit code %d: %s", line, code, &said)
 		}

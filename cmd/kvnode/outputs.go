@@ -1,11 +1,13 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 )
@@ -15,24 +17,54 @@ import (
 type outputs struct {
 	stdout, stderr           io.Writer
 	stdoutQueue, stderrQueue *logqueue.Queue
+	// format applies to both outputs. Subcommands leave it at logText, because they are no node.
+	format logFormat
 }
 
 func newOutputs(stdout, stderr io.Writer) *outputs {
-	return &outputs{stdout: stdout, stderr: stderr, stdoutQueue: logqueue.New(), stderrQueue: logqueue.New()}
+	return &outputs{stdout: stdout, stderr: stderr, stdoutQueue: logqueue.New(), stderrQueue: logqueue.New(), format: logText}
 }
 
 // logger returns the logger of the node. The library adds no second queue to it.
 func (o *outputs) logger(level slog.Leveler) *slog.Logger {
-	return o.stderrQueue.Logger(slog.New(slog.NewTextHandler(o.stderr, &slog.HandlerOptions{Level: level})))
+	return o.stderrQueue.Logger(slog.New(o.format.handler(o.stderr, level)))
 }
 
-func (o *outputs) queuedStdout() io.Writer { return o.stdoutQueue.Writer(o.stdout) }
+func (o *outputs) queuedStdout() io.Writer {
+	return o.messages(o.stdoutQueue, o.stdout, slog.LevelInfo)
+}
+
+// messages returns a writer for plain messages, which LOG_LEVEL does not filter. With JSON logs,
+// each write becomes a record of the given level.
+func (o *outputs) messages(queue *logqueue.Queue, w io.Writer, level slog.Level) io.Writer {
+	if o.format == logText {
+		return queue.Writer(w)
+	}
+	return recordWriter{log: queue.Logger(slog.New(o.format.handler(w, level))), level: level}
+}
+
+// recordWriter logs each write as the message of one record.
+type recordWriter struct {
+	log   *slog.Logger
+	level slog.Level
+}
+
+func (r recordWriter) Write(p []byte) (int, error) {
+	r.log.Log(context.Background(), r.level, strings.TrimSpace(string(p)))
+	return len(p), nil
+}
 
 // captureStandardLog queues the lines of package log, which net/http and Badger use.
 func (o *outputs) captureStandardLog() (restore func()) {
-	previous := log.Writer()
+	writer, flags := log.Writer(), log.Flags()
 	log.SetOutput(standardLog{o})
-	return func() { log.SetOutput(previous) }
+	if o.format == logJSON {
+		log.SetFlags(0) // the record has the time
+	}
+	return func() {
+		log.SetOutput(writer)
+		log.SetFlags(flags)
+	}
 }
 
 // standardLog is the output of package log. It waits briefly for each line, because the line may
@@ -41,13 +73,13 @@ type standardLog struct{ *outputs }
 
 func (s standardLog) Write(p []byte) (int, error) {
 	defer s.stderrQueue.FlushBriefly()
-	return s.stderrQueue.Writer(s.stderr).Write(p)
+	return s.messages(s.stderrQueue, s.stderr, slog.LevelError).Write(p)
 }
 
 // finish prints the error that ends the program, if there is one, and waits for the queued lines.
 func (o *outputs) finish(err error) {
 	if err != nil {
-		fmt.Fprintf(o.stderrQueue.Writer(o.stderr), "kvnode: %s\n", inSettingNames(err.Error()))
+		fmt.Fprintf(o.messages(o.stderrQueue, o.stderr, slog.LevelError), "kvnode: %s\n", inSettingNames(err.Error()))
 	}
 	if errors.As(err, new(diskFailure)) {
 		o.stderrQueue.FlushBriefly()

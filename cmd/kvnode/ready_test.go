@@ -74,7 +74,7 @@ func TestNodeAcceptsWritesAfterItsReadyLine(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	stdout := new(output)
 	code := make(chan int, 1)
-	go func() { code <- run(ctx, nil, env.getenv, stdout, new(output)) }()
+	go func() { code <- run(ctx, nil, env, stdout, new(output)) }()
 	defer func() {
 		cancel()
 		<-code

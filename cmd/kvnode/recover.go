@@ -28,7 +28,7 @@ A recovery cannot be undone. If the command is interrupted, run it again.`
 
 // newRecoverCommand returns the command recover. Its own flags are no settings, so that a
 // variable YES in the environment confirms nothing.
-func newRecoverCommand(cfg *config, getenv func(string) string) *cobra.Command {
+func newRecoverCommand(cfg *config, env environment) *cobra.Command {
 	var yes bool
 	var survivors []string
 	command := &cobra.Command{
@@ -38,7 +38,7 @@ func newRecoverCommand(cfg *config, getenv func(string) string) *cobra.Command {
 		Example: "  kvnode recover --data-dir data\n  kvnode recover --data-dir data --survivors node-2,node-5 --yes",
 		Args:    noArgs,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fill(cfg, cmd.InheritedFlags(), getenv)
+			_, err := fill(cfg, cmd.InheritedFlags(), env)
 			return err
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -19,12 +20,14 @@ var reloadable = []string{"LOG_LEVEL", "SLOW_REQUEST", "LEGACY_JSON", "CLEANUP_K
 
 // reloader applies changes of the file CONFIG_FILE to a running node.
 type reloader struct {
-	args   []string
-	getenv func(string) string
+	args []string
+	env  environment
 	// cfg has the settings in force. flags are its fields.
 	cfg   *config
 	flags *pflag.FlagSet
 	level slog.LevelVar
+	// reported has the settings for debug bundles.
+	reported *diagnostic.Settings
 }
 
 // follow reloads the settings after each signal, until the context ends.
@@ -47,12 +50,8 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 	if r.cfg.ConfigFile == "" {
 		return fmt.Errorf("CONFIG_FILE is missing: only settings in a file can change while the node runs")
 	}
-	next, flags := new(config), pflag.NewFlagSet("", pflag.ContinueOnError)
-	next.register(flags)
-	if err := flags.Parse(r.args); err != nil {
-		return err
-	}
-	if _, err := fill(next, flags, r.getenv); err != nil {
+	next, flags, err := readConfig(r.args, r.env)
+	if err != nil {
 		return err
 	}
 	if err := next.validate(flags.Changed); err != nil {
@@ -87,6 +86,7 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 		log.Info("no setting has changed; flags and environment variables override the file", "file", r.cfg.ConfigFile)
 	}
 	r.level.Set(r.cfg.LogLevel)
+	r.report()
 	node.SetSlowRequest(r.cfg.store.SlowRequest)
 	node.SetLegacyJSON(r.cfg.store.LegacyJSON)
 	node.SetCleanupRate(r.cfg.store.CleanupKeysPerSecond)

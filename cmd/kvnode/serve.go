@@ -29,8 +29,9 @@ type diskFailure struct{ error }
 
 func (d diskFailure) Unwrap() error { return d.error }
 
-// serve runs the node until the context ends or the node fails.
-func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log *slog.Logger) error {
+// runNode runs the node until the context ends or the node fails. With STANDBY, the node alternates
+// between standby and membership, and reads its settings again for each.
+func runNode(ctx context.Context, r *reloader, out *outputs) error {
 	reloads := make(chan os.Signal, 1) // a signal during the start waits here
 	signal.Notify(reloads, syscall.SIGHUP)
 	defer signal.Stop(reloads)
@@ -39,6 +40,33 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	brokenPipes := make(chan os.Signal, 1)
 	signal.Notify(brokenPipes, syscall.SIGPIPE)
 	defer signal.Stop(brokenPipes)
+	log := out.logger(&r.level)
+	for {
+		cfg := r.cfg
+		r.level.Set(cfg.LogLevel)
+		standby := cfg.onStandby()
+		if err := cfg.check(r.flags.Changed); err != nil {
+			logNew(log, nil, cfg.misspelled) // one of them may be the cause
+			return err
+		}
+		var err error
+		if standby {
+			err = cfg.standBy(ctx, log)
+		} else {
+			err = serve(ctx, r, reloads, out.queuedStdout(), log)
+		}
+		if err != nil || ctx.Err() != nil || !standby && !cfg.isRemoved() {
+			return err
+		}
+		if r.cfg, r.flags, err = readConfig(r.args, r.env); err != nil {
+			return err
+		}
+	}
+}
+
+// serve runs the node as a member, until the context ends, the node fails or it leaves the cluster.
+func serve(ctx context.Context, r *reloader, reloads <-chan os.Signal, stdout io.Writer, log *slog.Logger) error {
+	cfg := r.cfg
 	logged := logNew(log, nil, cfg.warnings(false))
 	// Listen before writing anything, because a used port is the most common
 	// mistake.
@@ -84,6 +112,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	if err != nil {
 		return err
 	}
+	r.reportTo(ck)
 	options := cfg.store
 	options.MemoryBudget = cfg.claimMemory(log)
 	var store *kvstore.Store
@@ -102,7 +131,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	warnings := func() []string { return append(clusterWarnings(ck), cfg.warnings(node.HasUsers())...) }
 	node.AddWarnings(warnings)
 	if err := store.Serve(ctx, kvstore.Listeners{HTTP: listener, Redis: respListener, RedisCluster: clusterListener}); err != nil {
-		return outcome(err, store, log)
+		return cfg.outcome(err, store, log)
 	}
 	if cfg.store.Anonymous {
 		log.Info("clients need neither TLS nor a token, and have all permissions", "to_change", cfg.howToSecure())
@@ -124,6 +153,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	if cfg.JoinTokenFile != "" {
 		following.Go(func() { cfg.followToken(reading, ck, log) })
 	}
+	if cfg.Standby != standbyOff {
+		following.Go(func() { cfg.confirmJoinRequests(reading, ck, log) })
+	}
 	defer following.Wait()
 	defer stop()
 	following.Go(func() {
@@ -133,15 +165,17 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	})
 	// After a disk failure, Wait skips the orderly shutdown. A shutdown writes to the disk, and
 	// it takes time in which the session stays alive and prevents a failover.
-	return outcome(store.Wait(ctx), store, log)
+	return cfg.outcome(store.Wait(ctx), store, log)
 }
 
 // outcome returns the result of the program for the error that has ended the store. A signal
 // during the start and a removal from the cluster are normal stops.
-func outcome(err error, store *kvstore.Store, log *slog.Logger) error {
+func (c *config) outcome(err error, store *kvstore.Store, log *slog.Logger) error {
 	switch {
 	case err != nil && store.Node().Failure() != nil:
 		return diskFailure{err}
+	case c.Standby != standbyOff && reportsRemoval(err):
+		return errors.Join(c.markRemoved(), store.Close())
 	case errors.Is(err, clusterkit.ErrLeft):
 		log.Info("this node has left the cluster, stopping")
 		return store.Close()

@@ -182,7 +182,12 @@ func (l *startingListener) answer(conn net.Conn) {
 	if _, err := conn.Read(make([]byte, maxProbeBytes)); err != nil { // unread data would cause a reset
 		return
 	}
-	body, err := json.Marshal(map[string]string{"status": "ok", "node_id": l.ck.GetMyNodeID()})
+	writeAlive(conn, l.ck.GetMyNodeID())
+}
+
+// writeAlive writes the response to a liveness probe.
+func writeAlive(conn net.Conn, nodeID string) {
+	body, err := json.Marshal(map[string]string{"status": "ok", "node_id": nodeID})
 	if err != nil {
 		return
 	}

@@ -27,28 +27,57 @@ func settingName(flag string) string {
 	return strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
+// settingNames returns the environment variables of all settings.
+func settingNames(flags *pflag.FlagSet) []string {
+	names := []string{tokenSetting}
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Name != "help" && f.Name != "version" {
+			names = append(names, settingName(f.Name))
+		}
+	})
+	return names
+}
+
 // sources says for each setting that is not the default where it comes from.
 type sources map[string]string
 
+// readConfig reads all settings into a new config. Like [fill], it continues after an error.
+func readConfig(args []string, env environment) (*config, *pflag.FlagSet, error) {
+	c := new(config)
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.ParseErrorsAllowlist.UnknownFlags = true // cobra reports them
+	c.register(flags)
+	var valueErr error
+	syntaxErr := flags.ParseAll(args, func(f *pflag.Flag, value string) error {
+		valueErr = cmp.Or(valueErr, flags.Set(f.Name, value))
+		return nil
+	})
+	_, err := fill(c, flags, env)
+	return c, flags, cmp.Or(syntaxErr, valueErr, err)
+}
+
 // fill sets the settings that are not on the command line from the environment, and the others from
-// the file that CONFIG_FILE names.
-func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources, error) {
+// the file that CONFIG_FILE names. It returns the first error, but reads the remaining settings too,
+// because LOG_FORMAT decides how that error is printed.
+func fill(c *config, flags *pflag.FlagSet, env environment) (sources, error) {
 	from := sources{}
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
 			from[settingName(f.Name)] = "command line"
 		}
 	})
-	if file := setting.PathFromEnv(getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file != "" {
+	if file := setting.PathFromEnv(env.getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file != "" {
 		c.ConfigFile, from["CONFIG_FILE"] = file, "environment"
 	}
 	known := map[string]bool{tokenSetting: true}
 	flags.VisitAll(func(f *pflag.Flag) { known[settingName(f.Name)] = f.Name != "config-file" })
-	in := inputs{getenv: getenv, fileName: c.ConfigFile}
+	c.misspelled = env.misspellings(settingNames(flags))
+	in := inputs{getenv: env.getenv, fileName: c.ConfigFile}
 	var err error
 	if c.ConfigFile != "" {
 		if in.file, err = readSettings(c.ConfigFile, known); err != nil {
-			return from, usageError{fmt.Errorf("CONFIG_FILE: %w", err)}
+			err = usageError{fmt.Errorf("CONFIG_FILE: %w", err)}
 		}
 	}
 	dataDir, _, _ := in.read("DATA_DIR")
@@ -57,18 +86,18 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 	}
 	c.literals = findLiterals(dataDir)
 	flags.VisitAll(func(f *pflag.Flag) {
-		if err != nil || f.Changed || f.Name == "help" || f.Name == "version" || f.Name == "config-file" {
+		if f.Changed || f.Name == "help" || f.Name == "version" || f.Name == "config-file" {
 			return
 		}
-		var value string
 		name := settingName(f.Name)
-		value, err = from.take(name, in, c.literals)
+		value, takeErr := from.take(name, in, c.literals)
+		err = cmp.Or(err, takeErr)
 		c.warnOfShellSyntax(name, value, in.file[name].Literal)
 		if value == "" {
 			return
 		}
 		if set := flags.Set(f.Name, value); set != nil {
-			err = notValid(f, value, set)
+			err = cmp.Or(err, notValid(f, value, set))
 		}
 	})
 	if err != nil {
@@ -123,7 +152,8 @@ func (s sources) take(name string, in inputs, l *literals) (string, error) {
 	return value, nil
 }
 
-// readSettings reads a file with lines like NODE_ID=node-1.
+// readSettings reads a file with lines like NODE_ID=node-1. With the error for the first bad
+// line, it returns the settings of the good lines.
 func readSettings(file string, known map[string]bool) (map[string]setting.Reading, error) {
 	text, err := setting.ReadFile(file)
 	if err != nil {
@@ -132,22 +162,27 @@ func readSettings(file string, known map[string]bool) (map[string]setting.Readin
 	settings := map[string]setting.Reading{}
 	for e := range setting.Entries(text, func(name string) bool { return known[settingName(name)] }) {
 		name := settingName(e.Name)
+		var lineErr error
 		switch before := settings[name]; {
 		case !mayShow(e.Name, known):
-			return nil, fmt.Errorf("%s:%d: the line is not like NAME=value with the name of a setting: correct it, or begin it with #", file, e.Line)
+			lineErr = fmt.Errorf("%s:%d: the line is not like NAME=value with the name of a setting: correct it, or begin it with #", file, e.Line)
 		case !e.Assigns:
-			return nil, fmt.Errorf("%s:%d: %q is not like NAME=value", file, e.Line, e.Name)
+			lineErr = fmt.Errorf("%s:%d: %q is not like NAME=value", file, e.Line, e.Name)
 		case !known[name]:
-			return nil, fmt.Errorf("%s:%d: there is no setting %s: did you mean %s?", file, e.Line, e.Name, nearest(name, known))
+			lineErr = fmt.Errorf("%s:%d: there is no setting %s: did you mean %s?", file, e.Line, e.Name, nearest(name, known))
 		case before.Err != nil || before.Value != "" && before.Value != e.Value:
-			return nil, fmt.Errorf("%s:%d: %s is there twice, with different values: keep one of them", file, e.Line, name)
+			lineErr = fmt.Errorf("%s:%d: %s is there twice, with different values: keep one of them", file, e.Line, name)
+		}
+		if lineErr != nil {
+			err = cmp.Or(err, lineErr)
+			continue
 		}
 		if e.Err != nil {
 			e.Err = fmt.Errorf("%s:%d: %w", file, e.Line, e.Err)
 		}
 		settings[name] = e.Reading
 	}
-	return settings, nil
+	return settings, err
 }
 
 // likeName matches words that are too short for a token, and capitals with underscores.

@@ -21,7 +21,7 @@ func TestConfig(t *testing.T) {
 	file := settingsFile(t, "# a node", "", "NODE_ID=from-file", "ZONE = rack-1", `NODE_NAME="the first"`, "WEIGHT=3", "JOIN_TOKEN=a secret that nobody may see")
 	env := environment{"CONFIG_FILE": file, "WEIGHT": "2", "ZONE": "rack-2", "BOOTSTRAP": "true", "COMPANION": "false"}
 	var stdout, stderr output
-	if code := run(t.Context(), []string{"config", "--zone", "rack-3"}, env.getenv, &stdout, &stderr); code != exitOK {
+	if code := run(t.Context(), []string{"config", "--zone", "rack-3"}, env, &stdout, &stderr); code != exitOK {
 		t.Fatalf("exit code %d: %s", code, stderr.String())
 	}
 	found := map[string]string{}

@@ -44,12 +44,12 @@ func (c *config) findToken(exposed bool) error {
 	case missing && (named || exposed && (c.control.Bootstrap || c.control.Grow)):
 		c.createsToken, token, err = true, identity.NewToken(), nil
 	case missing && exposed:
-		return fmt.Errorf("JOIN_TOKEN is missing: set it to the token of the cluster, which the first node keeps in the file %s of its data directory", tokenFile)
+		return fmt.Errorf("JOIN_TOKEN is missing: set it to the cluster's join token, which the first node keeps in the file %s of its data directory", tokenFile)
 	case missing:
 		c.JoinTokenFile = ""
 		return nil
 	case err == nil && token == "" && exposed:
-		err = fmt.Errorf("%s is empty: write the token of the cluster into it", c.JoinTokenFile)
+		err = fmt.Errorf("%s is empty: write the join token into it", c.JoinTokenFile)
 	}
 	if err != nil {
 		return fmt.Errorf("JOIN_TOKEN_FILE: %w", err)

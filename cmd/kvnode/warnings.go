@@ -48,7 +48,7 @@ func (c *config) warnOfShellSyntax(name, value, inFile string) {
 
 // warnings returns the problems of the settings, each with its fix.
 func (c *config) warnings(hasUsers bool) []string {
-	warnings := append(c.literals.warnings(), c.ineffective...)
+	warnings := slices.Concat(c.misspelled, c.literals.warnings(), c.ineffective)
 	if !c.store.Anonymous {
 		return warnings
 	}

@@ -53,6 +53,11 @@ func TestReload(t *testing.T) {
 	logged("LOG_RETAIN_BYTES: 0 is too small: use 1 or more")
 	harness.Request(t, ctx, "GET", "http://"+n.HTTPAddr+"/v1/kv/key", nil)
 	logged(`msg="slow request"`)
+	var report struct{ Settings map[string]map[string]string }
+	decode(t, harness.Request(t, ctx, "GET", "http://"+n.HTTPAddr+"/clusterkit/debug/settings", nil), &report)
+	if s := report.Settings; s["kvnode"]["SLOW_REQUEST"] != "1ns" || s["kvstore"]["SlowRequest"] != "1ns" || s["kvnode"]["WEIGHT"] == "7" {
+		t.Errorf("a debug bundle has other settings than those in force: %v", s)
+	}
 	if strings.Contains(log(), "setting=CLEANUP_KEYS_PER_SECOND") || strings.Count(log(), "setting changed") != 2 {
 		t.Errorf("another setting has changed:\n%s", log())
 	}
