@@ -3,6 +3,9 @@ package browser
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
+	"net/url"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -22,17 +25,19 @@ func TestConsole(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	ctx := harness.Within(t, 3*time.Minute)
-	c := harness.StartCluster(t, ctx, 3, "REPLICATION_FACTOR=2", "PARTITION_COUNT=8")
+	c := harness.StartCluster(t, ctx, 3, "REPLICATION_FACTOR=2", "PARTITION_COUNT=8", "SLOW_REQUEST=200ms")
 	harness.WaitBalanced(t, ctx, c)
 	page := browser(t, ctx, "http://"+c.Nodes()[0].HTTPAddr)
 	const healthy = "Healthy: 8 partitions available and fully replicated"
 	sees(t, page, "#summary", healthy)
 	sees(t, page, "#node-node-2", "up")
+	tellsARebalanceFromTrouble(t, page)
 
 	_, err := harness.ClientOf(t, c, 0).Set(ctx, "greeting", []byte("hello from the test"))
 	must(t, "set", err)
 	opensView(t, page, "activity")
 	seesABusyKey(t, ctx, page, harness.ClientOf(t, c, 0))
+	seesASlowClient(t, ctx, page, c.Nodes()[1].HTTPAddr)
 	opensView(t, page, "cluster")
 
 	// The node that served the page dies. The page asks another one.
@@ -92,6 +97,39 @@ func seesABusyKey(t *testing.T, ctx, page context.Context, kv *client.Client) {
 		}
 		return fmt.Errorf("it names: %s", shown)
 	})
+}
+
+// seesASlowClient uploads a value slowly, to another node than that of the page. The name of the client and its key
+// must stay text there, and be escaped.
+func seesASlowClient(t *testing.T, ctx, page context.Context, addr string) {
+	t.Helper()
+	const key, name = "<i>slow</i>\u202e", "<img src=x>\u202e"
+	upload := func() {
+		body, rest := io.Pipe()
+		time.AfterFunc(time.Second, func() {
+			_, err := rest.Write(make([]byte, 900_000))
+			rest.CloseWithError(err)
+		})
+		request, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+addr+"/v1/kv/"+url.PathEscape(key), body)
+		must(t, "make a request", err)
+		request.Header.Set("User-Agent", name)
+		response, err := http.DefaultClient.Do(request)
+		must(t, "upload", err)
+		response.Body.Close()
+	}
+	await.True(t, "the page to name the client", func() bool {
+		upload()
+		isRanked := strings.Contains(evaluate[string](t, page, `document.querySelector("#clients").innerText`), strconv.Quote(name))
+		return isRanked && strings.Contains(evaluate[string](t, page, `document.querySelector("#slow").innerText`), "client: ")
+	})
+	for _, text := range []string{strconv.Quote(key), strconv.Quote(name), "http 127.0.0.1:", "node-2"} {
+		sees(t, page, "#slow", text)
+	}
+	sees(t, page, "#slow-causes", "waited for")
+	if count(t, page, ":is(#slow, #clients) :is(img, i)") > 0 {
+		t.Error("a name has become markup")
+	}
+	picture(t, page, "console-slow.png")
 }
 
 // TestConsoleNeedsAUser logs in as a read-only user with a prefix, and sees the cluster and those keys.

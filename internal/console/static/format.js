@@ -4,6 +4,9 @@ export const number = (n) => n.toLocaleString('en')
 
 export const plural = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`
 
+// perSecond formats a rate, with a decimal only if it is small.
+export const perSecond = (rate) => rate > 0 && rate < 9.95 ? rate.toFixed(1) : number(Math.round(rate))
+
 // byID puts node-2 before node-10.
 export const byID = new Intl.Collator('en', { numeric: true }).compare
 

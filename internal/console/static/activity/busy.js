@@ -4,13 +4,13 @@ import { addressOf } from '../address.js'
 import { ask, Refused } from '../api.js'
 import { fromAPI } from '../bytes.js'
 import { shortName } from '../escape.js'
-import { number } from '../format.js'
+import { perSecond } from '../format.js'
 import { element, find, note, say, table, update } from '../page.js'
+import { drawClients } from './clients.js'
 
 const rateTitles = ['Reads/s', 'Writes/s', 'Share']
 
 const total = (rates) => rates.reads_per_second + rates.writes_per_second
-const perSecond = (rate) => rate > 0 && rate < 9.95 ? rate.toFixed(1) : number(Math.round(rate))
 
 // updateBusy asks for the rates and draws them. A node of an earlier release refuses the request.
 export async function updateBusy() {
@@ -26,7 +26,9 @@ export async function updateBusy() {
   }
 }
 
-function drawBusy({ seconds, partitions, keys, missing = [] }) {
+function drawBusy(busy) {
+  const { seconds, partitions, keys, missing = [] } = busy
+  drawClients(busy)
   const all = partitions.reduce((sum, p) => sum + total(p), 0)
   const cells = (rates) => [perSecond(rates.reads_per_second), perSecond(rates.writes_per_second), `${Math.round(100 * total(rates) / (all || 1))}%`]
   const unknown = rateTitles.map(() => 'unknown')

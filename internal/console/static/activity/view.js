@@ -1,4 +1,4 @@
-// The activity view: the requests of the last hour, the events, and what is busy now.
+// The activity view: the requests of the last hour, the events, the slow requests, and what is busy now.
 
 import { addressOf } from '../address.js'
 import { byID, clock, number, plural } from '../format.js'
@@ -8,6 +8,7 @@ import { updateBusy } from './busy.js'
 import { drawChart } from './charts.js'
 import { drawEvents } from './events.js'
 import { hour, watchHistory } from './history.js'
+import { updateSlow } from './slow.js'
 
 const busyEvery = 3000
 const shortestAxis = 5 * 60e3
@@ -24,7 +25,7 @@ const isShown = () => !find('#view-activity').hidden
 
 export function startActivity() {
   watchHistory(draw)
-  refreshBusy = poll(busyEvery, async () => isShown() && updateBusy())
+  refreshBusy = poll(busyEvery, async () => isShown() && Promise.all([updateBusy(), updateSlow()]))
   addEventListener('resize', draw)
 }
 

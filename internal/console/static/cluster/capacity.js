@@ -42,8 +42,9 @@ export const holds = (usage) => `${usage.behind ? 'about ' : ''}${plural(usage.k
 export function drawPartitions(partitions) {
   const known = partitions.filter((p) => p.usage)
   const sum = (field) => known.reduce((n, p) => n + p.usage[field], 0)
-  const rest = known.length < partitions.length ? ` (${known.length} of ${partitions.length} partitions reporting)` : ''
-  say('#total', known.length ? holds({ keys: sum('keys'), bytes: sum('bytes'), behind: known.some((p) => p.usage.behind) }) + rest : unknown)
+  const total = holds({ keys: sum('keys'), bytes: sum('bytes'), behind: known.some((p) => p.usage.behind) })
+  const partial = `at least ${total} (${known.length} of ${partitions.length} partitions reporting)`
+  say('#total', !known.length ? unknown : known.length < partitions.length ? partial : total)
   const rows = partitions.toSorted((a, b) => (b.usage?.bytes ?? -1) - (a.usage?.bytes ?? -1))
     .map((p) => [p.partition, p.primary || 'none', ...p.usage ? [number(p.usage.keys), size(p.usage.bytes)] : [unknown, unknown]])
   if (drawnRows === JSON.stringify(rows)) return

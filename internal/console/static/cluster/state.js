@@ -14,6 +14,10 @@ export function understand({ cluster, partitions, states, copies }) {
   const nodeOf = new Map(nodes.map((n) => [n.id, n]))
   const wanted = Math.min(cluster.config.replication_factor, nodes.length)
   let few = 0
+  let moving = 0
+  // awaited has the nodes that under-replicated partitions wait for. unplanned is set if one waits for none.
+  const awaited = new Set()
+  let unplanned = false
   for (const p of partitions.partitions) {
     const inSync = new Set(p.in_sync.map((m) => m.node))
     let complete = 0
@@ -23,9 +27,15 @@ export function understand({ cluster, partitions, states, copies }) {
       if (role !== 'learner' && node?.alive) complete++
       node?.copies.push({ partition: p.id, number: p.index, role, blocked: blocked.get(p.id), copying: copying.get(`${p.id} ${m.node}`) })
     }
-    if (complete < wanted) few++
+    const desired = p.desired ?? []
+    const missing = desired.filter((id) => !inSync.has(id))
+    if (missing.length || p.members.length > desired.length || p.primary !== desired[0]) moving++
+    if (complete >= wanted) continue
+    few++
+    unplanned ||= !missing.length
+    for (const id of missing) awaited.add(id)
   }
-  return { cluster, nodes, few, usage: new Map(states.partitions.map((p) => [p.partition, p.usage])), total: partitions.partitions.length, stuck: [...blocked].filter(([, why]) => why) }
+  return { cluster, nodes, few, moving, awaited, unplanned, usage: new Map(states.partitions.map((p) => [p.partition, p.usage])), total: partitions.partitions.length, stuck: [...blocked].filter(([, why]) => why) }
 }
 
 // presence says whether a node is up. Without a leader the map is outdated, and only an answer
@@ -52,7 +62,8 @@ function names(some, all) {
 }
 
 // summary says in one sentence whether something is wrong. The events are those of the last hour.
-export function summary({ cluster, nodes, few, total, stuck }, events, warnings) {
+// A rebalance is normal work, even while partitions wait for their new replicas.
+export function summary({ cluster, nodes, few, moving, awaited, unplanned, total, stuck }, events, warnings) {
   const badLinks = warnings.filter((w) => w.cluster && /^the network is (cut|slow)/.test(w.message))
   const parts = badLinks.slice(0, 1).map((w) => w.message.split(/[.:] /)[0].replace('the network is cut', 'network partition'))
   const silent = nodes.filter((n) => n.silent)
@@ -71,11 +82,16 @@ export function summary({ cluster, nodes, few, total, stuck }, events, warnings)
   else parts.push(...degraded.map((n) => `${n.id} is degraded (${n.degraded})`))
   if (!cluster.leader) parts.push('no Raft leader, so failover is not possible')
   if (stuck.length) parts.push(`${plural(stuck.length, 'partition is', 'partitions are')} unavailable for writes (${stuck[0][0]}: ${stuck[0][1]})`)
-  if (few) parts.push(`${plural(few, 'partition is', 'partitions are')} under-replicated`)
+  parts.push(...warnings.flatMap((w) => w.message.match(/^\d+ migrations? to \S+ (?:is|are) stuck/) ?? []))
   const low = nodes.filter((n) => isLow(n.resources?.disk))
+  const underReplicated = `${plural(few, 'partition is', 'partitions are')} under-replicated`
+  const heldUp = warnings.some((w) => awaited.has(w.node) && /^the (hook|replica of|disk of) /.test(w.message))
+  if (few && (parts.length || low.length || unplanned || heldUp)) parts.push(underReplicated)
   if (low.length) parts.push(`low disk space on ${names(low, nodes)}`)
   const losses = warnings.filter((w) => w.message.startsWith('acknowledged writes were lost'))
   if (losses.length) parts.push(`lost writes are in quarantine on ${losses.map((w) => w.node).join(', ')}`)
   if (parts.length) return { bad: true, text: parts.join('; ') }
-  return { bad: false, text: `Healthy: ${plural(total, 'partition')} available and fully replicated` }
+  if (few) return { bad: false, text: `Rebalancing: ${underReplicated} until the new replicas are in sync` }
+  const rebalancing = moving ? `; rebalancing ${moving} of them` : ''
+  return { bad: false, text: `Healthy: ${plural(total, 'partition')} available and fully replicated${rebalancing}` }
 }
