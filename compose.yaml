@@ -1,4 +1,4 @@
-# A three-node cluster on one machine:
+# A three-node cluster on one machine, with a fourth node on standby:
 #
 #   docker compose up
 #   docker compose exec node-1 /kvctl set greeting hello
@@ -13,6 +13,8 @@ services:
     extends: {file: docker/compose.yaml, service: node-2}
   node-3:
     extends: {file: docker/compose.yaml, service: node-3}
+  node-4:
+    extends: {file: docker/compose.yaml, service: node-4}
   kvctl:
     extends: {file: docker/compose.yaml, service: kvctl}
     profiles: [tools]
@@ -22,3 +24,4 @@ volumes:
   node-1:
   node-2:
   node-3:
+  node-4:

@@ -29,6 +29,9 @@ services:
   node-3:
     extends: {file: compose.yaml, service: node-3}
     environment: *environment
+  node-4:
+    extends: {file: compose.yaml, service: node-4}
+    environment: *environment
   kvctl:
     extends: {file: compose.yaml, service: kvctl}
     profiles: [tools]
@@ -42,3 +45,4 @@ volumes:
   node-1:
   node-2:
   node-3:
+  node-4:

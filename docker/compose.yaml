@@ -8,9 +8,16 @@
 #   redis-cli -p 7001 get greeting
 #   docker compose -f docker/compose.yaml exec node-1 /kvctl get greeting
 #
+# A fourth container is on standby, outside the cluster. These commands add and remove it:
+#
+#   docker compose exec node-4 /kvnode join
+#   docker compose exec node-1 /kvctl node decommission node-4
+#
+# Its volume records whether it is a member, so "down" and "up" keep the size of the cluster.
+#
 # Each node uses the same ports in its container and on the host, because Redis clients and
 # the console discover the other nodes' ports from the cluster. Redis Cluster clients are
-# redirected to ports 7101 to 7103. The host cannot resolve the node names and does not need
+# redirected to ports 7101 to 7104. The host cannot resolve the node names and does not need
 # to: any node accepts any request and forwards it if necessary.
 #
 # Traffic between nodes uses TLS. The first node to start writes a random join token to a
@@ -35,6 +42,8 @@ x-environment: &environment
   RAFT_ADDR: 0.0.0.0:9001
   JOIN_TOKEN_FILE: /token/join-token
   ANONYMOUS: "true"
+  # A decommissioned node keeps running, because Docker would restart it in a loop if it exited.
+  STANDBY: removed
   # Redis Cluster clients on the host are redirected to the first of these names.
   HOST_NAMES: 127.0.0.1,${HOST_NAMES:-}
   CLUSTER_NAME: ${CLUSTER_NAME:-clusterkit}
@@ -103,6 +112,29 @@ services:
       - 127.0.0.1:${NODE_3_PORT:-8082}:${NODE_3_PORT:-8082}
     volumes: ["node-3:/data", "token:/token"]
 
+  # node-4 waits for "kvnode join". It has no profile, because "docker compose down" would then
+  # leave it running, and "docker compose up" would not start it again.
+  node-4:
+    <<: *node
+    # An outdated image rejects this flag. It would ignore the variable, and join at once.
+    command: [--standby=spare]
+    environment:
+      <<: *environment
+      NODE_ID: node-4
+      HTTP_ADDR: 0.0.0.0:${NODE_4_PORT:-8083}
+      RESP_ADDR: 0.0.0.0:${REDIS_4_PORT:-7004}
+      RESP_CLUSTER_ADDR: 0.0.0.0:${REDIS_CLUSTER_4_PORT:-7104}
+      NODE_NAME: Server-4
+      ADVERTISE_ADDR: node-4
+      JOIN_ADDR: *endpoints
+    # If you move a port of node-1 but not that of node-4, as for a second cluster, the default may be
+    # taken. Docker then picks a free host port from a range, such as 27004-27099 in place of 7004.
+    ports:
+      - 127.0.0.1:${REDIS_4_PORT:-${REDIS_1_PORT:+2}7004${REDIS_1_PORT:+-27099}}:${REDIS_4_PORT:-7004}
+      - 127.0.0.1:${REDIS_CLUSTER_4_PORT:-${REDIS_CLUSTER_1_PORT:+2}7104${REDIS_CLUSTER_1_PORT:+-27199}}:${REDIS_CLUSTER_4_PORT:-7104}
+      - 127.0.0.1:${NODE_4_PORT:-${NODE_1_PORT:+2}8083${NODE_1_PORT:+-28199}}:${NODE_4_PORT:-8083}
+    volumes: ["node-4:/data", "token:/token"]
+
   # Runs kvctl on files in a host directory that you mount at /backups. The profile keeps
   # "docker compose up" from starting it. See docs/operate/backup.md#docker-compose.
   kvctl:
@@ -121,3 +153,4 @@ volumes:
   node-1:
   node-2:
   node-3:
+  node-4:

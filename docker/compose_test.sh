@@ -2,6 +2,7 @@
 # Runs "docker compose up" at the root, which compiles the image in Docker. It kills a node,
 # and checks that no data is lost. It also starts the cluster of compose.secure.yaml. At last,
 # it starts the first cluster again on its volumes, and runs the load tester against it.
+# Both clusters grow and shrink with the commands in README.md.
 # Both clusters are backed up and restored with the commands in docs/operate/backup.md.
 #
 # The test contacts no registry. It removes its containers, volumes and the image of kvnode,
@@ -10,9 +11,9 @@
 #   COMPOSE                    the command, by default "docker compose", or else docker-compose
 #   GO_IMAGE                   the image that compiles, by default the one that go_image.sh prints
 #   PROJECT                    name of containers, volumes and image
-#   NODE_1_PORT, _2_, _3_      ports on the loopback interface, by default 8180 to 8182
-#   REDIS_1_PORT, _2_, _3_     ports for Redis clients, by default 7201 to 7203
-#   REDIS_CLUSTER_1_PORT, ...  ports for Redis Cluster clients, by default 7301 to 7303
+#   NODE_1_PORT, _2_, ...      ports on the loopback interface, by default 8180 to 8183
+#   REDIS_1_PORT, _2_, ...     ports for Redis clients, by default 7201 to 7204
+#   REDIS_CLUSTER_1_PORT, ...  ports for Redis Cluster clients, by default 7301 to 7304
 #   WAIT                       seconds to wait for any one thing, default 60
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -39,6 +40,7 @@ export KVNODE_IMAGE=localhost/$project PARTITION_COUNT=16 REPLICATION_FACTOR=3 M
 export NODE_1_PORT=${NODE_1_PORT:-8180} NODE_2_PORT=${NODE_2_PORT:-8181} NODE_3_PORT=${NODE_3_PORT:-8182}
 export REDIS_1_PORT=${REDIS_1_PORT:-7201} REDIS_2_PORT=${REDIS_2_PORT:-7202} REDIS_3_PORT=${REDIS_3_PORT:-7203}
 export REDIS_CLUSTER_1_PORT=${REDIS_CLUSTER_1_PORT:-7301} REDIS_CLUSTER_2_PORT=${REDIS_CLUSTER_2_PORT:-7302} REDIS_CLUSTER_3_PORT=${REDIS_CLUSTER_3_PORT:-7303}
+export NODE_4_PORT=${NODE_4_PORT:-8183} REDIS_4_PORT=${REDIS_4_PORT:-7204} REDIS_CLUSTER_4_PORT=${REDIS_CLUSTER_4_PORT:-7304}
 compose="$program -p $project"
 secure="$program -p $project-secure -f docker/compose.secure.yaml"
 dir=$(mktemp -d)
@@ -98,11 +100,14 @@ expect_all() {
 	done
 }
 
-# in_sync succeeds when all nodes are alive and every partition has three copies
+# members is the number of nodes that the cluster must have.
+members=3
+
+# in_sync succeeds when all members are alive and every partition has three copies
 # in sync.
 in_sync() {
 	bin/kvctl cluster status >"$dir/status" 2>&1 || return 1
-	[ "$(grep -c '^node-[123] .* yes ' "$dir/status")" -eq 3 ] &&
+	[ "$(grep -c '^node-[1-4] .* yes ' "$dir/status")" -eq "$members" ] &&
 		grep -q '^Partitions: 16 healthy, 0 under-replicated, 0 unavailable$' "$dir/status"
 }
 
@@ -133,6 +138,40 @@ operate() {
 	[ "$(kvctl --endpoints "$two" migration throttle | grep -c '^node-[123] ')" -eq 3 ]
 }
 
+# from_readme runs the line of the README that contains the text $2, with the Compose command $1.
+from_readme() {
+	local line
+	line=$(grep -m 1 "^docker compose exec .*$2" README.md)
+	quietly bash -exc "${line/docker compose exec/$1 exec -T}" </dev/null
+}
+
+# grow adds node-4 with the Compose command $1, and waits until it has replicas.
+grow() {
+	from_readme "$1" "kvnode join"
+	from_readme "$1" "migration watch"
+	members=4
+	await in_sync
+	kvctl partition ls >"$dir/partitions"
+	grep -q node-4 "$dir/partitions"
+}
+
+# shrink removes node-4 with the Compose command $1.
+shrink() {
+	from_readme "$1" "node decommission"
+	members=3
+	await in_sync
+}
+
+# on_standby succeeds when the latest log line of node-4 announces its standby, and Docker has
+# never restarted its container.
+on_standby() {
+	local container
+	container=$($compose ps -q node-4)
+	docker logs --tail 1 "$container" >"$dir/status" 2>&1
+	docker inspect -f '{{.State.Status}} after {{.RestartCount}} restarts' "$container" >>"$dir/status"
+	grep -q 'on standby' "$dir/status" && grep -qx 'running after 0 restarts' "$dir/status"
+}
+
 # check_images checks what Compose makes of a file, for a user who sets no variable. Only some
 # engines refuse two builds of one name, and a failed pull is only a warning.
 check_images() {
@@ -145,8 +184,8 @@ check_images() {
 	# Compose 1 has no such policy, and does not pull an image that it builds.
 	is_compose_1 || lines+=('pull_policy: never')
 	for line in "${lines[@]}"; do
-		if [ "$(grep -cx "    $line" "$dir/config")" -ne 4 ]; then
-			say "$1: the three nodes and kvctl must have '$line'"
+		if [ "$(grep -cx "    $line" "$dir/config")" -ne 5 ]; then
+			say "$1: the four nodes and kvctl must have '$line'"
 			return 1
 		fi
 	done
@@ -242,8 +281,18 @@ await in_sync
 say "read everything through each node"
 expect_all
 
+say "grow, shrink twice, and grow again"
+await on_standby
+grow "$compose"
+shrink "$compose"
+shrink "$compose"
+await on_standby
+grow "$compose"
+KVCTL_ENDPOINTS=127.0.0.1:$NODE_4_PORT expect key-1 "first 1"
+
 say "start a cluster with users"
 quietly $compose down
+members=3
 quietly $secure up -d
 $secure exec -T node-1 /kvctl --timeout "${wait}s" cluster wait
 if kvctl set key value 2>"$dir/refused"; then
@@ -255,6 +304,9 @@ await in_sync
 put key secret
 expect key secret
 operate
+grow "$secure"
+shrink "$secure"
+expect key secret
 
 say "restore a backup into a new cluster, and read it with the old login"
 back_up_and_restore "$project-secure" tuesday
@@ -262,12 +314,18 @@ expect key secret
 quietly $secure down -v
 export XDG_CONFIG_HOME=$dir/anonymous # without that login
 
-say "start the first cluster again, in new containers on its volumes"
+say "start the first cluster again, in new containers on its volumes, and shrink it"
 quietly $compose up -d
+members=4
 await in_sync
+shrink "$compose"
 expect_all
 $compose exec -T node-1 /kvctl --timeout "${wait}s" set greeting hello
 expect greeting hello
+
+say "a removed node stays on standby in a new container"
+quietly $compose up -d --force-recreate node-4
+await on_standby
 
 say "restore a backup into a new cluster"
 back_up_and_restore "$project" monday

@@ -103,7 +103,7 @@ func (c *Containers) start(ctx context.Context) error {
 		endpoints = append(endpoints, net.JoinHostPort("127.0.0.1", port))
 		redisAddrs = append(redisAddrs, net.JoinHostPort("127.0.0.1", redis))
 	}
-	if _, err := c.run(ctx, append(c.compose, "up", "-d")...); err != nil {
+	if _, err := c.run(ctx, append(c.compose, "up", "-d", "node-1", "node-2", "node-3")...); err != nil {
 		return err
 	}
 	for i, addr := range endpoints {
