@@ -114,6 +114,14 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "Network problem on {{ $labels.instance }}: links to other nodes are {{ $labels.problem }}"}
+      # An application without the store retries a failed hook, so its series is 0 during each attempt.
+      - alert: MigrationsStuck
+        expr: >-
+          max by (instance) (max_over_time(kvstore_migration_stuck[1m])) > 0
+          or max by (instance) (max_over_time(clusterkit_hook_copies{phase="failed"}[1m])) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $value }} migrations to {{ $labels.instance }} are stuck"}
       - alert: MovesPaused
         expr: max(clusterkit_moves_paused) == 1
         for: 2h

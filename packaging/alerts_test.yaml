@@ -103,3 +103,20 @@ tests:
           - exp_labels: {instance: a, command: EVALSHA, script: 5d41, db: "0", key: jobs, limit: too slow, severity: page}
             exp_annotations: {summary: 'a keeps rejecting EVALSHA of script 5d41 on key "jobs" in database 0: too slow'}
       - {alertname: RefusalRepeats, eval_time: 25m}
+  # Migrations to a are stuck from minute 10 to 29, and those to b for two minutes. The hook of c keeps failing.
+  - interval: 1m
+    input_series:
+      - {series: 'kvstore_migration_stuck{instance="a"}', values: 0x9 8x19 0x20}
+      - {series: 'kvstore_migration_stuck{instance="b"}', values: 0x9 2x1 0x38}
+      - {series: 'clusterkit_hook_copies{instance="b",phase="running"}', values: 8x50}
+      - {series: 'clusterkit_hook_copies{instance="c",phase="failed"}', values: 0x9 3x19 0x20}
+    alert_rule_test:
+      - {alertname: MigrationsStuck, eval_time: 14m}
+      - alertname: MigrationsStuck
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {instance: a, severity: ticket}
+            exp_annotations: {summary: "8 migrations to a are stuck"}
+          - exp_labels: {instance: c, severity: ticket}
+            exp_annotations: {summary: "3 migrations to c are stuck"}
+      - {alertname: MigrationsStuck, eval_time: 33m}

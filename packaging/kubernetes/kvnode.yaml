@@ -125,6 +125,9 @@ spec:
             # One of the nodes in JOIN_ADDR bootstraps the cluster, once all of them are running and
             # none has data. Pods added later join that cluster.
             - {name: BOOTSTRAP, value: "true"}
+            # A decommissioned node keeps running until its pod is deleted. If it exited, Kubernetes
+            # would restart it in a loop.
+            - {name: STANDBY, value: removed}
             # Applies only to a new cluster. An existing cluster keeps its partition count.
             - {name: BOOTSTRAP_PARTITION_COUNT, value: "256"}
             - name: JOIN_ADDR

@@ -486,6 +486,11 @@ func TestKubernetesPods(t *testing.T) {
 	k.start(ctx, last)
 	k.awaitHealthy(ctx)
 	k.exec(k.all[0], "/kvctl", "node", "decommission", last.name)
+	liveness := "http://" + last.address + ":8080" + k.set.Spec.Template.Spec.Containers[0].LivenessProbe.HTTPGet.Path
+	await.True(t, "the removed node is alive on standby", func() bool {
+		return strings.Contains(last.log(), "on standby") && probed(ctx, liveness)
+	})
+	must(t, "stop "+last.name, last.node.Process.Signal(syscall.SIGTERM))
 	k.awaitEnd(ctx, last)
 	k.all = k.all[:len(k.all)-1]
 
