@@ -39,11 +39,14 @@ func account(n int) string { return fmt.Sprintf("account/%d/balance", n) }
 func TestCoordinatorGap(t *testing.T) {
 	for _, signal := range []string{"SIGKILL", "SIGSTOP"} {
 		t.Run(signal, func(t *testing.T) {
-			ctx, c := startBalanced(t, 3)
 			for range rounds(6) {
-				own, others := loseCoordinator(t, ctx, c, signal == "SIGKILL")
-				record(t, "keys of the coordinator are unusable after "+signal, own.Seconds(), "s")
-				record(t, "other keys are locked after "+signal, others.Seconds(), "s")
+				// Each round has its own cluster, because a node that fails again would be degraded.
+				t.Run("cluster", func(t *testing.T) {
+					ctx, c := startBalanced(t, 3)
+					own, others := loseCoordinator(t, ctx, c, signal == "SIGKILL")
+					record(t, "keys of the coordinator are unusable after "+signal, own.Seconds(), "s")
+					record(t, "other keys are locked after "+signal, others.Seconds(), "s")
+				})
 			}
 		})
 	}

@@ -31,20 +31,28 @@ func steadyWrites(ctx context.Context, kv *client.Client, key string, rate float
 	return bench.Load{Clients: bench.Clients(inFlight, write), Rate: rate, Timeline: new(bench.Timeline)}
 }
 
-// TestFailoverGap kills random nodes while a key of that node is written every
+// TestFailoverGap kills each node in turn while a key of that node is written every
 // millisecond. It measures how long no write succeeds, with the companion process
 // and without it.
 func TestFailoverGap(t *testing.T) {
 	for _, setting := range []string{"COMPANION=true", "COMPANION=false"} {
 		t.Run(setting, func(t *testing.T) {
-			ctx, c := startBalanced(t, 3, setting)
 			name := "write downtime, " + setting
 			var gaps []float64
-			for range rounds(20) {
-				gap, role := killUnderWrites(t, ctx, c, rand.IntN(len(c.Nodes())))
-				record(t, name, gap.Seconds(), "s")
-				results.Add(name+", of a Raft "+role, gap.Seconds(), "s")
-				gaps = append(gaps, gap.Seconds())
+			// Each cluster loses each node once. A node that crashes again would be degraded, and get no roles back.
+			killEachNode := func(t *testing.T) {
+				ctx, c := startBalanced(t, 3, setting)
+				for _, i := range rand.Perm(len(c.Nodes())) {
+					gap, role := killUnderWrites(t, ctx, c, i)
+					record(t, name, gap.Seconds(), "s")
+					results.Add(name+", of a Raft "+role, gap.Seconds(), "s")
+					gaps = append(gaps, gap.Seconds())
+				}
+			}
+			for len(gaps) < rounds(20) {
+				if !t.Run("cluster", killEachNode) {
+					return
+				}
 			}
 			record(t, name+", p99", bench.Quantile(gaps, 0.99), "s")
 		})
