@@ -17,7 +17,7 @@ import (
 // keptOfProtocol0 are the packages of the first release that programs can still use.
 var keptOfProtocol0 = []string{".", "./clusterkit/...", "./kvstore/api", "./kvstore/client"}
 
-// accepted are the differences that docs/operate/upgrade.md explains.
+// accepted are the differences that docs/reference/old-releases.md explains.
 var accepted = []string{
 	// Batch encodes these fields itself, as text or as base64.
 	`kvstore/api.Batch.Commands.Key: JSON tag changed from "key" to "-"`,

@@ -29,7 +29,7 @@ var (
 	codePath = regexp.MustCompile("(?:`|\\./)((?:cmd|docker|examples|internal|kvstore|loadtest|packaging|replicated|test)/[\\w/-]*\\w(?:\\.(?:go|yaml|json))?)[` ]")
 
 	// pagesOfOtherNames name what is gone, foreign or internal.
-	pagesOfOtherNames = []string{releasesPage, glossary, "docs/store/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md", "test/README.md"}
+	pagesOfOtherNames = []string{oldReleasesPage, glossary, "docs/store/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md", "test/README.md"}
 	// Names of other projects, of HTTP, and of the manual's own examples.
 	foreignPackages = []string{"errors", "json", "os", "signal", "time"}
 	foreignNames    = []string{

@@ -11,8 +11,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
-// releasesPage has the table of the releases.
-const releasesPage = "docs/operate/upgrade.md"
+const (
+	// releasesPage has the table of the releases, and the upgrade steps for the recent ones.
+	releasesPage = "docs/operate/upgrade.md"
+	// oldReleasesPage has the upgrade steps for all others.
+	oldReleasesPage = "docs/reference/old-releases.md"
+)
 
 // rowOf returns the beginning of a release's row in that table.
 func rowOf(r release.Release) string { return fmt.Sprintf("| %s | %s |", r.Number, r.Commit) }
@@ -54,12 +58,12 @@ var (
 	// oldVersion matches the words for earlier versions, other than the number of a release.
 	oldVersion    = regexp.MustCompile(`(?i)protocol"?:? (version )?\d|\bolder nodes?\b|\b(old|older|earlier) releases?\b`)
 	dottedNumber  = regexp.MustCompile(`\d+(\.\d+)+`)
-	linkToUpgrade = regexp.MustCompile(`\[[^]]*\]\([^)]*upgrade\.md[^)]*\)`)
+	linkToUpgrade = regexp.MustCompile(`\[[^]]*\]\([^)]*(upgrade|old-releases)\.md[^)]*\)`)
 )
 
-func TestOnlyTheUpgradePageHasNotesOnOldReleases(t *testing.T) {
+func TestOnlyTheUpgradePagesHaveNotesOnOldReleases(t *testing.T) {
 	for _, page := range manual(t) {
-		if page == releasesPage {
+		if page == releasesPage || page == oldReleasesPage {
 			continue
 		}
 		for i, line := range strings.Split(read(t, repository, page), "\n") {
@@ -77,6 +81,8 @@ func TestNotesOnOldReleasesAreFound(t *testing.T) {
 		"Older nodes refuse it":                          "Older nodes",
 		"listen on 127.0.0.1 or 10.0.0.1":                "",
 		"see [backups of 0.1.0](../upgrade.md#releases)": "",
+		"see [backups of 0.1.0](old-releases.md)":        "",
+		"see [backups of 0.1.0](backups.md)":             "0.1.0",
 	} {
 		if got := noteOnOldRelease(line); got != want {
 			t.Errorf("%s: got %q, want %q", line, got, want)
@@ -85,7 +91,7 @@ func TestNotesOnOldReleasesAreFound(t *testing.T) {
 }
 
 // noteOnOldRelease returns the words of a line that name an old release, or "". A link
-// to the upgrade page may name one.
+// to an upgrade page may name one.
 func noteOnOldRelease(line string) string {
 	line = linkToUpgrade.ReplaceAllString(line, "")
 	for _, number := range dottedNumber.FindAllString(line, -1) {
