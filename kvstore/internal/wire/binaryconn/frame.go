@@ -61,7 +61,7 @@ const (
 	// kindGoodbye asks the client to send no more requests, and to close the connection after the
 	// last response.
 	kindGoodbye
-	// kindExplanation has the waits of a request in JSON. It precedes kindPlaced or kindResponse.
+	// kindExplanation has the waits of a request. It precedes kindPlaced or kindResponse.
 	kindExplanation
 
 	// inParts is added to the kind of all frames of a large message, and unfinished to all but its
