@@ -47,7 +47,8 @@ func (g *guarded) serve(w http.ResponseWriter, r *http.Request) {
 	g.observe(t)
 	t.reservation = g.controller.ForRequest(t, NoForward(r))
 	defer t.reservation.Release()
-	g.handle(answerWriter{t}, r.WithContext(&ticketContext{Context: r.Context(), ticket: t}))
+	t.context = ticketContext{Context: r.Context(), ticket: t}
+	g.handle(answerWriter{t}, r.WithContext(&t.context))
 	t.observed.End(g.op, t.failure)
 	t.reservation.Release() // before the drain, which may take long
 	t.drain()

@@ -56,6 +56,8 @@ type Ticket struct {
 	failure error
 	// observed times the request, and has its trace.
 	observed clients.Request
+	// context is that of the handler. It is part of the ticket, so that a request allocates only once for both.
+	context ticketContext
 }
 
 type ticketKey struct{}
