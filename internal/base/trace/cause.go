@@ -85,7 +85,7 @@ func (c Cause) On(node string) Cause {
 	return c
 }
 
-// Wait is the total time that a request has spent on one cause. The response to a bid for a lock has it as JSON.
+// Wait is the total time that a request has spent on one cause. The lock feature sends it between nodes as JSON.
 type Wait struct {
 	Cause
 	Took time.Duration `json:"took"`

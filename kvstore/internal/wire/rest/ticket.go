@@ -56,7 +56,7 @@ type Ticket struct {
 	failure error
 	// observed times the request, and has its trace.
 	observed clients.Request
-	// context is that of the handler. It is part of the ticket, so that a request allocates only once for both.
+	// context is the one that the handler gets. It is stored here to save an allocation for each request.
 	context ticketContext
 }
 
