@@ -19,7 +19,7 @@ package protocol
 import "fmt"
 
 // Latest is the latest version that this program knows.
-const Latest = 6
+const Latest = 7
 
 // OldestPeer is the oldest version in which this program serves requests and replicates. A
 // cluster with an older one needs a stop of all nodes, and then skips to [Latest].

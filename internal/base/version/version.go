@@ -8,7 +8,7 @@ import (
 )
 
 // Next is the number of the release that this tree will become.
-const Next = "0.6.0"
+const Next = "0.7.0"
 
 const module = "github.com/skshohagmiah/clusterkit"
 

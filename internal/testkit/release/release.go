@@ -26,6 +26,7 @@ const (
 	Protocol3 = "955e230"
 	Protocol4 = "f0b6657"
 	Protocol5 = "8106e75"
+	Protocol6 = "44e9487"
 )
 
 // Release is a commit whose data and whose users' programs must keep working.
@@ -43,6 +44,7 @@ var All = []Release{
 	{"0.3.0", Protocol3, 3},
 	{"0.4.0", Protocol4, 4},
 	{"0.5.0", Protocol5, 5},
+	{"0.6.0", Protocol6, 6},
 }
 
 // Since returns the releases with the given protocol version or a later one.
