@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -106,10 +107,22 @@ func (c Columns) row(r bulk.Record, index int, e collection.Element) (row []stri
 	return append(row, expires, escaped)
 }
 
-// escapeCell percent-encodes what could begin a formula and what is not text, and reports whether
+// signedNumber matches the only text that begins with a sign, and is no formula to a spreadsheet.
+var signedNumber = regexp.MustCompile(`^[+-](\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
+
+// escapeCell is like [escapeText], but leaves a number as it is.
+func escapeCell(text string) (safe string, needed bool) {
+	safe, needed = escapeText(text)
+	if needed && signedNumber.MatchString(text) {
+		return text, false
+	}
+	return safe, needed
+}
+
+// escapeText percent-encodes what could begin a formula and what is not text, and reports whether
 // it found any. A spreadsheet that expects another separator ignores our quotes, so a cell may also
 // begin after a separator or a line break within the text.
-func escapeCell(text string) (safe string, needed bool) {
+func escapeText(text string) (safe string, needed bool) {
 	const hex = "0123456789ABCDEF"
 	var b strings.Builder
 	b.Grow(len(text))

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 )
 
 // awkward returns records that consist of everything with a meaning in one of the formats.
@@ -73,8 +75,15 @@ func TestReadUndoesWrite(t *testing.T) {
 
 var formula = regexp.MustCompile(`[,;|\n]["\s\x{a0}\x{feff}]*[=+\-@＝]|[\t\r\x00]`)
 
+// awkwardNumber matches a whole cell with one of the numbers that [awkward] can produce.
+var awkwardNumber = regexp.MustCompile(`[,\n][+-](007)+,`)
+
 func TestCSVHasNoFormulaWhereverASpreadsheetSplitsIt(t *testing.T) {
-	if found := formula.FindString(awkward().export(t, CSV, nil)); found != "" {
+	file := awkward().export(t, CSV, nil)
+	for awkwardNumber.MatchString(file) { // two matches can share a comma
+		file = awkwardNumber.ReplaceAllString(file, ",7,")
+	}
+	if found := formula.FindString(file); found != "" {
 		t.Errorf("the file contains %q", found)
 	}
 }
@@ -83,6 +92,56 @@ func TestCSVLeavesHarmlessTextAlone(t *testing.T) {
 	c := collector{records: []bulk.Record{{Key: "a-b@c", Value: []byte("'5% ü")}, {Key: "5%", Value: []byte("=1+1")}}}
 	if got, want := c.export(t, CSV, nil), "key,value,expires,escaped\na-b@c,'5% ü,,\n5%25,%3D1+1,,percent\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestCSVLeavesNumbersAloneAndEscapesFormulas(t *testing.T) {
+	for _, tc := range []struct{ key, value, row string }{
+		{"a", "-5", "a,-5,,"},
+		{"-0.5", "+5", "-0.5,+5,,"},
+		{"-1e5", "-.5E-3", "-1e5,-.5E-3,,"},
+		{"=1", "-5", "%3D1,-5,,percent"},
+		{"a", "-5+cmd|x", "a,%2D5+cmd|x,,percent"},
+		{"a", "-A1", "a,%2DA1,,percent"},
+		{"a", "-", "a,%2D,,percent"},
+		{"a", "-inf", "a,%2Dinf,,percent"},
+		{"a", "-5;=1", "a,%2D5;%3D1,,percent"},
+		{"a", "-5,A1", `a,"%2D5,A1",,percent`},
+		{"a", "-5\n", "a,\"%2D5\n\",,percent"},
+		// With a decimal comma, this line would begin with the formula -5,1+A1.
+		{"-5", "1+A1;", "%2D5,1+A1;,,percent"},
+	} {
+		c := collector{records: []bulk.Record{{Key: tc.key, Value: []byte(tc.value)}}}
+		file := c.export(t, CSV, nil)
+		if want := "key,value,expires,escaped\n" + tc.row + "\n"; file != want {
+			t.Errorf("%q, want %q", file, want)
+		}
+		if got, err := read(file, Options{}); err != nil || got.String() != c.String() {
+			t.Errorf("%q is read as %q, %v", file, got, err)
+		}
+	}
+}
+
+func TestCSVLeavesNumbersInCollectionsAlone(t *testing.T) {
+	for kind, element := range map[valuetype.Type]collection.Element{
+		valuetype.Hash:      {[]byte("-1"), []byte("+2")},
+		valuetype.List:      {[]byte("-1")},
+		valuetype.Set:       {[]byte("-1")},
+		valuetype.SortedSet: {[]byte("-1"), []byte("-1e+21")},
+		valuetype.Stream:    {[]byte("7-0"), []byte("-1"), []byte("-2")},
+	} {
+		part := &bulk.Part{Type: kind, Elements: []collection.Element{element}, Length: 1}
+		c := collector{records: []bulk.Record{{Key: "-3", Part: part}}}
+		if file := c.exportWith(t, CSV, Columns{Collections: true}, nil); strings.Contains(file, "%") {
+			t.Errorf("%s: %q", kind, file)
+		}
+	}
+}
+
+func TestNumbersThatEarlierReleasesEscapedAreRead(t *testing.T) {
+	got, err := read("key,value,expires,escaped\n%2B1,%2D5,,percent\n", Options{})
+	if err != nil || got.String() != "+1=-5" {
+		t.Errorf("%q, %v", got, err)
 	}
 }
 

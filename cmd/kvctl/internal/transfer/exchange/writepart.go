@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
@@ -26,6 +27,13 @@ func cellsOf(r bulk.Record, e collection.Element) rowCells {
 		needed = needed || needs
 		return escaped
 	})
+	// A spreadsheet that expects another separator joins the key and the start of such a value. With a
+	// decimal comma, the key -5 and the value "1+A1;" would become the formula -5,1+A1.
+	if bytes.ContainsAny(r.Value, ";|\n") {
+		key, needs := escapeText(r.Key)
+		safe.key = key
+		needed = needed || needs
+	}
 	if needed {
 		safe.escaped = true
 		return safe
@@ -45,10 +53,7 @@ func fillCells(r bulk.Record, e collection.Element, encode func(string) string) 
 		cells.content = encode(string(e[1]))
 	case r.Part.Type == valuetype.SortedSet:
 		cells.content = encode(string(e[0]))
-		cells.score = string(e[1])
-		if cells.score == "-inf" { // other negative scores are numbers to a spreadsheet, and no formulas
-			cells.score = encode(cells.score)
-		}
+		cells.score = encode(string(e[1]))
 	case r.Part.Type == valuetype.Stream:
 		var words [][]byte
 		for _, word := range e[1:] {
