@@ -19,19 +19,17 @@ func TestTokenFileIsReadAsTheClusterReadsIt(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, ofCluster := range []string{token, text} {
-		keys, err := identity.NewKeyring("node", nil, ofCluster)
-		if err != nil {
-			t.Fatal(err)
-		}
-		srv := newServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-		srv.Listener = keys.Members(srv.Listener)
-		srv.Start()
-		env := map[string]string{connect.JoinTokenFileVar: file, connect.EndpointsVar: srv.Listener.Addr().String() + " # one node"}
-		got := kvctlRunWith(t, func(name string) string { return env[name] }, "", "user", "ls", "--timeout", "1m")
-		if got.code != session.ExitOK || strings.Contains(got.stderr, "warning") != (ofCluster == text) {
-			t.Errorf("%q: %+v", ofCluster, got)
-		}
+	keys, err := identity.NewKeyring("node", nil, token)
+	if err != nil {
+		t.Fatal(err)
+	}
+	srv := newServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	srv.Listener = keys.Members(srv.Listener)
+	srv.Start()
+	env := map[string]string{connect.JoinTokenFileVar: file, connect.EndpointsVar: srv.Listener.Addr().String()}
+	got := kvctlRunWith(t, func(name string) string { return env[name] }, "", "user", "ls", "--timeout", "1m")
+	if got.code != session.ExitOK || got.stderr != "" {
+		t.Errorf("%+v", got)
 	}
 }
 

@@ -35,7 +35,7 @@ func (c *config) checkDataDir() error {
 	if c.isRemoved() {
 		return nil // its files are not opened again, and a crash may have interrupted their archiving
 	}
-	dir, node := c.control.DataDir, c.literals.node
+	dir, node := c.control.DataDir, c.stored
 	if err := notation.CheckPath(dir); err != nil && node == nil {
 		return fmt.Errorf("DATA_DIR: %q: %w", dir, err)
 	} else if err != nil {

@@ -69,7 +69,7 @@ func newCommand(args []string, env environment, out *outputs) *cobra.Command {
 	root := &cobra.Command{
 		Use:     "kvnode",
 		Short:   "Run one node of the distributed key-value service",
-		Long:    "Run one node of the distributed key-value service.\nWithout settings, it starts a single-node cluster on loopback, which grows to three replicas as nodes join.\nSIGTERM or Ctrl-C shuts it down gracefully.\n\nEach flag can also be set as an environment variable, or in the configuration file: --node-id is NODE_ID.\nFlags override environment variables, which override the file.\n" + reloadHelp(),
+		Long:    "Run one node of the distributed key-value service.\nWithout settings, it starts a single-node cluster on loopback, which grows to three replicas as nodes join.\nSIGTERM or Ctrl-C shuts it down gracefully.\n\nEach flag can also be set as an environment variable, or in the configuration file: --node-id is NODE_ID.\nFlags override environment variables, which override the file.\nFlags and variables are literal. A variable that seems to have a comment or quotes is rejected.\n" + reloadHelp(),
 		Version: fmt.Sprintf("%s, protocol version %d", version.String(), protocol.Latest),
 		Args: func(cmd *cobra.Command, words []string) error {
 			return commandLineError(cmd, noArgs(cmd, words))

@@ -44,7 +44,9 @@ type config struct {
 	// certificate is nil without a TLS_CERT_FILE that could be loaded.
 	certificate *certificate
 
-	literals *literals
+	// stored is nil if the data directory has no node yet. early is the result of [checkEarlyRelease].
+	stored *storedNode
+	early  bool
 	// ineffective has a warning for each setting that does less than it seems to.
 	ineffective []string
 	// misspelled has a warning for each environment variable that resembles a setting.
@@ -173,6 +175,9 @@ func (c *config) validate(set func(flag string) bool) error {
 	exposed := false
 	for _, host := range listens {
 		exposed = exposed || !loopback(host)
+	}
+	if c.control.Insecure && set("anonymous") && !c.store.Anonymous {
+		return errors.New("INSECURE: it disables the authentication that ANONYMOUS=false asks for: remove one of them")
 	}
 	c.ineffective = append(c.ineffective, c.overridden(set)...)
 	// Without ANONYMOUS=false, clients on loopback need no credentials.

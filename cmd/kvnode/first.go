@@ -22,7 +22,7 @@ func (c *config) defaultToFirstNode(from sources) {
 	if from["NODE_ID"] != "" {
 		return
 	}
-	node := c.literals.node
+	node := c.stored
 	if node == nil || node.ClusterUUID == "" {
 		c.needsID = c.clusterSetting(from)
 	} else if !node.Founder || node.Config.PendingMinInSync == 0 {

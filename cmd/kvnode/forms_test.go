@@ -1,13 +1,9 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // shown returns the value that kvnode config prints for a setting, and its warnings.
@@ -82,55 +78,11 @@ func TestFormsOfEnvFiles(t *testing.T) {
 	wantRefusal(t, env.with("CONFIG_FILE", settingsFile(t, `ZONE="a`, `NODE_NAME="b"`)), nil, exitUsage, "kvnode.conf:1", "quotes")
 }
 
-func TestShellSyntaxStaysInTheValueWithAWarning(t *testing.T) {
-	for text, warns := range map[string]bool{"${RACK}": true, "$RACK": true, "`rack`": true, "a WEIGHT=2": true, `a \`: true, "pa$$word$X": false} {
-		got, warnings := shown(t, valid(t).with("CONFIG_FILE", settingsFile(t, "ZONE="+text)), "ZONE")
-		if got != text || strings.Contains(warnings, "ZONE") != warns || strings.Contains(warnings, text) {
-			t.Errorf("%q is %q, with the warnings %q", text, got, warnings)
-		}
-	}
-}
-
-func TestTokenThatReadsAsACommentGetsAWarning(t *testing.T) {
-	_, warnings := shown(t, valid(t).with("CONFIG_FILE", settingsFile(t, "JOIN_TOKEN=#"+secret)), "NODE_ID")
-	if !strings.Contains(warnings, "JOIN_TOKEN is empty") || strings.Contains(warnings, secret) {
-		t.Errorf("the warnings are %q", warnings)
-	}
-}
-
-func TestExistingNodeKeepsOctalNumbersAndBackslashes(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	env := valid(t).with("PARTITION_COUNT", "8")
-	_, stop := start(t, env)
-	stop()
-	env = env.with("MIGRATION_COPIES", "010", "CONFIG_FILE", settingsFile(t, `ZONE="a\\b" # left`))
-	want := func(env environment, name, value string, warns bool, args ...string) {
-		t.Helper()
-		if got, warnings := shown(t, env, name, args...); got != value || strings.Contains(warnings, name) != warns {
-			t.Errorf("%s is %q, want %q; warnings: %s", name, got, value, warnings)
-		}
-	}
-	want(env, "MIGRATION_COPIES", "10", false)
-
-	// This is the record of a program that understood comments, but neither 010 nor escapes.
-	must(t, os.WriteFile(filepath.Join(env["DATA_DIR"], literalsFile), nil, 0o600))
-	_, stop = start(t, env)
-	stop()
-	want(env, "MIGRATION_COPIES", "8", true)
-	want(env.with("MIGRATION_COPIES", ""), "ZONE", `a\\b`, true)
-	env = env.with("MIGRATION_COPIES", "", "CONFIG_FILE", "")
-	want(env.with("MIGRATION_COPIES", "011"), "MIGRATION_COPIES", "11", false)
-	eachSource(t, env, "PARTITION_COUNT", "010", func(env environment, args ...string) {
-		want(env, "PARTITION_COUNT", "8", true, args...)
-	})
-}
-
 func TestOnlyAnExistingNodeUsesADirectoryNamedTilde(t *testing.T) {
 	t.Chdir(t.TempDir())
 	env := valid(t)
 	for _, name := range []string{"DATA_DIR", "JOIN_TOKEN_FILE"} {
-		for _, path := range []string{"~/data", "s3://bucket/data", "${HOME}/data"} {
+		for _, path := range []string{"~/data", "s3://bucket/data", "$home/data"} {
 			wantRefusal(t, env.with(name, path), nil, exitUsage, name, path)
 		}
 	}

@@ -64,12 +64,10 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 		name, old := settingName(f.Name), r.flags.Lookup(f.Name).Value
 		switch from, to := old.String(), f.Value.String(); {
 		case from == to:
-			r.cfg.literals.warn(name, next.literals.warning(name))
 			return
 		case slices.Contains(reloadable, name):
 			log.Info("setting changed", "setting", name, "from", from, "to", to)
 			_ = old.Set(to) // it was valid in the other set of flags
-			r.cfg.literals.warn(name, next.literals.warning(name))
 		default:
 			log.Warn("setting not changed: the node reads it only when it starts", "setting", name, "from", from, "to", to)
 		}
@@ -79,8 +77,6 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 	if next.JoinTokenFile == "" && next.control.Token != r.cfg.control.Token {
 		log.Warn("setting not changed: the node reads it only when it starts; use JOIN_TOKEN_FILE to change the token of a running node", "setting", tokenSetting)
 		changes++
-	} else if next.JoinTokenFile == "" {
-		r.cfg.literals.warn(tokenSetting, next.literals.warning(tokenSetting))
 	}
 	if changes == 0 {
 		log.Info("no setting has changed; flags and environment variables override the file", "file", r.cfg.ConfigFile)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,12 +98,6 @@ func serve(ctx context.Context, r *reloader, reloads <-chan os.Signal, stdout io
 	if err := cfg.createToken(); err != nil {
 		return usageError{fmt.Errorf("JOIN_TOKEN_FILE: %w", err)}
 	}
-	// A new node has its record before its identity, so no crash makes it look like an old one.
-	if cfg.literals.node == nil {
-		if err := cfg.literals.record(); err != nil {
-			return usageError{fmt.Errorf("DATA_DIR: %q cannot be written: %w: check free space and access, or name another directory", cfg.control.DataDir, cmp.Or(errors.Unwrap(err), err))}
-		}
-	}
 	if files := connlimit.Descriptors(); files < enoughFiles {
 		log.Warn("the open file limit is too low for a large data set: set ulimit -n to 65536 or more", "limit", files)
 	}
@@ -125,9 +118,6 @@ func serve(ctx context.Context, r *reloader, reloads <-chan os.Signal, stdout io
 		return errors.Join(err, ck.Stop())
 	}
 	node := store.Node()
-	if err := cfg.literals.record(); err != nil {
-		log.Warn("the node cannot record how it reads its settings: add no comments to them before its next start", "error", err)
-	}
 	warnings := func() []string { return append(clusterWarnings(ck), cfg.warnings(node.HasUsers())...) }
 	node.AddWarnings(warnings)
 	if err := store.Serve(ctx, kvstore.Listeners{HTTP: listener, Redis: respListener, RedisCluster: clusterListener}); err != nil {

@@ -67,32 +67,39 @@ func fill(c *config, flags *pflag.FlagSet, env environment) (sources, error) {
 			from[settingName(f.Name)] = "command line"
 		}
 	})
-	if file := setting.PathFromEnv(env.getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file != "" {
-		c.ConfigFile, from["CONFIG_FILE"] = file, "environment"
+	var err error
+	if file := setting.FromEnv(env.getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file.Err != nil {
+		err = usageError{fmt.Errorf("CONFIG_FILE: %w. If it is meant literally, use --config-file", file.Err)}
+	} else if !flags.Changed("config-file") && file.Value != "" {
+		c.ConfigFile, from["CONFIG_FILE"] = file.Value, "environment"
 	}
 	known := map[string]bool{tokenSetting: true}
 	flags.VisitAll(func(f *pflag.Flag) { known[settingName(f.Name)] = f.Name != "config-file" })
 	c.misspelled = env.misspellings(settingNames(flags))
 	in := inputs{getenv: env.getenv, fileName: c.ConfigFile}
-	var err error
 	if c.ConfigFile != "" {
 		if in.file, err = readSettings(c.ConfigFile, known); err != nil {
 			err = usageError{fmt.Errorf("CONFIG_FILE: %w", err)}
 		}
 	}
-	dataDir, _, _ := in.read("DATA_DIR")
+	dataDir, _ := in.read("DATA_DIR")
 	if flags.Changed("data-dir") {
-		dataDir = setting.Reading{Value: c.control.DataDir}
+		dataDir = setting.Reading{Value: c.control.DataDir, Literal: c.control.DataDir}
 	}
-	c.literals = findLiterals(dataDir)
+	dir := cmp.Or(dataDir.Value, defaultDataDir)
+	c.stored = readStoredNode(dir)
+	var earlyErr error
+	c.early, earlyErr = checkEarlyRelease(dir, c.stored)
+	if storedErr := cmp.Or(locateData(dataDir), earlyErr); err == nil && storedErr != nil {
+		err = usageError{storedErr}
+	}
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed || f.Name == "help" || f.Name == "version" || f.Name == "config-file" {
 			return
 		}
 		name := settingName(f.Name)
-		value, takeErr := from.take(name, in, c.literals)
+		value, takeErr := from.take(name, in, c)
 		err = cmp.Or(err, takeErr)
-		c.warnOfShellSyntax(name, value, in.file[name].Literal)
 		if value == "" {
 			return
 		}
@@ -103,15 +110,11 @@ func fill(c *config, flags *pflag.FlagSet, env environment) (sources, error) {
 	if err != nil {
 		return from, err
 	}
-	if err := c.literals.keepOctal(flags); err != nil {
-		return from, usageError{err}
-	}
 	c.cleanAddresses()
 	if c.JoinTokenFile != "" && from["JOIN_TOKEN_FILE"] != c.ConfigFile {
 		delete(in.file, tokenSetting)
 	}
-	c.control.Token, err = from.take(tokenSetting, in, c.literals)
-	c.warnOfShellSyntax(tokenSetting, c.control.Token, in.file[tokenSetting].Literal)
+	c.control.Token, err = from.take(tokenSetting, in, c)
 	c.defaultToFirstNode(from)
 	return from, err
 }
@@ -123,33 +126,46 @@ type inputs struct {
 	file     map[string]setting.Reading
 }
 
-// read returns a setting, and where its value and its literal come from. The two places
-// differ if the environment has only a comment.
-func (in inputs) read(name string) (r setting.Reading, valueFrom, literalFrom string) {
-	env := setting.FromEnv(in.getenv, name)
-	if env.Value != "" {
-		return env, "environment", "environment"
+// freeText are the settings whose value could begin or end with whitespace.
+var freeText = []string{"NODE_ID", "NODE_NAME", "ZONE", "CLUSTER_NAME", "DATA_DIR", "JOIN_TOKEN_FILE", "TLS_CERT_FILE", "TLS_KEY_FILE"}
+
+// read returns a setting, and where it comes from.
+func (in inputs) read(name string) (r setting.Reading, from string) {
+	r = setting.TrimmedFromEnv(in.getenv, name)
+	if slices.Contains(freeText, name) {
+		r = setting.FromEnv(in.getenv, name)
 	}
-	if r = in.file[name]; env.Literal != "" {
-		r.Literal = env.Literal
-		return r, in.fileName, "environment"
+	if r.Literal != "" {
+		return r, "environment"
 	}
-	return r, in.fileName, in.fileName
+	return in.file[name], in.fileName
 }
 
 // take returns the value of a setting, or "", and records where it comes from.
-func (s sources) take(name string, in inputs, l *literals) (string, error) {
-	r, valueFrom, literalFrom := in.read(name)
-	value, err := l.use(name, r)
+func (s sources) take(name string, in inputs, c *config) (string, error) {
+	r, from := in.read(name)
+	value, err := r.Value, r.Err
+	if name == tokenSetting || name == "JOIN_TOKEN_FILE" || name == "ZONE" { // nothing else would notice another value
+		value, err = c.valueOf(r)
+	}
 	switch {
-	case err != nil:
+	case errors.Is(err, errEarlyNode):
 		return "", usageError{fmt.Errorf("%s: %w", name, err)}
-	case value != r.Value:
-		s[name] = literalFrom
+	case err != nil:
+		return "", usageError{fmt.Errorf("%s: %w. If it is meant literally, %s", name, err, howToQuote(name))}
 	case value != "":
-		s[name] = valueFrom
+		s[name] = from
 	}
 	return value, nil
+}
+
+// howToQuote says how a setting can have any text as its value.
+func howToQuote(name string) string {
+	const inFile = "put it in single quotes in CONFIG_FILE"
+	if name == tokenSetting {
+		return inFile
+	}
+	return "use --" + strings.ToLower(strings.ReplaceAll(name, "_", "-")) + ", or " + inFile
 }
 
 // readSettings reads a file with lines like NODE_ID=node-1. With the error for the first bad

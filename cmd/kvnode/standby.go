@@ -43,7 +43,7 @@ func (m *standbyMode) UnmarshalText(text []byte) error {
 
 // onStandby reports whether the node has to wait for the command join before it starts.
 func (c *config) onStandby() bool {
-	isNew := c.literals.node == nil
+	isNew := c.stored == nil
 	return c.isRemoved() || c.Standby == standbySpare && isNew && !exists(c.joinRequest())
 }
 

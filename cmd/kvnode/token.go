@@ -63,7 +63,7 @@ func (c *config) readToken() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return c.literals.use(tokenSetting, r)
+	return c.valueOf(r)
 }
 
 // createToken writes the new token to its file. If several nodes with the same file start
@@ -91,7 +91,7 @@ func (c *config) followToken(ctx context.Context, ck *clusterkit.ClusterKit, log
 			continue // a file that is being replaced may be missing or empty
 		}
 		seen = r.Literal
-		token, warning, err := c.literals.choose(tokenSetting, r)
+		token, err := r.Value, r.Err
 		if err == nil && token != current {
 			err = ck.SetToken(token)
 		}
@@ -99,7 +99,6 @@ func (c *config) followToken(ctx context.Context, ck *clusterkit.ClusterKit, log
 			log.Warn("the new token cannot be used", "file", c.JoinTokenFile, "error", err)
 			continue
 		}
-		c.literals.warn(tokenSetting, warning)
 		if token != current {
 			log.Info("token replaced", "file", c.JoinTokenFile)
 		}

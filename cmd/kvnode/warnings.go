@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"log/slog"
-	"regexp"
 	"slices"
 	"time"
 
@@ -13,11 +12,8 @@ import (
 )
 
 // overridden returns warnings about settings that have no effect. The caller has not
-// yet derived Anonymous and the token.
+// yet derived the token.
 func (c *config) overridden(set func(flag string) bool) (warnings []string) {
-	if c.control.Insecure && set("anonymous") && !c.store.Anonymous {
-		warnings = append(warnings, "ANONYMOUS=false is ignored, because INSECURE is set: remove one of them")
-	}
 	if c.control.Token != "" && c.JoinTokenFile != "" {
 		warnings = append(warnings, "JOIN_TOKEN_FILE is ignored, because JOIN_TOKEN is set: remove one of them")
 	}
@@ -27,28 +23,9 @@ func (c *config) overridden(set func(flag string) bool) (warnings []string) {
 	return warnings
 }
 
-var (
-	shellVariable = regexp.MustCompile(`\$\{[A-Za-z_].*\}|\$\([a-z].*\)|^\$[A-Z][A-Z_]*($|[/:])|^\x60.*\x60$`)
-	shellCommand  = regexp.MustCompile(`\s[A-Z][A-Z_]+=\S|\s\\$`)
-	hashWord      = regexp.MustCompile(`^#\S+$`)
-)
-
-// warnOfShellSyntax adds a warning if a value was probably written for a shell. The warning
-// omits the value, which may be a secret. inFile is the text in the settings file.
-func (c *config) warnOfShellSyntax(name, value, inFile string) {
-	switch {
-	case value == "" && hashWord.MatchString(inFile):
-		c.ineffective = append(c.ineffective, name+" is empty, because # begins a comment: put a value in quotes, or a blank after the # of a comment")
-	case shellVariable.MatchString(value):
-		c.ineffective = append(c.ineffective, name+" seems to contain a variable or a command, but $ and backticks are not expanded: write the value itself")
-	case shellCommand.MatchString(value):
-		c.ineffective = append(c.ineffective, name+" takes the rest of its line as the value: write one setting in each line, without a backslash")
-	}
-}
-
 // warnings returns the problems of the settings, each with its fix.
 func (c *config) warnings(hasUsers bool) []string {
-	warnings := slices.Concat(c.misspelled, c.literals.warnings(), c.ineffective)
+	warnings := slices.Concat(c.misspelled, c.ineffective)
 	if !c.store.Anonymous {
 		return warnings
 	}

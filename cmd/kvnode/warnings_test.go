@@ -20,10 +20,9 @@ func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 		"TLS_CERT_FILE is ignored, because":  {TLSCertFile: "a", store: anonymous},
 		"TLS_CERT_FILE is ignored for Redis": {TLSCertFile: "a", store: anonymous, control: withToken},
 		"INSECURE: every machine":            {control: insecure, store: anonymous},
-		"ANONYMOUS=false is ignored":         {control: insecure},
 		"JOIN_TOKEN_FILE is ignored":         {control: withToken, JoinTokenFile: "a"},
 	} {
-		c.literals, c.ineffective = new(literals), c.overridden(func(flag string) bool { return flag == "anonymous" })
+		c.ineffective = c.overridden(func(flag string) bool { return flag == "anonymous" })
 		if got := strings.Join(c.warnings(false), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("warns %q, want %q", got, want)
 		}

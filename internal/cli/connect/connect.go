@@ -3,8 +3,7 @@
 package connect
 
 import (
-	"context"
-	"errors"
+	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
@@ -34,7 +33,7 @@ type Environment struct {
 // Endpoints returns the endpoints in the environment, or the saved ones, or those of a cluster
 // on this machine.
 func (e Environment) Endpoints() []string {
-	if s, _ := e.load(); len(s.Endpoints) > 0 && setting.FromEnv(e.Getenv, EndpointsVar).Value == "" {
+	if s, _ := e.load(); len(s.Endpoints) > 0 && strings.TrimSpace(e.Getenv(EndpointsVar)) == "" {
 		return s.Endpoints
 	}
 	return e.NamedEndpoints()
@@ -43,28 +42,18 @@ func (e Environment) Endpoints() []string {
 // NamedEndpoints is like Endpoints, but ignores the saved ones. A forgotten login must not
 // send a load test to a cluster in production.
 func (e Environment) NamedEndpoints() []string {
-	if v := setting.FromEnv(e.Getenv, EndpointsVar).Value; v != "" {
+	if v := strings.TrimSpace(e.Getenv(EndpointsVar)); v != "" {
 		return strings.Split(v, ",")
 	}
 	return []string{"127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082"}
 }
 
 // Login returns the tokens in the environment, or the one in the token file, or the saved one.
-// If the text of a join token has two readings, Login asks the nodes which one is theirs.
 // It fails if the nodes require TLS and there is no token, because the token enables TLS.
 func (e Environment) Login(nodes Nodes) (identity.Login, error) {
-	l := identity.Login{Token: setting.FromEnv(e.Getenv, TokenVar).Value}
-	env := setting.FromEnv(e.Getenv, JoinTokenVar)
-	if l.JoinToken = env.Value; e.keepsLiteral(nodes, env) {
-		l.JoinToken = env.Literal
-	}
-	if file := setting.PathFromEnv(e.Getenv, JoinTokenFileVar); file != "" && l == (identity.Login{}) {
-		r, err := setting.FromTokenFile(file)
-		if l.JoinToken = r.Value; e.keepsLiteral(nodes, r) {
-			l.JoinToken = r.Literal
-		} else if err = errors.Join(err, r.Err); err != nil {
-			return l, fmt.Errorf("%s: %w", JoinTokenFileVar, err)
-		}
+	l, err := e.namedLogin()
+	if err != nil {
+		return l, err
 	}
 	if l == (identity.Login{}) {
 		s, err := e.load()
@@ -82,13 +71,35 @@ func (e Environment) Login(nodes Nodes) (identity.Login, error) {
 	return l, nil
 }
 
+// namedLogin returns the tokens in the environment, or else the one in the token file.
+func (e Environment) namedLogin() (identity.Login, error) {
+	token := setting.TrimmedFromEnv(e.Getenv, TokenVar)
+	joinToken := setting.TrimmedFromEnv(e.Getenv, JoinTokenVar)
+	file := setting.FromEnv(e.Getenv, JoinTokenFileVar)
+	switch {
+	case token.Err != nil:
+		return identity.Login{}, fmt.Errorf("%s: %w", TokenVar, token.Err)
+	case joinToken.Err != nil:
+		return identity.Login{}, fmt.Errorf("%s: %w. If the token is meant literally, put it in quotes in %s", JoinTokenVar, joinToken.Err, JoinTokenFileVar)
+	case token.Value != "" || joinToken.Value != "" || file.Literal == "":
+		return identity.Login{Token: token.Value, JoinToken: joinToken.Value}, nil
+	case file.Err != nil:
+		return identity.Login{}, fmt.Errorf("%s: %w. If the path is meant literally, name a symbolic link to it", JoinTokenFileVar, file.Err)
+	}
+	inFile, err := setting.FromTokenFile(file.Value)
+	if err := cmp.Or(err, inFile.Err); err != nil {
+		return identity.Login{}, fmt.Errorf("%s: %w", JoinTokenFileVar, err)
+	}
+	return identity.Login{JoinToken: inFile.Value}, nil
+}
+
 // savedSource is the source of a token that is not in the environment.
 const savedSource = "kvctl login"
 
 // source returns where Login finds its token, or "" if there is none.
 func (e Environment) source() string {
 	for _, name := range []string{JoinTokenVar, TokenVar, JoinTokenFileVar} {
-		if setting.FromEnv(e.Getenv, name).Value != "" {
+		if strings.TrimSpace(e.Getenv(name)) != "" {
 			return name
 		}
 	}
@@ -96,21 +107,4 @@ func (e Environment) source() string {
 		return savedSource
 	}
 	return ""
-}
-
-// keepsLiteral reports whether comments or quotes are part of the cluster's token. That is
-// so if an earlier release has created the cluster from the same text.
-func (e Environment) keepsLiteral(nodes Nodes, token setting.Reading) bool {
-	if token.Value == strings.TrimSpace(token.Literal) || identity.CheckTokens(token.Literal) != nil {
-		return false
-	}
-	logins := []identity.Login{{JoinToken: token.Value}, {JoinToken: token.Literal}}
-	if token.Value == "" {
-		logins = logins[1:]
-	}
-	if login, _ := nodes.Accepted(context.Background(), logins...); login.JoinToken != token.Literal {
-		return false
-	}
-	e.Warn("a comment, quotes or invisible characters are part of this cluster's join token: rotate it as docs/reference/old-releases.md describes")
-	return true
 }

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/textfile"
 )
 
 // saved is what kvctl login remembers.
@@ -39,8 +39,13 @@ func (e Environment) Forget() error {
 // load returns what Save has written, or the zero value. The error is for a damaged file,
 // which counts as none.
 func (e Environment) load() (s saved, damage error) {
-	if text, err := setting.ReadFile(e.file()); err == nil {
-		damage = json.Unmarshal([]byte(text), &s)
+	content, err := os.ReadFile(e.file())
+	if err != nil {
+		return s, nil //nolint:nilerr // a user without a readable file has not logged in
+	}
+	text, damage := textfile.Decode(content)
+	if damage == nil {
+		damage = json.Unmarshal(text, &s)
 	}
 	return s, damage
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,8 +17,6 @@ type value[T any] struct {
 	pflag.Value
 	kind  string
 	parse func(string) (T, error)
-	// typed is the last text that was accepted.
-	typed string
 }
 
 func (v *value[T]) Type() string { return v.kind }
@@ -32,7 +29,6 @@ func (v *value[T]) Set(text string) error {
 	if v.Value.Set(fmt.Sprint(parsed)) != nil {
 		return errRange
 	}
-	v.typed = text
 	return nil
 }
 
@@ -72,17 +68,6 @@ func ApplyAll(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		ApplyAll(sub)
 	}
-}
-
-// Octal reports whether a flag was set to a text like 010, which is another number for
-// pflag alone. It returns that number.
-func Octal(f *pflag.Flag) (int64, bool) {
-	v, ok := f.Value.(*value[*big.Int])
-	if !ok {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(v.typed, 0, 64)
-	return n, err == nil && strconv.FormatInt(n, 10) != v.String()
 }
 
 // Bool reads true or false, yes or no, on or off, and 1 or 0, in any letter case.

@@ -26,7 +26,7 @@ var (
 	capitals = regexp.MustCompile(`^[A-Z_]+$`)
 )
 
-// Entries returns the statements in the [Text] of a .env file. A value continues on the next
+// Entries returns the statements in the text of a .env file. A value continues on the next
 // line inside quotes and after a backslash. It never continues into the assignment of a
 // setting, so a stray quote hides nothing.
 func Entries(text string, isSetting func(name string) bool) iter.Seq[Entry] {
@@ -41,6 +41,9 @@ func Entries(text string, isSetting func(name string) bool) iter.Seq[Entry] {
 			if m := assignment.FindStringSubmatch(line); m != nil {
 				r, used := readValue(m[2], lines[i+1:min(i+maxValueLines, len(lines))], isSetting)
 				e.Name, e.Assigns, e.Reading = m[1], true, r
+				if err := checkShellSyntax(r.Value, Trim(m[2])); e.Err == nil {
+					e.Err = err
+				}
 				i += used
 			}
 			if !yield(e) {

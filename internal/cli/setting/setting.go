@@ -1,12 +1,11 @@
-// Package setting reads values that people write into files and environment variables. It
-// understands comments, quotes and the forms of .env files. It uses no dotenv library, because
-// these expand the $ in a secret, and do not return the text that earlier releases used.
+// Package setting reads values that people write into files and environment variables. In files,
+// it understands comments, quotes and the forms of .env files. It uses no dotenv library, because
+// these expand the $ in a secret.
 package setting
 
 import (
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"unicode"
@@ -16,24 +15,14 @@ import (
 type Reading struct {
 	// Value has no comments and no enclosing quotes.
 	Value string
-	// Literal is the value for releases that did not understand comments. Clusters that
-	// these releases created may depend on it.
+	// Literal is the value for a program that does not understand comments.
 	Literal string
-	// Escaped is the value with its escapes unresolved, or "" if it has none.
-	Escaped string
-	// Err says why there is no Value. It never contains the text, which may be a secret.
+	// Err says why Value must not be used. It never contains the text, which may be a secret.
 	Err error
 }
 
-// These expressions match the start of a comment.
-var (
-	fileComment = regexp.MustCompile(`(^|[\s\pZ])(#|;\s|//\s)|,#`)
-	// In the environment, a shell may have removed the quotes of a value already. So
-	// "Server #1" and the single word "#secret" are values.
-	envComment = regexp.MustCompile(`(^|,)#(\S*\s+\S|$)|[\s\pZ]#(\D|$)|^\s+#|^\s*(;|//)\s`)
-	// systemd turns the line A="b" # c into the value b# c.
-	systemdComment = regexp.MustCompile(envComment.String() + `|#\s+\S`)
-)
+// fileComment matches the start of a comment in a file.
+var fileComment = regexp.MustCompile(`(^|[\s\pZ])(#|;\s|//\s)|,#`)
 
 // quotes maps opening quotes to closing ones.
 var quotes = map[string]string{`"`: `"`, `'`: `'`, "“": "”", "‘": "’"}
@@ -74,14 +63,6 @@ func IsComment(line string) bool {
 	return line == "" || line[0] == '#' || line[0] == ';' || strings.HasPrefix(line, "//")
 }
 
-// Quote returns a text that is read as the value.
-func Quote(value string) string {
-	if strings.Contains(value, `"`) || doubleEscapes.Replace(value) != value {
-		return "'" + value + "'"
-	}
-	return `"` + value + `"`
-}
-
 // FromLine reads the text after the = in a line of a settings file.
 func FromLine(text string) Reading {
 	r := Reading{Literal: strings.Trim(strings.TrimSpace(text), `"`)}
@@ -89,37 +70,8 @@ func FromLine(text string) Reading {
 	if r.Value == Trim(text) && strings.HasSuffix(r.Value, `"`) && strings.Count(r.Value, `"`) == 1 {
 		r.Value, r.Err = "", errQuote
 	}
-	if value := unescape(Trim(text), r.Value); value != r.Value {
-		r.Value, r.Escaped = value, r.Value
-	}
+	r.Value = unescape(Trim(text), r.Value)
 	return r
-}
-
-// FromEnv reads an environment variable. systemd and Docker leave the comments of their
-// environment files in the value, and Docker the quotes too. Quotes that do not match are
-// part of the value.
-func FromEnv(getenv func(string) string, name string) Reading {
-	text, comment := getenv(name), envComment
-	if strings.Contains(Trim(text), "\n") {
-		comment = fileComment // as after NAME=$(cat file)
-	} else if getenv("INVOCATION_ID") != "" {
-		comment = systemdComment
-	}
-	value, err := parseLines(text, comment)
-	if err != nil {
-		value = text
-	}
-	return Reading{Value: value, Literal: text}
-}
-
-// PathFromEnv reads an environment variable with the name of a file. What looks like a
-// comment is part of the name if that file exists.
-func PathFromEnv(getenv func(string) string, name string) string {
-	r := FromEnv(getenv, name)
-	if _, err := os.Stat(r.Literal); err == nil {
-		return r.Literal
-	}
-	return r.Value
 }
 
 // FromTokenFile reads a file with a token. The token can have several lines, as long base64
@@ -129,15 +81,27 @@ func FromTokenFile(name string) (Reading, error) {
 	if err != nil {
 		return Reading{}, err
 	}
-	r, text := Reading{Literal: strings.TrimSpace(string(b))}, Text(b)
-	if strings.ContainsFunc(text, func(c rune) bool { return c < ' ' && !unicode.IsSpace(c) }) {
+	r := Reading{Literal: strings.TrimSpace(string(b))}
+	text, err := decodeLines(name, b)
+	switch {
+	case hasControls(text), err != nil && hasControls(strings.TrimSuffix(r.Literal, endOfDOSFile)):
 		r.Value = r.Literal
-	} else if r.Value, err = parseLines(text, fileComment); err != nil {
-		r.Err = fmt.Errorf("%s: %w", name, err)
-	} else if r.Value == "" && r.Literal != "" {
-		r.Err = fmt.Errorf("%s has no token outside of comments: add a line with the token, in quotes if it begins with #", name)
+	case err != nil:
+		r.Err = fmt.Errorf("%w. If that changes the token of an existing cluster, first rotate the token with the release that created it", err)
+	default:
+		if r.Value, err = parseLines(text, fileComment); err != nil {
+			r.Err = fmt.Errorf("%s: %w", name, err)
+		} else if r.Value == "" && r.Literal != "" {
+			r.Err = fmt.Errorf("%s has no token outside of comments: add a line with the token, in quotes if it begins with #", name)
+		}
 	}
 	return r, nil
+}
+
+// hasControls reports whether a token is random bytes, in which # and quotes mean nothing. Zero bytes do
+// not count, because UTF-16 has them too.
+func hasControls(token string) bool {
+	return strings.ContainsFunc(token, func(c rune) bool { return 0 < c && c < ' ' && !unicode.IsSpace(c) })
 }
 
 // parseLines returns the values of all lines that have one.

@@ -7,23 +7,25 @@ import (
 	"testing"
 )
 
+const refused = "(refused)"
+
 func TestCommentsAndQuotes(t *testing.T) {
-	const refused = "(refused)"
 	for _, tc := range []struct{ text, inFile, inEnv string }{
-		{" # paste the token here", "", ""},
-		{"#paste the token here", "", ""},
-		{"\u00a0# pasted", "", ""},
-		{"; paste it here", "", ""},
-		{"old,# the next token goes here", "old", "old"},
-		{"a\t#b", "a", "a"},
+		{" # paste the token here", "", refused},
+		{"#paste the token here", "", refused},
+		{"\u00a0# pasted", "", refused},
+		{"; paste it here", "", refused},
+		{"old,# the next token goes here", "old", refused},
+		{"a\t#b", "a", refused},
 		{`a#b$c\n=`, `a#b$c\n=`, `a#b$c\n=`},
-		{`"a # b" # the "c"`, "a # b", "a # b"},
-		{`'a' # it's b`, "a", "a"},
-		{`"" # none`, "", ""},
-		{`"old", "new"`, "old,new", "old,new"},
-		{Quote(`/a" # b`), `/a" # b`, `/a" # b`},
-		{Quote(`a\\b`), `a\\b`, `a\\b`},
-		{"Ann's node\r", "Ann's node", "Ann's node"},
+		{`"a # b" # the "c"`, "a # b", refused},
+		{`'a' # it's b`, "a", refused},
+		{`"" # none`, "", refused},
+		{`"old", "new"`, "old,new", refused},
+		{`'/a" # b'`, `/a" # b`, refused},
+		{`'a\\b'`, `a\\b`, refused},
+		{"Ann's node\r", "Ann's node", refused},
+		{"\u200ba", "a", refused},
 		{"/C# projects", "/C# projects", "/C# projects"},
 		{"Server #1", "Server", "Server #1"},
 		{"#secret", "", "#secret"},
@@ -42,13 +44,17 @@ func TestCommentsAndQuotes(t *testing.T) {
 			t.Errorf("%q in the environment is %q, want %q", tc.text, got, tc.inEnv)
 		}
 	}
-	if got := fromEnv(map[string]string{"A": "b# c", "INVOCATION_ID": "1"}); got != "b" {
+	if got := fromEnv(map[string]string{"A": "b# c", "INVOCATION_ID": "1"}); got != refused {
 		t.Errorf("under systemd, the value is %q", got)
 	}
 }
 
 func fromEnv(env map[string]string) string {
-	return FromEnv(func(name string) string { return env[name] }, "A").Value
+	r := FromEnv(func(name string) string { return env[name] }, "A")
+	if r.Err != nil {
+		return refused
+	}
+	return r.Value
 }
 
 func TestTokenFiles(t *testing.T) {
@@ -56,9 +62,10 @@ func TestTokenFiles(t *testing.T) {
 	for content, want := range map[string]string{
 		"# the token\n\nab # new\n":     "ab",
 		"\ufeff# the token\r\n'ab'\r\n": "ab",
-		"# f\xfcr alle\rab\r":           "ab",
+		"# für alle\rab\r":              "ab",
+		"# f\xfcr alle\rab\r":           "",
 		"\xff\xfe#\x00\n\x00a\x00b\x00": "ab",
-		"\x00a\x00b":                    "ab",
+		"\x00a\x00b":                    "",
 		"old, # until Monday\nnew\n":    "old,\nnew",
 		"long\n//base64==\n":            "long\n//base64==",
 		"#\x01binary\r\xff":             "#\x01binary\r\xff",

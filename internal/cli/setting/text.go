@@ -7,17 +7,19 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/skshohagmiah/clusterkit/internal/cli/textfile"
 )
 
 // maxFileBytes limits a file with settings, tokens or certificates.
 const maxFileBytes = 1 << 20
 
-// ReadFile returns the content of a small file as [Text].
+// ReadFile returns the text of a small file, with lines that end with \n.
 func ReadFile(name string) (string, error) {
 	b, err := readBytes(name)
-	return Text(b), err
+	if err != nil {
+		return "", err
+	}
+	return decodeLines(name, b)
 }
 
 func readBytes(name string) ([]byte, error) {
@@ -33,25 +35,27 @@ func readBytes(name string) ([]byte, error) {
 	return b, err
 }
 
-// Decode returns a reader that drops a byte order mark, and converts UTF-16 with such a
-// mark to UTF-8.
-func Decode(r io.Reader) io.Reader {
-	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
-}
-
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// Text converts what an editor has saved, in UTF-8 or UTF-16, to lines that end with \n.
-func Text(b []byte) string {
-	mark := "" // UTF-16 without a mark shows in the zeros of its first characters
-	switch {
-	case len(b) < 4:
-	case b[1] == 0 && b[3] == 0:
-		mark = "\xff\xfe"
-	case b[0] == 0 && b[2] == 0:
-		mark = "\xfe\xff"
+// endOfDOSFile is Ctrl-Z, with which DOS programs end a file.
+const endOfDOSFile = "\x1a"
+
+func decodeLines(name string, content []byte) (string, error) {
+	text, err := textfile.Decode(content)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
 	}
-	text, _ := io.ReadAll(Decode(io.MultiReader(strings.NewReader(mark), bytes.NewReader(b)))) // none of these readers fails
-	const endOfDOSFile = "\x1a"
-	return lineEnds.Replace(strings.TrimSuffix(string(text), endOfDOSFile))
+	if bytes.Contains(text, []byte{0}) {
+		return "", fmt.Errorf("%s contains zero bytes: save the file as UTF-8", name)
+	}
+	return lineEnds.Replace(strings.TrimSuffix(string(text), endOfDOSFile)), nil
+}
+
+// Decode is [textfile.NewReader] for a backup's manifest.
+func Decode(r io.Reader) io.Reader { return textfile.NewReader(r, nil) }
+
+// Text is [textfile.Decode] for a backup's users, whose checksum reveals invalid text.
+func Text(b []byte) string {
+	text, _ := textfile.Decode(b)
+	return lineEnds.Replace(string(text))
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/textfile"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -30,7 +30,9 @@ nothing is written.`,
 			if err != nil {
 				return fmt.Errorf("read the batch from standard input: %w", err)
 			}
-			input = []byte(setting.Text(input))
+			if input, err = textfile.Decode(input); err != nil {
+				return session.Usage(fmt.Errorf("standard input: %w", err))
+			}
 			if err := body.CheckLists(input, api.MaxLargeBatchCommands); err != nil {
 				return session.Usage(err)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/textfile"
 )
 
 // LoginCommands returns login, logout, token and authority.
@@ -31,11 +32,12 @@ func (k *Session) credentials() (identity.Login, error) {
 // readToken returns the value of the first line that is not a comment.
 func readToken(stdin io.Reader) (string, error) {
 	typed := terminal.IsDevice(stdin)
-	if !typed {
-		stdin = setting.Decode(stdin)
+	lines := bufio.NewScanner(stdin)
+	if !typed { // the decoder waits for three bytes, which an empty line lacks
+		lines = bufio.NewScanner(textfile.NewReader(stdin, nil))
 	}
-	for lines := bufio.NewScanner(stdin); lines.Scan(); {
-		for line := range strings.Lines(setting.Text(lines.Bytes())) {
+	for lines.Scan() && lines.Err() == nil { // after an error, the line is incomplete
+		for line := range strings.SplitSeq(lines.Text(), "\r") {
 			if r := setting.FromLine(line); !setting.IsComment(line) && (r.Value != "" || r.Err != nil) {
 				return r.Value, r.Err
 			}
@@ -43,6 +45,9 @@ func readToken(stdin io.Reader) (string, error) {
 		if typed {
 			break
 		}
+	}
+	if err := lines.Err(); err != nil {
+		return "", fmt.Errorf("standard input: %w", err)
 	}
 	return "", errors.New("there is no token on standard input")
 }

@@ -12,3 +12,9 @@ func TestLoginSkipsComments(t *testing.T) {
 		}
 	}
 }
+
+func TestLoginRejectsATokenThatIsNotText(t *testing.T) {
+	if got, err := readToken(strings.NewReader("# Ann\na.b\xa3c\n")); err == nil || !strings.Contains(err.Error(), "line 2") {
+		t.Errorf("%q, %v", got, err)
+	}
+}

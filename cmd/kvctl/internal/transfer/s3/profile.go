@@ -27,7 +27,7 @@ type profile struct {
 }
 
 // readProfile returns an empty profile if the files or the sections do not exist.
-func readProfile(getenv func(string) string) (p profile, err error) {
+func readProfile(getenv func(string) string, chosen value) (p profile, err error) {
 	if p.all, err = readSections(getenv, "AWS_CONFIG_FILE", "config"); err != nil {
 		return p, err
 	}
@@ -35,8 +35,7 @@ func readProfile(getenv func(string) string) (p profile, err error) {
 	if err != nil {
 		return p, err
 	}
-	variable := func(name string) value { return valueOf(setting.FromEnv(getenv, name).Value, name) }
-	p.name = cmp.Or(variable("AWS_PROFILE"), variable("AWS_DEFAULT_PROFILE"), value{text: defaultProfile})
+	p.name = chosen
 	name := p.name.text
 	p.credentials = credentials[name]
 	if p.config = p.all["profile "+name]; p.config == nil {

@@ -40,6 +40,14 @@ func environment(t *testing.T, config, pairs string) func(string) string {
 	return func(name string) string { return env[name] }
 }
 
+func TestAmbiguousVariablesAreRejected(t *testing.T) {
+	for _, name := range []string{"AWS_REGION", "AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_CA_BUNDLE"} {
+		if _, err := readSettings(environment(t, config, name+`="a"`)); err == nil || !strings.Contains(err.Error(), name+": the variable is ambiguous") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestSettingsHaveTheOrderOfTheToolsOfAWS(t *testing.T) {
 	for _, saved := range []string{config, "\ufeff" + strings.ReplaceAll(config, "\n", "\r\n")} {
 		for env, want := range map[string]string{
@@ -51,7 +59,6 @@ func TestSettingsHaveTheOrderOfTheToolsOfAWS(t *testing.T) {
 			"AWS_CONFIG_FILE=~":        "https://s3.amazonaws.com ",
 			"HOME=":                    "https://s3.amazonaws.com ",
 			"AWS_DEFAULT_REGION=b":     "http://127.0.0.1:1 b",
-			`AWS_REGION="a"`:           "http://127.0.0.1:1 a",
 			"AWS_REGION=a AWS_DEFAULT_REGION=b AWS_ENDPOINT_URL=all AWS_PROFILE=lab": "all a",
 			"AWS_ENDPOINT_URL=all AWS_ENDPOINT_URL_S3=s3":                            "s3 file-region",
 			"AWS_ENDPOINT_URL_S3=s3 AWS_IGNORE_CONFIGURED_ENDPOINT_URLS=true":        "https://s3.amazonaws.com file-region",

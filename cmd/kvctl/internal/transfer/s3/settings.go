@@ -2,6 +2,7 @@ package s3
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
@@ -28,8 +29,15 @@ type settings struct {
 
 // readSettings takes each setting from the first source that has it, in the order of AWS's tools.
 func readSettings(environment func(string) string) (s settings, err error) {
-	getenv := func(name string) value { return valueOf(setting.FromEnv(environment, name).Value, name) }
-	p, err := readProfile(environment)
+	var ambiguous error
+	getenv := func(name string) value {
+		r := setting.TrimmedFromEnv(environment, name)
+		if r.Err != nil && ambiguous == nil {
+			ambiguous = fmt.Errorf("%s: %w", name, r.Err)
+		}
+		return valueOf(r.Value, name)
+	}
+	p, err := readProfile(environment, cmp.Or(getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE"), value{text: defaultProfile}))
 	if err != nil {
 		return s, err
 	}
@@ -49,7 +57,7 @@ func readSettings(environment func(string) string) (s settings, err error) {
 	s.podRole = cmp.Or(getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
 	// This variable turns off only the role of the machine.
 	s.roles = s.podRole.text != "" || !isTrue(getenv("AWS_EC2_METADATA_DISABLED"))
-	return s, nil
+	return s, ambiguous
 }
 
 func isTrue(v value) bool { return strings.EqualFold(v.text, "true") }

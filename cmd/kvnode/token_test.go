@@ -79,7 +79,7 @@ func TestNewNodeNeverTakesACommentForItsToken(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	dir := t.TempDir()
-	env := valid(t).with("DATA_DIR", "", "ANONYMOUS", "false # with users", "JOIN_TOKEN", placeholder,
+	env := valid(t).with("DATA_DIR", "", "ANONYMOUS", "false",
 		"CONFIG_FILE", settingsFile(t, "JOIN_TOKEN= "+placeholder, "export DATA_DIR='"+dir+"' # fast"))
 	for range 2 {
 		_, stop := start(t, env)

@@ -1,0 +1,41 @@
+package connect_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/endpoint"
+	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
+)
+
+const joinToken = "0123456789abcdefghij"
+
+// environmentWith has one variable, and no saved login.
+func environmentWith(t *testing.T, name, value string) connect.Environment {
+	variables := map[string]string{"HOME": t.TempDir(), name: value}
+	return connect.Environment{Getenv: func(name string) string { return variables[name] }}
+}
+
+func TestAmbiguousVariablesAreRejected(t *testing.T) {
+	for _, form := range []string{"VALUE #a", `"VALUE"`, "# VALUE"} {
+		for _, name := range []string{connect.TokenVar, connect.JoinTokenVar, connect.JoinTokenFileVar} {
+			_, err := environmentWith(t, name, strings.Replace(form, "VALUE", joinToken, 1)).Login(connect.Nodes{})
+			if err == nil || !strings.HasPrefix(err.Error(), name+": the variable is ambiguous") || strings.Contains(err.Error(), joinToken) {
+				t.Errorf("%s=%s: %v", name, form, err)
+			}
+		}
+		endpoints := environmentWith(t, connect.EndpointsVar, strings.Replace(form, "VALUE", "a:1", 1)).Endpoints()
+		if list, err := endpoint.Parse(endpoints); err == nil {
+			t.Errorf("the endpoints %s are %v", form, list.Addrs)
+		}
+	}
+}
+
+func TestOtherTokensAreLiteral(t *testing.T) {
+	for _, token := range []string{"#" + joinToken, joinToken + "#a", joinToken + `"`} {
+		login, err := environmentWith(t, connect.JoinTokenVar, token+"\n").Login(connect.Nodes{})
+		if err != nil || login.JoinToken != token {
+			t.Errorf("%q is %q: %v", token, login.JoinToken, err)
+		}
+	}
+}

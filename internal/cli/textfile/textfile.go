@@ -1,0 +1,76 @@
+// Package textfile turns the bytes of a file into UTF-8 text. It never guesses an encoding, and
+// never replaces invalid text.
+package textfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// InvalidError is returned for text that is not valid in its encoding.
+type InvalidError struct{ Line int }
+
+// Error names the line, but not its text, which may be a secret.
+func (e InvalidError) Error() string {
+	return fmt.Sprintf("line %d: the text is corrupted or has another encoding: save the file as UTF-8", e.Line)
+}
+
+// NewReader returns the text of a file without its byte order mark. That mark selects UTF-8 or
+// UTF-16. A file without one has the encoding enc, or UTF-8 if enc is nil.
+//
+// The reader returns the text before the first invalid character, and then an [InvalidError].
+func NewReader(file io.Reader, enc encoding.Encoding) io.Reader {
+	if enc == nil {
+		enc = encoding.Nop
+	}
+	decoder := transform.Chain(strict{unicode.BOMOverride(enc.NewDecoder())}, encoding.UTF8Validator)
+	return &lineCounter{text: transform.NewReader(file, decoder)}
+}
+
+// Decode is like [NewReader] for a file in memory that has a byte order mark or is UTF-8.
+func Decode(file []byte) ([]byte, error) {
+	return io.ReadAll(NewReader(bytes.NewReader(file), nil))
+}
+
+// strict fails where its decoder writes U+FFFD, which is how the decoders of x/text mark invalid input.
+type strict struct{ decoder transform.Transformer }
+
+func (s strict) Reset() { s.decoder.Reset() }
+
+func (s strict) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	written, read, err = s.decoder.Transform(dst, src, atEOF)
+	at := bytes.Index(dst[:written], []byte(string(utf8.RuneError)))
+	// UTF-8 is only copied, so a U+FFFD in it is from the file itself.
+	if at >= 0 && !bytes.HasSuffix(src[:read], dst[:written]) {
+		return at, read, encoding.ErrInvalidUTF8
+	}
+	return written, read, err
+}
+
+// lineCounter adds the line to the error of a decoder. Lines end with LF, CRLF or CR.
+type lineCounter struct {
+	text     io.Reader
+	lineEnds int
+	previous byte
+}
+
+func (c *lineCounter) Read(p []byte) (int, error) {
+	n, err := c.text.Read(p)
+	for _, b := range p[:n] {
+		if b == '\r' || b == '\n' && c.previous != '\r' {
+			c.lineEnds++
+		}
+		c.previous = b
+	}
+	if errors.Is(err, encoding.ErrInvalidUTF8) {
+		return n, InvalidError{Line: c.lineEnds + 1}
+	}
+	return n, err
+}
