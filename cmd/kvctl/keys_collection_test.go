@@ -72,7 +72,7 @@ func (f onWrite) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestGetPrintsAllPagesAndSaysIfTheyHaveChanged(t *testing.T) {
+func TestGetPrintsAllPagesAndFailsIfTheyHaveChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count = api.MaxElements + 1
 		o := operatorOf(t, kvtest.New(t, singleNode(1)))
@@ -89,9 +89,9 @@ func TestGetPrintsAllPagesAndSaysIfTheyHaveChanged(t *testing.T) {
 		}
 
 		var warning strings.Builder
-		run(t.Context(), []string{"get", "l"}, o.getenv, o.dial, nil, onWrite(func() { o.run("run", "LPOP", "l") }), &warning)
-		if !strings.Contains(warning.String(), "changed during the read") {
-			t.Errorf("the warning is %q", &warning)
+		code := run(t.Context(), []string{"get", "l"}, o.getenv, o.dial, nil, onWrite(func() { o.run("run", "LPOP", "l") }), &warning)
+		if code == 0 || !strings.Contains(warning.String(), "changed during the read") {
+			t.Errorf("exit code %d: %q", code, &warning)
 		}
 	})
 }

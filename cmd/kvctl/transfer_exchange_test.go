@@ -75,7 +75,7 @@ func TestImportAndExport(t *testing.T) {
 
 		owner.request(http.MethodPost, api.PathLocks+"job?ttl=1h", "")
 		expect(session.ExitOK, "\"lock/job\"\n0 keys exported", "", "export", "--prefix", "lock/")
-		expect(session.ExitOK, "0 keys imported, 1 skipped", header+"lock/job,1\n", "import", "-", "--overwrite")
+		expect(session.ExitOK, "0 keys imported, 1 skipped", header+"lock/job,1\n", "import", "-", "--overwrite", "--allow-partial")
 
 		// The stored values of this batch fit only into the answer of a large request.
 		var small strings.Builder
@@ -132,7 +132,7 @@ func TestExportKeepsTheTotalOfTransfers(t *testing.T) {
 			values := exportedValues(t, file)
 			total := 0
 			for _, value := range values {
-				balance, err := strconv.Atoi(strings.Replace(value, "%2D", "-", 1))
+				balance, err := strconv.Atoi(value)
 				must(t, "read a balance", err)
 				total += balance
 			}

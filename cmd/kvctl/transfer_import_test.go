@@ -93,6 +93,6 @@ func TestImportOfADumpWritesItsTypes(t *testing.T) {
 
 		const exported = "key,type,field,content,ttl\n"
 		expect(session.ExitOK, "several values, of which the last counts:\n  \"twice\"", exported+"twice,hash,a,1,\ntwice,hash,a,2,\n")
-		expect(session.ExitOK, "1 key imported; 1 difference from the source", exported+"mixed,hash,a,1,\nmixed,hash,b,2,60\n")
+		expect(session.ExitOK, "1 key imported; 1 difference from the source", exported+"mixed,hash,a,1,\nmixed,hash,b,2,60\n", "--allow-partial")
 	})
 }

@@ -83,7 +83,7 @@ func (w *writer) decideCollection(ctx context.Context, r Record, want collection
 	database := w.client.Database(r.Database)
 	now := w.Now() // the time to live counts from here
 	state := first.Head
-	if state.Found && state.Type == "" && r.hasKeyOfLock() {
+	if state.Found && state.Type == "" && r.HasKeyOfLock() {
 		lock, err := database.Get(ctx, r.Key)
 		if err != nil && !errors.Is(err, api.ErrNotFound) && !api.IsWrongType(err) {
 			return Kept, err

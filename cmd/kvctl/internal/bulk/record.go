@@ -60,14 +60,15 @@ func Quote(text string) string {
 // IsLock reports whether the record is a lock that a client holds: a token that expires, under
 // an [api.LockKey] in database 0.
 func (r Record) IsLock() bool {
-	if r.Expires.IsZero() || !r.hasKeyOfLock() {
+	if r.Expires.IsZero() || !r.HasKeyOfLock() {
 		return false
 	}
 	_, err := strconv.ParseUint(string(r.Value), 10, 64)
 	return err == nil
 }
 
-func (r Record) hasKeyOfLock() bool {
+// HasKeyOfLock reports whether a client could hold the key of the record as a lock.
+func (r Record) HasKeyOfLock() bool {
 	return r.Database == 0 && strings.HasPrefix(r.Key, api.LockKey(""))
 }
 

@@ -3,6 +3,7 @@ package keys
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -58,7 +59,7 @@ func (k *kvctl) printCollection(ctx context.Context, key string, format collecti
 		return err
 	}
 	if changed {
-		fmt.Fprintln(k.Stderr, "The collection changed during the read, so elements may be missing or repeated.")
+		return errors.New("the collection changed during the read, so elements may be missing or repeated: rerun the command, or read it atomically with kvctl run, as in kvctl run HGETALL KEY")
 	}
 	return nil
 }

@@ -51,9 +51,14 @@ column contains Redis types, it stops and asks for --type-column.
 A row can select its database with a db field. Redis databases keep their numbers, unless the URL
 ends with a database number. --db sets the destination for a single database, or for rows without db.
 
-kvctl buffers the input in TMPDIR and validates all of it before writing. Without --overwrite,
-existing keys with a different value are kept, and the exit code is 3. To resume an interrupted
-import, rerun the command. --timeout applies to each request.
+Files are UTF-8, unless they have a byte order mark or --encoding names another encoding.
+
+kvctl buffers the input in TMPDIR and validates all of it before writing. If the import would leave
+out data, such as an oversized value or a consumer group, kvctl lists it and writes nothing.
+--allow-partial imports the rest.
+
+Without --overwrite, existing keys with a different value are kept, and the exit code is 3. To resume
+an interrupted import, rerun the command. --timeout applies to each request.
 
 Pass the Redis password in the URL or in REDISCLI_AUTH, and use rediss:// for TLS. If any hash
 fields have a TTL, kvctl lists those keys, stops, and asks for --expiring-fields.`,
@@ -72,6 +77,7 @@ fields have a TTL, kvctl lists those keys, stops, and asks for --expiring-fields
 	}
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "overwrite keys that have a different value or expiration")
 	cmd.Flags().BoolVar(&im.dryRun, "dry-run", false, "validate the input and compare it with the cluster, without writing")
+	cmd.Flags().BoolVar(&im.allowPartial, "allow-partial", false, "import the rest if some data of the source cannot be imported (default: stop with an error)")
 	cmd.Flags().BoolVar(&im.report.verbose, "verbose", false, "list every skipped or kept key instead of truncating the list")
 	cmd.Flags().StringVar(&im.expiringFields, "expiring-fields", "", "Redis: keep (without the TTL) or drop hash fields that have a TTL (default: stop with an error)")
 	im.file.register(cmd.Flags())
@@ -83,6 +89,7 @@ type importer struct {
 	*kvctl
 	file              fileFlags
 	overwrite, dryRun bool
+	allowPartial      bool
 	expiringFields    string
 
 	// connect is called as late as possible, so that a file can be checked without a cluster.
@@ -92,6 +99,10 @@ type importer struct {
 	spool                            bulk.Spool
 	report                           keyReport
 	rows, skipped, repeated, altered int
+	// losesData is set if the cluster would lack something that the source has.
+	losesData bool
+	// hasLockKeys is set if a client could hold one of the keys as a lock.
+	hasLockKeys bool
 	// toWrite is the number of rows, in which all those of one collection count once.
 	toWrite int
 	// firstLarge names the first record with [bulk.Record.HasLargeValue], if there is one.
@@ -126,6 +137,8 @@ func (im *importer) run(ctx context.Context, source string) error {
 		return err
 	case err != nil:
 		return fmt.Errorf("the import is incomplete; rerun the command to continue: %w", session.OrInterrupted(ctx, err))
+	case counts[bulk.Locked] > 0 && !im.allowPartial:
+		return api.Errorf(api.CodeConditionFailed, "clients have locked %s during the import: rerun the command when the locks are free", session.CountOf(counts[bulk.Locked], "key"))
 	case counts[bulk.Kept] > 0:
 		return api.Errorf(api.CodeConditionFailed, "the cluster has a different value or expiration for %s: use --overwrite to replace it", session.CountOf(counts[bulk.Kept], "key"))
 	}
@@ -160,10 +173,46 @@ func (im *importer) prepare(ctx context.Context, source string) (*bulk.Cluster, 
 	if err == nil && im.firstLarge != "" && !cluster.HasLargeValues {
 		err = fmt.Errorf("key %s: %w", im.firstLarge, bulk.ErrBeforeLarge)
 	}
+	if err == nil {
+		err = im.checkComplete(ctx, cluster)
+	}
 	if err != nil || im.dryRun {
 		return cluster, err
 	}
 	return cluster, cluster.CheckRights(ctx, im.spool.Latest(func(bulk.Record) {}))
+}
+
+var errPartial = errors.New("the import would leave out the data named above: use --allow-partial to import the rest")
+
+// checkComplete returns an error if the import would lose data, unless the user allows that.
+func (im *importer) checkComplete(ctx context.Context, cluster *bulk.Cluster) error {
+	if im.allowPartial {
+		return nil
+	}
+	if im.hasLockKeys {
+		counts, err := cluster.Write(ctx, im.lockRecords, bulk.WriteOptions{DryRun: true, Done: func(r bulk.Record, o bulk.Outcome) {
+			if o == bulk.Locked {
+				im.report.name(outcomeTopics[o], r)
+			}
+		}})
+		if err != nil {
+			return err
+		}
+		im.losesData = im.losesData || counts[bulk.Locked] > 0
+	}
+	if im.losesData {
+		return errPartial
+	}
+	return nil
+}
+
+// lockRecords yields the records whose keys a client could hold as locks.
+func (im *importer) lockRecords(yield func(bulk.Record, error) bool) {
+	for r, err := range im.spool.Latest(func(bulk.Record) {}) {
+		if (err != nil || r.HasKeyOfLock()) && !yield(r, err) {
+			return
+		}
+	}
 }
 
 // checkCollections returns an error unless the rows of each collection fit together.
@@ -187,7 +236,7 @@ func (im *importer) checkCollections(ctx context.Context) error {
 			im.Alter(r, "with rows that differ in their expiry, so the last expiry counts for the whole key")
 		}
 		if repeats.FindsFirst(r) {
-			im.Alter(r, "with a field or a member that has several values, of which the last counts")
+			im.Adapt(r, "with a field or a member that has several values, of which the last counts")
 		}
 	}
 	return nil
@@ -245,7 +294,7 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 	if im.expiringFields != "" && server.ExpiringFields != exchange.KeepFields && server.ExpiringFields != exchange.DropFields {
 		return session.Usage(fmt.Errorf("--expiring-fields is %q: use keep or drop", im.expiringFields))
 	}
-	server.OneDatabase = server.OneDatabase || im.Database.Given
+	server.OneDatabase = im.Database.Given
 	cluster, err := im.connect()
 	if err != nil {
 		return err
@@ -257,7 +306,7 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 	return nil
 }
 
-// Add implements [exchange.Sink], like the next three methods.
+// Add implements [exchange.Sink], like the next five methods.
 func (im *importer) Add(r bulk.Record) error {
 	switch {
 	case im.interrupted() != nil: // a reader may have held back many rows
@@ -276,18 +325,30 @@ func (im *importer) Add(r bulk.Record) error {
 		im.firstLarge = r.String()
 		im.limitMemory(largeImportMemory)
 	}
+	im.hasLockKeys = im.hasLockKeys || r.HasKeyOfLock()
 	im.rows++
 	im.report.advance()
 	return im.spool.Add(r)
 }
 
 func (im *importer) Skip(r bulk.Record, reason string) {
+	im.losesData = true
 	im.skipped++
 	im.report.advance()
 	im.report.name("skipped, because "+reason, r)
 }
 
 func (im *importer) Alter(r bulk.Record, how string) {
+	im.losesData = true
+	im.Adapt(r, how)
+}
+
+func (im *importer) Omit(remark string) {
+	im.losesData = true
+	im.Note(remark)
+}
+
+func (im *importer) Adapt(r bulk.Record, how string) {
 	im.altered++
 	im.report.name(how, r)
 }

@@ -30,14 +30,14 @@ type fileFlags struct {
 
 func (f *fileFlags) register(set *pflag.FlagSet) {
 	set.StringVar(&f.format, "format", "", "input format: jsonl, csv or etcd (default: autodetect)")
-	set.StringVar(&f.encoding, "encoding", "", "character encoding, such as windows-1251 or shift_jis (default: autodetect UTF-8, UTF-16 or Windows-1252)")
+	set.StringVar(&f.encoding, "encoding", "", "character encoding of a file without a byte order mark, such as windows-1250 or shift_jis (default: UTF-8)")
 	set.StringVar(&f.keyColumn, "key-column", "", "column or JSON field that contains the key (default: key)")
 	set.StringVar(&f.valueColumn, "value-column", "", "column or JSON field that contains the value (default: value)")
 	set.StringVar(&f.typeColumn, "type-column", "", "column or JSON field that contains the Redis type, or none to import values as strings (default: autodetect)")
 	set.BoolVar(&f.noHeader, "no-header", false, "CSV: treat the first row as data, and number the columns 1, 2, ...")
 	set.StringVar(&f.separator, "separator", "", "CSV: delimiter, either one character or tab (default: detect , ; | or tab from the header)")
 	set.StringVar(&f.blanks, "blanks", "", "CSV: keep or trim whitespace around cells (default: keep, but stop if the header also has it)")
-	set.StringVar(&f.leaseTTL, "lease-ttl", "", "etcd: TTL for keys with a lease, such as 1h, or 0 for no expiration (default: skip those keys)")
+	set.StringVar(&f.leaseTTL, "lease-ttl", "", "etcd: TTL for keys with a lease, such as 1h, or 0 for no expiration (default: stop with an error)")
 	set.StringVar(&f.base64, "base64", "", "decode base64 values, or keep them unchanged (default: decode Consul, etcd and Cloudflare KV dumps)")
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -37,6 +38,8 @@ type base64Survey struct {
 	// firstStrayLine is the first row that has a value, but no origin.
 	firstStrayLine int
 	hasValues      bool
+	// hasOtherExtras is set if a row has an extra that Consul does not write.
+	hasOtherExtras bool
 }
 
 // wordOrNumber matches text that is valid base64 only by chance, if at all.
@@ -55,6 +58,9 @@ func (s *base64Survey) observe(raw *rawRow) (inDoubt bool) {
 		s.origin, s.line = from, raw.line
 	}
 	s.hasValues = s.hasValues || !raw.lacksValue()
+	s.hasOtherExtras = s.hasOtherExtras || slices.ContainsFunc(raw.extras, func(e extra) bool {
+		return !slices.Contains([]field{anyFlags, consulFlags, consulIndex, consulProperty}, e.field)
+	})
 	for _, f := range from.encodedFields() {
 		s.count(raw.fields[f], raw.line)
 	}
@@ -89,8 +95,7 @@ func (o Options) surveysBase64() bool {
 	return o.Base64 == "" && (o.ValueColumn == "" || strings.EqualFold(o.ValueColumn, "value"))
 }
 
-// decideBase64 reports whether the rows with an origin are encoded. If that is unclear, the file may be the
-// user's own, so its values stay as they are. Only a file that is certainly a dump is rejected instead.
+// decideBase64 reports whether the rows with an origin are encoded. It returns an error if that is unclear.
 func (r *reader) decideBase64() (encoded bool, err error) {
 	s := &r.encodings
 	switch {
@@ -103,19 +108,12 @@ func (r *reader) decideBase64() (encoded bool, err error) {
 	case s.encoded+s.unclear == 0:
 		return s.words == 0, nil // with only empty values, decoding turns Consul's null into ""
 	}
-	doubt := r.base64Doubt()
-	hasOwnFields := s.origin == fromEtcd || s.origin == fromConsulAPI
-	switch {
-	case doubt == "":
-		r.note("this is %s, so its base64 is decoded; --base64 keep stores the text instead", s.origin)
-		return true, nil
-	case hasOwnFields && s.plain < s.encoded+s.unclear:
+	if doubt := r.base64Doubt(); doubt != "" {
 		return false, fmt.Errorf("this looks like %s, which has base64, but %s: "+
 			"use --base64 decode to decode the values, or --base64 keep to store them as they are written", s.origin, doubt)
-	default:
-		r.note("values that look like base64 are stored as they are written, because %s; if this is %s, use --base64 decode", doubt, s.origin)
-		return false, nil
 	}
+	r.note("this is %s, so its base64 is decoded; --base64 keep stores the text instead", s.origin)
+	return true, nil
 }
 
 // base64Doubt says why the file may not be an encoded dump, or returns "".
@@ -127,7 +125,7 @@ func (r *reader) base64Doubt() string {
 		return fmt.Sprintf("line %d has other text", s.firstPlainLine)
 	case s.encoded == 0:
 		return "no value decodes to text"
-	case s.origin != fromEtcd && r.ignoredOtherThan("namespace", "partition", "session"):
+	case s.origin != fromEtcd && (len(r.ignored) > 0 || s.hasOtherExtras):
 		return "the file has fields that Consul does not write"
 	case s.firstStrayLine != 0:
 		return fmt.Sprintf("line %d lacks the fields of a dump", s.firstStrayLine)

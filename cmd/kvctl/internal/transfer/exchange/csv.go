@@ -49,7 +49,10 @@ func (r *reader) addCells(h header, line int, cells []cell) error {
 	}
 	sameName := func(c cell, name string) bool { return string(bytes.Trim(c.text, blanks+byteOrderMark)) == name }
 	if !r.NoHeader && slices.EqualFunc(filled, h.names, sameName) {
-		r.sink.Skip(bulk.Record{Key: h.names[0], Line: line}, "the row repeats the header")
+		if !r.headerRepeated {
+			r.note("line %d repeats the header; such rows are not imported", line)
+		}
+		r.headerRepeated = true
 		return nil
 	}
 	raw, err := r.rowOf(h, line, cells)
@@ -73,9 +76,7 @@ func (r *reader) rowOf(h header, line int, cells []cell) (raw rawRow, err error)
 		if r.doubtsBlanks && (f == keyText || f == valueText || f == fieldName) && c.padded() {
 			return raw, blanksError(c.text)
 		}
-		if raw.fields[f], err = r.decodeCell(line, c.text); err != nil {
-			return raw, err
-		}
+		raw.fields[f] = c.text
 	}
 	switch {
 	case len(withoutEmptyEnd(cells)) > len(h.fields):
@@ -88,14 +89,4 @@ func (r *reader) rowOf(h header, line int, cells []cell) (raw rawRow, err error)
 
 func blanksError(text []byte) error {
 	return fmt.Errorf("%s has surrounding whitespace, as the header does: use --blanks trim to remove it, or --blanks keep to import it", bulk.Quote(string(text)))
-}
-
-// decodeCell returns a cell in UTF-8, and notes the first one whose encoding is a guess.
-func (r *reader) decodeCell(line int, text []byte) ([]byte, error) {
-	before := r.text.charset
-	decoded, err := r.text.decode(text)
-	if r.text.charset == isWindows1252 && before != isWindows1252 {
-		r.note("the file is not UTF-8 and is read as Windows-1252, so line %d has %s; --encoding names another encoding", line, bulk.Quote(string(decoded)))
-	}
-	return decoded, err
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -45,16 +44,22 @@ func (r *reader) findHeader() (header, error) {
 	if r.Separator != 0 {
 		separators = []byte{r.Separator}
 	}
+	if r.NoHeader && bytes.IndexByte(anyLine.Find(head), 0) >= 0 { // as in UTF-16 without a byte order mark
+		return h, errBinary
+	}
 	if r.NoHeader {
 		return r.numberColumns(h, separators)
 	}
 	title, titleLine := "", 1
+	var above []byte
 	for ; h.offset < len(head) && h.lines <= maxTitleLines; h.lines++ {
 		for _, h.separator = range separators {
 			if r.nameColumns(&h); !h.complete() && !h.namesMembers(r.Options) {
 				continue
 			}
-			if title != "" {
+			if h.fits(above) {
+				r.sink.Omit(fmt.Sprintf("line %d looks like a row, but is above the header and is not imported: move the header to the top, or put an empty line below a title", h.lines))
+			} else if title != "" {
 				r.note("the header is in line %d; the text above it is not imported: %s", h.lines+1, bulk.Quote(title))
 			}
 			return h, r.checkColumns(h)
@@ -64,12 +69,22 @@ func (r *reader) findHeader() (header, error) {
 			title, titleLine = string(bytes.TrimSpace(line)), h.lines+1
 		}
 		h.offset += len(line)
+		above = line
 	}
 	if bytes.IndexByte(head, 0) >= 0 {
-		return h, errors.New("this is binary data, or text in an unknown encoding: use CSV or JSON Lines, and " + encodingAdvice)
+		return h, errBinary
 	}
 	return h, atLine(titleLine, fmt.Errorf("%s is neither a JSON object nor a CSV header with the columns %q and %q: choose the columns with --key-column and --value-column, or use --no-header if this line is data. etcdctl needs -w json",
 		bulk.Quote(title), cmp.Or(r.KeyColumn, "key"), cmp.Or(r.ValueColumn, "value")))
+}
+
+// fits reports whether a line could be a row of the table. Sorting a file can move rows above its header.
+func (h header) fits(line []byte) bool {
+	s := cellScanner{in: bufio.NewReader(bytes.NewReader(line)), separator: h.separator}
+	cells, _ := s.next()
+	filled := len(withoutEmptyEnd(cells))
+	isComment := bytes.HasPrefix(line, []byte("#"))
+	return !isComment && 1 < filled && filled <= len(h.fields)
 }
 
 // preview returns a scanner for the part of the table that is in the head of the file.
@@ -84,11 +99,7 @@ func (r *reader) nameColumns(h *header) {
 	h.fields = nil
 	h.extras = nil
 	for _, c := range withoutEmptyEnd(cells) {
-		name, err := new(text).decode(c.text) // a mere candidate must not decide the encoding
-		if err != nil {
-			name = c.text
-		}
-		h.addColumn(string(name), r.Options)
+		h.addColumn(string(c.text), r.Options)
 	}
 	h.useCollectionColumns(r.Options)
 	untrimmed, _ := r.preview(*h, false).next()

@@ -1,7 +1,6 @@
 package exchange
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -50,9 +49,7 @@ func (r *reader) readObject(d jsonDecoder) error {
 		case f != valueText && kind != '"' && kind != '0' && kind != 'n':
 			bad = fmt.Errorf("the field %s is %s: use a string", bulk.Quote(name), bulk.Quote(string(value)))
 		default:
-			var damaged error
-			fields[f], damaged = r.text.decode(value)
-			bad = cmp.Or(bad, damaged)
+			fields[f] = value
 			raw.nested = raw.nested || kind == '[' || kind == '{'
 		}
 		return err

@@ -104,8 +104,6 @@ func inWords(err error) error {
 		return errors.New("the JSON ends too early: check whether the file was truncated")
 	case !ok:
 		return err
-	case strings.Contains(syntax.Err.Error(), "UTF-8"):
-		return errors.New("the text is not UTF-8: put binary data into key_base64 or value_base64, or " + encodingAdvice)
 	case strings.Contains(syntax.Err.Error(), "surrogate"):
 		return errors.New("a string has half of a surrogate pair, which is not text: put binary data into key_base64 or value_base64")
 	default:

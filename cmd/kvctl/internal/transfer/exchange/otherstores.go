@@ -71,16 +71,6 @@ func (raw *rawRow) dropExtra(meaning field) {
 	raw.extras = slices.DeleteFunc(raw.extras, func(e extra) bool { return e.field == meaning })
 }
 
-// ignoredOtherThan reports whether the file has an unknown column that is not one of these.
-func (r *reader) ignoredOtherThan(names ...string) bool {
-	for name := range r.ignored {
-		if !slices.Contains(names, plainName(name)) {
-			return true
-		}
-	}
-	return false
-}
-
 // translateOtherStores rewrites the row of another store as an export would have it.
 func (r *reader) translateOtherStores(raw *rawRow) error {
 	if numberOrDate.MatchString(raw.extraWord(overridingTTL)) { // otherwise the column is ordinary data

@@ -50,16 +50,8 @@ func TestAUsersOwnFileIsStoredAsWrittenWithANote(t *testing.T) {
 		options    Options
 		want, note string
 	}{
-		{"key,value,flags\na,aGk=,0\n", Options{}, "a=aGk=", "--base64 decode"},
-		{"key,flags,value\na,N/A,aGk=\nb,0,aGk=\n", Options{}, "a=aGk= b=aGk=", "--base64 decode"},
-		{`[{"key":"a","value":"aGk=","flags":0}]`, Options{}, "a=aGk=", "--base64 decode"},
-		{`{"key":"a","flags":"0","value":"aGk="}`, Options{}, "a=aGk=", "--base64 decode"},
-		{`{"key":"a","flags":0,"value":"AP8A"}`, Options{}, "a=AP8A", "no value decodes"},
-		{consulRow + "\n" + `{"key":"b","flags":0,"value":"hello"}`, Options{}, "a=aGVsbG8= b=hello", "line 2 has other text"},
-		{`{"key":"a","flags":0,"value":"aGk=","owner":"ann"}`, Options{}, "a=aGk=", "Consul does not write"},
-		{`{"key":"a","value":"aGk=","encoding":"base64"}`, Options{}, "a=aGk=", "--base64 decode"},
-		{"key,value,create_index\na,aGk=,3\n", Options{}, "a=aGk=", "--base64 decode"},
-		{"key,value,mod_revision\na,aGk=,3\n", Options{}, "a=aGk=", "line 2 has other text"},
+		{"key,value,flags\na,aGk=,3\n", Options{Base64: KeepBase64}, "a=aGk=", "is not imported"},
+		{"key,value,flags\na,hello,3\n", Options{}, "a=hello", "is not imported"},
 		{"key,value,expiration_ttl\na,1,never\n", Options{}, "a=1", "is not imported"},
 		{"key,value\na,1\n", Options{LeaseTTL: new(time.Hour)}, "a=1", "--lease-ttl has no effect"},
 		{`{"key":"a","value":"1"}`, Options{Blanks: TrimBlanks}, "a=1", "only to CSV"},
@@ -77,6 +69,17 @@ func TestUnclearDumpsAndIgnoredOptionsNameTheFix(t *testing.T) {
 		options Options
 		want    string
 	}{
+		{"key,value,flags\na,aGk=,0\n", Options{}, "--base64 decode"},
+		{"key,flags,value\na,N/A,aGk=\nb,0,aGk=\n", Options{}, "--base64 decode"},
+		{`[{"key":"a","value":"aGk=","flags":0}]`, Options{}, "--base64 decode"},
+		{`{"key":"a","flags":"0","value":"aGk="}`, Options{}, "--base64 decode"},
+		{`{"key":"a","flags":0,"value":"AP8A"}`, Options{}, "no value decodes"},
+		{consulRow + "\n" + `{"key":"b","flags":0,"value":"hello"}`, Options{}, "line 2 has other text"},
+		{`{"key":"a","flags":0,"value":"aGk=","owner":"ann"}`, Options{}, "Consul does not write"},
+		{`{"key":"a","value":"aGk=","encoding":"base64"}`, Options{}, "--base64 decode"},
+		{"key,value,create_index\na,aGk=,3\n", Options{}, "--base64 decode"},
+		{"key,value,mod_revision\na,aGk=,3\n", Options{}, "line 2 has other text"},
+		{`{"key":"a","flags":0,"value":"aGk=","metadata":1}`, Options{}, "Consul does not write"},
 		{`{"Key":"a","LockIndex":0,"Value":"AP8A"}`, Options{}, "--base64 decode"},
 		{etcdRow + "\n" + `{"key":"b","value":"aGk="}`, Options{}, "line 2 lacks the fields"},
 		{etcdRow + "\n" + `{"key":"Yg==","mod_revision":2,"value":"aGVsbG8"}`, Options{}, "line 2 has other text"},

@@ -97,7 +97,7 @@ func TestAwkwardElementsSurviveAndStayText(t *testing.T) {
 	}
 	for _, f := range []Format{CSV, JSONLines} {
 		file := want.exportWith(t, f, Columns{Collections: true}, nil)
-		if found := formula.FindString(file); found != "" && f == CSV {
+		if found := findFormula(file); found != "" && f == CSV {
 			t.Errorf("the file contains %q", found)
 		}
 		got, err := read(file, Options{})

@@ -13,8 +13,7 @@ import (
 type rawRow struct {
 	line   int
 	fields row
-	// extras are the cells that matter only in a file with collections, or of another store. They are not
-	// decoded yet, because a column that is not imported may have any bytes.
+	// extras are the cells that matter only in a file with collections, or of another store.
 	extras []extra
 	// nested is set if the value is an array or an object in a file of JSON, and not text.
 	nested bool
@@ -39,7 +38,8 @@ var extrasByName = map[string]field{
 	"database": database, "dbindex": database,
 	"flags": anyFlags, "lockindex": consulIndex, "createindex": consulIndex, "modifyindex": consulIndex,
 	"createrevision": etcdRevision, "modrevision": etcdRevision, "lease": etcdLease,
-	"base64": base64Switch, "expirationttl": overridingTTL,
+	"namespace": consulProperty, "partition": consulProperty, "session": consulProperty,
+	"metadata": cloudflareMetadata, "base64": base64Switch, "expirationttl": overridingTTL,
 }
 
 // extraNamed returns the meaning that a name has in a collection.
@@ -77,6 +77,9 @@ func (raw *rawRow) isExported() bool {
 	return raw.lacksValue() && raw.has(elementsText, elementsBase64)
 }
 
+// hasRedisType reports whether the row is from a typed file, or from CSV with the column content.
+func (raw *rawRow) hasRedisType(typed bool) bool { return typed || raw.fields[typeName] != nil }
+
 // typeCell returns the extra with the type, or one without a name. Of several, such as type and
 // data_type, it prefers one that names a type of Redis, and then the one that is called type.
 func (raw *rawRow) typeCell() (best extra) {
@@ -100,14 +103,17 @@ func (raw *rawRow) typeCell() (best extra) {
 // add passes a row to the sink, or rejects it. typed says that its type is that of Redis even if it
 // has a value.
 func (r *reader) add(raw *rawRow, typed bool) error {
+	lost := r.lostExtras(raw, typed)
 	record, err := r.recordOf(raw, typed)
 	if err != nil {
 		return r.reject(raw.line, err)
 	}
 	record.Line = raw.line
 	r.hasEtcdRows = r.hasEtcdRows || raw.has(etcdRevision)
-	// A dump that the user has decoded is an ordinary file, unless --lease-ttl says otherwise.
-	if raw.isLeased() && (r.originsEncoded || r.Base64 == DecodeBase64 || r.LeaseTTL != nil) {
+	for _, how := range lost {
+		r.sink.Alter(record, how)
+	}
+	if raw.isLeased() {
 		return r.addLeased(record)
 	}
 	return r.sink.Add(record)
@@ -125,7 +131,7 @@ func (r *reader) recordOf(raw *rawRow, typed bool) (bulk.Record, error) {
 	if isDump {
 		meanings = append(meanings, fieldName, member, score, streamID)
 	}
-	if typed || raw.fields[typeName] != nil { // the latter is CSV with the column content
+	if raw.hasRedisType(typed) {
 		if err := raw.translateDumpColumns(); err != nil {
 			return bulk.Record{}, err
 		}
@@ -145,7 +151,7 @@ func (r *reader) recordOf(raw *rawRow, typed bool) (bulk.Record, error) {
 }
 
 // takeExtras puts the extras with some meanings into the fields of the row, and records the others as unused.
-func (r *reader) takeExtras(raw *rawRow, meanings []field) (err error) {
+func (r *reader) takeExtras(raw *rawRow, meanings []field) error {
 	typeColumn := raw.typeCell().name
 	for _, e := range raw.extras {
 		switch {
@@ -158,9 +164,7 @@ func (r *reader) takeExtras(raw *rawRow, meanings []field) (err error) {
 		case r.doubtsBlanks && (e.field == fieldName || e.field == member) && (cell{text: e.value}).padded():
 			return blanksError(e.value)
 		default:
-			if raw.fields[e.field], err = r.decodeCell(raw.line, e.value); err != nil {
-				return err
-			}
+			raw.fields[e.field] = e.value
 		}
 	}
 	return nil

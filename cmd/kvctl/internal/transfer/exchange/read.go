@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/encoding"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/cli/textfile"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -53,7 +54,7 @@ const (
 // Options describe a file. With the zero value, [Read] decides by the content.
 type Options struct {
 	Format Format
-	// Encoding applies to a file without a byte order mark.
+	// Encoding applies to a file without a byte order mark. The default is UTF-8.
 	Encoding encoding.Encoding
 	// KeyColumn and ValueColumn replace the names key and value, in CSV and JSON Lines.
 	KeyColumn, ValueColumn string
@@ -65,11 +66,13 @@ type Options struct {
 	Blanks    Blanks
 	Base64    Base64
 	// LeaseTTL is the lifetime of etcd's keys with a lease, or 0 for no expiry. If it is nil,
-	// these keys are skipped.
+	// these keys go to [Sink.Skip].
 	LeaseTTL *time.Duration
 }
 
 // Sink receives the content of a source. The texts that it gets are safe for a terminal.
+//
+// Skip, Alter and Omit report data that the import would lose.
 type Sink interface {
 	// Add receives a record that is within the limits of the cluster, for a [bulk.Spool]. An error ends the reading.
 	Add(bulk.Record) error
@@ -78,6 +81,10 @@ type Sink interface {
 	// Alter receives a key that the cluster cannot hold as the source has it. how is a phrase like
 	// "without their consumer groups".
 	Alter(r bulk.Record, how string)
+	// Omit receives a remark on data that is left out, and has no key to name.
+	Omit(remark string)
+	// Adapt is like Alter, for a difference that the user has chosen, or that Redis makes too.
+	Adapt(r bulk.Record, how string)
 	// Note receives a remark on how the source was read.
 	Note(remark string)
 }
@@ -85,6 +92,14 @@ type Sink interface {
 // Read passes the records of a file to the sink. Its error names the first bad rows by their
 // lines. The caller must then discard what the sink has received.
 func Read(file io.Reader, o Options, to Sink) error {
+	err := readRows(file, o, to)
+	if invalid, ok := errors.AsType[textfile.InvalidError](err); ok {
+		return fmt.Errorf("%w, %s", invalid, encodingAdvice)
+	}
+	return err
+}
+
+func readRows(file io.Reader, o Options, to Sink) error {
 	t, err := openText(file, o.Encoding)
 	if err != nil {
 		return err
@@ -148,6 +163,8 @@ type reader struct {
 	noun string
 	// doubtsBlanks is set if blanks around a cell may be layout.
 	doubtsBlanks bool
+	// headerRepeated is set once a row has repeated the header, as in concatenated files.
+	headerRepeated bool
 	// ignored has the names that were noted as not imported. unused has the extras that will be,
 	// at the end of the file.
 	ignored map[string]bool

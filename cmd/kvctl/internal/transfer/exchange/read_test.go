@@ -13,7 +13,6 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -29,6 +28,8 @@ type collector struct {
 func (c *collector) Add(r bulk.Record) error           { c.records = append(c.records, r); return nil }
 func (c *collector) Skip(r bulk.Record, reason string) { c.Note(fmt.Sprintf("%v: %s", r, reason)) }
 func (c *collector) Alter(r bulk.Record, how string)   { c.Skip(r, how) }
+func (c *collector) Adapt(r bulk.Record, how string)   { c.Skip(r, how) }
+func (c *collector) Omit(remark string)                { c.Note(remark) }
 func (c *collector) Note(remark string)                { c.said += remark + "\n" }
 
 // String lists the records as key=value@expiry, sorted.
@@ -62,12 +63,9 @@ func TestEveryWayToSaveAFileGivesTheSameRecords(t *testing.T) {
 	for _, file := range files {
 		for _, lineEnd := range []string{"\n", "\r\n", "\r"} {
 			for _, enc := range []encoding.Encoding{
-				unicode.UTF8, unicode.UTF8BOM, charmap.Windows1252, utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
-				unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+				unicode.UTF8, unicode.UTF8BOM,
+				unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 			} {
-				if file[0] == '{' && enc == charmap.Windows1252 {
-					continue // JSON is always Unicode
-				}
 				saved, _ := enc.NewEncoder().String(strings.ReplaceAll(file, "\n", lineEnd))
 				if got, err := read(saved, Options{}); err != nil || got.String() != "a=Müller € b=007" {
 					t.Errorf("%q: %v, %v", saved, got, err)
@@ -92,14 +90,14 @@ func TestRead(t *testing.T) {
 		{"base64", "key_base64,value,value_base64\n/w==,,AA\nYQ==,,\n", Options{}, "a= \xff=\x00", ""},
 		{"lifetimes", "key,value,TTL,ttl_ms\na,,60\nb,,1h\nc,,,5\nd,,-1\ne,\n", Options{}, "a=@1m0s b=@1h0m0s c=@5ms d= e=", ""},
 		{"times", "key,value,Expires At\na,,2030-01-01 01:00:00+01\nb,,1893456000\nc,,1893456000001\n", Options{}, "a=@2030-01-01T00:00:00Z b=@2030-01-01T00:00:00Z c=@2030-01-01T00:00:00.001Z", ""},
-		{"chosen columns", "key;Stra\xdfe;ID\n1;2,5;a\n", Options{KeyColumn: "id", ValueColumn: "straße"}, "a=2,5", `column "key" is not`},
+		{"chosen columns", "key;Straße;ID\n1;2,5;a\n", Options{KeyColumn: "id", ValueColumn: "straße"}, "a=2,5", `column "key" is not`},
 		{"no header", "{a};1,5\nb;2\n", Options{NoHeader: true}, "b=2 {a}=1,5", ""},
 		{"numbered columns", "1,x,a\n", Options{NoHeader: true, KeyColumn: "3", ValueColumn: "1"}, "a=1", `column "2"`},
 		{"title", "People\nkey,value\na,1", Options{}, "a=1", `not imported: "People"`},
-		{"two files in one", "key,value\na,1\n\ufeffkey,value\n", Options{}, "a=1", "(line 3): the row repeats the header"},
+		{"two files in one", "key,value\na,1\n\ufeffkey,value\n", Options{}, "a=1", "line 3 repeats the header"},
 		{"blanks trimmed", "key, value\na , \" 1,2\" \n", Options{Blanks: TrimBlanks}, "a= 1,2", ""},
 		{"blanks kept", "key, value\na, 1\n", Options{Blanks: KeepBlanks}, "a= 1", ""},
-		{"guessed encoding", "key,value\na,\xfc\n", Options{}, "a=ü", "Windows-1252"},
+		{"replacement character", "key,value\na,\ufffd\n", Options{}, "a=\ufffd", ""},
 		{"named encoding", "key,value\na,\xe4\xe0\n", Options{Encoding: charmap.Windows1251}, "a=да", ""},
 		{"nothing", "\n", Options{}, "", "empty"},
 		{"other JSON values", `{"key":1,"value":1e5} {"key":"b","value":{"x": [true]},"ttl":null}`, Options{}, `1=1e5 b={"x": [true]}`, ""},
@@ -129,9 +127,9 @@ func TestBadInputIsNamed(t *testing.T) {
 		{"key,value,expires,escaped\na,%3D1", "line 2: the file ends within"},
 		{"key, value\na, 1\n", "--blanks trim"},
 		{"key,value\n" + strings.Repeat("k", api.MaxKeyBytes+1) + ",1", "line 2: the key has more than"},
-		{"key,value\na,ü\nb,\xfc\n", "line 3: the file mixes"},
+		{"key,value\na,ü\nb,\xfc\n", "line 3: the text is corrupted or has another encoding"},
 		{"key,value\na,\xcf\xf0\xe8\xe2\xe5\xf2\n", "--encoding"},
-		{"\xff\xfek\x00e\x00y\x00,\x00v\x00a\x00l\x00u\x00e\x00\n\x00a\x00,\x00\x00\xd8x\x00", "line 2: a character is corrupted"},
+		{"\xff\xfek\x00e\x00y\x00,\x00v\x00a\x00l\x00u\x00e\x00\n\x00a\x00,\x00\x00\xd8x\x00", "line 2: the text is corrupted"},
 		{"key,value,expires\na,1,01/02/2030\n", "year first"},
 		{"key,value,expires\na,1,2030-01-02 10:00\n", "time zone"},
 		{"key,value,ttl\na,1,3.600\n", "whole number"},
@@ -142,7 +140,10 @@ func TestBadInputIsNamed(t *testing.T) {
 		{"[" + object, "ends too early"},
 		{object + `{"key":"b","value":"\ud800 alone"}`, "line 2: a string has half"},
 		{`{"key":"b","value":"\ud800"}`, "line 1: a string has half"},
-		{"{\"key\":\"b\",\"value\":\"\xfc\"}", "not UTF-8"},
+		{"{\"key\":\"b\",\"value\":\"\xfc\"}", "--encoding"},
+		{"key,value,other\n" + strings.Repeat("a,1,\r\n", headBytes) + "b,\"\n\",\xa3\n", fmt.Sprintf("line %d: the text", headBytes+3)},
+		{strings.Repeat(object, 5000) + "\xa3", "line 5001: the text"},
+		{"k\x00e\x00y\x00,\x00v\x00a\x00l\x00u\x00e\x00\n\x00", "--encoding"},
 		{`{"key":"b","value":null}`, "value is missing or null"},
 		{`{"key":"a","KEY":"b","value":""}`, "twice"},
 		{`{"key":["a"],"value":""}`, "use a string"},
@@ -158,6 +159,12 @@ func TestBadInputIsNamed(t *testing.T) {
 		if _, err := read(tc.file, Options{}); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%.80q: %v, want %q", tc.file, err, tc.want)
 		}
+	}
+	if _, err := read("\x00a\x00,\x001\x00\n", Options{NoHeader: true}); !errors.Is(err, errBinary) {
+		t.Errorf("UTF-16 without a byte order mark: %v", err)
+	}
+	if _, err := read("key,value\na,\x81\n", Options{Encoding: charmap.Windows1250}); err == nil || !strings.Contains(err.Error(), "line 2") {
+		t.Errorf("a byte that the named encoding lacks: %v", err)
 	}
 	if _, err := read("a;1,5\n", Options{NoHeader: true}); err == nil || !strings.Contains(err.Error(), "--separator") {
 		t.Errorf("two possible separators: %v", err)

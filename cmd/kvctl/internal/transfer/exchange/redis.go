@@ -33,7 +33,9 @@ const (
 type Redis struct {
 	scheme  string
 	options redis.Options
-	// OneDatabase limits [Redis.Read] to the database of the URL. It is set if the URL names one.
+	// namesDatabase is set if the URL selects a database. The user then expects no other one.
+	namesDatabase bool
+	// OneDatabase limits [Redis.Read] to database 0 if the URL names none.
 	OneDatabase bool
 	// OnlyStrings skips collections, for a cluster that has none yet.
 	OnlyStrings    bool
@@ -58,10 +60,10 @@ func ParseRedis(address, password string, timeout time.Duration) (*Redis, error)
 	o.Protocol, o.DisableIdentity, o.ContextTimeoutEnabled = 2, true, true
 	// A failed command is not repeated, because a scan cannot continue on a new connection.
 	o.MaxRetries, o.DialerRetries, o.DialTimeout, o.ReadTimeout = -1, 1, timeout, timeout
-	return &Redis{scheme: scheme, options: *o, OneDatabase: namesDatabase.MatchString(rest[at+1:])}, nil
+	return &Redis{scheme: scheme, options: *o, namesDatabase: databaseInURL.MatchString(rest[at+1:])}, nil
 }
 
-var namesDatabase = regexp.MustCompile(`/\d|[?&]db=`)
+var databaseInURL = regexp.MustCompile(`/\d|[?&]db=`)
 
 func unescaped(text string) string {
 	if plain, err := url.PathUnescape(text); err == nil {
@@ -72,7 +74,7 @@ func unescaped(text string) string {
 
 // String returns the URL without user and password.
 func (r *Redis) String() string {
-	if !r.OneDatabase {
+	if !r.namesDatabase {
 		return r.scheme + "://" + r.options.Addr
 	}
 	return fmt.Sprintf("%s://%s/%d", r.scheme, r.options.Addr, r.options.DB)
@@ -124,10 +126,7 @@ func (r *Redis) readServer(ctx context.Context, s *redisServer) error {
 	if err != nil {
 		return err
 	}
-	if info == "" && !r.OneDatabase {
-		s.sink.Note("the server rejects INFO, so only database 0 is imported; end the URL with the number of another one to import it")
-	}
-	if err := s.noteDefinitions(ctx); err != nil {
+	if err := s.reportDefinitions(ctx); err != nil {
 		return err
 	}
 	if err := s.scan(ctx); err != nil {
@@ -137,8 +136,10 @@ func (r *Redis) readServer(ctx context.Context, s *redisServer) error {
 		database, _ := strconv.Atoi(m[1])
 		switch {
 		case database == r.options.DB:
-		case r.OneDatabase:
+		case r.namesDatabase:
 			s.sink.Note(fmt.Sprintf("database %s is not imported (keys: %s); end the URL with /%[1]s to import it", m[1], m[2]))
+		case r.OneDatabase:
+			s.sink.Omit(fmt.Sprintf("database %s is not imported (keys: %s), because --db takes only one: omit --db, or end the URL with the number of one, like /0", m[1], m[2]))
 		default:
 			if err := s.scanDatabase(ctx, database); err != nil {
 				return fmt.Errorf("database %d: %w", database, err)
@@ -157,8 +158,8 @@ var definitions = []struct {
 	{regexp.MustCompile(`(?m)^search_number_of_indexes:([1-9]\d*)`), "the search indexes of the server (%s) are not imported, because the cluster has none; FT._LIST names them"},
 }
 
-// noteDefinitions names what no scan finds.
-func (s *redisServer) noteDefinitions(ctx context.Context) error {
+// reportDefinitions names what no scan finds.
+func (s *redisServer) reportDefinitions(ctx context.Context) error {
 	if s.info == "" {
 		return nil
 	}
@@ -168,7 +169,7 @@ func (s *redisServer) noteDefinitions(ctx context.Context) error {
 	}
 	for _, d := range definitions {
 		if m := d.count.FindStringSubmatch(s.info + "\n" + ofModules); m != nil {
-			s.noteOnce(fmt.Sprintf(d.remark, m[1]))
+			s.once(s.sink.Omit, fmt.Sprintf(d.remark, m[1]))
 		}
 	}
 	return nil

@@ -117,13 +117,13 @@ func (s *redisServer) sortByAnswer(fields []collection.Element, answer *redis.Cm
 func (s *redisServer) reportExpiring(r bulk.Record, remains bool) {
 	switch {
 	case s.expiringFields == KeepFields:
-		s.sink.Alter(r, "with expiring fields that become permanent")
+		s.sink.Adapt(r, "with expiring fields that become permanent")
 	case s.expiringFields == DropFields && remains:
-		s.sink.Alter(r, "without their expiring fields")
+		s.sink.Adapt(r, "without their expiring fields")
 	case s.expiringFields == DropFields:
-		s.sink.Skip(r, "all fields of the hash expire")
+		s.sink.Adapt(r, "skipped, because all fields of the hash expire")
 	default:
-		s.sink.Alter(r, "with fields that expire")
+		s.sink.Adapt(r, "with fields that expire")
 		s.mustChoose = true
 	}
 }
@@ -169,7 +169,7 @@ func (s *redisServer) prepareProbe(ctx context.Context, key string) error {
 	if s.expiringFields != KeepFields {
 		return fmt.Errorf("%s: allow it for this user, as with ACL SETUSER NAME +hpttl, or use --expiring-fields keep to make such fields permanent", problem)
 	}
-	s.noteOnce(fmt.Sprintf("in database %d, %s; such fields become permanent", s.database, problem))
+	s.once(s.sink.Note, fmt.Sprintf("in database %d, %s; such fields become permanent", s.database, problem))
 	return nil
 }
 

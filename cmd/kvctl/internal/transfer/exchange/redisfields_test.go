@@ -174,7 +174,7 @@ func TestFieldsThatExpireNeverBecomePermanentUnasked(t *testing.T) {
 		"Redis 7.4":     {newerRedis{counter: "subexpiry=3", allowed: "hpttl"}, "", named},
 		"only HTTL":     {newerRedis{allowed: "httl"}, "", named},
 		"keep":          {newerRedis{allowed: "hpttl"}, KeepFields, []string{all, `"large": with expiring fields that become`, `"small": with expiring`}},
-		"drop":          {newerRedis{allowed: "hpttl"}, DropFields, []string{"map[large:2100 plain:1 small:1]", `"small": without their`, `"only": all fields`}},
+		"drop":          {newerRedis{allowed: "hpttl"}, DropFields, []string{"map[large:2100 plain:1 small:1]", `"small": without their`, `"only": skipped, because all fields`}},
 		"only INFO":     {newerRedis{counter: "subexpiry=3"}, "", []string{"failed: hashes have fields that expire (INFO counts 3)", "+hpttl"}},
 		"Valkey 9":      {newerRedis{counter: "keys_with_volatile_items=3"}, DropFields, []string{"failed: hashes have fields"}},
 		"INFO counts 0": {newerRedis{counter: "subexpiry=0"}, "", []string{all, "search indexes of the server (2)"}},

@@ -65,11 +65,11 @@ func (s *redisServer) close() {
 	_ = s.client.Close()
 }
 
-// noteOnce passes a remark to the sink, unless it is a repetition.
-func (s *redisServer) noteOnce(remark string) {
+// once passes a remark to a method of the sink, unless it is a repetition.
+func (s *redisServer) once(say func(string), remark string) {
 	if !s.noted[remark] {
 		s.noted[remark] = true
-		s.sink.Note(remark)
+		say(remark)
 	}
 }
 
@@ -107,7 +107,8 @@ func (s *redisServer) pinIdentity(ctx context.Context) (string, error) {
 // pinConnection is the weaker check for a user who may only read keys. Every user may send HELLO,
 // whose answer has the role of the server and its number for this connection.
 func (s *redisServer) pinConnection(ctx context.Context) error {
-	s.sink.Note("the server rejects INFO, so functions, search indexes, a replica that lacks keys or a failover behind a proxy may go unnoticed; allow INFO for this user")
+	s.once(s.sink.Omit, "the server rejects INFO, so other databases, functions and search indexes are not imported, "+
+		"and a replica that lacks keys goes unnoticed: allow it, as with ACL SETUSER NAME +info")
 	command := []any{"hello", 2}
 	first, err := s.conn.Do(ctx, command...).Result()
 	if isRefusal(err) {

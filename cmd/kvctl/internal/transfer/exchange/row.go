@@ -48,10 +48,12 @@ const (
 	anyFlags    // a field such as flags, which a user's own file may have too
 	consulFlags // flags in JSON, before the value, where Consul writes it
 	consulIndex
+	consulProperty // a namespace, an admin partition or a session
 	etcdRevision
 	etcdLease
 	base64Switch  // Cloudflare KV says in each row whether the value is base64
 	overridingTTL // its expiration_ttl takes precedence over its expiration
+	cloudflareMetadata
 	fieldCount
 )
 

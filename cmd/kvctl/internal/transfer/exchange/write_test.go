@@ -78,12 +78,16 @@ var formula = regexp.MustCompile(`[,;|\n]["\s\x{a0}\x{feff}]*[=+\-@＝]|[\t\r\x0
 // awkwardNumber matches a whole cell with one of the numbers that [awkward] can produce.
 var awkwardNumber = regexp.MustCompile(`[,\n][+-](007)+,`)
 
-func TestCSVHasNoFormulaWhereverASpreadsheetSplitsIt(t *testing.T) {
-	file := awkward().export(t, CSV, nil)
+// findFormula returns the start of the first cell that a spreadsheet could take for a formula, or "".
+func findFormula(file string) string {
 	for awkwardNumber.MatchString(file) { // two matches can share a comma
 		file = awkwardNumber.ReplaceAllString(file, ",7,")
 	}
-	if found := formula.FindString(file); found != "" {
+	return formula.FindString(file)
+}
+
+func TestCSVHasNoFormulaWhereverASpreadsheetSplitsIt(t *testing.T) {
+	if found := findFormula(awkward().export(t, CSV, nil)); found != "" {
 		t.Errorf("the file contains %q", found)
 	}
 }
