@@ -89,7 +89,7 @@ test-portable: ## the code for other systems than Linux, such as macOS
 	@affected=$$($(PORTABLE) overlay "$(OVERLAY)") && \
 		GOFLAGS="$(GOFLAGS) '-overlay=$(OVERLAY)'" $(RUN) short $$affected ./kvstore/internal/scenarios ./test/e2e $(TESTFLAGS) -short
 
-compat: ## the data and programs of every release, with this tree
+compat: ## every release with this tree, or RELEASES=last
 	@# With cold caches, the tests first compile every release.
 	@$(RUN) compat $(TESTFLAGS) -parallel 4 -timeout 30m
 

@@ -20,7 +20,7 @@ jobs:
           - {stages: race, minutes: 35}
           - {stages: long, minutes: 30}
           - {stages: heavy repeats, minutes: 25}
-          - {stages: compat, minutes: 35}
+          - {stages: last-release compat, minutes: 45}
           - {stages: campaigns, minutes: 15}
           - {stages: faults compose, minutes: 20}
           - {stages: newest-go, minutes: 20}

@@ -18,6 +18,9 @@ func (r Release) edits() []mutation.Edit {
 	if r.Protocol == 0 {
 		raftFile = "clusterkit/raftstore.go"
 	}
+	if r.Commit == Protocol6 {
+		raftFile = "clusterkit/internal/control/raftnode/store.go"
+	}
 	edits := []mutation.Edit{{File: raftFile, Old: "\tc.TrailingLogs =", New: eagerSnapshots + "\tc.TrailingLogs ="}}
 	if r.Protocol >= protocol.Transactions {
 		edits = append(edits, r.stallingCoordinator()...)

@@ -61,6 +61,7 @@ func Since(protocol int) []Release {
 // caller must not change it.
 func Source(t *testing.T, commit string) string {
 	t.Helper()
+	skipUnlessChosen(t, commit)
 	return cached(t, commit, "source", func(dir string) {
 		archive := filepath.Join(t.TempDir(), "source.tar")
 		git := exec.CommandContext(t.Context(), "git", "archive", "--prefix", filepath.Base(dir)+"/", "--output", archive, commit)
@@ -128,6 +129,7 @@ const quickly = "-gcflags=github.com/skshohagmiah/clusterkit/...=-l -dwarf=false
 // build returns the path of the program with this name, and builds it from main if it is missing.
 func build(t *testing.T, commit, name, main string) string {
 	t.Helper()
+	skipUnlessChosen(t, commit)
 	variant := digest(fmt.Append(nil, runtime.Version(), runtime.GOARCH, byCommit(t, commit).edits()))
 	return cached(t, filepath.Join(commit, variant, name), name, func(binary string) {
 		Compile(t, commit, func(source string, flags []string) {
@@ -136,6 +138,20 @@ func build(t *testing.T, commit, name, main string) string {
 			run(t, source, cmd)
 		})
 	})
+}
+
+// skipUnlessChosen skips a test of an older release if the environment has RELEASES=last.
+func skipUnlessChosen(t *testing.T, commit string) {
+	t.Helper()
+	switch chosen := os.Getenv("RELEASES"); chosen {
+	case "":
+	case "last":
+		if commit != All[len(All)-1].Commit {
+			t.Skipf("RELEASES=last leaves out release %s", byCommit(t, commit).Number)
+		}
+	default:
+		t.Fatalf("RELEASES is %q: use last, or leave it empty for all releases", chosen)
+	}
 }
 
 func byCommit(t *testing.T, commit string) Release {

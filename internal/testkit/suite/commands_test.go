@@ -136,7 +136,7 @@ func TestEveryStageRunsOnceLocallyAndOnceOnGitHub(t *testing.T) {
 		t.Errorf(".ci/run has commands for %v, want %v", got, withInstall)
 	}
 	if got := submatches(t, ".ci/run", `(?m)^\t(?:in_turn|(?:in_idle_time )?stage) ([a-z][a-z -]*)`); !slices.Equal(slices.DeleteFunc(got, isInstall), stages) {
-		t.Errorf("without arguments, .ci/run runs %v, want %v", got, stages)
+		t.Errorf(".ci/run and .ci/run full together run %v, want %v", got, stages)
 	}
 	if got := submatches(t, ".github/workflows/ci.yml", `\{stages: ([a-z -]+),`); !slices.Equal(got, stages) {
 		t.Errorf("the workflow runs %v, want %v", got, stages)
