@@ -20,6 +20,9 @@
 # redirected to ports 7101 to 7104. The host cannot resolve the node names and does not need
 # to: any node accepts any request and forwards it if necessary.
 #
+# For a second cluster, set NODE_N_PORT, REDIS_N_PORT and REDIS_CLUSTER_N_PORT for all four nodes.
+# These files also work with docker-compose 1.29, which knows only defaults of the form ${NAME:-VALUE}.
+#
 # Traffic between nodes uses TLS. The first node to start writes a random join token to a
 # shared volume, and only nodes with that token can join. Client authentication is disabled
 # (ANONYMOUS), because the ports are published on loopback only. compose.secure.yaml enables it.
@@ -127,12 +130,10 @@ services:
       NODE_NAME: Server-4
       ADVERTISE_ADDR: node-4
       JOIN_ADDR: *endpoints
-    # If you move a port of node-1 but not that of node-4, as for a second cluster, the default may be
-    # taken. Docker then picks a free host port from a range, such as 27004-27099 in place of 7004.
     ports:
-      - 127.0.0.1:${REDIS_4_PORT:-${REDIS_1_PORT:+2}7004${REDIS_1_PORT:+-27099}}:${REDIS_4_PORT:-7004}
-      - 127.0.0.1:${REDIS_CLUSTER_4_PORT:-${REDIS_CLUSTER_1_PORT:+2}7104${REDIS_CLUSTER_1_PORT:+-27199}}:${REDIS_CLUSTER_4_PORT:-7104}
-      - 127.0.0.1:${NODE_4_PORT:-${NODE_1_PORT:+2}8083${NODE_1_PORT:+-28199}}:${NODE_4_PORT:-8083}
+      - 127.0.0.1:${REDIS_4_PORT:-7004}:${REDIS_4_PORT:-7004}
+      - 127.0.0.1:${REDIS_CLUSTER_4_PORT:-7104}:${REDIS_CLUSTER_4_PORT:-7104}
+      - 127.0.0.1:${NODE_4_PORT:-8083}:${NODE_4_PORT:-8083}
     volumes: ["node-4:/data", "token:/token"]
 
   # Runs kvctl on files in a host directory that you mount at /backups. The profile keeps

@@ -225,6 +225,10 @@ back_up_and_restore() {
 say "check the files with $($program version | sed -n 1p)"
 for file in compose.yaml docker/compose.yaml docker/compose.secure.yaml; do
 	check_images "$file"
+	# Debian 12 has only this older program.
+	if command -v docker-compose >/dev/null; then
+		quietly docker-compose -f "$file" config
+	fi
 done
 quietly make build
 GO_IMAGE=${GO_IMAGE:-$(docker/go_image.sh)}

@@ -22,7 +22,7 @@ jobs:
           - {stages: heavy repeats, minutes: 25}
           - {stages: last-release compat, minutes: 45}
           - {stages: campaigns, minutes: 15}
-          - {stages: faults compose, minutes: 20}
+          - {stages: faults compose compose-1, minutes: 25}
           - {stages: newest-go, minutes: 20}
           - {stages: lint modules, minutes: 25}
     timeout-minutes: ${{ matrix.minutes }}

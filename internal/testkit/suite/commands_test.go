@@ -132,13 +132,13 @@ func submatches(t *testing.T, file, pattern string) (words []string) {
 func TestEveryStageRunsOnceLocallyAndOnceOnGitHub(t *testing.T) {
 	stages := submatches(t, ".ci/run", `(?m)^stages=\((.*)\)$`)
 	withInstall := slices.Sorted(slices.Values(append(slices.Clone(stages), "install")))
-	if got := submatches(t, ".ci/run", `(?m)^\t([a-z-]+)\)`); !slices.Equal(got, withInstall) {
+	if got := submatches(t, ".ci/run", `(?m)^\t([a-z0-9-]+)\)`); !slices.Equal(got, withInstall) {
 		t.Errorf(".ci/run has commands for %v, want %v", got, withInstall)
 	}
-	if got := submatches(t, ".ci/run", `(?m)^\t(?:in_turn|(?:in_idle_time )?stage) ([a-z][a-z -]*)`); !slices.Equal(slices.DeleteFunc(got, isInstall), stages) {
+	if got := submatches(t, ".ci/run", `(?m)^\t(?:in_turn|(?:in_idle_time )?stage) ([a-z][a-z0-9 -]*)`); !slices.Equal(slices.DeleteFunc(got, isInstall), stages) {
 		t.Errorf(".ci/run and .ci/run full together run %v, want %v", got, stages)
 	}
-	if got := submatches(t, ".github/workflows/ci.yml", `\{stages: ([a-z -]+),`); !slices.Equal(got, stages) {
+	if got := submatches(t, ".github/workflows/ci.yml", `\{stages: ([a-z0-9 -]+),`); !slices.Equal(got, stages) {
 		t.Errorf("the workflow runs %v, want %v", got, stages)
 	}
 }
