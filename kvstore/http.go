@@ -130,7 +130,7 @@ func (n *Node) router() http.Handler {
 	page := console.ForStore()
 	r.Path("/").Methods(http.MethodGet, http.MethodHead).Handler(page)
 	r.PathPrefix(console.Path).Methods(http.MethodGet, http.MethodHead).Handler(page)
-	r.PathPrefix("/").Handler(announceStore(hideKeysInMetrics(n.ck.Options().Gatherer, n.ck.Handler())))
+	r.PathPrefix("/").Handler(announceStore(n.ck.Handler()))
 	return r
 }
 

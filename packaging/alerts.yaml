@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} keeps rejecting {{ $labels.command }}{{ with $labels.script }} of script {{ . }}{{ end }}
-            on key "{{ $labels.key }}" in database {{ $labels.db }}: {{ $labels.limit }}
+            in database {{ $labels.db }}: kvctl status names the key and the limit
       # Prometheus also rejects an expired certificate, so the second clause uses the last successful scrape.
       - alert: CertificateInvalid
         expr: >-

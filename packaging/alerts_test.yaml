@@ -93,15 +93,15 @@ tests:
   # A script is refused from minute 10 on. A burst of refused SETs has a series for five minutes.
   - interval: 1m
     input_series:
-      - {series: 'kvstore_repeated_refusals{instance="a",command="EVALSHA",script="5d41",db="0",key="jobs",limit="too slow"}', values: _x10 3+60x10 stale}
-      - {series: 'kvstore_repeated_refusals{instance="a",command="SET",db="0",key="page",limit="too long"}', values: _x10 3x4 stale}
+      - {series: 'kvstore_repeated_refusals{instance="a",command="EVALSHA",script="5d41",db="0"}', values: _x10 3+60x10 stale}
+      - {series: 'kvstore_repeated_refusals{instance="a",command="SET",db="0"}', values: _x10 3x4 stale}
     alert_rule_test:
       - {alertname: RefusalRepeats, eval_time: 14m}
       - alertname: RefusalRepeats
         eval_time: 17m
         exp_alerts:
-          - exp_labels: {instance: a, command: EVALSHA, script: 5d41, db: "0", key: jobs, limit: too slow, severity: page}
-            exp_annotations: {summary: 'a keeps rejecting EVALSHA of script 5d41 on key "jobs" in database 0: too slow'}
+          - exp_labels: {instance: a, command: EVALSHA, script: 5d41, db: "0", severity: page}
+            exp_annotations: {summary: 'a keeps rejecting EVALSHA of script 5d41 in database 0: kvctl status names the key and the limit'}
       - {alertname: RefusalRepeats, eval_time: 25m}
   # Migrations to a are stuck from minute 10 to 29, and those to b for two minutes. The hook of c keeps failing.
   - interval: 1m

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"context"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
@@ -105,6 +107,37 @@ func (u unzipped) omits(secrets ...string) {
 			}
 		}
 	}
+}
+
+func TestABundleHasNoKeyNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, threeNodes(4))
+		for _, id := range c.IDs() {
+			c.Store(id).Node().SetSlowRequest(time.Millisecond)
+			for _, to := range c.IDs() {
+				if to != id {
+					c.SetDelay(id, to, 5*time.Millisecond)
+				}
+			}
+		}
+		root := operatorOf(t, c)
+		r := c.Redis("node-1")
+		for range 3 {
+			root.run("set", "session:planted", "value")
+			must(t, "SET", r.Set(t.Context(), "\xffplanted", "value", 0).Err())
+			_ = r.SetRange(t.Context(), "large:planted", 1<<25, "x")
+			_ = r.Eval(t.Context(), `error(redis.error_reply('LIMIT exceeded for ' .. KEYS[1]))`, []string{"rate:planted"})
+		}
+		<-time.After(2 * time.Second) // the rates of hot keys cover whole seconds
+		root.says("slow", "session:planted")
+		root.says("busy", "session:planted")
+		root.says("status", "large:planted", "rate:planted")
+
+		u := root.bundle()
+		u.has("cluster/status.txt", `SETRANGE on key "(omitted)" was rejected 3 times`)
+		u.has("cluster/slow.json", `"op": "set"`)
+		u.omits("planted", base64.StdEncoding.EncodeToString([]byte("\xffplanted")))
+	})
 }
 
 func TestBundleAndEventsOfAStore(t *testing.T) {

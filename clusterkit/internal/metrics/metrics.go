@@ -71,7 +71,7 @@ var (
 	metricDegraded   = desc("degraded_node", "1 for each running node that is degraded, with the reason. All nodes report the same ones.", "degraded_node", "reason")
 	metricDropped    = desc("log_lines_dropped_total", "Log lines dropped because the log output was blocked or failed.")
 
-	metricFailing = desc("failing_replicas", "Partitions whose replica on the named node fails application writes, with the latest error.", "replica", "error")
+	metricFailing = desc("failing_replicas", "Partitions whose replica on the named node fails application writes.", "replica")
 	metricLost    = desc("lost_partitions_total", "Partitions that restarted empty because all their in-memory replicas were lost, as observed by this node.")
 
 	metricGoroutineWait = desc("hook_goroutine_wait_seconds", "How long a migration has waited for a goroutine that its hook started; "+hooks.GoroutineFix+".", "partition", "goroutine")
@@ -137,7 +137,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 		s.gauge(metricDegraded, 1, v.Node, string(v.Reason))
 	}
 	for _, r := range m.Failures.Reports(current) {
-		s.gauge(metricFailing, float64(r.Partitions), r.Node, r.Error)
+		s.gauge(metricFailing, float64(r.Partitions), r.Node)
 	}
 	for _, w := range m.Hooks.GoroutineWaits() {
 		s.gauge(metricGoroutineWait, time.Since(w.Since).Seconds(), w.PartitionID, w.Goroutine.Function)

@@ -13,6 +13,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
+// labelsWithKeys could contain key names. The upgrade page explains their removal.
+var labelsWithKeys = []string{"kvstore_repeated_refusals{key}", "kvstore_repeated_refusals{limit}", "clusterkit_failing_replicas{error}"}
+
 // A scrape lacks the metrics that appear only after an event, so this test compares what
 // the packages register.
 func TestCompatRegisteredMetrics(t *testing.T) {
@@ -23,6 +26,7 @@ func TestCompatRegisteredMetrics(t *testing.T) {
 	today := registeredMetrics(t, binary)
 	forEach(t, release.Since(1), func(t *testing.T, commit string) {
 		old := registeredMetrics(t, release.BuildAgainst(t, commit, "testdata/metrics/main.go"))
+		old = slices.DeleteFunc(old, func(name string) bool { return slices.Contains(labelsWithKeys, name) })
 		requireKept(t, "metric", old, today, 80)
 	})
 }

@@ -88,7 +88,7 @@ func TestAnOperatorLearnsOfRefusalsThatRepeat(t *testing.T) {
 				t.Errorf("%s has counted %v refusals, want %v", id, got, refusals)
 			}
 		}
-		if series := `kvstore_repeated_refusals{command="SETRANGE",db="2",key="web",limit="value: `; !strings.Contains(w.Get("node-3", "/metrics"), series) {
+		if series := `kvstore_repeated_refusals{command="SETRANGE",db="2",script=""} 3`; !strings.Contains(w.Get("node-3", "/metrics"), series) {
 			t.Errorf("the metrics lack %s", series)
 		}
 	})
@@ -120,7 +120,7 @@ func TestOnlyUsersThatMayReadAKeySeeItsRefusals(t *testing.T) {
 		}
 		wantSeen(nodes[1], api.PathPartitionStates, []identity.Login{owner, monitor})
 		wantSeen(nodes[0], api.PathPartitionStates, []identity.Login{owner, monitor}, api.HeaderNoForward, "1")
-		wantSeen(nodes[0], "/metrics", []identity.Login{monitor})
+		wantSeen(nodes[0], "/metrics", nil)
 	})
 }
 

@@ -308,12 +308,12 @@ func (w *world) awaitReadyz(nodeID string) {
 	})
 }
 
-// expectReported demands that the status, a metric and the log name a node and its error.
+// expectReported demands that the status and the log name a node and its error, and a metric the node.
 func (w *world) expectReported(nodeID, text string) {
 	w.t.Helper()
 	w.Eventually("the report of "+text, func() bool {
 		return regexp.MustCompile(nodeID+` is failing[^"]*`+text).MatchString(w.fromAll("/health/detailed")) &&
-			regexp.MustCompile(`clusterkit_failing_replicas\{.*`+text+`.*replica="`+nodeID).MatchString(w.fromAll("/metrics")) &&
+			regexp.MustCompile(`clusterkit_failing_replicas\{replica="`+nodeID).MatchString(w.fromAll("/metrics")) &&
 			regexp.MustCompile(`replica=`+nodeID+`.*`+text).MatchString(w.log.String())
 	})
 }

@@ -32,7 +32,7 @@ func (k *kvctl) debugCommand() *cobra.Command {
 		Long: `Write a zip file with the status, cluster map, settings, events, metrics, slow requests,
 clients and goroutine profiles of all nodes. It replaces FILE, and needs administrator permission.
 
-The bundle has no values or secrets. It does have addresses, user names and the names of some keys.
+The bundle has no keys, values or secrets. It does have addresses, and the names of users and clients.
 
 The command works with nodes down and without a quorum. It lists what is missing on standard error
 and in the bundle's manifest.json. The exit code is 0 if it has written FILE, even an incomplete one.

@@ -35,7 +35,8 @@ type Gap struct {
 	Reason string `json:"reason"`
 }
 
-// archive is a zip file that is being written. All its content passes the redactor. It is safe for concurrent use.
+// archive is a zip file that is being written. It removes secrets and key names from all its content.
+// It is safe for concurrent use.
 type archive struct {
 	redactor redactor
 
@@ -53,7 +54,7 @@ func newArchive(w io.Writer, r redactor, libraryOnly bool) *archive {
 
 // add adds a file. [archive.close] returns the error.
 func (a *archive) add(name string, content []byte) {
-	content = a.redactor.redact(content)
+	content = a.redactor.redact(withoutKeyNames(name, content))
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	header := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Now()}

@@ -27,6 +27,8 @@ const (
 	maxDownloads = 8
 
 	clusterFolder = "cluster/"
+	metricsFile   = "metrics.txt"
+	settingsFile  = "settings.json"
 )
 
 // clusterFiles are requested from one endpoint.
@@ -47,8 +49,8 @@ var reportFiles = map[string]diagnostic.Report{
 	"health.json":    diagnostic.Health,
 	"raft.json":      diagnostic.Raft,
 	"map.json":       diagnostic.Map,
-	"settings.json":  diagnostic.Config,
-	"metrics.txt":    diagnostic.Metrics,
+	settingsFile:     diagnostic.Config,
+	metricsFile:      diagnostic.Metrics,
 	"goroutines.txt": diagnostic.Goroutines,
 }
 

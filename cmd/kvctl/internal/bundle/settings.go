@@ -19,7 +19,7 @@ var overrides = map[string]string{
 }
 
 func (c *collector) collectClusterSettings(ctx context.Context) {
-	const name = clusterFolder + "settings.json"
+	const name = clusterFolder + settingsFile
 	content, err := c.clusterSettings(ctx)
 	if err != nil {
 		c.archive.addGap(name, explainTimeout(err, c.Timeout))

@@ -6,15 +6,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// MetricWithKeys is the name of the metric whose labels have keys, without the prefix of the store.
-const MetricWithKeys = "repeated_refusals"
-
 var (
 	totalDesc = prometheus.NewDesc("limit_refusals_total",
 		"Client requests that this node rejected for exceeding a limit.", nil, nil)
-	repeatedDesc = prometheus.NewDesc(MetricWithKeys,
+	// Metrics reach systems and people without permission for the keys. So no label has a key, or the
+	// text of an error, which may quote one.
+	repeatedDesc = prometheus.NewDesc("repeated_refusals",
 		"Rejections of a request that keeps exceeding a limit. The series disappears five minutes after the last one.",
-		[]string{"command", "script", "db", "key", "limit"}, nil)
+		[]string{"command", "script", "db"}, nil)
 )
 
 // Describe implements [prometheus.Collector].
@@ -27,10 +26,10 @@ func (t *Tally) Describe(to chan<- *prometheus.Desc) {
 func (t *Tally) Collect(to chan<- prometheus.Metric) {
 	to <- prometheus.MustNewConstMetric(totalDesc, prometheus.CounterValue, float64(t.Total()))
 
-	// A truncated key can look like another key. Two series with the same labels would fail the whole scrape.
-	counts := map[[5]string]uint64{}
+	// Rejections of different keys share a series.
+	counts := map[[3]string]uint64{}
 	for _, r := range t.Repeating() {
-		counts[[5]string{r.Command, r.Script, strconv.Itoa(r.Database), r.keyText(), r.Limit}] += r.Count
+		counts[[3]string{r.Command, r.Script, strconv.Itoa(r.Database)}] += r.Count
 	}
 	for labels, count := range counts {
 		to <- prometheus.MustNewConstMetric(repeatedDesc, prometheus.GaugeValue, float64(count), labels[:]...)

@@ -99,7 +99,7 @@ func TestKeysAndMessagesStayText(t *testing.T) {
 
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(&tally)
-	if families, err := registry.Gather(); err != nil || len(families[1].Metric) != 3 {
+	if families, err := registry.Gather(); err != nil || len(families[1].Metric) != 1 || len(families[1].Metric[0].Label) != 3 {
 		t.Errorf("the metrics are %v: %v", families, err)
 	}
 }
