@@ -35,7 +35,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 		case strings.HasPrefix(path, engine.Path), path == "/cluster/join", path == "/cluster/announce":
 			// On loopback, a web page in a browser can also connect.
 			switch {
-			case !n.ck.FromNode(r):
+			case !n.ck.FromNode(r), hasToken(r):
 				rest.Fail(w, api.Errorf(api.CodeForbidden, "only nodes of this cluster may do this: start the node with its JOIN_TOKEN"))
 			case n.loopback && identity.PeerOf(r).Member == "" && n.isForeign(r.Host):
 				rest.Fail(w, errHost(r.Host))
@@ -112,19 +112,18 @@ func (n *Node) fromConsole(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// identify returns the name of the sender, and its session. Senders without a session have
-// all rights.
+// identify returns the name of the sender, and its session. Senders without a session have all
+// permissions. A sender that presents a token has those of its user, even on an anonymous node.
 func (n *Node) identify(r *http.Request) (sender string, session *access.Session, err error) {
 	peer := identity.PeerOf(r)
 	switch {
-	case peer.Member != "":
+	case peer.Member != "" && !hasToken(r):
 		return peer.Member, nil, nil
-	case n.anonymous:
-		if n.ck.Map() != nil && n.isForeign(r.Host) {
-			err = errHost(r.Host)
-		}
-		return "anonymous", nil, err
-	case !peer.Secure:
+	case n.anonymous && n.ck.Map() != nil && n.isForeign(r.Host):
+		return "anonymous", nil, errHost(r.Host)
+	case n.anonymous && !hasToken(r):
+		return "anonymous", nil, nil
+	case !n.anonymous && !peer.Secure:
 		return "unknown", nil, api.Errorf(api.CodeUnauthenticated, "this cluster only accepts users with a token, which must not be sent without TLS: use https")
 	}
 	if session, err = n.users.FromRequest(r); err != nil {
@@ -135,6 +134,8 @@ func (n *Node) identify(r *http.Request) (sender string, session *access.Session
 	}
 	return session.User().Name, session, nil
 }
+
+func hasToken(r *http.Request) bool { return r.Header.Get("Authorization") != "" }
 
 func errHost(host string) error {
 	return api.Errorf(api.CodeForbidden, "header Host: %q is not a name of this cluster: use the address of a node, or add the name to HOST_NAMES", host)

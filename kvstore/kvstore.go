@@ -80,7 +80,8 @@ type Options struct {
 	// [clusterkit.Options.HostNames]. They are in the certificate of all ports, and an anonymous
 	// node accepts them in the header Host.
 	HostNames string
-	// Anonymous lets clients in without credentials. It has no effect on requests of other
+	// Anonymous lets clients in without credentials. A client that sends the token of a user
+	// still has only that user's permissions. The option has no effect on requests of other
 	// nodes: with a [clusterkit.Options.Token], these always need a certificate. A [Store]
 	// without a Token is always anonymous.
 	Anonymous bool
@@ -355,9 +356,8 @@ func (n *Node) prepareRedis(o Options) {
 		Advertised:    o.RedisAdvertiseAddr != "",
 		GatewayHost:   n.hosts.names.First(),
 		Writes:        tracking.SourceOf(n.core, n.features.watches),
-	}
-	if !n.anonymous {
-		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
+		Authenticate:  func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) },
+		Anonymous:     n.anonymous,
 	}
 	n.redis = resp.New(redis)
 }
@@ -400,7 +400,8 @@ func (n *Node) ServeRedis(l net.Listener) { n.serveRedis(resp.Port{Listener: l})
 
 // ServeRedisCluster is like [Node.ServeRedis], for a second port whose address the node publishes as
 // [RedisClusterService]. The cluster sends Redis Cluster clients there. They ask each node for its
-// keys, and other clients ask one node for all keys, so only the port tells them apart for certain.
+// keys, and other clients ask one node for all keys, so only the port tells them apart. Until all
+// nodes have this port, cluster clients see a single shard, whose node forwards their commands.
 func (n *Node) ServeRedisCluster(l net.Listener) { n.serveRedis(resp.Port{Listener: l, Cluster: true}) }
 
 func (n *Node) serveRedis(port resp.Port) {

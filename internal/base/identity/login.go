@@ -24,6 +24,10 @@ type Login struct {
 	JoinToken string
 }
 
+// ResemblesUserToken reports whether text has the form AUTHORITY.SECRET. The authority is empty in a
+// cluster without a join token.
+func ResemblesUserToken(text string) bool { return strings.Contains(text, ".") }
+
 // Prepare makes the transport connect as the cluster expects, and returns the scheme for
 // URLs.
 func (l Login) Prepare(t *http.Transport) (scheme string, err error) {
@@ -51,10 +55,10 @@ func (l Login) Prepare(t *http.Transport) (scheme string, err error) {
 		}
 		return "http", nil // the connections are already secure
 	case l.Token != "":
-		authority, _, ok := strings.Cut(l.Token, ".")
-		if !ok {
+		if !ResemblesUserToken(l.Token) {
 			return "", errors.New("it is not the token of a user: these have the form AUTHORITY.SECRET")
 		}
+		authority, _, _ := strings.Cut(l.Token, ".")
 		t.DialTLSContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			return dialTLS(ctx, dial, authority, addr)
 		}

@@ -220,7 +220,7 @@ var differences = []difference{{
 		return x.is("readonly", "readwrite") && x.ours.Text == "OK" && x.theirs.Text == noCluster
 	},
 }, {
-	doc:     "**`AUTH`** fails with a different message on a node that requires no credentials, even for the `default` user.",
+	doc:     "**`AUTH`** fails with a different message on a node that requires no credentials, even for the `default` user. Such a node still [checks tokens](../operate/security.md#disable-authentication).",
 	example: "AUTH default x",
 	excuses: func(x exchange) bool { return x.is("auth") && x.refused("ERR AUTH is not needed") },
 }, {

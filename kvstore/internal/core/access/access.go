@@ -147,9 +147,9 @@ func (u *Users) FromRequest(r *http.Request) (*Session, error) {
 	if name, token, ok := r.BasicAuth(); ok {
 		return u.Authenticate(name, token)
 	}
-	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !ok {
-		return nil, api.Errorf(api.CodeUnauthenticated, "this cluster has users: send a token in the header Authorization, as Bearer TOKEN")
+	scheme, token, ok := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !ok || !strings.EqualFold(scheme, "Bearer") {
+		return nil, api.Errorf(api.CodeUnauthenticated, "the header Authorization has no token: send that of a user, as Bearer TOKEN")
 	}
 	return u.Authenticate("", token)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -30,7 +31,7 @@ func (c *client) check(cmd *row, a args) error {
 		return err
 	case c.features.onlySubscribes() && cmd.traits&whileSubscribed == 0:
 		return errSubscribed(*fullName(cmd, a))
-	case c.server.opts.Authenticate == nil || cmd.traits&open != 0:
+	case c.isAnonymous() || cmd.traits&open != 0:
 		return nil
 	case c.session == nil:
 		return errNoAuth
@@ -55,11 +56,14 @@ func authCommand(c *client, a args) (reply, error) {
 	return message.OK, c.logIn(name, string(a[len(a)-1]))
 }
 
+// logIn gives the connection the permissions of a user. Some clients, such as redis-cli, continue after
+// a failed AUTH. So a revoked token ends anonymous access too, but a password that is no token does not.
 func (c *client) logIn(name, token string) error {
 	authenticate := c.server.opts.Authenticate
-	if authenticate == nil {
+	if authenticate == nil || c.isAnonymous() && !identity.ResemblesUserToken(token) {
 		return refusal("ERR AUTH is not needed: this node lets clients in without credentials")
 	}
+	c.sentToken = true
 	if name == "default" { // what clients send that only know a password
 		name = ""
 	}
@@ -87,15 +91,19 @@ func (c *client) logIn(name, token string) error {
 // logOut gives the connection the permissions of a new one.
 func (c *client) logOut() {
 	c.session = nil
+	c.sentToken = false
 	c.userName = ""
 	c.caller.Permissions = nil
 	c.conn.chooseIdleTimeout()
 }
 
-func (c *client) needsLogin() bool { return c.server.opts.Authenticate != nil && c.session == nil }
+// isAnonymous reports whether the client has all permissions without a session.
+func (c *client) isAnonymous() bool { return c.server.opts.Anonymous && !c.sentToken }
 
-// viewerOf is a client that asks about other clients. An administrator sees all of them, as does every
-// client of a node without users. Any other user sees only its own.
+func (c *client) needsLogin() bool { return !c.isAnonymous() && c.session == nil }
+
+// viewer is a client that asks about other clients. An administrator sees all of them, as does an
+// anonymous client. Any other user sees only its own.
 type viewer struct {
 	seesAll bool
 	user    api.User
@@ -103,7 +111,7 @@ type viewer struct {
 
 func viewerOf(c *client) viewer {
 	user := c.user()
-	return viewer{seesAll: c.server.opts.Authenticate == nil || user.Role.Includes(api.RoleAdmin), user: user}
+	return viewer{seesAll: c.isAnonymous() || user.Role.Includes(api.RoleAdmin), user: user}
 }
 
 // user returns the user of the connection. It has no name before AUTH, and after it was deleted.

@@ -31,6 +31,8 @@ type client struct {
 	arrival layout.Arrival
 	// session has the permissions of the client. It is nil before AUTH.
 	session Session
+	// sentToken is set once the client has sent a token, even an invalid one. It is then no longer anonymous.
+	sentToken bool
 	// userName is that of the session's user. It stays if the user is deleted.
 	userName string
 

@@ -4,6 +4,8 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -74,6 +76,9 @@ func clusterCommand(c *client, a args) (reply, error) {
 		return reply{}, errNoMap
 	}
 	v := viewOf(m, c.server.opts.Node, c.arrival, c.server.opts.Primary)
+	if v.OneShard && !v.AsOne {
+		v.mergeShards(c.conn.RemoteAddr())
+	}
 	if command.Is(a[1], "MYID") {
 		return message.Value(idOf(v.self)), nil
 	}
@@ -97,10 +102,12 @@ type view struct {
 	version uint64
 	nodes   []clusterkit.Node
 	ranges  []slotRange
+	// replicas are the nodes that appear as replicas of the only shard, if there is just one.
+	replicas []*clusterkit.Node
 }
 
 func viewOf(m *clusterkit.Map, self string, a layout.Arrival, primary PrimaryFunc) view {
-	v := view{layout.For(m, self, a), self, m.Version, m.Nodes, ranges(m, primary)}
+	v := view{Layout: layout.For(m, self, a), self: self, version: m.Version, nodes: m.Nodes, ranges: ranges(m, primary)}
 	if own := m.Node(self); v.AsOne { // the client can reach another node with each connection, so all give one ID
 		v.self = m.ClusterUUID
 		v.nodes = []clusterkit.Node{{ID: v.self, Alive: true, Services: own.Services}}
@@ -109,11 +116,51 @@ func viewOf(m *clusterkit.Map, self string, a layout.Arrival, primary PrimaryFun
 	return v
 }
 
-// slots lists only primaries: see [usesFollowers].
+// mergeShards gives all slots to one master, which forwards the commands. The other nodes become its
+// replicas, so that the client knows where to ask if the master fails. The master depends only on the map
+// and the client's host. So all nodes name the same one, and clients on different hosts use different ones.
+func (v *view) mergeShards(client net.Addr) {
+	usable := slices.DeleteFunc(v.ranges, func(r slotRange) bool { return !r.primary.Alive || v.Endpoint(r.primary).Port == 0 })
+	if len(usable) == 0 {
+		v.ranges = nil
+		return
+	}
+	host, _, _ := net.SplitHostPort(client.String()) // an address without a host also gets a slot
+	slot := clusterkit.Slot(host)
+	i := slices.IndexFunc(usable, func(r slotRange) bool { return r.last >= slot })
+	master := usable[max(i, 0)].primary
+	v.ranges = []slotRange{{0, slots - 1, master}}
+
+	listed := map[layout.Endpoint]bool{v.Endpoint(master): true}
+	for i := range v.nodes {
+		n := &v.nodes[i]
+		if e := v.Endpoint(n); n.Alive && e.Port != 0 && !listed[e] {
+			listed[e] = true
+			v.replicas = append(v.replicas, n)
+		}
+	}
+}
+
+// masters returns the nodes that the client sees as masters.
+func (v view) masters() (masters []*clusterkit.Node) {
+	if v.OneShard && len(v.ranges) == 1 {
+		return []*clusterkit.Node{v.ranges[0].primary}
+	}
+	for i := range v.nodes {
+		masters = append(masters, &v.nodes[i])
+	}
+	return masters
+}
+
+// slots lists no followers of partitions: see [usesFollowers].
 func (v view) slots() reply {
 	all := message.List()
 	for _, r := range v.ranges {
-		all.Items = append(all.Items, replyOf(r.first, r.last, v.address(r.primary)))
+		entry := replyOf(r.first, r.last, v.address(r.primary))
+		for _, n := range v.replicas {
+			entry.Items = append(entry.Items, v.address(n))
+		}
+		all.Items = append(all.Items, entry)
 	}
 	return all
 }
@@ -126,21 +173,28 @@ func (v view) address(n *clusterkit.Node) reply {
 
 func (v view) shards() reply {
 	shards := message.List()
-	for i := range v.nodes {
-		n := &v.nodes[i]
+	for _, master := range v.masters() {
 		var own []any
-		for _, r := range rangesOf(v.ranges, n) {
+		for _, r := range rangesOf(v.ranges, master) {
 			own = append(own, r.first, r.last)
 		}
-		e := v.Endpoint(n)
-		health := "online"
-		if !n.Alive {
-			health = "failed"
+		nodes := message.List(v.shardNode(master, "master"))
+		for _, n := range v.replicas {
+			nodes.Items = append(nodes.Items, v.shardNode(n, "replica"))
 		}
-		shards.Items = append(shards.Items, mapOf("slots", replyOf(own...), "nodes", replyOf(
-			mapOf("id", idOf(n.ID), "port", e.Port, "ip", e.Host, "endpoint", e.Host, "role", "master", "replication-offset", 0, "health", health))))
+		shards.Items = append(shards.Items, mapOf("slots", replyOf(own...), "nodes", nodes))
 	}
 	return shards
+}
+
+// shardNode returns a node as CLUSTER SHARDS lists it.
+func (v view) shardNode(n *clusterkit.Node, role string) reply {
+	e := v.Endpoint(n)
+	health := "online"
+	if !n.Alive {
+		health = "failed"
+	}
+	return mapOf("id", idOf(n.ID), "port", e.Port, "ip", e.Host, "endpoint", e.Host, "role", role, "replication-offset", 0, "health", health)
 }
 
 func rangesOf(all []slotRange, n *clusterkit.Node) (own []slotRange) {
@@ -156,21 +210,29 @@ func rangesOf(all []slotRange, n *clusterkit.Node) (own []slotRange) {
 // slots that it serves.
 func (v view) nodeLines() string {
 	var b strings.Builder
-	for i := range v.nodes {
-		n := &v.nodes[i]
-		flags, link := "master", "connected"
-		if n.ID == v.self {
-			flags = "myself,master"
+	for _, master := range v.masters() {
+		b.WriteString(v.nodeLine(master, "master", "-"))
+		for _, n := range v.replicas {
+			b.WriteString(v.nodeLine(n, "slave", idOf(master.ID)))
 		}
-		if !n.Alive {
-			flags, link = flags+",fail", "disconnected"
-		}
-		fmt.Fprintf(&b, "%s %s@0 %s - 0 0 %d %s", idOf(n.ID), v.Endpoint(n), flags, v.version, link)
-		for _, r := range rangesOf(v.ranges, n) {
-			fmt.Fprintf(&b, " %d-%d", r.first, r.last)
-		}
-		b.WriteByte('\n')
 	}
+	return b.String()
+}
+
+func (v view) nodeLine(n *clusterkit.Node, role, masterID string) string {
+	flags, link := role, "connected"
+	if n.ID == v.self {
+		flags = "myself," + role
+	}
+	if !n.Alive {
+		flags, link = flags+",fail", "disconnected"
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s %s@0 %s %s 0 0 %d %s", idOf(n.ID), v.Endpoint(n), flags, masterID, v.version, link)
+	for _, r := range rangesOf(v.ranges, n) {
+		fmt.Fprintf(&b, " %d-%d", r.first, r.last)
+	}
+	b.WriteByte('\n')
 	return b.String()
 }
 

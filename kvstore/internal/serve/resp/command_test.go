@@ -512,12 +512,12 @@ func TestFlushAll(t *testing.T) {
 			c.want(flush, "+OK")
 			c.want("KEYS *", "[]")
 		}
-		// A cluster client sends the command to every node.
+		// A client of this port flushes the whole cluster, even if it knows the slots.
 		c.want("SET local v", "+OK")
 		c.want("SET other v", "+OK")
 		c.want("READONLY", "+OK")
 		c.want("FLUSHALL", "+OK")
-		dial(t, addr).want("KEYS *", `["other"]`)
+		dial(t, addr).want("KEYS *", `[]`)
 	})
 }
 
@@ -527,7 +527,10 @@ func TestPortForClusterClients(t *testing.T) {
 	s.put("local", nil)
 	s.put("other", nil)
 	m.Nodes[1].Services[ClusterService] = "10.0.0.2:8002"
-	server, plainAddr := serve(t, polledConns, s, func(o *Options) { o.Map = func() *clusterkit.Map { return m } })
+	server, plainAddr := serve(t, polledConns, s, func(o *Options) {
+		o.Map = func() *clusterkit.Map { return m }
+		o.AllowFlush = true
+	})
 	port := polledConns(t)
 	port.Cluster = true
 	go func() { _ = server.Serve(port) }() // Shutdown waits for it
@@ -539,6 +542,23 @@ func TestPortForClusterClients(t *testing.T) {
 	cluster.want("GET 1", fmt.Sprintf("-MOVED %d 10.0.0.2:8002", clusterkit.Slot("1")))
 	plain.send("CLUSTER SLOTS")
 	if got := plain.receive(); !strings.Contains(got, `"10.0.0.1" :7001`) || !strings.Contains(got, `"10.0.0.2" :8002`) {
-		t.Errorf("the slots must name the second port of each node that has one: %s", got)
+		t.Errorf("the slots must name the second port of each node: %s", got)
 	}
+	cluster.want("DISCARD", "+OK")
+	cluster.want("FLUSHALL", "+OK")
+	plain.want("KEYS *", `["other"]`)
+}
+
+func TestWithoutThatPortTheClusterIsOneShard(t *testing.T) {
+	m := testMap()
+	m.Nodes[1].Services = map[string]string{Service: "10.0.0.2:7002"}
+	m.Partitions[2].Primary = "a"
+	_, addr := serve(t, polledConns, newStore(), func(o *Options) { o.Map = func() *clusterkit.Map { return m } })
+	c := dial(t, addr)
+	a, b := idOf("a"), idOf("b")
+	c.want("CLUSTER SLOTS", fmt.Sprintf(`[[:0 :16383 ["10.0.0.1" :7001 %q] ["10.0.0.2" :7002 %q]]]`, a, b))
+	c.want("CLUSTER NODES", fmt.Sprintf("%q", a+" 10.0.0.1:7001@0 myself,master - 0 0 7 connected 0-16383\n"+b+" 10.0.0.2:7002@0 slave "+a+" 0 0 7 connected\n"))
+	c.want("CLUSTER SHARDS", fmt.Sprintf(`[["slots" [:0 :16383] "nodes" [`+
+		`["id" %q "port" :7001 "ip" "10.0.0.1" "endpoint" "10.0.0.1" "role" "master" "replication-offset" :0 "health" "online"] `+
+		`["id" %q "port" :7002 "ip" "10.0.0.2" "endpoint" "10.0.0.2" "role" "replica" "replication-offset" :0 "health" "online"]]]]`, a, b))
 }

@@ -1,7 +1,8 @@
 // Package resp serves the key-value store to Redis clients, in versions 2 and 3 of their
 // protocol. There are 16384 slots for keys, and the primary of a partition serves its slots.
 // A client that has asked for the slots gets MOVED, if it can follow it. For all others, the
-// nodes forward the commands.
+// nodes forward the commands. Without a second port for cluster clients, the cluster appears as
+// one shard: see [layout.Layout].
 //
 // The store has stronger guarantees than Redis, which leads to these differences:
 //

@@ -33,7 +33,7 @@ func TestClientsGetEndpointsThatTheyCanReach(t *testing.T) {
 		m := &clusterkit.Map{ClusterUUID: "cluster"}
 		for i, addr := range strings.Fields(tc.nodes) {
 			addr, down := strings.CutPrefix(addr, "-")
-			m.Nodes = append(m.Nodes, clusterkit.Node{ID: fmt.Sprint(i), Alive: !down, Services: map[string]string{Service: addr}})
+			m.Nodes = append(m.Nodes, clusterkit.Node{ID: fmt.Sprint(i), Alive: !down, Services: map[string]string{ClusterService: addr}})
 		}
 		v, got := viewOf(m, "0", tc.arrival, primaryInMap), ""
 		for line := range strings.Lines(v.nodeLines()) {

@@ -12,7 +12,7 @@ import (
 // bear that. redis-py would take a node for a replica only, and leave its keys out of SCAN and FLUSHALL. So
 // followers are listed only for go-redis, and only after READONLY.
 func usesFollowers(c *client, m *clusterkit.Map, v view) bool {
-	return c.caller.ReadsFollowers && c.arrival.GoRedis && !v.AsOne && hasFollowerReads(m)
+	return c.caller.ReadsFollowers && c.arrival.GoRedis && !v.OneShard && hasFollowerReads(m)
 }
 
 // slotsWithFollowers returns the slots of each partition, with its primary and then its in-sync followers.

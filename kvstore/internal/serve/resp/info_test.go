@@ -46,7 +46,12 @@ func TestInfo(t *testing.T) {
 		{unknown, "PING", "INFO", false, "partition-1:unknown", "db0"},
 		{known, "AUTH token", "INFO", true, "used_memory", "keys="},
 	} {
-		_, addr := serve(t, polledConns, newStore(), func(o *Options) {
+		listen := func(t *testing.T) Port {
+			port := polledConns(t)
+			port.Cluster = tc.before == "READONLY"
+			return port
+		}
+		_, addr := serve(t, listen, newStore(), func(o *Options) {
 			if o.Capacity = tc.figures; tc.limited {
 				o.Authenticate = func(string, string) (Session, error) { return limitedUser{}, nil }
 			}

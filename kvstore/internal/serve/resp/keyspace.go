@@ -40,7 +40,7 @@ func withDatabaseView(c *client, f func(context.Context, Keyspace, keyspace.View
 func withView(c *client, f func(context.Context, Keyspace, keyspace.View) error) error {
 	c.caller.Task.Leave()
 	defer c.caller.Task.Return()
-	view := keyspace.View{Database: c.caller.Database, Local: c.features.redirector.knowsSlots(), Timeout: c.caller.Timeout}
+	view := keyspace.View{Database: c.caller.Database, Local: c.features.redirector.asksEveryNode(), Timeout: c.caller.Timeout}
 	if c.session != nil {
 		view.Prefixes = c.session.Prefixes()
 	}

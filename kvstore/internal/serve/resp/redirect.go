@@ -48,9 +48,11 @@ func (r *redirector) currentLayout() layout.Layout {
 	return r.layout
 }
 
-// knowsSlots reports whether the client asks each node itself. For others, this node acts as the
-// whole cluster. r may be nil.
-func (r *redirector) knowsSlots() bool { return r != nil && !r.layout.AsOne }
+// asksEveryNode reports whether the client lists keys by asking each node for its own. For other clients,
+// this node lists those of the whole cluster. r may be nil.
+func (r *redirector) asksEveryNode() bool {
+	return r != nil && r.client.arrival.ClusterPort && !r.layout.OneShard
+}
 
 // elsewhere returns an error if the client has to send commands for the key to another
 // node. r may be nil.

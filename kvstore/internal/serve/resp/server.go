@@ -62,8 +62,8 @@ type Port struct {
 	net.Listener
 	// Secure, if set, adds TLS to a connection.
 	Secure func(net.Conn) net.Conn
-	// Cluster is set if all clients of the port know the slots. On other ports, a client does after
-	// it has asked for them.
+	// Cluster is set if all clients of the port know the slots. Only these clients can list the keys
+	// of one node. On other ports, a client that has asked for the slots can still get MOVED.
 	Cluster bool
 }
 
@@ -108,8 +108,10 @@ type Options struct {
 	// AllowFlush allows FLUSHALL and FLUSHDB.
 	AllowFlush bool
 	// Authenticate returns the session for the token of a user. name may be empty. If it is
-	// nil, clients have all rights.
+	// nil, there are no users, and the server is anonymous.
 	Authenticate func(name, token string) (Session, error)
+	// Anonymous gives all permissions to the clients that send no token.
+	Anonymous bool
 	// Timeout limits the time for a command. It should be less than the timeout of
 	// the clients, because they repeat commands that are not answered. go-redis
 	// does so after three seconds. Default 2.5 s.
@@ -184,6 +186,9 @@ func New(o Options) *Server {
 	}
 	if o.MaxClients == 0 {
 		o.MaxClients = connlimit.PerPort()
+	}
+	if o.Authenticate == nil {
+		o.Anonymous = true
 	}
 	if o.MaxMemory == 0 {
 		o.MaxMemory = memory.MaxBuffers
@@ -273,6 +278,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	s.nextID++
 	c := s.newClient(s.nextID)
 	c.arrival = s.arrivalOf(conn)
+	c.arrival.ClusterPort = port.Cluster
 	if port.Cluster {
 		markClusterClient(c)
 	}

@@ -211,8 +211,8 @@ func testMap() *clusterkit.Map {
 		}
 		m.Nodes = append(m.Nodes, n)
 	}
-	m.Nodes[0].Services[Service] = "10.0.0.1:7001"
-	m.Nodes[1].Services[Service] = "10.0.0.2:7002"
+	m.Nodes[0].Services[ClusterService] = "10.0.0.1:7001"
+	m.Nodes[1].Services[ClusterService] = "10.0.0.2:7002"
 	for i, primary := range []string{"a", "a", "b", ""} {
 		m.Partitions = append(m.Partitions, clusterkit.Partition{Index: i, Primary: primary})
 	}

@@ -46,6 +46,8 @@ func published(n *clusterkit.Node) Endpoint {
 // Arrival is how a client has reached this node. With the zero value, it can use the published
 // endpoints.
 type Arrival struct {
+	// ClusterPort is set if the client has connected to the port for cluster clients.
+	ClusterPort bool
 	// Gateway is set if the client comes from the default gateway. In a container, these are the
 	// clients that use a published port.
 	Gateway bool
@@ -79,7 +81,11 @@ type Layout struct {
 	// AsOne is set if the client has one endpoint for the whole cluster, such as that of a load
 	// balancer. It sees one node that has all slots.
 	AsOne bool
-	// Forwards is set if the client could not follow MOVED.
+	// OneShard is set if the client sees one master that has all slots. Cluster clients list keys by
+	// asking every master, and plain clients by asking one node. Only a separate port tells them apart.
+	// So the cluster is one shard until all nodes have that port, and also if AsOne is set.
+	OneShard bool
+	// Forwards is set if the client must not get MOVED, or could not follow it.
 	Forwards bool
 }
 
@@ -98,8 +104,9 @@ func For(m *clusterkit.Map, self string, a Arrival) (l Layout) {
 	// A gateway can also connect to a node's own IP address, which has no ports of other nodes.
 	mayBeDirect := hostUnknown && own.Port != 0 && own.Host == a.Local
 	l.AsOne = allShare || mayBeDirect
+	l.OneShard = l.AsOne || nodes.lacksClusterPort
 	// Redis sends MOVED without a host too, but most clients fail to connect then.
-	l.Forwards = l.AsOne || nodes.sharingAlive > 1 || hostUnknown
+	l.Forwards = l.OneShard || nodes.sharingAlive > 1 || hostUnknown
 	if hostUnknown && a.GoRedis {
 		l.host = "127.0.0.1"
 	}
@@ -126,6 +133,8 @@ type survey struct {
 	onLoopback bool
 	// portsDiffer is set if no two living nodes have the same port.
 	portsDiffer bool
+	// lacksClusterPort is set if a node serves Redis clients without a port for cluster clients.
+	lacksClusterPort bool
 }
 
 func surveyOf(m *clusterkit.Map, self string) survey {
@@ -137,6 +146,9 @@ func surveyOf(m *clusterkit.Map, self string) survey {
 		e := published(n)
 		if e.Port == 0 {
 			continue
+		}
+		if n.Services[ClusterService] == "" {
+			s.lacksClusterPort = true
 		}
 		if e == own {
 			s.sharing++
