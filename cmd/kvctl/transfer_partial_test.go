@@ -115,11 +115,13 @@ func TestImportNeverGuessesAnEncoding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := operatorOf(t, kvtest.New(t, singleNode(1)))
 		const polish = "key;value\r\na;1\r\ncity;\xa3\xf3d\x9f\r\n"
-		got := o.try(t.Context(), polish, "import", "-")
-		if got.code != session.ExitError || !strings.Contains(got.stderr, "line 3") || !strings.Contains(got.stderr, "--encoding") {
-			t.Errorf("%+v", got)
+		for _, wrong := range []string{"", "utf-8", "ascii", "iso-8859-2"} {
+			got := o.try(t.Context(), polish, "import", "-", "--encoding="+wrong)
+			if got.code != session.ExitError || !strings.Contains(got.stderr, "line 3") || !strings.Contains(got.stderr, "--encoding") {
+				t.Errorf("--encoding=%s: %+v", wrong, got)
+			}
 		}
-		got = o.try(t.Context(), polish, "import", "-", "--encoding", "windows-1250")
+		got := o.try(t.Context(), polish, "import", "-", "--encoding", "windows-1250")
 		if !strings.Contains(got.stdout, "2 keys imported\n") {
 			t.Errorf("%+v", got)
 		}

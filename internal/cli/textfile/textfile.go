@@ -58,19 +58,26 @@ func (s strict) Transform(dst, src []byte, atEOF bool) (written, read int, err e
 type lineCounter struct {
 	text     io.Reader
 	lineEnds int
-	previous byte
+	// afterCR is set if the text so far ends with CR.
+	afterCR bool
 }
 
 func (c *lineCounter) Read(p []byte) (int, error) {
 	n, err := c.text.Read(p)
-	for _, b := range p[:n] {
-		if b == '\r' || b == '\n' && c.previous != '\r' {
-			c.lineEnds++
-		}
-		c.previous = b
-	}
+	c.count(p[:n])
 	if errors.Is(err, encoding.ErrInvalidUTF8) {
 		return n, InvalidError{Line: c.lineEnds + 1}
 	}
 	return n, err
+}
+
+func (c *lineCounter) count(text []byte) {
+	if len(text) == 0 {
+		return
+	}
+	c.lineEnds += bytes.Count(text, []byte("\n")) + bytes.Count(text, []byte("\r")) - bytes.Count(text, []byte("\r\n"))
+	if c.afterCR && text[0] == '\n' {
+		c.lineEnds--
+	}
+	c.afterCR = text[len(text)-1] == '\r'
 }

@@ -53,6 +53,9 @@ func (f *fileFlags) options() (exchange.Options, error) {
 	if f.encoding != "" {
 		web, _ := htmlindex.Get(f.encoding)
 		registered, _ := ianaindex.IANA.Encoding(f.encoding) // it adds the code pages of DOS
+		if strings.Contains(strings.ToLower(f.encoding), "ascii") {
+			web, _ = ianaindex.IANA.Encoding("us-ascii") // on the web, the name means Windows-1252
+		}
 		if o.Encoding = cmp.Or(web, registered); o.Encoding == nil {
 			return o, fmt.Errorf("--encoding is %q: use a name like utf-8, utf-16le, windows-1251, macintosh or shift_jis", f.encoding)
 		}
