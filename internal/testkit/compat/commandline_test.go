@@ -28,6 +28,7 @@ var flagLine = regexp.MustCompile(`(?m)^  (?:(-\w),|   ) --([\w-]+)(?: (\w+))?`)
 // samples has a value for each type of flag that does not take a whole number.
 var samples = map[string]string{
 	"": "", "duration": "1s", "float": "0.5", "format": "json", "string": "text", "strings": "a,b", "stringToInt": "a=1",
+	"when": "spare",
 }
 
 // flagsIn returns the flags in the help of a command. A boolean flag has no value.
