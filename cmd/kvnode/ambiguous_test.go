@@ -35,15 +35,28 @@ func TestAmbiguousVariablesAreRejected(t *testing.T) {
 	env := valid(t)
 	_, flags, _ := readConfig(nil, env)
 	for _, name := range settingNames(flags) {
-		for _, text := range []string{"1 #a", "1 # fast disk", "# none yet", `"1"`, "'1'", "${OTHER}", "1 ZONE=a"} {
+		for _, text := range []string{"${OTHER}", "1 ZONE=a"} {
 			wantRejected(t, env.with(name, text), name+": ", "ambiguous")
 		}
 	}
-	for _, name := range []string{"DATA_DIR", "NODE_ID", "ZONE", "CLUSTER_NAME", "JOIN_TOKEN_FILE", "CONFIG_FILE"} {
+	for _, name := range append([]string{"JOIN_TOKEN", "CONFIG_FILE"}, freeText...) {
+		for _, text := range []string{"1 #a", "1 # fast disk", "# none yet", `"1"`, "'1'"} {
+			wantRejected(t, env.with(name, text), name+": ", "ambiguous")
+		}
+	}
+	for _, name := range []string{"DATA_DIR", "ZONE", "CLUSTER_NAME", "JOIN_TOKEN_FILE", "CONFIG_FILE"} {
 		wantRejected(t, env.with(name, "a "), name+": ", "whitespace")
 	}
 	wantRejected(t, env.with("JOIN_TOKEN", secret+" # new"), "JOIN_TOKEN: ", "comment")
 	wantRejected(t, env.with("ZONE", "a# left", "INVOCATION_ID", "1"), "ZONE: ", "comment")
+}
+
+func TestNumbersAndAddressesMayHaveACommentOrQuotes(t *testing.T) {
+	cfg, _, err := readConfig(nil, valid(t).with("WEIGHT", "2 # large disk", "RESP_ADDR", `":6379"`, "MIN_IN_SYNC", "# none yet"))
+	must(t, err)
+	if cfg.control.Weight != 2 || cfg.store.RedisAddr != ":6379" || cfg.control.Config.MinInSync != 0 {
+		t.Errorf("the settings are %d, %q and %d", cfg.control.Weight, cfg.store.RedisAddr, cfg.control.Config.MinInSync)
+	}
 }
 
 func TestOtherVariablesAndAllFlagsAreLiteral(t *testing.T) {

@@ -66,7 +66,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.ConfigFile, "config-file", "", "configuration file, with lines such as NODE_ID=node-1")
 	f.StringVar(&c.control.HTTPAddr, "http-addr", ":8080", "listen address of the HTTP API; without a host, the host of --raft-addr is used")
 	f.StringVar(&c.store.RedisAddr, "resp-addr", "", "listen address for Redis clients, such as :6379; without a host, the host of --raft-addr is used (default: disabled)")
-	f.StringVar(&c.store.RedisClusterAddr, "resp-cluster-addr", "", "separate listen address for Redis Cluster clients, so that a scan of all nodes returns each key once (default: disabled)")
+	f.StringVar(&c.store.RedisClusterAddr, "resp-cluster-addr", "", "separate listen address for Redis Cluster clients, so that they connect directly to the primaries; set it on all nodes (default: disabled)")
 	f.StringVar(&c.control.RaftAddr, "raft-addr", "127.0.0.1:9001", "listen address for Raft traffic between the nodes")
 	f.StringVar(&c.PprofAddr, "pprof-addr", "", "loopback address that serves Go profiles at /debug/pprof/ (default: disabled)")
 	f.BoolVar(&c.control.Bootstrap, "bootstrap", false, "create a new cluster; ignored if the data directory is already initialized")

@@ -126,14 +126,18 @@ type inputs struct {
 	file     map[string]setting.Reading
 }
 
-// freeText are the settings whose value could begin or end with whitespace.
-var freeText = []string{"NODE_ID", "NODE_NAME", "ZONE", "CLUSTER_NAME", "DATA_DIR", "JOIN_TOKEN_FILE", "TLS_CERT_FILE", "TLS_KEY_FILE"}
+// freeText are the settings that can have any text as their value.
+var freeText = []string{"NODE_NAME", "ZONE", "CLUSTER_NAME", "DATA_DIR", "JOIN_TOKEN_FILE", "TLS_CERT_FILE", "TLS_KEY_FILE"}
 
 // read returns a setting, and where it comes from.
 func (in inputs) read(name string) (r setting.Reading, from string) {
-	r = setting.TrimmedFromEnv(in.getenv, name)
-	if slices.Contains(freeText, name) {
+	switch {
+	case slices.Contains(freeText, name):
 		r = setting.FromEnv(in.getenv, name)
+	case name == tokenSetting:
+		r = setting.TrimmedFromEnv(in.getenv, name)
+	default:
+		r = setting.WordFromEnv(in.getenv, name)
 	}
 	if r.Literal != "" {
 		return r, "environment"

@@ -33,7 +33,7 @@ type Environment struct {
 // Endpoints returns the endpoints in the environment, or the saved ones, or those of a cluster
 // on this machine.
 func (e Environment) Endpoints() []string {
-	if s, _ := e.load(); len(s.Endpoints) > 0 && strings.TrimSpace(e.Getenv(EndpointsVar)) == "" {
+	if s, _ := e.load(); len(s.Endpoints) > 0 && setting.WordFromEnv(e.Getenv, EndpointsVar).Value == "" {
 		return s.Endpoints
 	}
 	return e.NamedEndpoints()
@@ -42,7 +42,7 @@ func (e Environment) Endpoints() []string {
 // NamedEndpoints is like Endpoints, but ignores the saved ones. A forgotten login must not
 // send a load test to a cluster in production.
 func (e Environment) NamedEndpoints() []string {
-	if v := strings.TrimSpace(e.Getenv(EndpointsVar)); v != "" {
+	if v := setting.WordFromEnv(e.Getenv, EndpointsVar).Value; v != "" {
 		return strings.Split(v, ",")
 	}
 	return []string{"127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082"}
@@ -73,7 +73,7 @@ func (e Environment) Login(nodes Nodes) (identity.Login, error) {
 
 // namedLogin returns the tokens in the environment, or else the one in the token file.
 func (e Environment) namedLogin() (identity.Login, error) {
-	token := setting.TrimmedFromEnv(e.Getenv, TokenVar)
+	token := setting.WordFromEnv(e.Getenv, TokenVar)
 	joinToken := setting.TrimmedFromEnv(e.Getenv, JoinTokenVar)
 	file := setting.FromEnv(e.Getenv, JoinTokenFileVar)
 	switch {

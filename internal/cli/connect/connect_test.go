@@ -18,15 +18,24 @@ func environmentWith(t *testing.T, name, value string) connect.Environment {
 
 func TestAmbiguousVariablesAreRejected(t *testing.T) {
 	for _, form := range []string{"VALUE #a", `"VALUE"`, "# VALUE"} {
-		for _, name := range []string{connect.TokenVar, connect.JoinTokenVar, connect.JoinTokenFileVar} {
+		for _, name := range []string{connect.JoinTokenVar, connect.JoinTokenFileVar} {
 			_, err := environmentWith(t, name, strings.Replace(form, "VALUE", joinToken, 1)).Login(connect.Nodes{})
 			if err == nil || !strings.HasPrefix(err.Error(), name+": the variable is ambiguous") || strings.Contains(err.Error(), joinToken) {
 				t.Errorf("%s=%s: %v", name, form, err)
 			}
 		}
+	}
+}
+
+func TestEndpointsAndUserTokensMayHaveACommentOrQuotes(t *testing.T) {
+	for _, form := range []string{"VALUE #a", `"VALUE"`} {
 		endpoints := environmentWith(t, connect.EndpointsVar, strings.Replace(form, "VALUE", "a:1", 1)).Endpoints()
-		if list, err := endpoint.Parse(endpoints); err == nil {
-			t.Errorf("the endpoints %s are %v", form, list.Addrs)
+		if list, err := endpoint.Parse(endpoints); err != nil || len(list.Addrs) != 1 || list.Addrs[0] != "a:1" {
+			t.Errorf("the endpoints %s are %v: %v", form, list.Addrs, err)
+		}
+		login, err := environmentWith(t, connect.TokenVar, strings.Replace(form, "VALUE", "a.b", 1)).Login(connect.Nodes{})
+		if err != nil || login.Token != "a.b" {
+			t.Errorf("the token %s is %q: %v", form, login.Token, err)
 		}
 	}
 }

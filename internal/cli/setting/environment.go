@@ -53,7 +53,7 @@ func FromEnv(getenv func(string) string, name string) Reading {
 }
 
 // TrimmedFromEnv is like [FromEnv] for a value that never begins or ends with whitespace, such as a
-// number, an address or a token. It ignores that whitespace.
+// token. It ignores that whitespace.
 func TrimmedFromEnv(getenv func(string) string, name string) Reading {
 	r := FromEnv(getenv, name)
 	if r.Value == strings.TrimSpace(r.Literal) {
@@ -61,4 +61,11 @@ func TrimmedFromEnv(getenv func(string) string, name string) Reading {
 		r.Err = checkShellSyntax(r.Value, r.Value)
 	}
 	return r
+}
+
+// WordFromEnv is like [FromEnv] for a value that can contain neither quotes nor a #, such as a number
+// or an address. A comment or quotes are then not ambiguous, and it ignores them.
+func WordFromEnv(getenv func(string) string, name string) Reading {
+	value := FromEnv(getenv, name).Value
+	return Reading{Value: value, Literal: value, Err: checkShellSyntax(value, value)}
 }
