@@ -1,6 +1,6 @@
 package api
 
-// The routes with which a backup keeps transactions whole. The user must be allowed to read all keys.
+// The routes with which a backup gets the store at one moment.
 const (
 	// PathCut answers GET with a [Cut].
 	PathCut = "/v1/backup/cut"
@@ -18,8 +18,10 @@ type LogPosition struct {
 // positions or wholly after them. It is empty if the cluster's protocol has no transactions
 // across partitions yet.
 type Cut struct {
-	// Mark is the same in two cuts only if no transaction across partitions has committed
-	// between them.
+	// Ordered is set if all logs had these positions at one moment. The cut then has no write without
+	// those that any client had seen before it was sent. It is not set before protocol 7.
+	Ordered bool `json:"ordered,omitempty"`
+	// Mark is different in each cut. A kvctl before release 0.7.0 reads the changes only if it is.
 	Mark string `json:"mark,omitempty"`
 	// Positions are in the order of the partitions.
 	Positions []LogPosition `json:"positions,omitempty"`
@@ -28,6 +30,9 @@ type Cut struct {
 // ChangesRequest asks for the changes of some partitions.
 type ChangesRequest struct {
 	Logs []LogRange `json:"logs"`
+	// Prefix and Databases select keys, by default all. The user must be allowed to read all selected keys.
+	Prefix    []byte `json:"prefix_base64,omitempty"`
+	Databases []int  `json:"databases,omitempty"`
 	// Pieces accepts the changes of collections, each as a [Piece]. Without it, such a change is
 	// answered with [CodeConflict].
 	Pieces bool `json:"pieces,omitempty"`

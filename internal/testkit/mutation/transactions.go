@@ -154,7 +154,5 @@ func (t *Table) enqueue(`}
 			Edit{txnPause, "if !s.confirmed", "if false && !s.confirmed"}),
 		rule("pause-revived", "late copies of its steps revive a pause that has ended",
 			Edit{txnPause, "p.serial == drained", "p.drained"}),
-		rule("mark-constant", "the mark of a backup ignores decisions",
-			Edit{txnPause, "appendPosition(decided, s.position)", "appendPosition(decided, partition.Position{Epoch: s.position.Epoch})"}),
 	}
 }

@@ -293,29 +293,15 @@ func (c *cluster) checkLogs() map[write]uint64 {
 
 // checkBackups checks the snapshots against the transactions that write outside their home.
 func (c *cluster) checkBackups(lsns map[write]uint64) {
-	marked := map[string][]*attempt{}
 	for _, b := range c.backups {
-		var contained []*attempt
 		for _, a := range c.attempts {
 			decided := a.at.LSN <= b.lsns[a.home]
-			remote := false
 			for _, w := range a.writes {
-				remote = remote || w.partition() != a.home
 				if decided != (lsns[w] <= b.lsns[w.partition()]) {
 					c.violate(Backups, "the snapshots at %v have a part of %v", b.lsns, a.op)
 				}
 			}
-			if decided && remote {
-				contained = append(contained, a)
-			}
 		}
-		if earlier, ok := marked[b.mark]; ok {
-			c.count(equalMarks)
-			if !slices.Equal(earlier, contained) {
-				c.violate(Backups, "snapshots with one mark have %d and %d transactions", len(earlier), len(contained))
-			}
-		}
-		marked[b.mark] = contained
 	}
 }
 

@@ -9,9 +9,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// backup is the result of [txn.Between]: its mark, and the LSN of a snapshot of each partition.
+// backup is the result of [txn.Between]: the LSN of a snapshot of each partition.
 type backup struct {
-	mark string
 	lsns []uint64
 }
 
@@ -30,7 +29,7 @@ func (c *cluster) backUp(t *task, name string) {
 	if c.trouble.large > 0 {
 		c.holdLarge(t)
 	}
-	mark, err := txn.Between(&sender{task: t, deadline: c.now + c.trouble.timeout}, len(c.parts), name, func() error {
+	err := txn.Between(&sender{task: t, deadline: c.now + c.trouble.timeout}, len(c.parts), name, func() error {
 		for _, part := range c.rng.Perm(len(c.parts)) {
 			t.delay(c.between(0, pick(c.world, time.Millisecond, time.Millisecond, 50*time.Millisecond)))
 			replies, err := t.ask(uint32(part), c.trouble.patience, false, snapshotLSN)
@@ -45,7 +44,7 @@ func (c *cluster) backUp(t *task, name string) {
 	switch {
 	case err == nil:
 		c.count(backups)
-		c.backups = append(c.backups, backup{mark, lsns})
+		c.backups = append(c.backups, backup{lsns})
 	case c.trouble.calm && c.trouble.reserving == 0: // reservations can outlast a pause
 		c.violate(Progress, "without faults, a backup ends with: %v", err)
 	case opened:

@@ -80,7 +80,6 @@ const (
 	departures
 	backups
 	brokenPauses
-	equalMarks
 	barriers
 	stagedPieces
 	tornSnapshots
@@ -98,7 +97,7 @@ var countNames = [numCounts]string{
 	"reads on followers", "reads left to the primary", "departures",
 	"committed transactions", "reads without locks", "reads with locks", "busy locks", "waits for keys", "decisions of unknown outcome",
 	"recovered effects", "inquiries", "repeated finishes", "equal answers", "reservations", "groups", "members that gave up",
-	"backups", "broken pauses", "equal marks", "scans behind a barrier", "staged pieces", "torn snapshots", "ambushes",
+	"backups", "broken pauses", "scans behind a barrier", "staged pieces", "torn snapshots", "ambushes",
 	"pipelines", "steps answered by copies",
 }
 

@@ -71,6 +71,7 @@ type Node struct {
 	readLatency readLatency
 	expirer     *expiry.Expirer
 	outbox      outbox
+	freezer     freezer
 	absences    primary.Absences
 	listeners   listeners
 	revocations revocations

@@ -33,15 +33,14 @@ func (rt *Router) HoldLarge(ctx context.Context) error {
 // transactions wait meanwhile, so f must be quick. They do not wait for a large request: the call fails
 // if it meets one, so call [Router.HoldLarge] first.
 //
-// Two calls return the same mark only if no transaction has written to several partitions between them:
-// see [txn.Between]. The error is that of f, or of package api.
-func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error) {
+// The error is that of f, or of package api.
+func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Context) error) error {
 	m := rt.cluster.Map()
 	if m == nil {
-		return "", ErrNoMap(rt.cluster)
+		return ErrNoMap(rt.cluster)
 	}
 	if !rt.hasTransactions() {
-		return "", api.Errorf(api.CodeBadRequest, "the cluster does not use protocol %d yet, so it has no transactions to pause", protocol.Transactions)
+		return api.Errorf(api.CodeBadRequest, "the cluster does not use protocol %d yet, so it has no transactions to pause", protocol.Transactions)
 	}
 	caller := Client{}.NewCaller(ctx)
 	defer caller.Task.Close()

@@ -55,7 +55,7 @@ func TestLargeRequestsNeitherStarveAPauseNorMakeItLong(t *testing.T) {
 				t.Fatalf("after %v: %v", time.Since(began), err)
 			}
 		}
-		if _, err := nodes["a"].Router.BetweenTransactions(t.Context(), func(context.Context) error { return nil }); err != nil {
+		if err := nodes["a"].Router.BetweenTransactions(t.Context(), func(context.Context) error { return nil }); err != nil {
 			t.Errorf("after the hold: %v", err)
 		}
 		if waited := time.Since(began); waited < 7*time.Second {

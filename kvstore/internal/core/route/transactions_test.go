@@ -1,7 +1,6 @@
 package route_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -149,34 +148,6 @@ func TestTransfersInAllDirectionsKeepTheTotal(t *testing.T) {
 			})
 		}
 		clients.Wait()
-	})
-}
-
-func TestMarkChangesWithEachTransaction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(t, 3, "a", "b", "c")
-		nodes := storetest.Start(t, c, "a", "b", "c")
-		a := nodes["a"]
-		k := keysApart(a, "mark")
-		mark := func() (mark string) {
-			await.True(t, "transactions pause", func() bool {
-				var err error
-				mark, err = a.Router.BetweenTransactions(storetest.Context(t), func(context.Context) error { return nil })
-				return err == nil
-			})
-			return mark
-		}
-		a.Redis().Want("OK", fmt.Sprintf("MSET %s 0 %s 0", k[0], k[2]))
-		first := mark()
-		a.Set(k[0], "alone")
-		await.True(t, "the decisions are deleted", func() bool { return nodes["c"].Records(2, txn.DecisionSpace) == 0 })
-		if second := mark(); second != first {
-			t.Errorf("the mark has changed from %s to %s without a transaction", first, second)
-		}
-		a.Redis().Want("OK", fmt.Sprintf("MSET %s 1 %s 1", k[0], k[2]))
-		if mark() == first {
-			t.Error("the mark is the same after a transaction")
-		}
 	})
 }
 

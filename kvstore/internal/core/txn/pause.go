@@ -2,8 +2,6 @@ package txn
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
@@ -16,28 +14,24 @@ import (
 // resumes them. A pause ends by itself after two seconds, so f must be quick. Between does not wait for
 // large requests, and fails if it meets one: call [HoldLarge] first.
 //
-// name identifies the pause, and must be unique. mark is a hash of the position of each partition's
-// newest [decision]. So two calls return the same mark only if no transaction has written outside
-// its [Home] between them. After an error, what f has read may contain a transaction only in part.
-func Between(cluster Cluster, partitions int, name string, f func() error) (mark string, err error) {
+// name identifies the pause, and must be unique. After an error, what f has read may contain a
+// transaction only in part.
+func Between(cluster Cluster, partitions int, name string, f func() error) error {
 	all := pauser{cluster: cluster, name: name, positions: make([]partition.Position, partitions)}
-	err = all.pauseAndDrain()
+	err := all.pauseAndDrain()
 	if err == nil {
 		err = f()
 	}
 	resumed, resumeErr := all.send(Resume)
 	if err := cmp.Or(err, resumeErr); err != nil {
-		return "", err
+		return err
 	}
-	var decided []byte
 	for _, s := range resumed {
 		if !s.confirmed {
-			return "", errNotPaused(s.Partition)
+			return errNotPaused(s.Partition)
 		}
-		decided = appendPosition(decided, s.position)
 	}
-	sum := sha256.Sum256(decided)
-	return hex.EncodeToString(sum[:16]), nil
+	return nil
 }
 
 func errNotPaused(partitionID uint32) error {

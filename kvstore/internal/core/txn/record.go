@@ -26,9 +26,8 @@ import (
 // The decision of a large request has no effects, because these are staged: see [PieceSpace]. It has
 // the size of the largest piece for each item of its list instead.
 //
-// Slot 0 of DecisionSpace has no decision, but an empty value. When a primary deletes decisions, it
-// keeps the log position of the newest decision as the version of that value. [Between] needs this
-// position, also after a failover.
+// Slot 0 of DecisionSpace has no decision, but an empty value. A primary rewrites it when it deletes
+// decisions. From its version, a primary before protocol 7 learns that transactions have committed.
 const (
 	IntentSpace   = 3
 	DecisionSpace = 4

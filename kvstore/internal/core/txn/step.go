@@ -146,7 +146,6 @@ type Step struct {
 	//     and [Inquire] name the intent by it.
 	//   - In the answer to [Drain], it is no log position, but the number that identifies the pause:
 	//     see [pause.serial]. [Resume] sends it back.
-	//   - In the answer to [Resume], it is the log position of the partition's newest [decision].
 	position partition.Position
 	// effects are the writes that a [Finish] applies, or that a [Stage] stores.
 	effects []effect.Effect

@@ -66,9 +66,6 @@ type Table struct {
 	runningLarge int
 	// decisions are indexed by their slot, the number in the key of the record: see [DecisionSpace].
 	decisions []*decision
-	// lastDecision is the log position of the newest decision, even if that has been deleted since. A
-	// backup learns from it whether transactions have committed between two pauses: see [Between].
-	lastDecision partition.Position
 	// lastDecisionTick is the value of ticks when the table has last gained a decision.
 	lastDecisionTick uint64
 	// pauses has each [pause] that is in force, by name. No transaction begins while there is one.
@@ -165,7 +162,7 @@ func (t *Table) load(key, value []byte, at partition.Position) error {
 		}
 		t.lock(slot, i, at)
 	case slot == 0:
-		t.noteDecision(at)
+		// It has no decision.
 	default:
 		id, writeSets, err := decodeDecision(bytes.Clone(value))
 		if err != nil {
@@ -207,7 +204,6 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 		s.position = t.drainedPause(s.owner)
 	case Resume:
 		s.confirmed = t.resume(s.owner, s.position)
-		s.position = t.lastDecision
 	case Decide:
 		t.completeDecide(s, x)
 	case Forget:
@@ -304,8 +300,7 @@ func (t *Table) addDecision(s *Step, local []effect.Effect) []effect.Effect {
 }
 
 // forgetEffects returns the effects of a [Forget]: the deletions of the decisions that all
-// partitions have applied. One more effect stores the position of the newest decision in slot 0 of
-// [DecisionSpace], so that the next primary still knows it.
+// partitions have applied. One more effect rewrites slot 0 of [DecisionSpace].
 func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
 	for slot, d := range t.decisions {
 		if d.finished() && len(effects) < maxForgotten {
@@ -316,7 +311,7 @@ func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
 	if len(effects) == 0 {
 		return nil
 	}
-	return append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, 0), Version: t.lastDecision})
+	return append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, 0)})
 }
 
 // maxForgotten limits the decisions that one [Forget] deletes, and so the size of its log entry.
@@ -384,14 +379,7 @@ func (t *Table) unlock(slot uint32) {
 
 func (t *Table) decide(slot uint32, d *decision) {
 	t.decisions = putInSlot(t.decisions, slot, d)
-	t.noteDecision(d.position)
-}
-
-func (t *Table) noteDecision(at partition.Position) {
 	t.lastDecisionTick = t.ticks
-	if at.LSN > t.lastDecision.LSN {
-		t.lastDecision = at
-	}
 }
 
 // intentOf returns the intent that a repeated [Lock] or [TryLock] has stored when it first arrived,

@@ -38,6 +38,7 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 		for some := range slices.Chunk(shares, maxPrimaries) {
 			answers, err := s.readShares(ctx, bulkLogs, some)
 			answer.Logs = logsThatFit(answers)
+			keepSelected(answer.Logs, req)
 			if len(answer.Logs) > 0 && !req.Pieces {
 				return withoutPieces(answer)
 			}

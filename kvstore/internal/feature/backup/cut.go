@@ -1,17 +1,19 @@
-// Package backup lets a backup keep transactions whole. A cut is a position in the log of each
-// partition, at which no transaction is half done. A backup copies each partition at another
-// moment, and then applies the changes in its log up to one cut.
+// Package backup lets a backup have the store at one moment. A cut is the position that the log of each
+// partition had at a moment when no transaction was half done. A backup copies each partition at another
+// time, and then applies the changes in its log up to one cut.
 //
 // The nodes keep nothing for a backup. So any node serves any of its requests, also after a failover.
 package backup
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -77,22 +79,40 @@ func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 		}
 		route.Again(&peer.NotExecuted{Cause: err})
 	}
-	return api.Cut{}, api.Errorf(api.CodeUnavailable, "no cut between transactions was taken: %v", route.Err())
+	return api.Cut{}, api.Errorf(api.CodeUnavailable, "no cut was taken: %v", route.Err())
 }
 
 // localCut takes a cut, or shares one with other callers.
 func (s *Service) localCut(ctx context.Context) (api.Cut, error) {
-	// Transactions must not wait for a primary that is already known to be missing.
+	// Writes must not wait for a primary that is already known to be missing.
+	began := time.Now()
 	if _, _, err := s.logEnds(ctx, bulkLogs); err != nil {
 		return api.Cut{}, err
 	}
-	return s.pacer.do(ctx, s.core.Router.HoldLarge, func() (c api.Cut, err error) {
-		c.Mark, err = s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
-			c.Positions, _, err = s.logEnds(ctx, urgentLogs)
-			return err
-		})
-		return c, err
+	limit := freezeLimit(time.Since(began))
+	return s.pacer.do(ctx, s.core.Router.HoldLarge, func() (api.Cut, error) {
+		if s.core.Cluster.Map().Protocol < protocol.OrderedCuts {
+			return s.takeUnorderedCut(ctx)
+		}
+		return s.takeCut(ctx, limit)
 	})
+}
+
+// takeCut pauses transactions, and meanwhile freezes the logs for at most limit.
+func (s *Service) takeCut(ctx context.Context, limit time.Duration) (api.Cut, error) {
+	var ends []api.LogPosition
+	err := s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
+		ends, err = s.endsAtOneMoment(ctx, limit)
+		return err
+	})
+	if err != nil {
+		return api.Cut{}, err
+	}
+	positions, err := s.awaitCommit(ctx, ends)
+	if err != nil {
+		return api.Cut{}, err
+	}
+	return api.Cut{Positions: positions, Ordered: true, Mark: rand.Text()}, nil
 }
 
 // logEnds returns the last committed position of each partition, and the newest protocol in the

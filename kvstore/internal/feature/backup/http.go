@@ -7,25 +7,24 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // maxChangesJSON is enough for a range in each partition of the largest cluster.
 const maxChangesJSON = 256 * topology.MaxPartitions
 
-// Routes returns the routes that a backup needs to keep transactions whole, and those that restore collections.
+// Routes returns the routes that a backup needs to reach one moment, and those that restore collections.
 func (s *Service) Routes() []rest.Route {
 	return []rest.Route{
 		{
 			Path:    api.PathCut,
 			Methods: []rest.Method{rest.Get(s.getCut)},
-			AllKeys: true,
 		},
 		{
 			Path:    api.PathChanges,
 			Methods: []rest.Method{rest.Post(s.postChanges).With(httpcheck.ReadOnly)},
 			Role:    api.RoleReadOnly, // it only reads, although it is a POST
-			AllKeys: true,
 		},
 		{
 			Path:    api.PathLoad,
@@ -56,6 +55,10 @@ func (s *Service) postChanges(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		const example = `{"logs":[{"partition":0,"after":{"epoch":1,"lsn":7}}]}`
 		rest.Fail(w, api.Errorf(api.CodeBadRequest, "body: %v: send JSON like %s", err, example))
+		return
+	}
+	if err := checkSelection(access.From(r.Context()), req); err != nil {
+		rest.Fail(w, err)
 		return
 	}
 	answer, err := s.Changes(r.Context(), req)

@@ -72,7 +72,7 @@ func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading
 }
 
 // logEnd returns the position of the last committed entry, or zero if the replica is not the primary. It
-// waits for no transaction: during a pause none is half done, and before a scan any position will do.
+// waits for no transaction: a cut pauses them itself, and before a scan any position will do.
 func logEnd(ctx context.Context, r *replica.Replica) api.LogPosition {
 	at, err := r.ConfirmedHead(ctx)
 	if err != nil {

@@ -8,14 +8,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// After a cut, transactions run restFactor times as long as it took, within these bounds.
+// After a cut, writes run restFactor times as long as it took, within these bounds.
 const (
 	restFactor = 9
 	minRest    = 100 * time.Millisecond
 	maxRest    = 3 * time.Second
 )
 
-// pacer takes one cut at a time, and rests between them. So no client can stall transactions by
+// pacer takes one cut at a time, and rests between them. So no client can stall writes by
 // asking for cuts. Callers that wait together share a cut, so none starves the others.
 //
 // Invariant: no cut begins before next, and a caller gets only a cut that began after it asked.

@@ -44,8 +44,8 @@ type logsEndpoint = peer.Endpoint[[]api.LogRange, reading]
 var (
 	// bulkLogs is for the calls that a backup may repeat as often as it likes.
 	bulkLogs = newLogsEndpoint(peer.Bulk)
-	// urgentLogs is for the call during a cut. Transactions wait for it, so it must not queue
-	// behind the calls of clients. The pacer allows only one at a time.
+	// urgentLogs is for the calls of a cut. They must not queue behind the calls of clients.
+	// The pacer allows only one at a time.
 	urgentLogs = newLogsEndpoint(peer.Control)
 )
 
@@ -68,6 +68,7 @@ func newLogsEndpoint(lane peer.Lane) *logsEndpoint {
 // PeerRoutes adds the routes on which other nodes ask for cuts and logs.
 func (s *Service) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(cutEndpoint.Pattern(), cutEndpoint.Serve(s.serveCut))
+	mux.Handle(freezeEndpoint.Pattern(), freezeEndpoint.Serve(s.serveFreeze))
 	mux.Handle(bulkLogs.Pattern(), bulkLogs.Serve(s.serveLogs))
 }
 
