@@ -127,6 +127,10 @@ func containers(t *testing.T) http.HandlerFunc {
 			io.WriteString(w, `{"ok":true,"copies":[{"node":"n2","state":"ok"}]}`)
 		case path == api.PathQuarantine:
 			io.WriteString(w, `{"replicas":[{"id":"partition-0-1.2@n2","loss":"certain"}]}`)
+		case path == api.PathCut:
+			io.WriteString(w, orderedCut)
+		case path == api.PathChanges:
+			unchangedLogs(w, r)
 		case path == api.PathClients:
 			fmt.Fprint(w, `{"connections":1}`)
 		case path == api.PathWatch:

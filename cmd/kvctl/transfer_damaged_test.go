@@ -112,8 +112,11 @@ func TestDamagedKeysCostABackupAndAnExportNoOtherKey(t *testing.T) {
 		}
 
 		for name, fill := range map[string]func(){
-			"restore": func() { wantNamed(session.ExitOK, "restore", dir) },
-			"import":  func() { o.run("import", strings.Replace(exported, ".jsonl", ".damaged.jsonl", 1)) },
+			"restore": func() {
+				wantNamed(session.ExitUnequal, "restore", dir)
+				wantNamed(session.ExitOK, "restore", "--allow-partial", dir) // which needs an empty cluster
+			},
+			"import": func() { o.run("import", strings.Replace(exported, ".jsonl", ".damaged.jsonl", 1)) },
 		} {
 			to := kvtest.New(t, singleNode(1))
 			o = operatorOf(t, to)

@@ -25,8 +25,10 @@ func valueInEachPartition(size int) http.HandlerFunc {
 	}
 }
 
-func TestExportWarnsIfItMaySplitATransaction(t *testing.T) {
-	cut := reply(`{"mark":"1"}`)
+// orderedCut is the cut of a cluster with three partitions.
+const orderedCut = `{"ordered":true,"positions":[{"epoch":1,"lsn":1},{"epoch":1,"lsn":1},{"epoch":1,"lsn":1}]}`
+
+func TestExportFailsIfItIsNotOfOneMoment(t *testing.T) {
 	refusal := func(e *api.Error) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { refuse(w, e) }
 	}
@@ -35,35 +37,52 @@ func TestExportWarnsIfItMaySplitATransaction(t *testing.T) {
 		flags  string
 		reason string
 	}{
-		"a small export needs no TMPDIR": {cut: cut},
-		"an old cluster":                 {cut: refusal(api.ErrNotFound), reason: "0.2.0"},
-		"an unfinished upgrade":          {cut: reply(`{}`), reason: "0.2.0"},
-		"missing rights":                 {cut: refusal(api.ErrForbidden), reason: "permission to read all keys"},
+		"a small export needs no TMPDIR": {cut: reply(orderedCut)},
+		"an old cluster":                 {cut: refusal(api.ErrNotFound), reason: "upgrade all nodes"},
+		"an unfinished upgrade":          {cut: reply(`{}`), reason: "upgrade all nodes"},
+		"missing rights in an old one":   {cut: refusal(api.ErrForbidden), reason: "a user who can read all keys"},
 		"the user accepts it":            {cut: refusal(api.ErrForbidden), flags: "--split-transactions"},
 	} {
-		t.Run(name, func(t *testing.T) { expectExportWarning(t, tc.cut, 0, tc.flags, tc.reason) })
+		t.Run(name, func(t *testing.T) { expectExport(t, tc.cut, 0, tc.flags, tc.reason) })
 	}
 }
 
-func TestLargeExportWarnsWithoutATemporaryDirectory(t *testing.T) {
+func TestLargeExportFailsWithoutATemporaryDirectory(t *testing.T) {
 	short.Heavy(t)
-	expectExportWarning(t, reply(`{"mark":"1"}`), 3<<20, "", "TMPDIR")
+	expectExport(t, reply(orderedCut), 3<<20, "", "TMPDIR")
 }
 
-// expectExportWarning exports three values while TMPDIR is missing. Without a reason, it expects no warning.
-func expectExportWarning(t *testing.T, cut http.HandlerFunc, valueSize int, flags, reason string) {
+// expectExport exports three values while TMPDIR is missing. With a reason, it expects an error and no key.
+func expectExport(t *testing.T, cut http.HandlerFunc, valueSize int, flags, reason string) {
 	t.Helper()
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
 	addr := containersBut(t, map[string]http.HandlerFunc{
-		api.PathCut:     cut,
-		api.PathChanges: reply(`{"logs":[{"partition":0,"reached":{"epoch":1,"lsn":1}}]}`),
-		api.PathScan:    valueInEachPartition(valueSize),
+		api.PathCut:  cut,
+		api.PathScan: valueInEachPartition(valueSize),
 	})
 	got := kvctlRun(t, "", strings.Fields("export --prefix k --timeout 1m --endpoints "+addr+" "+flags)...)
-	warned := strings.Contains(got.stderr, "partial transactions")
-	if got.code != session.ExitOK || strings.Count(got.stdout, "\n") != 3 || warned != (reason != "") || !strings.Contains(got.stderr, reason) {
+	wantKeys := 3
+	if reason != "" {
+		wantKeys = 0
+	}
+	succeeded := got.code == session.ExitOK
+	if succeeded != (reason == "") || strings.Count(got.stdout, `"key"`) != wantKeys || !strings.Contains(got.stderr, reason) {
 		t.Errorf("exit code %d, %d bytes, %s", got.code, len(got.stdout), got.stderr)
 	}
+}
+
+// unchangedLogs answers a request for changes, for logs that end at [orderedCut].
+func unchangedLogs(w http.ResponseWriter, r *http.Request) {
+	var request api.ChangesRequest
+	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
+		refuse(w, api.ErrBadRequest)
+		return
+	}
+	var answer api.ChangesAnswer
+	for _, log := range request.Logs {
+		answer.Logs = append(answer.Logs, api.LogChanges{Partition: log.Partition, Reached: api.LogPosition{Epoch: 1, LSN: 1}})
+	}
+	json.NewEncoder(w).Encode(answer)
 }
 
 func TestAFailedExportLeavesTheFileAsItWas(t *testing.T) {

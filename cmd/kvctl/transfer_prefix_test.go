@@ -67,7 +67,8 @@ func TestRestoreOfAPrefixRevivesNoLockAndNoTimer(t *testing.T) {
 		deleteEverything(t, c)
 
 		o.says("restore --prefix lock "+place, "0 keys restored", "locks are not restored")
-		o.says("restore --prefix object "+place, "1 keys restored", "object timers are not restored")
+		o.refused("add --allow-partial", "restore", "--prefix", "object", place)
+		o.says("restore --allow-partial --prefix object "+place, "1 keys restored", "object timers are not restored")
 		wantContent(t, "after the restores", c, want)
 	})
 }

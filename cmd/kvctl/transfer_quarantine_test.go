@@ -126,14 +126,18 @@ func TestTheQuarantineExportCompletesALargeRequest(t *testing.T) {
 		o.says("quarantine export --changed "+file, "10 keys exported")
 
 		// Only one of the two replicas has the decision.
-		warnings := 0
+		incomplete := 0
 		for id := range strings.FieldsSeq(o.run("quarantine", "ls")) {
-			if strings.HasSuffix(id, "@node-3") {
-				warnings += strings.Count(o.try(t.Context(), "", "quarantine", "export", "--id", id, file).stderr, "unknown outcome")
+			if !strings.HasSuffix(id, "@node-3") {
+				continue
+			}
+			got := o.try(t.Context(), "", "quarantine", "export", "--id", id, file)
+			if got.code == session.ExitUnequal && strings.Contains(got.stderr, "unknown outcome") {
+				incomplete++
 			}
 		}
-		if warnings != 1 {
-			t.Errorf("the exports of single replicas have %d warnings, want 1", warnings)
+		if incomplete != 1 {
+			t.Errorf("%d exports of single replicas are incomplete, want 1", incomplete)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -131,4 +132,57 @@ func TestARestoredBankKeepsItsSum(t *testing.T) {
 	check()
 	a.kvctl("restore", backup, "--continue")
 	check()
+}
+
+// Transfers and their timers keep running while kvctl copies the bank.
+func TestABankThatIsCopiedUnderLoadKeepsItsSum(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	const accounts, balance = 10, 1000
+	a := &application{t: t}
+	a.start(gobuild.Program(t, "examples/bank"))
+	for i := range accounts {
+		a.post(fmt.Sprintf("/accounts/%d/deposit", i), new(int64), url.Values{"amount": {fmt.Sprint(balance)}})
+	}
+	backup := filepath.Join(t.TempDir(), "backup")
+	export := filepath.Join(t.TempDir(), "all.jsonl")
+	a.whileTransferring(accounts, func() {
+		a.kvctl("backup", backup)
+		a.kvctl("export", export)
+	})
+
+	for command, source := range map[string]string{"restore": backup, "import": export} {
+		for _, n := range a.nodes {
+			n.End(syscall.SIGKILL)
+		}
+		a.start(a.nodes[0].Binary)
+		a.kvctl(command, source)
+		a.awaitTimers()
+		sum := 0
+		for _, value := range a.values(api.ObjectPrefix + "account/") {
+			var account struct{ Balance int }
+			must(t, "decode an account", json.Unmarshal(value, &account))
+			sum += account.Balance
+		}
+		if sum != accounts*balance {
+			t.Errorf("after the %s, the sum is %d, want %d", command, sum, accounts*balance)
+		}
+	}
+}
+
+// whileTransferring calls f while each account sends transfers to random others.
+func (a *application) whileTransferring(accounts int, f func()) {
+	var stopped atomic.Bool
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stopped.Store(true)
+	for from := range accounts {
+		clients.Go(func() {
+			for !stopped.Load() {
+				form := url.Values{"to": {fmt.Sprint(rand.N(accounts))}, "amount": {fmt.Sprint(1 + rand.N(20))}}
+				a.post(fmt.Sprintf("/accounts/%d/transfer", from), new(int64), form)
+			}
+		})
+	}
+	f()
 }

@@ -22,6 +22,8 @@ type Cluster struct {
 	HasCollections bool
 	// HasLargeValues is false if it has only small ones: see [Record.HasLargeValue].
 	HasLargeValues bool
+	// HasOrderedCuts is false if a node may know neither [api.Cut.Ordered] nor a selection of changes.
+	HasOrderedCuts bool
 	// OutlastLarge calls read, and may repeat it if the large request of another client has made it fail.
 	// The default calls it once.
 	OutlastLarge func(ctx context.Context, read func() error) error
@@ -45,6 +47,7 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 		UUID: status.ClusterUUID, Partitions: status.PartitionCount, HasDatabases: status.Protocol >= protocol.Databases,
 		HasCollections: status.Protocol >= protocol.Collections,
 		HasLargeValues: status.Protocol >= protocol.LargeRequests,
+		HasOrderedCuts: status.Protocol >= protocol.OrderedCuts,
 		OutlastLarge:   readOnce,
 		client:         c.Database(0), remote: cmp.Or(status.Time, now), local: now,
 	}, nil

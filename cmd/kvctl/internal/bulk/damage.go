@@ -11,6 +11,9 @@ import (
 // ErrDamagedKeys ends a command that has done its work for all data that could be read.
 var ErrDamagedKeys = errors.New("the cluster has corrupted data")
 
+// ErrPartial is returned for a backup or an export that lacks data, or may contain a part of a transaction.
+var ErrPartial = errors.New("the data is incomplete")
+
 // DamageAdvice tells the operator what to do about damaged keys.
 const DamageAdvice = "start the nodes that are down and finish any upgrade, which may repair them; " +
 	"then overwrite or delete the keys that stay corrupted"

@@ -77,7 +77,7 @@ func ExitCode(ctx context.Context, err error) int {
 		return ExitUnhealthy
 	case errors.Is(err, api.ErrUnavailable):
 		return ExitUnavailable
-	case errors.Is(err, ErrUnequal), errors.Is(err, bulk.ErrDamagedKeys):
+	case errors.Is(err, ErrUnequal), errors.Is(err, bulk.ErrDamagedKeys), errors.Is(err, bulk.ErrPartial):
 		return ExitUnequal
 	default:
 		return ExitError

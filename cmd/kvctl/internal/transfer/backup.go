@@ -21,9 +21,9 @@ func (k *kvctl) backupCommand() *cobra.Command {
 		Short: "Back up all keys to a directory or an S3 bucket",
 		Long: `Back up all keys to a directory or an S3 bucket while the cluster stays online.
 
-The backup includes every write made before the command started, and no partial transactions.
-It overwrites an interrupted backup at the same location, but never a complete one. Use --continue
-to resume an interrupted backup instead; partitions that were already saved may miss later writes.
+The backup is the store at one moment, near the end of the command. It overwrites an interrupted
+backup at the same location, but never a complete one. Use --continue to resume an interrupted
+backup instead.
 If keys are corrupted, the command saves all readable data, lists those keys, and exits with code 8.
 
 Any S3-compatible service works. kvctl uses the standard AWS settings, such as AWS_ACCESS_KEY_ID,
@@ -43,18 +43,18 @@ AWS_ENDPOINT_URL_S3.`,
 			if err != nil {
 				return session.Usage(err)
 			}
-			return k.withBackup(cmd.Context(), func(c backup.Cluster) error {
-				k.warnOfTimers(cmd.Context(), c, "backup")
+			err = k.withBackup(cmd.Context(), func(c backup.Cluster) error {
 				return backup.Create(cmd.Context(), c, place, backup.Options{BytesPerSecond: bytesPerSecond, Continue: resume, Users: users, SplitTransactions: split, Warn: k.Environment().Warn, Progress: func(m backup.Manifest) {
 					fmt.Fprintf(k.Stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
 				}})
 			})
+			return withSplitAdvice(err)
 		},
 	}
 	cmd.Flags().StringVar(&rate, "rate", "0", "maximum bytes per second, such as 20MiB (at least 64KiB); 0 means unlimited")
-	cmd.Flags().BoolVar(&resume, "continue", false, "resume an interrupted backup; partitions that were already saved may miss later writes")
+	cmd.Flags().BoolVar(&resume, "continue", false, "resume an interrupted backup, keeping the partitions that it has saved")
 	cmd.Flags().BoolVar(&users, "users", false, "include users, their permissions and token hashes (requires the admin role)")
-	cmd.Flags().BoolVar(&split, "split-transactions", false, "allow partial transactions in the backup; use if transactions are stuck or the write rate is too high")
+	cmd.Flags().BoolVar(&split, "split-transactions", false, "copy each partition at a different time, so the backup may contain partial transactions; restoring it needs --allow-partial")
 	cmd.AddCommand(&cobra.Command{
 		Use:   "verify DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Check that a backup is complete and free of corruption",
@@ -71,6 +71,8 @@ AWS_ENDPOINT_URL_S3.`,
 			verdict := "The backup is complete."
 			if gaps := m.Gaps(); gaps != "" {
 				k.Environment().Warn(gaps)
+			}
+			if m.MayLackDatabases() || m.SplitTransactions {
 				verdict = "The files of the backup are intact, but it may lack data."
 			}
 			for _, line := range m.Damage().Lines() {
@@ -84,10 +86,18 @@ AWS_ENDPOINT_URL_S3.`,
 			if m.Epoch == 0 {
 				k.Environment().Warn(backup.NoTokensWarning)
 			}
-			return m.Damage().Err()
+			return m.CheckWhole()
 		},
 	})
 	return cmd
+}
+
+// withSplitAdvice adds the last resort to the error of a backup or an export that has got no cut.
+func withSplitAdvice(err error) error {
+	if errors.Is(err, backup.ErrNoCut) {
+		return fmt.Errorf("%w; --split-transactions needs no such snapshot, but its result may contain partial transactions", err)
+	}
+	return err
 }
 
 // placeToRead returns the place of an existing backup.

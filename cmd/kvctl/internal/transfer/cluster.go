@@ -2,12 +2,10 @@ package transfer
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -41,11 +39,4 @@ func (k *kvctl) connectBulk(ctx context.Context, c *client.Client) (cluster *bul
 		return err
 	})
 	return cluster, err
-}
-
-// warnOfTimers warns if objects may call each other during a backup or an export.
-func (k *kvctl) warnOfTimers(ctx context.Context, c backup.Cluster, result string) {
-	if backup.TimersRun(ctx, c.Client) {
-		fmt.Fprintf(k.Stderr, "warning: the cluster has objects, and the %s may lack or repeat the calls between them that arrive meanwhile: to prevent that, set the key %s two seconds before, and delete it afterwards\n", result, api.TimersPausedKey)
-	}
 }

@@ -31,8 +31,8 @@ func (k *kvctl) exportCommand() *cobra.Command {
 		Short: "Export keys, values and expiration times as JSON Lines or CSV",
 		Long: `Export keys, values and expiration times as JSON Lines or CSV. kvctl import reads both formats.
 
-Like a backup, an export contains no partial transactions. To guarantee this, kvctl buffers a
-compressed copy in TMPDIR until it has read all keys. It warns if it cannot give that guarantee.
+Like a backup, an export is the store at one moment. kvctl buffers a compressed copy in TMPDIR
+until it has read all keys.
 
 FILE is replaced only after the export completes. If keys are corrupted, the command exports all
 readable data, lists those keys, and exits with code 8. In that case it keeps an existing FILE,
@@ -64,6 +64,8 @@ type exporter struct {
 	keys           int
 	// notes counts the warnings of damaged data.
 	notes int
+	// undecided counts the transactions that are left out, because their outcome is unknown.
+	undecided int
 }
 
 // addFileFlags adds the flags that apply to every source.
@@ -106,6 +108,9 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 	if ex.notes > 0 {
 		return fmt.Errorf("%w (warnings: %d): the export in %q omits the corrupted data, and contains everything else: %s",
 			bulk.ErrDamagedKeys, ex.notes, file, bulk.DamageAdvice)
+	}
+	if ex.undecided > 0 {
+		return fmt.Errorf("%w: the export in %q omits transactions of unknown outcome, and contains everything else", bulk.ErrPartial, file)
 	}
 	return nil
 }
@@ -160,10 +165,10 @@ func (ex *exporter) create(file string, write func(io.Writer) error) (written st
 	return written, err
 }
 
-// nameFor returns the name for a finished export. One that lacks damaged keys does not replace an
-// earlier export, which may have the last copy of them. Beside all.csv, it becomes all.damaged.csv.
+// nameFor returns the name for a finished export. One that lacks data does not replace an
+// earlier export, which may have the last copy of it. Beside all.csv, it becomes all.damaged.csv.
 func (ex *exporter) nameFor(file string) string {
-	if info, err := os.Stat(file); ex.notes == 0 || err != nil || info.Size() == 0 {
+	if info, err := os.Stat(file); ex.notes+ex.undecided == 0 || err != nil || info.Size() == 0 {
 		return file
 	}
 	ending := filepath.Ext(file)

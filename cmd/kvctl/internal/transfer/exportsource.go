@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
@@ -21,7 +20,7 @@ type exportSource interface {
 	Close()
 }
 
-// openSource returns a source that keeps transactions whole, or else warns.
+// openSource returns the keys of one moment, unless the user has allowed partial transactions.
 func (ex *exporter) openSource(ctx context.Context, c backup.Cluster) (exportSource, error) {
 	cluster, err := ex.connectBulk(ctx, c.Client)
 	if err != nil {
@@ -32,26 +31,15 @@ func (ex *exporter) openSource(ctx context.Context, c backup.Cluster) (exportSou
 	if ex.Database.Given {
 		keys.Database = ex.Database.Number
 	}
-	if keys.Has(bulk.Record{Key: api.ObjectPrefix}) {
-		ex.warnOfTimers(ctx, c, "export")
-	}
 	if ex.split {
 		return newDirectScan(ctx, cluster, keys)
 	}
 	ex.report.begin("reading", 0)
-	whole, failure := backup.TakeCopy(ctx, c, cluster, backup.CopyOptions{Keys: keys, Advance: ex.report.advance, Warn: ex.warn})
-	if failure == nil {
-		return whole, nil
-	}
-	if ctx.Err() != nil {
-		return nil, failure
-	}
-	direct, err := newDirectScan(ctx, cluster, keys)
+	whole, err := backup.TakeCopy(ctx, c, cluster, backup.CopyOptions{Keys: keys, Advance: ex.report.advance, Warn: ex.warn})
 	if err != nil {
-		return nil, err
+		return nil, withSplitAdvice(err)
 	}
-	ex.warn(fmt.Sprintf("this export reads each partition at a different time, so it may contain partial transactions: %v", failure))
-	return direct, nil
+	return whole, nil
 }
 
 func (ex *exporter) warn(message string) {

@@ -84,7 +84,9 @@ func (k *kvctl) quarantineExportCommand() *cobra.Command {
 Clients may have written these keys since the loss. kvctl import adds the missing keys, and lists
 those that have another value now. Review them before you use --overwrite.
 
-A lost deletion has no row: its key is in the cluster, but not in the export of its partition.`,
+A lost deletion has no row: its key is in the cluster, but not in the export of its partition.
+If keys are corrupted, or the outcome of a transaction is unknown, the command exports the rest
+and exits with code 8.`,
 		Example: "  kvctl quarantine export --changed lost.jsonl\n  kvctl import --dry-run lost.jsonl",
 		Args:    session.Optional("FILE"),
 		RunE:    ex.runCommand,

@@ -66,6 +66,7 @@ func (s *quarantineSource) open(ctx context.Context, c backup.Cluster) (_ export
 	for _, r := range s.replicas {
 		s.findColumns(s.transactions.committedWrites(r))
 		if count := s.transactions.undecided(r); count > 0 {
+			s.exporter.undecided += count
 			s.exporter.warn(fmt.Sprintf("%s: the export omits transactions of unknown outcome (%d). "+
 				"Another replica may have the outcome: export without --id, while all nodes are up", r.ID, count))
 		}

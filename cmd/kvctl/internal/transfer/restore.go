@@ -20,8 +20,11 @@ func (k *kvctl) restoreCommand() *cobra.Command {
 of the original cluster. Add --users to restore users too.
 
 Use --prefix to undo kvctl del --prefix in a live cluster. This restores only the keys with that
-prefix, in database 0 or the one selected by --db. It never overwrites a key, and it skips locks
-and object timers. A key that exists when the restore reaches it is left to the application.
+prefix, in database 0 or the one selected by --db. It never overwrites a key, and it skips locks.
+A key that exists when the restore reaches it is left to the application.
+
+The command fails before it writes if the backup lacks corrupted keys, if it was made with
+--split-transactions, or if the prefix includes object timers. --allow-partial restores the rest.
 
 If the cluster rejects a key, the other keys are still restored. The command then fails and names it.`,
 		Example: "  kvctl restore /backups/monday --users\n  kvctl restore /backups/monday --prefix user/",
@@ -58,6 +61,7 @@ If the cluster rejects a key, the other keys are still restored. The command the
 		},
 	}
 	cmd.Flags().BoolVar(&o.Continue, "continue", false, "resume an interrupted restore, keeping existing keys")
+	cmd.Flags().BoolVar(&o.AllowPartial, "allow-partial", false, "restore although data is missing, or transactions may be partial")
 	cmd.Flags().BoolVar(&o.Users, "users", false, "restore users from a backup made with --users (requires the admin role)")
 	cmd.Flags().Uint64Var(&o.TokensAbove, "tokens-above", 0, "highest fencing token that other systems have seen, if it is newer than the backup")
 	cmd.Flags().StringVar(&o.Keys.Prefix, "prefix", "", "restore only missing keys with this prefix; the cluster can be in use")

@@ -1,7 +1,7 @@
 // Package backup copies all keys of a cluster into files, and back into any empty cluster.
 //
-// A backup has one file for each partition, as of one moment, and a [Manifest]. The moments are
-// such that the files hold each transaction wholly or not at all. A file is compressed with zstd.
+// A backup has one file for each partition, and a [Manifest]. All files have the keys of the same
+// moment. A file is compressed with zstd.
 // Each line is a JSON object with a key, its value, the time when it expires, if any, and its
 // database, unless that is 0. Keys and values that are not text are in base64, as in the HTTP API.
 // A collection has its elements in place of a value, in one line or in several.
@@ -50,9 +50,9 @@ type Manifest struct {
 	// Cluster is the UUID of the cluster, and Partitions the number of its partitions.
 	Cluster    string `json:"cluster"`
 	Partitions int    `json:"partitions"`
-	// Mark is the [api.Cut.Mark] that all files fit. It is empty if the cluster had no transactions
-	// across partitions, or if an earlier release made the backup.
-	Mark string `json:"mark,omitempty"`
+	// Moment is when the cluster had the keys of all files. It is zero with SplitTransactions, and before
+	// release 0.7.0, whose files keep transactions whole but are from different times.
+	Moment time.Time `json:"moment,omitzero"`
 	// SplitTransactions is set if the user has accepted half a transaction.
 	SplitTransactions bool `json:"split_transactions,omitempty"`
 	// Files are the partitions that are complete, in their order.
@@ -79,8 +79,12 @@ func (m *Manifest) isEmpty() bool {
 	return len(m.Files) == 0 && m.Users == nil && (m.Unfinished == nil || m.Unfinished.Last == nil && len(m.Unfinished.Changes) == 0)
 }
 
-// Taken returns the time of the oldest file. The backup has every write from before it.
+// Taken returns the moment of the backup, or else the time of its oldest file. The backup has every write
+// from before it.
 func (m *Manifest) Taken() time.Time {
+	if !m.Moment.IsZero() {
+		return m.Moment
+	}
 	var oldest time.Time
 	for _, f := range m.Files {
 		if oldest.IsZero() || f.Taken.Before(oldest) {
@@ -115,11 +119,11 @@ type Cluster struct {
 
 // Verify reads a whole backup, and returns an error if it is incomplete or damaged.
 func Verify(ctx context.Context, from Place) (Manifest, error) {
-	return verify(ctx, from, true)
+	return verify(ctx, from, true, func(bulk.Record) {})
 }
 
-// verify reads the keys of a backup, and on request its users.
-func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
+// verify reads the keys of a backup, and on request its users. It calls visit concurrently for the keys.
+func verify(ctx context.Context, from Place, withUsers bool, visit func(bulk.Record)) (Manifest, error) {
 	m, err := readManifest(ctx, from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, fmt.Errorf("%s has no backup: %w", from, err)
@@ -135,7 +139,7 @@ func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 			return m, fmt.Errorf("%s in %s is corrupted: it names %s, which belongs to an unfinished backup", manifestName, from, f.Name)
 		}
 	}
-	if err := verifyFiles(ctx, from, m.Files); err != nil {
+	if err := verifyFiles(ctx, from, m.Files, visit); err != nil {
 		return m, err
 	}
 	if withUsers && m.Users != nil {
@@ -150,7 +154,7 @@ func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 const maxParallelFiles = 4
 
 // verifyFiles decodes the files of partitions in parallel, and stops at the first error.
-func verifyFiles(ctx context.Context, from Place, files []File) error {
+func verifyFiles(ctx context.Context, from Place, files []File, visit func(bulk.Record)) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(min(runtime.GOMAXPROCS(0), maxParallelFiles))
 	if slices.ContainsFunc(files, func(f File) bool { return f.LargeValues }) {
@@ -161,7 +165,10 @@ func verifyFiles(ctx context.Context, from Place, files []File) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			return readFile(ctx, from, f, func(bulk.Record) error { return ctx.Err() })
+			return readFile(ctx, from, f, func(r bulk.Record) error {
+				visit(r)
+				return ctx.Err()
+			})
 		})
 	}
 	return group.Wait()

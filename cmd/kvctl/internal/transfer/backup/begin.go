@@ -41,6 +41,10 @@ func (r *run) begin(ctx context.Context) error {
 	case r.source.HasDatabases && slices.ContainsFunc(r.manifest.Files, File.hasOnlyDatabase0):
 		r.Warn(fmt.Sprintf("the kvctl of release 0.1.0 has copied only database 0 to %s, so the backup begins again", r.to))
 		r.startOver()
+	case r.unfinished.AtCut && r.manifest.Moment.IsZero() && !r.SplitTransactions:
+		// Some of its files may have assembled collections, to which no further changes can be applied.
+		r.Warn(fmt.Sprintf("the partitions in %s are not from one moment, so the backup begins again", r.to))
+		r.startOver()
 	default:
 		return r.resume(ctx)
 	}
@@ -80,8 +84,6 @@ func (r *run) resume(ctx context.Context) error {
 		r.obsolete = []string{r.manifest.Users.Name}
 	}
 	if r.SplitTransactions && !r.unfinished.AtCut {
-		r.manifest.Mark = ""
-		r.unfinished.Following = false
 		for p := range r.unfinished.Logs {
 			r.unfinished.Logs[p] = Log{First: len(r.unfinished.Changes)}
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// set writes a key in each partition without a transaction, so the mark of the cuts stays.
+// set writes a key in each partition without a transaction.
 func (m *model) set(value string) {
 	for p := range m.logs {
 		m.logs[p] = append(m.logs[p], api.Change{Key: []byte{byte('a' + p)}, Value: []byte(value)})
@@ -99,6 +99,17 @@ func TestRepeatedBackupHasEveryEarlierWrite(t *testing.T) {
 			m.set("a day later")
 			m.finish(1)
 		},
+		"it does not continue what has ended at no moment": func(m *model) {
+			m.finish(0)
+			m.edit(func(manifest *Manifest) {
+				manifest.Moment = time.Time{}
+				manifest.Unfinished = &Unfinished{Last: &manifest.Files[2], AtCut: true}
+				manifest.Files = manifest.Files[:2]
+			})
+			m.set("a day later")
+			m.resume = true
+			m.finish(1)
+		},
 		"it does not continue what lacks databases": func(m *model) {
 			m.interrupt()
 			m.edit(func(manifest *Manifest) {
@@ -132,7 +143,7 @@ func TestRepeatedBackupHasEveryEarlierWrite(t *testing.T) {
 		"it keeps the old partitions if it gets no cut": func(m *model) {
 			m.interrupt()
 			m.fault = func(string) error { return api.ErrUnavailable }
-			m.refuses("--split-transactions")
+			m.refuses("snapshot of one moment")
 		},
 		"it deletes only files of a backup": func(m *model) {
 			m.interrupt()

@@ -3,8 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -13,15 +13,19 @@ import (
 // copyMemory is how much of the compressed keys a [Copy] holds without a temporary file.
 const copyMemory = 8 << 20
 
-// Copy is a temporary backup of some keys, for an export. It has each transaction wholly or not at all.
+// Copy is a temporary backup of some keys, for an export. It has the keys of one moment.
 type Copy struct {
 	run     *run
 	files   *buffers[string]
 	changes *buffers[int]
+	// ended is when the last changes were read. These lack the values that had expired by then, so the
+	// copy leaves out the other such values too.
+	ended time.Time
 }
 
 // CopyOptions are the options of [TakeCopy].
 type CopyOptions struct {
+	// Keys selects the keys. Of all databases, the copy leaves out those that the user may not read.
 	Keys bulk.Selection
 	// Advance is called for each key that is copied, on another goroutine.
 	Advance func()
@@ -34,7 +38,10 @@ type CopyOptions struct {
 func TakeCopy(ctx context.Context, c Cluster, source *bulk.Cluster, o CopyOptions) (*Copy, error) {
 	files := newBuffers[string](copyMemory)
 	r := newRun(c, source, temporaryPlace{files}, Options{Warn: o.Warn, Progress: func(Manifest) {}})
-	r.keys = o.Keys
+	r.prefix = o.Keys.Prefix
+	if o.Keys.Database != api.AllDatabases {
+		r.databases = []int{o.Keys.Database}
+	}
 	r.advance = o.Advance
 	taken := &Copy{run: r, files: files, changes: newBuffers[int](flushBytes)}
 	if err := taken.fill(ctx); err != nil {
@@ -45,19 +52,45 @@ func TakeCopy(ctx context.Context, c Cluster, source *bulk.Cluster, o CopyOption
 }
 
 func (c *Copy) fill(ctx context.Context) error {
-	cut, err := c.run.takeCut(ctx)
-	switch {
-	case errors.Is(err, api.ErrForbidden):
-		return fmt.Errorf("a transactionally consistent snapshot requires permission to read all keys in all databases: %w", err)
-	case err != nil:
+	err := c.run.checkCut(ctx)
+	if err == nil {
+		err = c.run.selectReadable(ctx)
+	}
+	if errors.Is(err, api.ErrForbidden) && !c.run.source.HasOrderedCuts {
+		return errBeforeOrderedCuts("export as a user who can read all keys in all databases, upgrade all nodes")
+	}
+	if err != nil {
 		return err
-	case cut.Mark == "":
-		return errors.New("a transactionally consistent snapshot requires all nodes to run release 0.2.0 or later")
 	}
 	if err := c.run.copyAll(ctx); err != nil {
 		return err
 	}
+	c.ended = c.run.source.Now()
 	return c.run.sortChanges(ctx, c.changes)
+}
+
+// selectReadable limits a run for all databases to those that the user may read.
+func (r *run) selectReadable(ctx context.Context) error {
+	probe := []api.LogRange{{Partition: 0}}
+	_, refusal := r.askChanges(ctx, probe)
+	if len(r.databases) > 0 || !errors.Is(refusal, api.ErrForbidden) {
+		return refusal
+	}
+	var readable []int
+	for database := range api.Databases {
+		r.databases = []int{database}
+		switch _, err := r.askChanges(ctx, probe); {
+		case err == nil:
+			readable = append(readable, database)
+		case !errors.Is(err, api.ErrForbidden):
+			return err
+		}
+	}
+	if len(readable) == 0 {
+		return refusal
+	}
+	r.databases = readable
+	return nil
 }
 
 // HasDatabases reports whether the copy has seen a key outside database 0.
@@ -74,6 +107,7 @@ func (c *Copy) HasCollections(context.Context) (bool, error) {
 
 // Scan calls use once for each string, for each part of a collection, and for each note. It needs no cluster.
 func (c *Copy) Scan(ctx context.Context, use func(bulk.Record) error) error {
+	expired := false // applies to all parts of a collection
 	for p := range c.run.manifest.Files {
 		for record, err := range c.run.recordsAtCut(ctx, p, c.changes) {
 			if err != nil {
@@ -81,6 +115,13 @@ func (c *Copy) Scan(ctx context.Context, use func(bulk.Record) error) error {
 			}
 			if err := ctx.Err(); err != nil {
 				return err
+			}
+			isNote := record.Note() != ""
+			if record.BeginsKey() && !isNote {
+				expired = !record.Expires.IsZero() && !record.Expires.After(c.ended)
+			}
+			if expired && !isNote {
+				continue
 			}
 			if err := use(record); err != nil {
 				return err

@@ -60,9 +60,9 @@ func TestCopyHasTheSelectedKeysOfOneCut(t *testing.T) {
 
 func TestCopyNeedsACut(t *testing.T) {
 	for refusal, want := range map[error]string{
-		api.ErrNotFound:    "release 0.2.0",
-		api.ErrForbidden:   "permission to read all keys",
-		api.ErrUnavailable: "cannot provide a transactionally consistent snapshot",
+		api.ErrNotFound:    "upgrade all nodes",
+		api.ErrForbidden:   "a user who can read all keys",
+		api.ErrUnavailable: "cannot provide a snapshot of one moment",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t, 1)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 type Options struct {
 	// BytesPerSecond is MinRate or more, or 0 for no limit. It does not limit the changes.
 	BytesPerSecond int64
-	// Continue keeps the files of an interrupted backup, which may lack later writes.
+	// Continue keeps the files of an interrupted backup, and rolls them forward.
 	Continue bool
 	// Users adds the users, with the hashes of their tokens.
 	Users bool
@@ -36,9 +35,11 @@ type run struct {
 	to      Place
 	// throttle is nil without a rate.
 	throttle *bulk.Throttle
-	// keys selects what the run copies, and advance is called for each of them.
-	keys    bulk.Selection
-	advance func()
+	// The run copies the keys with the prefix in the databases, or in all if there are none. It calls
+	// advance for each of them.
+	prefix    string
+	databases []int
+	advance   func()
 
 	// The manifest has all files here, and no Unfinished. [run.save] puts both together.
 	manifest   Manifest
@@ -47,8 +48,6 @@ type run struct {
 	saved string
 	// obsolete are the files of an interrupted backup that the run does not keep.
 	obsolete []string
-	// upgraded is set once source is from a time when the cluster had transactions.
-	upgraded bool
 	// copying is the partition that is being copied, or -1.
 	copying int
 	// copies counts how often this run has copied each partition.
@@ -56,13 +55,12 @@ type run struct {
 	follower
 }
 
-// Create writes a backup that has every write from before the call. It replaces an interrupted
+// Create writes a backup of the cluster at one moment during the call. It replaces an interrupted
 // backup in the place, unless [Options.Continue] is set.
 //
-// It copies one partition after the other. If no transaction across partitions commits meanwhile,
-// that is the backup. Otherwise it follows the logs of the copied partitions, ends at an [api.Cut],
-// and merges the changes into the files. If a log does not reach back far enough, it copies that
-// partition again.
+// It copies one partition after the other, and follows the logs of those that it has copied. It ends at
+// an [api.Cut], and merges the changes into the files. If a log does not reach back far enough, it copies
+// that partition again.
 //
 // Damaged keys do not stop it. It warns of each, completes the backup with all that it can read, and
 // then returns [bulk.ErrDamagedKeys].
@@ -80,11 +78,7 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 			return err
 		}
 	}
-	err = r.complete(ctx)
-	if errors.Is(err, errNoCut) {
-		return fmt.Errorf("%w; if the cluster cannot finish its transactions, --split-transactions makes a backup that may contain partial ones", err)
-	}
-	if err != nil {
+	if err := r.complete(ctx); err != nil {
 		return err
 	}
 	o.Progress(r.manifest)
@@ -95,8 +89,7 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 func newRun(c Cluster, source *bulk.Cluster, to Place, o Options) *run {
 	r := &run{
 		Options: o, cluster: c, source: source, to: to, throttle: bulk.NewThrottle(o.BytesPerSecond),
-		keys: bulk.Selection{Database: api.AllDatabases}, advance: func() {},
-		copying: -1, copies: make([]int, source.Partitions),
+		advance: func() {}, copying: -1, copies: make([]int, source.Partitions),
 	}
 	r.reset()
 	return r
@@ -111,8 +104,8 @@ func (r *run) reset() {
 
 // complete does all that the backup still needs.
 func (r *run) complete(ctx context.Context) error {
-	if !r.unfinished.AtCut {
-		if _, err := r.takeCut(ctx); err != nil {
+	if !r.unfinished.AtCut && !r.SplitTransactions {
+		if err := r.checkCut(ctx); err != nil {
 			return err
 		}
 	}
@@ -140,8 +133,7 @@ func (r *run) complete(ctx context.Context) error {
 	return nil
 }
 
-// copyAll follows the first [run.takeCut]. It ends when all files, together with their changes, hold
-// each transaction wholly or not at all.
+// copyAll ends when all files, together with their changes, have the keys of one cut.
 func (r *run) copyAll(ctx context.Context) error {
 	tick := time.NewTicker(followEvery)
 	defer tick.Stop()
@@ -164,40 +156,11 @@ func (r *run) missing() int {
 	switch {
 	case len(r.manifest.Files) < r.manifest.Partitions:
 		return len(r.manifest.Files)
-	case r.unfinished.Following:
-		return slices.Index(r.reached, api.LogPosition{})
-	default:
+	case r.SplitTransactions:
 		return -1
+	default:
+		return slices.Index(r.reached, api.LogPosition{})
 	}
-}
-
-var errNoCut = errors.New("the cluster cannot provide a transactionally consistent snapshot")
-
-// takeCut asks for a cut. The run begins to follow the logs if its mark shows a transaction.
-func (r *run) takeCut(ctx context.Context) (cut api.Cut, err error) {
-	if r.SplitTransactions {
-		return cut, nil
-	}
-	err = r.cluster.OutlastLarge(ctx, func() error { return r.cluster.Call(ctx, http.MethodGet, api.PathCut, nil, &cut) })
-	switch {
-	case errors.Is(err, api.ErrUnavailable) && ctx.Err() == nil:
-		return cut, fmt.Errorf("%w: %w", errNoCut, err)
-	case err != nil && !errors.Is(err, api.ErrNotFound): // a release lacks the route, and the transactions
-		return cut, err
-	case len(r.manifest.Files) == 0 && r.copying < 0:
-		r.manifest.Mark = cut.Mark
-	case cut.Mark != r.manifest.Mark:
-		r.manifest.Mark, r.unfinished.Following = "", true
-	}
-	if cut.Mark != "" && !r.upgraded {
-		// What the cluster has may have changed with its protocol, since the run has connected.
-		source, err := bulk.Connect(ctx, r.cluster.Client)
-		if err != nil {
-			return cut, err
-		}
-		r.source, r.upgraded = source, true
-	}
-	return cut, nil
 }
 
 // copyPartition writes the file of a partition. Meanwhile, it keeps up with the cluster at each tick.
@@ -207,7 +170,7 @@ func (r *run) copyPartition(ctx context.Context, p int, tick <-chan time.Time) e
 		return fmt.Errorf("partition %d was copied %d times, and each time its later changes were no longer in the WAL: rerun the command when the cluster has fewer writes or moves, or raise LOG_RETAIN_BYTES", p, bulk.SnapshotAttempts)
 	}
 	if again {
-		r.Warn(fmt.Sprintf("partition %d is copied again: transactions may have changed it since it was saved, and those changes are not available", p))
+		r.Warn(fmt.Sprintf("partition %d is copied again: its changes since it was saved are no longer in the WAL", p))
 	}
 	if err := r.startLog(ctx, p); err != nil {
 		return err
@@ -270,39 +233,26 @@ func (r *run) writePartition(ctx context.Context, source *bulk.Cluster, partitio
 // snapshot returns the records of a new snapshot of a partition, at the rate of the run.
 func (r *run) snapshot(ctx context.Context, source *bulk.Cluster, partition int) bulk.Records {
 	return func(yield func(bulk.Record, error) bool) {
-		for record, err := range source.Snapshot(ctx, partition, r.keys, r.throttle) {
-			if err == nil {
-				r.advance()
-			}
-			if !yield(record, err) {
-				return
+		for _, keys := range r.selections() {
+			for record, err := range source.Snapshot(ctx, partition, keys, r.throttle) {
+				if err == nil {
+					r.advance()
+				}
+				if !yield(record, err) || err != nil {
+					return
+				}
 			}
 		}
 	}
 }
 
-// reachCut takes a cut, and reads the changes up to it. It sets AtCut unless a log lacks some.
-func (r *run) reachCut(ctx context.Context) (err error) {
-	cut, err := r.takeCut(ctx)
-	if err != nil {
-		return err
+// selections returns the keys that the run copies, in the parts that one scan can read.
+func (r *run) selections() (all []bulk.Selection) {
+	if len(r.databases) == 0 {
+		return []bulk.Selection{{Database: api.AllDatabases, Prefix: r.prefix}}
 	}
-	if r.unfinished.Following {
-		if len(cut.Positions) != r.manifest.Partitions {
-			return fmt.Errorf("the cluster returned snapshot positions for %d partitions, but has %d: rerun the command when all nodes run the same release", len(cut.Positions), r.manifest.Partitions)
-		}
-		if err := r.readLogs(ctx, cut.Positions); err != nil || r.missing() >= 0 {
-			return err
-		}
-		if err := r.flush(ctx); err != nil {
-			return err
-		}
+	for _, database := range r.databases {
+		all = append(all, bulk.Selection{Database: database, Prefix: r.prefix})
 	}
-	if r.manifest.Epoch, err = highestEpoch(ctx, r.cluster); err != nil {
-		return err
-	}
-	r.manifest.Mark = cut.Mark
-	r.manifest.SplitTransactions = r.SplitTransactions
-	r.unfinished.AtCut = true
-	return nil
+	return all
 }

@@ -44,9 +44,9 @@ type model struct {
 	// logs have one change in each entry. dropped is how many entries each has lost.
 	logs    [modelPartitions][]api.Change
 	dropped [modelPartitions]int
-	// old is set for a release without transactions. busy lets each request commit some.
-	old, busy    bool
-	transactions int
+	// old is set for release 0.1.0, which has no cuts, and unordered for 0.6.0. busy lets each request commit.
+	old, unordered, busy bool
+	transactions         int
 	// atCut is the state at the last cut, and scans counts the copies of partitions.
 	atCut map[string]string
 	scans int
@@ -137,6 +137,9 @@ func isScanned(query url.Values, key string) bool {
 
 // call answers the routes for cuts and changes. An answer has a few changes of one partition.
 func (m *model) call(ctx context.Context, _, path string, body, answer any) error {
+	if path == api.PathCut {
+		_ = sleep.For(ctx, 100*time.Millisecond) // the cooldown between cuts
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := errors.Join(ctx.Err(), m.fault(path)); err != nil {
@@ -151,7 +154,7 @@ func (m *model) call(ctx context.Context, _, path string, body, answer any) erro
 	position := func(lsn int) api.LogPosition { return api.LogPosition{Epoch: 1, LSN: uint64(lsn)} }
 	if cut, ok := answer.(*api.Cut); ok {
 		m.atCut = m.state(m.logs[:]...)
-		*cut = api.Cut{Mark: strconv.Itoa(m.transactions), Positions: slices.Repeat([]api.LogPosition{position(m.transactions)}, modelPartitions)}
+		*cut = api.Cut{Ordered: !m.unordered, Positions: slices.Repeat([]api.LogPosition{position(len(m.logs[0]))}, modelPartitions)}
 		return nil
 	}
 	ranges := body.(api.ChangesRequest).Logs
@@ -269,9 +272,9 @@ func TestBackupHasTheStateOfOneCutDespiteFaults(t *testing.T) {
 
 func TestContinuedBackupKeepsTheFilesThatFit(t *testing.T) {
 	for name, story := range map[string]func(*testing.T, *model){
-		"without transactions, it needs no log": func(_ *testing.T, m *model) {
+		"it adds the single writes since the interruption": func(_ *testing.T, m *model) {
 			m.interrupt()
-			m.dropped = [modelPartitions]int{99, 99, 99}
+			m.set("a day later")
 			m.finish(0)
 		},
 		"it copies only a partition whose log is gone": func(_ *testing.T, m *model) {
@@ -281,23 +284,26 @@ func TestContinuedBackupKeepsTheFilesThatFit(t *testing.T) {
 			m.dropped[1] = m.transactions
 			m.finish(1)
 		},
-		"a release has no transactions": func(_ *testing.T, m *model) {
-			m.old, m.atCut = true, m.state(m.logs[:]...)
+		"release 0.1.0 has no cuts": func(_ *testing.T, m *model) {
+			m.old = true
+			m.refuses("upgrade all nodes")
+		},
+		"release 0.6.0 has one moment while no client writes": func(_ *testing.T, m *model) {
+			m.unordered = true
 			m.interrupt()
+			m.set("a day later")
 			m.finish(0)
 		},
-		"the cluster is upgraded meanwhile": func(_ *testing.T, m *model) {
-			m.old, m.fault = true, func(string) error {
-				m.old = m.scans < modelPartitions
-				m.busy = !m.old
-				return nil
-			}
-			m.finish(modelPartitions)
+		"release 0.6.0 has none while clients write": func(_ *testing.T, m *model) {
+			m.unordered = true
+			m.interrupt()
+			m.busy = true
+			m.refuses("stop the clients that write")
 		},
 		"a release has begun the backup": func(t *testing.T, m *model) {
 			m.interrupt()
 			manifest, err := readManifest(t.Context(), m.place)
-			manifest.Mark, manifest.Unfinished = "", nil
+			manifest.Unfinished = nil
 			if err := errors.Join(err, (&run{to: m.place, saved: manifest.sum}).write(t.Context(), manifest)); err != nil {
 				t.Fatal(err)
 			}
@@ -327,12 +333,12 @@ func TestContinuedBackupKeepsTheFilesThatFit(t *testing.T) {
 			m.busy = true
 			m.interrupt()
 			m.fault = func(string) error { return api.ErrUnavailable }
-			if _, err := m.backup(time.Hour); err == nil || !strings.Contains(err.Error(), "--split-transactions") {
+			if _, err := m.backup(time.Hour); !errors.Is(err, ErrNoCut) {
 				t.Fatal(err)
 			}
 			m.split = true
 			warnings, err := m.backup(time.Hour)
-			if manifest, damage := Verify(t.Context(), m.place); err != nil || damage != nil || manifest.Mark != "" || len(warnings) > 0 {
+			if manifest, damage := Verify(t.Context(), m.place); err != nil || damage != nil || manifest.CheckWhole() == nil || len(warnings) > 0 {
 				t.Errorf("%+v, %v, %v, %q", manifest, err, damage, warnings)
 			}
 		},

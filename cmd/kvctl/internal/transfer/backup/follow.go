@@ -15,8 +15,6 @@ import (
 const (
 	// followEvery is how often a run reads the logs.
 	followEvery = 500 * time.Millisecond
-	// markEvery is how often a run that does not follow the logs yet asks whether it must.
-	markEvery = 5 * time.Second
 	// Changes are written to a file after flushEvery, or when they take flushBytes of memory.
 	flushEvery = 10 * time.Second
 	flushBytes = 32 << 20
@@ -46,8 +44,8 @@ type follower struct {
 	// pending has the last change of each key, by partition and identity. size is its memory.
 	pending []map[string]change
 	size    int
-	// flushed is when changes were last written, and marked when the mark was last compared.
-	flushed, marked time.Time
+	// flushed is when changes were last written.
+	flushed time.Time
 }
 
 func newFollower(logs []Log) follower {
@@ -62,7 +60,7 @@ func newFollower(logs []Log) follower {
 // have some later changes already. That does no harm, because a change holds the whole value.
 func (r *run) startLog(ctx context.Context, p int) error {
 	var at api.LogPosition
-	if r.manifest.Mark != "" || r.unfinished.Following {
+	if !r.SplitTransactions {
 		logs, err := r.askChanges(ctx, []api.LogRange{{Partition: p}})
 		if err != nil {
 			return err
@@ -76,18 +74,14 @@ func (r *run) startLog(ctx context.Context, p int) error {
 
 // keepUp reads the logs before the nodes drop them. It outlasts a cluster that is unavailable,
 // because the copy of a partition may not need the missing part.
-func (r *run) keepUp(ctx context.Context) (err error) {
-	if !r.unfinished.Following && time.Since(r.marked) >= markEvery {
-		_, err = r.takeCut(ctx)
-		r.marked = time.Now()
+func (r *run) keepUp(ctx context.Context) error {
+	if r.SplitTransactions {
+		return nil
 	}
-	if r.unfinished.Following {
-		err = r.readLogs(ctx, nil)
-	}
-	if err != nil && !errors.Is(err, api.ErrUnavailable) {
+	if err := r.readLogs(ctx, nil); err != nil && !errors.Is(err, api.ErrUnavailable) {
 		return err
 	}
-	if r.unfinished.Following && time.Since(r.flushed) >= flushEvery {
+	if time.Since(r.flushed) >= flushEvery {
 		return r.flush(ctx)
 	}
 	return nil
@@ -139,6 +133,10 @@ func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
 func (r *run) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.LogChanges, error) {
 	var answer api.ChangesAnswer
 	request := api.ChangesRequest{Logs: ranges, Pieces: r.source.HasCollections}
+	if r.source.HasOrderedCuts {
+		request.Prefix = []byte(r.prefix)
+		request.Databases = r.databases
+	}
 	if err := r.cluster.Call(ctx, http.MethodPost, api.PathChanges, request, &answer); err != nil {
 		return nil, fmt.Errorf("read the changes during the backup: %w", err)
 	}
@@ -154,9 +152,10 @@ func (r *run) add(l api.LogChanges) (err error) {
 	if r.reached[p] = l.Reached; r.pending[p] == nil && len(l.Changes) > 0 {
 		r.pending[p] = map[string]change{}
 	}
+	selections := r.selections()
 	for _, c := range l.Changes {
 		record, err := bulk.RecordOf(c, now)
-		if !r.keys.Has(record) {
+		if !slices.ContainsFunc(selections, func(keys bulk.Selection) bool { return keys.Has(record) }) {
 			continue
 		}
 		if err != nil {

@@ -1,6 +1,9 @@
 package backup
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestGapsNameWhatABackupMayLack(t *testing.T) {
 	old := File{Name: "partition-0-20300102T030405.123456789.ndjson.zst"}
@@ -9,11 +12,10 @@ func TestGapsNameWhatABackupMayLack(t *testing.T) {
 		manifest Manifest
 		want     string
 	}{
-		"with a cut":            {Manifest{Epoch: 1, Mark: "1", Files: []File{recent}}, ""},
-		"of a cluster of 0.1.0": {Manifest{Epoch: 1, Files: []File{recent}}, ""},
-		"without a cut":         {Manifest{Epoch: 1, SplitTransactions: true, Files: []File{recent}}, splitWarning},
-		"made by 0.1.0":         {Manifest{Files: []File{old}}, oldKvctlWarning},
-		"begun by 0.1.0":        {Manifest{Epoch: 1, Files: []File{old, recent}}, oldKvctlWarning},
+		"of one moment":  {Manifest{Epoch: 1, Moment: time.Unix(1, 0), Files: []File{recent}}, ""},
+		"made by 0.6.0":  {Manifest{Epoch: 1, Files: []File{recent}}, unorderedWarning},
+		"made by 0.1.0":  {Manifest{Files: []File{old}}, oldKvctlWarning},
+		"begun by 0.1.0": {Manifest{Epoch: 1, Files: []File{old, recent}}, oldKvctlWarning},
 	} {
 		if got := tc.manifest.Gaps(); got != tc.want {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // Restored says what a restore has done.
@@ -28,6 +31,8 @@ type RestoreOptions struct {
 	Keys bulk.Selection
 	// Continue accepts a cluster that has keys.
 	Continue bool
+	// AllowPartial accepts a backup that fails [Manifest.CheckWhole], and a prefix whose timers are skipped.
+	AllowPartial bool
 	// Users also creates the users of the backup.
 	Users bool
 	// TokensAbove is a token that those of all future locks must exceed, or 0.
@@ -39,15 +44,9 @@ type RestoreOptions struct {
 // Restore writes a backup into a cluster. It first verifies the backup. It refuses a cluster that
 // has keys, unless it continues an earlier restore or restores a prefix. It never overwrites a key or a user.
 func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done Restored, err error) {
-	m, err := verify(ctx, from, o.Users)
+	m, err := verifyFor(ctx, from, o)
 	if err != nil {
 		return done, err
-	}
-	if gaps := m.Gaps(); gaps != "" {
-		o.Warn(gaps)
-	}
-	for _, line := range m.Damage().Lines() {
-		o.Warn("the backup omits data that was corrupted: " + line)
 	}
 	if o.Users && m.Users == nil {
 		return done, fmt.Errorf("%s has no users, because it was made without --users: omit --users, and create them with kvctl user create", from)
@@ -75,7 +74,43 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	}
 	n, err := cluster.Write(ctx, records, bulk.WriteOptions{})
 	done.addKeys(n)
+	switch {
+	case err != nil:
+		o.Warn("the restore is incomplete: keep clients away from the cluster, and rerun the command with --continue")
+	case n[bulk.Kept] > 0 && !o.Continue:
+		err = fmt.Errorf("%w: clients wrote keys during the restore, which keep their values (keys: %d): restore into an empty cluster that no client uses", bulk.ErrPartial, n[bulk.Kept])
+	}
 	return done, err
+}
+
+// verifyFor verifies a backup, and returns an error if its restore would leave out data without permission.
+func verifyFor(ctx context.Context, from Place, o RestoreOptions) (Manifest, error) {
+	var skipsTimers atomic.Bool
+	m, err := verify(ctx, from, o.Users, func(r bulk.Record) {
+		if o.Keys.Prefix != "" && o.Keys.Has(r) && r.IsTimerState() && strings.HasPrefix(r.Key, api.TimerPrefix) {
+			skipsTimers.Store(true)
+		}
+	})
+	if err != nil {
+		return m, err
+	}
+	if gaps := m.Gaps(); gaps != "" {
+		o.Warn(gaps)
+	}
+	for _, line := range m.Damage().Lines() {
+		o.Warn("the backup omits data that was corrupted: " + line)
+	}
+	partial := m.CheckWhole()
+	switch {
+	case partial != nil && o.AllowPartial:
+		o.Warn(partial.Error())
+	case partial != nil:
+		return m, fmt.Errorf("%w. Nothing was restored: use another backup, or add --allow-partial", partial)
+	case skipsTimers.Load() && !o.AllowPartial:
+		return m, fmt.Errorf("%w: the prefix includes object timers, which cannot be restored because they may have fired since the backup. "+
+			"Nothing was restored: add --allow-partial to restore the other keys", bulk.ErrPartial)
+	}
+	return m, nil
 }
 
 // checkTarget returns an error if the cluster cannot take the backup.

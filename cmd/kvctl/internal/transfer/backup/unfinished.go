@@ -16,8 +16,6 @@ type Unfinished struct {
 	// Last is the file of the last partition. It joins [Manifest.Files] only at the end, because
 	// all releases take a manifest with all files for complete.
 	Last *File `json:"last,omitempty"`
-	// Following is set once a transaction across partitions may have committed during the backup.
-	Following bool `json:"following,omitempty"`
 	// Logs has an element for each partition, as far as they are known.
 	Logs []Log `json:"logs"`
 	// Changes are the files with changes, oldest first.
