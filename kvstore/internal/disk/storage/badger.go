@@ -12,6 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // inlineLimit is the largest ValueThreshold that Badger allows. Badger would write
@@ -169,8 +170,17 @@ func checkDiscardFile(dir string) error {
 }
 
 // update commits the writes of f. What f reads is not checked, see [guard.Guard.Check].
+//
+// It also writes the store's identity, so that the tables keep the version of this commit even if f
+// only deletes. [guard.Guard.Prepare] recognizes stale memtables by the newest version.
 func (s *Store) update(f func(*badger.Txn) error) error {
-	return s.guard.Write(func() error { return s.db.Update(f) })
+	withIdentity := func(txn *badger.Txn) error {
+		if err := f(txn); err != nil {
+			return err
+		}
+		return txn.Set(layout.IdentityKey(), append([]byte{layoutVersion}, s.opts.StoreID...))
+	}
+	return s.guard.Write(func() error { return s.db.Update(withIdentity) })
 }
 
 // iterate returns a new transaction and an iterator of it, from which no failed compaction

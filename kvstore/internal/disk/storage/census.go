@@ -121,6 +121,12 @@ func (s *Store) startCensus(ctx context.Context) {
 			return
 		}
 		s.values.Counted()
+		if len(s.DamagedPartitions()) > 0 {
+			return
+		}
+		if err := s.guard.RemoveStaleMemtables(); err != nil {
+			s.opts.Logger.Warn("cannot remove stale memtables; the next start tries again", "error", err)
+		}
 	})
 }
 

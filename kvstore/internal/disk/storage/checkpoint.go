@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"math"
 	"runtime/debug"
+	"slices"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -94,10 +95,10 @@ func translate(err error) error {
 // identity to a new directory.
 func (s *Store) identify() (err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	return s.update(func(txn *badger.Txn) error {
+	return s.db.View(func(txn *badger.Txn) error {
 		item, err := txn.Get(layout.IdentityKey())
 		if errors.Is(err, badger.ErrKeyNotFound) {
-			return txn.Set(layout.IdentityKey(), append([]byte{layoutVersion}, s.opts.StoreID...))
+			return s.update(func(*badger.Txn) error { return nil }) // every update writes the identity
 		}
 		if err != nil {
 			return fmt.Errorf("storage: identity of %s: %w", s.opts.Dir, err)
@@ -134,6 +135,9 @@ func (s *Store) survey() (err error) {
 		if err := s.surveyLoads(it); err != nil {
 			return err
 		}
+		if err := s.forgetFinishedLoads(txn); err != nil {
+			return err
+		}
 		known := make(map[layout.Generation]bool)
 		for partition, c := range s.checkpoints {
 			known[layout.Generation{Partition: partition, Number: c.Generation}] = true
@@ -141,6 +145,9 @@ func (s *Store) survey() (err error) {
 		prefix := layout.GarbagePrefix()
 		for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
 			g, _ := layout.ParseGeneration(it.Item().Key()[len(prefix):])
+			if known[g] {
+				continue // forgetFinishedLoads has deleted this mark
+			}
 			known[g] = true
 			if l := s.loads[g.Partition]; l == nil || l.generation != g.Number {
 				s.cleanup.toRelease = append(s.cleanup.toRelease, garbageGeneration{Generation: g})
@@ -165,6 +172,29 @@ func (s *Store) survey() (err error) {
 		}
 		return nil
 	})
+}
+
+// forgetFinishedLoads deletes the garbage marks and load records of current generations, which would
+// make the cleanup delete a live replica. The transaction that writes the first checkpoint deletes
+// them too. But releases up to 0.6.0 replay stale memtables, and that can bring them back.
+func (s *Store) forgetFinishedLoads(txn *badger.Txn) error {
+	var records [][]byte
+	for partition, c := range s.checkpoints {
+		mark := layout.Generation{Partition: partition, Number: c.Generation}.Mark()
+		if _, err := txn.Get(mark); err == nil {
+			records = append(records, mark)
+		}
+		if l := s.loads[partition]; l != nil && l.generation == c.Generation {
+			delete(s.loads, partition)
+			records = append(records, layout.LoadKey(partition))
+		}
+	}
+	for some := range slices.Chunk(records, collectBatch) {
+		if err := s.deleteAll(some); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Store) surveyCheckpoints(txn *badger.Txn, it *badger.Iterator) error {

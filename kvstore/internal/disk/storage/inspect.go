@@ -3,13 +3,13 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"runtime/debug"
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
@@ -18,23 +18,15 @@ import (
 // spaces, and returns the checkpoints. It changes nothing in dir. visit may keep its arguments.
 func Inspect(dir string, spaces []byte, visit func(partition uint32, key, value []byte)) (_ map[uint32]Checkpoint, err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	// After a crash, Badger opens a directory only to write. So it gets another one.
 	shadow, err := os.MkdirTemp("", "kvstore-inspect-")
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w: set TMPDIR to a directory that can be written", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(shadow)) }()
-	if err := fillShadow(shadow, dir); err != nil {
-		return nil, fmt.Errorf("storage: %w", err)
-	}
-	// Only a compaction would change the tables behind the links.
-	o := badgerOptions(Options{Dir: shadow, MemTableBytes: defaultMemTableBytes})
-	o.NumCompactors = 0
-	o.NumLevelZeroTablesStall = math.MaxInt
 	s := &Store{checkpoints: map[uint32]Checkpoint{}, damaged: map[uint32]damage{}}
-	s.db, err = badger.Open(o)
+	s.db, err = guard.OpenShadow(dir, badgerOptions(Options{Dir: shadow, MemTableBytes: defaultMemTableBytes}))
 	if err != nil {
-		return nil, fmt.Errorf("storage: open %s: %w", dir, err)
+		return nil, fmt.Errorf("storage: %w", err)
 	}
 	defer func() { err = errors.Join(err, s.db.Close()) }()
 	s.values, err = valuelog.Open(valuelog.Options{Dir: filepath.Join(dir, "values")})
@@ -73,40 +65,4 @@ func (s *Store) visitSpace(it *badger.Iterator, g layout.Generation, space byte,
 		visit(g.Partition, key, v.Data)
 	}
 	return nil
-}
-
-// fillShadow gives shadow links to the tables of dir, and copies of the files that Badger changes.
-func fillShadow(shadow, dir string) error {
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, file := range files {
-		name := file.Name()
-		from := filepath.Join(dir, name)
-		to := filepath.Join(shadow, name)
-		switch kind := filepath.Ext(name); {
-		case kind == ".sst":
-			err = os.Symlink(from, to)
-		case kind == ".mem" || name == badger.ManifestFilename:
-			err = copyUnlessEmpty(from, to)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// copyUnlessEmpty copies a file. Badger cannot open a directory with an empty one: see prepareDir.
-func copyUnlessEmpty(from, to string) error {
-	content, err := os.ReadFile(from)
-	if err != nil || len(content) == 0 {
-		return err
-	}
-	return os.WriteFile(to, content, 0o600)
 }

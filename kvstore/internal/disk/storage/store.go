@@ -188,7 +188,7 @@ func Open(opts Options) (_ *Store, err error) {
 		return nil, err
 	}
 	compactions := guard.New(opts.Dir, opts.Logger)
-	if err := compactions.CheckManifest(); err != nil {
+	if err := compactions.Prepare(); err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
 	mended := mendBeforeOpen(opts, compactions)

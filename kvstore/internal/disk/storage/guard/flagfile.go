@@ -16,7 +16,7 @@ type reason uint8
 const (
 	runningCompaction reason = 1 << iota
 	uncheckedCompaction
-	// doubtfulManifest: Badger has reported an error, see [Guard.CheckManifest].
+	// doubtfulManifest: Badger has reported an error, see [Guard.Prepare].
 	doubtfulManifest
 	// unmendedTables: a compaction may crash on a damaged block.
 	unmendedTables

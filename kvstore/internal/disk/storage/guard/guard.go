@@ -17,6 +17,8 @@
 //
 // A self-test finds the messages by which the guard follows a compaction. If this version of
 // Badger lacks them, the guard does nothing, and [Guard.Problem] says so.
+//
+// Badger's recovery from a crash is not safe either. [Guard.Prepare] runs before it.
 package guard
 
 import (

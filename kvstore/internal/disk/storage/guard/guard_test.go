@@ -31,6 +31,15 @@ type world struct {
 	unchecked bool
 	// beforeCheck is called when a compaction has installed its tables.
 	beforeCheck func()
+
+	// logger and stallTables apply from the next start. Badger flushes no memtable while level
+	// zero has stallTables tables.
+	logger      *slog.Logger
+	stallTables int
+	// replayed is the number of memtables that Badger has found at the last start.
+	replayed int
+	// readers end the long reads.
+	readers []func()
 }
 
 func (w *world) Debugf(format string, args ...any) {
@@ -41,18 +50,19 @@ func (w *world) Debugf(format string, args ...any) {
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, model: map[string]string{}}
+	w := &world{t: t, model: map[string]string{}, logger: slog.New(slog.DiscardHandler), stallTables: 15}
 	w.open(t.TempDir())
 	t.Cleanup(func() { must(t, w.db.Close()) })
 	return w
 }
 
 func (w *world) open(dir string) {
-	w.Guard = New(dir, slog.New(slog.DiscardHandler))
-	must(w.t, w.CheckManifest())
+	w.Guard = New(dir, w.logger)
+	must(w.t, w.Prepare())
+	w.replayed = len(memtableFiles(w.t, dir))
 	db, err := badger.Open(badger.DefaultOptions(dir).WithLogger(w).WithCompression(options.None).WithBlockCacheSize(0).
 		WithNumCompactors(0).WithNumLevelZeroTables(1).WithMemTableSize(1 << 20).WithValueThreshold(4 << 10).
-		WithBaseTableSize(16 << 10).WithValueLogFileSize(1 << 20).WithDetectConflicts(false))
+		WithBaseTableSize(16 << 10).WithValueLogFileSize(1 << 20).WithDetectConflicts(false).WithNumLevelZeroTablesStall(w.stallTables))
 	must(w.t, err)
 	w.db, w.unchecked = db, w.Pause()
 	w.Verified()
@@ -196,7 +206,7 @@ func TestTableWithoutItsEndIsNamed(t *testing.T) {
 	must(t, w.db.Close())
 	for _, size := range []int64{20_000, 240, 3} {
 		must(t, os.Truncate(table.NewFilename(1, w.dir), size))
-		if err := w.CheckManifest(); err == nil || !strings.Contains(err.Error(), "000001.sst") {
+		if err := w.Prepare(); err == nil || !strings.Contains(err.Error(), "000001.sst") {
 			t.Errorf("with %d bytes: %v", size, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // flushFailed begins the only message that the guard knows by its text. If Badger rewords it,
-// [Guard.CheckManifest] refuses a directory that it could have repaired.
+// [Guard.Prepare] refuses a directory that it could have repaired.
 const flushFailed = "error flushing memtable"
 
 // Debugf follows the compactions, and logs nothing.

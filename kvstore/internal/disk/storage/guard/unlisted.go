@@ -57,7 +57,7 @@ func describeTable(name string) (version uint64, firstKey []byte) {
 // inMemtable reports whether the file of a memtable has the key with its version.
 func (g *Guard) inMemtable(files []fs.DirEntry, key []byte) (bool, error) {
 	for _, f := range files {
-		if filepath.Ext(f.Name()) != ".mem" {
+		if filepath.Ext(f.Name()) != memtableExt {
 			continue
 		}
 		content, err := os.ReadFile(filepath.Join(g.dir, f.Name()))

@@ -21,7 +21,7 @@ func (c Conversion) convertData(ctx context.Context) (err error) {
 	if err := c.checkSpace(); err != nil {
 		return err
 	}
-	old, err := openStore(c.live(dataDir), c.staged("view"), c.Logger)
+	old, err := openStore(c.live(dataDir), c.staged("view"))
 	if err != nil {
 		return err
 	}

@@ -8,13 +8,9 @@ import (
 	"hash/crc32"
 	"io"
 	"iter"
-	"log/slog"
-	"math"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"slices"
-	"strings"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
@@ -46,58 +42,15 @@ var be = binary.BigEndian
 // store is an old store, open for reading.
 type store struct{ db *badger.DB }
 
-// openStore opens the store in dir without changing it. Badger cannot recover from a crash
-// without writing, so it gets the new directory view, with links to the tables.
-func openStore(dir, view string, log *slog.Logger) (_ store, err error) {
+// openStore opens the store in dir without changing it. Badger writes to the new directory view.
+func openStore(dir, view string) (_ store, err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	if err := createView(dir, view); err != nil {
+	if err := os.Mkdir(view, 0o700); err != nil {
 		return store{}, err
 	}
-	if err := guard.New(view, log).CheckManifest(); err != nil {
-		return store{}, errors.New(strings.ReplaceAll(err.Error(), view, dir))
-	}
-	// A compaction would empty its inputs through the links.
-	db, err := badger.Open(badger.DefaultOptions(view).WithNumCompactors(0).WithNumLevelZeroTablesStall(math.MaxInt).
-		WithMemTableSize(16 << 20).WithValueLogFileSize(1 << 20).WithCompression(options.None).WithBlockCacheSize(0).
-		WithMetricsEnabled(false).WithLogger(nil))
-	if err != nil {
-		return store{}, fmt.Errorf("open %s: %w", dir, err)
-	}
-	return store{db}, nil
-}
-
-func createView(dir, view string) error {
-	files, listErr := os.ReadDir(dir)
-	dir, err := filepath.Abs(dir)
-	if err = errors.Join(listErr, err, os.Mkdir(view, 0o700)); err != nil {
-		return err
-	}
-	for _, f := range files {
-		from, to := filepath.Join(dir, f.Name()), filepath.Join(view, f.Name())
-		switch kind := filepath.Ext(from); {
-		case kind == ".sst":
-			err = os.Symlink(from, to)
-		case kind == ".mem", f.Name() == badger.ManifestFilename:
-			err = copySparse(from, to)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// copySparse copies a file without allocating the zeros at its end. It omits an empty file,
-// which a crash can leave and Badger cannot open.
-func copySparse(from, to string) error {
-	b, err := os.ReadFile(from)
-	if err != nil || len(b) == 0 {
-		return err
-	}
-	if err := os.WriteFile(to, bytes.TrimRight(b, "\x00"), 0o600); err != nil {
-		return err
-	}
-	return os.Truncate(to, int64(len(b)))
+	db, err := guard.OpenShadow(dir, badger.DefaultOptions(view).WithMemTableSize(16<<20).WithValueLogFileSize(1<<20).
+		WithCompression(options.None).WithBlockCacheSize(0).WithMetricsEnabled(false).WithLogger(nil))
+	return store{db}, err
 }
 
 // partition is what the old store records about a partition.
