@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/faults/disk"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
@@ -72,9 +72,9 @@ func newDisks(t *testing.T, nodes int) map[string]*disk.Disk {
 
 func diskSpace(t *testing.T, n *localcluster.Node) (total, free float64) {
 	t.Helper()
-	var stat syscall.Statfs_t
-	must(t, "statfs", syscall.Statfs(n.DataDir, &stat))
-	return float64(stat.Blocks) * float64(stat.Bsize), float64(stat.Bavail) * float64(stat.Bsize)
+	space, err := durable.SpaceOf(n.DataDir)
+	must(t, "disk space", err)
+	return float64(space.Total), float64(space.Free)
 }
 
 func usedPercent(t *testing.T, n *localcluster.Node) float64 {

@@ -124,7 +124,10 @@ func (osFS) SyncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-func (osFS) Free(dir string) (uint64, error) { return freeBytes(dir) }
+func (osFS) Free(dir string) (uint64, error) {
+	space, err := SpaceOf(dir)
+	return space.Free, err
+}
 
 // osFile is an open file. direct is the same file, opened for writes that bypass
 // the page cache, or nil if that is not possible.

@@ -99,11 +99,3 @@ func prefetch(f *os.File, off, length int64) {
 		_ = conn.Control(func(fd uintptr) { _ = unix.Fadvise(int(fd), off, length, unix.FADV_WILLNEED) })
 	}
 }
-
-func freeBytes(dir string) (uint64, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, os.NewSyscallError("statfs", err)
-	}
-	return s.Bavail * uint64(s.Bsize), nil
-}

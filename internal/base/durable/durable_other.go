@@ -2,10 +2,7 @@
 
 package durable
 
-import (
-	"math"
-	"os"
-)
+import "os"
 
 func openDirect(string) *os.File { return nil }
 
@@ -18,6 +15,3 @@ func syncData(f *os.File) error { return f.Sync() }
 func readCached(*os.File, []byte, int64) (read, missing bool) { return false, false }
 
 func prefetch(*os.File, int64, int64) {}
-
-// freeBytes reports unlimited space, so the reserve has no effect on this system.
-func freeBytes(string) (uint64, error) { return math.MaxUint64, nil }

@@ -24,6 +24,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -134,7 +135,7 @@ func (d *Disk) Fill(but int64) error {
 	if err := d.Free(); err != nil {
 		return err
 	}
-	free, err := freeBytes(d.Dir)
+	space, err := durable.SpaceOf(d.Dir)
 	if err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ func (d *Disk) Fill(but int64) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(allocate(f, free-but), f.Close())
+	return errors.Join(allocate(f, int64(space.Free)-but), f.Close())
 }
 
 // Free frees the space that Fill has taken, durably.

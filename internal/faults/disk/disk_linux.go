@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 // ioctlShutdown is the FS_IOC_SHUTDOWN request of ext4. noLogFlush is its flag
@@ -31,14 +33,6 @@ func shutDown(dir string) error {
 	return nil
 }
 
-func freeBytes(dir string) (int64, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, fmt.Errorf("free space of %s: %w", dir, err)
-	}
-	return int64(s.Bavail) * s.Bsize, nil
-}
-
 // memory is a directory on a file system in memory.
 const memory = "/dev/shm"
 
@@ -47,7 +41,7 @@ const memory = "/dev/shm"
 // Measurements then do not depend on the load on the machine's own disk.
 // Otherwise it returns dir.
 func ImageDir(dir string, size int64) string {
-	if free, err := freeBytes(memory); err == nil && free >= 2*size {
+	if space, err := durable.SpaceOf(memory); err == nil && int64(space.Free) >= 2*size {
 		return memory
 	}
 	return dir

@@ -8,9 +8,8 @@ import (
 	"os"
 )
 
-func shutDown(string) error           { return errors.ErrUnsupported }
-func freeBytes(string) (int64, error) { return 0, errors.ErrUnsupported }
-func allocate(*os.File, int64) error  { return errors.ErrUnsupported }
+func shutDown(string) error          { return errors.ErrUnsupported }
+func allocate(*os.File, int64) error { return errors.ErrUnsupported }
 
 // ImageDir returns the directory for disk images, which is dir.
 func ImageDir(dir string, _ int64) string { return dir }

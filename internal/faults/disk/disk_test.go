@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 func open(t *testing.T) *Disk {
@@ -83,7 +85,7 @@ func TestFull(t *testing.T) {
 	if err := d.Fill(left); err != nil {
 		t.Fatal(err)
 	}
-	if free, err := freeBytes(d.Dir); err != nil || free > left || free < left/2 {
+	if free, err := durable.OS.Free(d.Dir); err != nil || free > left || free < left/2 {
 		t.Errorf("%d bytes are free, %v", free, err)
 	}
 	if err := d.Fill(0); err != nil {

@@ -5,10 +5,14 @@ package capacity
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
 	"runtime/metrics"
 	"sync/atomic"
+	"syscall"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	sysmemory "github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
@@ -58,10 +62,11 @@ func (m *Machine) Resources() api.Resources {
 // disk describes the fullest of the file systems, because that one stops the writes.
 func (m *Machine) disk() (fullest *api.Disk) {
 	for _, dir := range m.dirs {
-		free, total, err := fileSystem(dir)
+		space, err := durable.SpaceOf(dir)
 		if err != nil {
 			return nil
 		}
+		free, total := int64(space.Free), int64(space.Total)
 		if fullest == nil || free < fullest.FreeBytes {
 			fullest = &api.Disk{
 				FreeBytes:    free,
@@ -87,6 +92,24 @@ func (m *Machine) usedBytes() (bytes int64) {
 	}
 	validFor := max(filesAge, filesRest*time.Since(start))
 	m.files.Store(&files{bytes: bytes, validUntil: start.Add(validFor)})
+	return bytes
+}
+
+// allocatedBytes returns the space that the files below dir take. Their lengths would be too
+// high, because Badger's files have holes. It skips files that are deleted meanwhile.
+func allocatedBytes(dir string) (bytes int64) {
+	const blockBytes = 512
+	_ = fs.WalkDir(os.DirFS(dir), ".", func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return fs.SkipDir
+		}
+		if info, err := entry.Info(); err == nil {
+			if s, ok := info.Sys().(*syscall.Stat_t); ok {
+				bytes += s.Blocks * blockBytes
+			}
+		}
+		return nil
+	})
 	return bytes
 }
 
