@@ -33,6 +33,7 @@ var smallFiles = []mutation.Edit{
 	{File: "kvstore/internal/disk/storage/badger.go", Old: "inlineLimit = 1 << 20", New: "inlineLimit = 64 << 10"},
 	{File: "kvstore/internal/disk/storage/badger.go", Old: "numLevelZeroTables = 8", New: "numLevelZeroTables = 2"},
 	{File: "kvstore/internal/disk/storage/badger.go", Old: " 2 << 20", New: " 128 << 10"},
+	{File: "kvstore/internal/disk/storage/badger.go", Old: "baseLevelBytes = 128 << 20", New: "baseLevelBytes = 4 << 20"},
 	{File: "internal/base/memory/budget.go", Old: "return b.Caches() - b.WriteCache()", New: "return 1 << 10"},
 	{File: "clusterkit/internal/control/raftnode/store.go", Old: "c.SnapshotThreshold = snapshotThreshold", New: "c.SnapshotThreshold, c.SnapshotInterval = 4, 100*time.Millisecond"},
 	{File: "clusterkit/internal/control/raftnode/store.go", Old: "c.TrailingLogs = trailingLogs", New: "c.TrailingLogs = 2"},

@@ -41,6 +41,8 @@ type victim struct {
 	acknowledged map[string][]byte
 	// crashes is the number of those in the log from earlier faults.
 	crashes int
+	// oldMemtable is the content of a memtable's file at the first kill on this disk.
+	oldMemtable []byte
 
 	// t and ctx belong to the current fault.
 	t   *testing.T
@@ -162,8 +164,7 @@ func (v *victim) suffer(t *testing.T, f fileFault) {
 	v.readBack()
 	// After a recovery, the next fault's recovery usually does this.
 	if f.phase != recovering || *wideSweep {
-		v.work()
-		v.kill()
+		v.crashDuringALongRead()
 		v.readBack()
 	}
 	v.supervise("verify the copies", v.verify)
@@ -186,13 +187,13 @@ func (v *victim) provoke(p phase) (hit string) {
 	case firstStart:
 		v.kill()
 		must(v.t, "wipe", v.cluster.Wipe(0))
+		v.oldMemtable = nil
 		if len(v.cluster.Nodes()) == 1 {
 			clear(v.acknowledged)
 		}
 		return v.during(p, v.lead)
 	case recovering:
-		v.work()
-		v.kill()
+		v.crashDuringALongRead()
 		return v.during(p, v.lead)
 	case supplying:
 		must(v.t, "stop a replica", v.cluster.Stop(v.ctx, 1))
@@ -230,6 +231,27 @@ func (v *victim) supervise(what string, attempt func(context.Context) error) {
 
 func (v *victim) kill() {
 	v.supervise("kill", func(context.Context) error { return v.cluster.Kill9(v.ctx, 0) })
+}
+
+// crashDuringALongRead kills the node while a scan keeps its overwritten values. It then puts back the
+// file of a memtable that was flushed long ago, as a reader of that age would have kept it.
+func (v *victim) crashDuringALongRead() {
+	v.supervise("begin a scan", func(ctx context.Context) error {
+		for _, err := range v.client.Scan(ctx, "{s}", client.ScanOptions{PageItems: 1}) {
+			return err
+		}
+		return nil
+	})
+	v.work()
+	v.kill()
+	if v.oldMemtable != nil {
+		must(v.t, "put a memtable back", os.WriteFile(filepath.Join(v.DataDir, "kv/data/00000.mem"), v.oldMemtable, 0o600))
+		return
+	}
+	files := memtableFiles(v.t, v.Node)
+	content, err := os.ReadFile(files[0])
+	must(v.t, "read a memtable", err)
+	v.oldMemtable = content
 }
 
 // lead waits until all copies are in sync and the victim is the primary.
