@@ -8,7 +8,8 @@
 //     from deleting the present tables. Other compactions wait.
 //  2. After the compaction, it compares the number of entries in the new tables with the
 //     number that Badger has logged.
-//  3. If they differ, it writes the missing keys again, from the inputs.
+//  3. If they differ, it writes the missing keys again, from the inputs. It also restores
+//     the tombstones that a merge within level zero has dropped too early.
 //  4. It removes the flag file, and releases the inputs.
 //
 // Readers call [Guard.Check] after they have read, so they never use the state between the
@@ -81,6 +82,9 @@ type Guard struct {
 	owner  *Owner
 	// running changes only while mu is held.
 	running atomic.Pointer[compaction]
+	// wasShallow is set if a compaction since the last merge within level zero was shallow. Only
+	// the check of the running compaction uses it.
+	wasShallow bool
 
 	// written is the result of [Guard.Written].
 	written atomic.Uint64
@@ -232,6 +236,7 @@ func (g *Guard) finish(c *compaction) {
 		return
 	}
 	end := sync.OnceFunc(func() { close(c.ended) })
+	g.wasShallow = g.wasShallow || c.shallow()
 	if c.pinned() {
 		defer c.unpin()
 		g.repair(c, end)
@@ -254,10 +259,11 @@ func (g *Guard) finish(c *compaction) {
 // repair restores what the compaction has lost. If that fails, end wakes the readers.
 func (g *Guard) repair(c *compaction, end func()) {
 	inputs, outputs, complete := c.result()
-	if complete {
+	if !complete {
+		g.log.Error("a compaction could not write all its tables; restoring their keys. Check the disk and the limit of open files", "dir", g.dir)
+	} else if !g.mayLackTombstones(c, inputs, outputs) {
 		return
 	}
-	g.log.Error("a compaction could not write all its tables; restoring their keys. Check the disk and the limit of open files", "dir", g.dir)
 	fail := func(err error) {
 		err = c.owner.Fail(err)
 		g.failure.Store(&err)
@@ -269,9 +275,12 @@ func (g *Guard) repair(c *compaction, end func()) {
 	g.mark(runningCompaction) // waits if the cause persists
 	g.writes.Lock()
 	defer g.writes.Unlock()
-	keys, err := restore(c.owner.DB, inputs, outputs)
+	keys, err := restore(c.owner.DB, inputs, outputs, complete)
 	if err != nil {
 		fail(err)
+		return
+	}
+	if complete && keys == 0 {
 		return
 	}
 	g.era.Add(1)

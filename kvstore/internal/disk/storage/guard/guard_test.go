@@ -66,10 +66,12 @@ func (w *world) open(dir string) {
 	must(w.t, err)
 	w.db, w.unchecked = db, w.Pause()
 	w.Verified()
-	w.Resume(&Owner{DB: db, Fail: func(err error) error { return err }, Borrow: func() (*badger.Txn, func()) {
-		txn := db.NewTransaction(false)
-		return txn, txn.Discard
-	}})
+	w.Resume(&Owner{DB: db, Fail: func(err error) error { return err }, Borrow: w.borrow})
+}
+
+func (w *world) borrow() (*badger.Txn, func()) {
+	txn := w.db.NewTransaction(false)
+	return txn, txn.Discard
 }
 
 // restart also writes the memtable to a table.
@@ -182,7 +184,7 @@ func TestLostDeletionIsRestored(t *testing.T) {
 	with.restart()
 	must(t, os.Link(table.NewFilename(1, with.dir), table.NewFilename(99, without.dir)))
 	without.model["k"] = ""
-	if n, err := restore(without.db, []badger.TableInfo{{ID: 99}}, nil); n != 1 || err != nil || without.wrong() > 0 {
+	if n, err := restore(without.db, []badger.TableInfo{{ID: 99}}, nil, false); n != 1 || err != nil || without.wrong() > 0 {
 		t.Errorf("%d keys restored, %d wrong, error %v", n, without.wrong(), err)
 	}
 }

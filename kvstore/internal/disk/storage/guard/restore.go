@@ -18,7 +18,8 @@ const deletionBit = 1
 // restore writes the newest entry of each key in the inputs again, unless the database has
 // that entry or a newer one. It returns the number of written keys. Nothing else may write
 // or compact meanwhile. The tables must be uncompressed, and contain their values.
-func restore(db *badger.DB, inputs, outputs []badger.TableInfo) (keys int, err error) {
+// If the outputs are complete, only deletions can be missing.
+func restore(db *badger.DB, inputs, outputs []badger.TableInfo, complete bool) (keys int, err error) {
 	var sources []y.Iterator
 	for _, input := range inputs {
 		t, err := openTable(table.NewFilename(input.ID, db.Opts().Dir))
@@ -46,13 +47,16 @@ func restore(db *badger.DB, inputs, outputs []badger.TableInfo) (keys int, err e
 			continue
 		}
 		key = bytes.Clone(y.ParseKey(old.Key()))
+		entry := old.Value()
+		if complete && entry.Meta&deletionBit == 0 {
+			continue
+		}
 		if i := slices.IndexFunc(outputs, func(t badger.TableInfo) bool { return within(t, key) }); i >= 0 {
 			old.Seek(y.KeyWithTs(y.ParseKey(outputs[i].Right), ^uint64(0)))
 			continue
 		}
 		present.Seek(key)
 		found := present.Valid() && bytes.Equal(present.Item().Key(), key)
-		entry := old.Value()
 		switch {
 		case found && present.Item().Version() >= y.ParseTs(old.Key()):
 			continue // the database has this entry or a newer one
