@@ -44,6 +44,6 @@ type PartitionState struct {
 	// Blocked is the reason why the partition accepts no writes, or "" if it does.
 	Blocked string `json:"blocked,omitempty"`
 	// Usage is nil if the primary does not answer, does not serve yet, runs release 0.1.0, or
-	// still counts its keys after a start.
+	// may have lost keys.
 	Usage *Usage `json:"usage,omitempty"`
 }

@@ -3,11 +3,8 @@
 package bench
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
@@ -40,20 +37,6 @@ func (c *cluster) measureNode(name string) {
 		must(t, "wait", c.WaitInSync(c.ctx))
 	})
 	record(t, name+"start until ready", ready, "s")
-
-	ctx, stop := context.WithCancel(c.ctx)
-	defer stop()
-	peak := make(chan float64, 1)
-	go func() { peak <- peakMemory(ctx, []int{node.PID()}) }()
-	counted := seconds(func() {
-		c.await("the count of all keys", func() bool {
-			metrics := string(c.request(http.MethodGet, node, "/metrics"))
-			return strings.Count(metrics, "\nkvstore_partition_bytes{") == *partitions
-		})
-	})
-	stop()
-	record(t, name+"start until all keys are counted", ready+counted, "s")
-	record(t, name+"peak memory meanwhile", <-peak, "MiB")
 
 	memory, err := bench.MemoryOf(node.PID())
 	must(t, "memory", err)

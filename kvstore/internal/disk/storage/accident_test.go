@@ -106,7 +106,6 @@ func TestLostKeysAreNeverReportedAsAbsent(t *testing.T) {
 	for range 2 {
 		mustClose(t, s)
 		s = mustOpen(t, opts)
-		<-s.counted
 		if _, err := s.Get(1, []byte("counter")); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("the lost key: %v", err)
 		}
@@ -140,7 +139,6 @@ func TestLostValueFileTakesNoOtherValuesWithIt(t *testing.T) {
 	for i := range 25 {
 		mustApply(t, s, batch(1, del(uint64(100+i), fmt.Sprint(i))))
 	}
-	<-s.counted
 	if _, used := s.values.Sizes(); used < 25*1000 {
 		t.Errorf("only %d bytes count as used", used)
 	}

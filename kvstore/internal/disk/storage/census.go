@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"runtime/debug"
 	"strings"
-	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -63,71 +61,45 @@ func headers(ctx context.Context, g layout.Generation, it *badger.Iterator, from
 	return nil
 }
 
-// censusWait is how long Open waits for the census if nothing suggests damage.
-const censusWait = 500 * time.Millisecond
-
-// takeCensus starts the census and waits for it. Unless damage is suspected, the census of
-// a large store continues in the background.
-func (s *Store) takeCensus(ctx context.Context) {
-	suspected := s.unchecked || len(s.damaged) > 0
-	s.startCensus(ctx)
-	select {
-	case <-s.counted:
-	case <-time.After(censusWait):
-		if !suspected {
-			return
-		}
-		s.opts.Logger.Info("counting all keys, because the last process found damage or ended during a compaction")
-		<-s.counted
+// takeCensus reads all keys of the store. It compares them with the checkpoints, finds their [Usage],
+// and tells the value log which values are in use. Nothing else may use the store meanwhile: until
+// the keys are verified, one that is lost would read as absent.
+func (s *Store) takeCensus() {
+	if s.countAll() {
+		s.values.Counted()
+	} else {
+		s.opts.Logger.Warn("cannot count the large values; their space is not freed before the next start")
 	}
-	if len(s.DamagedPartitions()) == 0 { // new damage is not on disk yet
-		s.guard.Verified()
+	if len(s.DamagedPartitions()) > 0 {
+		return // new damage is not on disk yet
+	}
+	s.guard.Verified()
+	if err := s.guard.RemoveStaleMemtables(); err != nil {
+		s.opts.Logger.Warn("cannot remove stale memtables; the next start tries again", "error", err)
 	}
 }
 
-// startCensus starts one pass over the keys that the store has at its start. The pass
-// compares them with the checkpoints, finds their [Usage], and tells the value log which
-// values are in use. It closes s.counted at its end. Nothing else may use the store during the call.
-func (s *Store) startCensus(ctx context.Context) {
-	written := s.writtenSums()
-	loads := maps.Clone(s.loads)
-	for g, sum := range written {
+// countAll counts each generation, and records its damage. It reports whether all keys could be read.
+func (s *Store) countAll() (allCounted bool) {
+	txn := s.db.NewTransaction(false)
+	defer txn.Discard()
+	it := txn.NewIterator(badger.IteratorOptions{})
+	defer it.Close()
+	allCounted = true
+	for g, sum := range s.writtenSums() {
 		if sum != nil {
 			s.tallies[g] = tally{partial: true}
 		}
+		counted, damage := s.count(it, g, sum)
+		if !counted {
+			allCounted = false
+		}
+		if l := s.loads[g.Partition]; damage != nil && l != nil && l.generation == g.Number {
+			_ = s.discardLoad(g.Partition) // the store itself reports its failure
+		}
+		_ = s.notice(g, damage)
 	}
-	txn := s.db.NewTransaction(false)
-	it := txn.NewIterator(badger.IteratorOptions{})
-	s.background.Go(func() {
-		defer close(s.counted)
-		defer txn.Discard()
-		defer it.Close()
-		allCounted := true
-		for g, sum := range written {
-			counted, damage := s.count(ctx, it, g, sum)
-			if ctx.Err() != nil {
-				return
-			}
-			if !counted {
-				allCounted = false
-			}
-			if l := loads[g.Partition]; damage != nil && l != nil && l.generation == g.Number {
-				_ = s.discardLoad(g.Partition) // the store itself reports its failure
-			}
-			_ = s.notice(g, damage)
-		}
-		if !allCounted {
-			s.opts.Logger.Warn("cannot count the large values; their space is not freed before the next start")
-			return
-		}
-		s.values.Counted()
-		if len(s.DamagedPartitions()) > 0 {
-			return
-		}
-		if err := s.guard.RemoveStaleMemtables(); err != nil {
-			s.opts.Logger.Warn("cannot remove stale memtables; the next start tries again", "error", err)
-		}
-	})
+	return allCounted
 }
 
 // writtenSums returns all generations except garbage, with the sums that their items should have. A
@@ -149,10 +121,10 @@ func (s *Store) writtenSums() map[layout.Generation]*Sum {
 }
 
 // count is the census of one generation. counted is false if not all its keys can be read.
-func (s *Store) count(ctx context.Context, it *badger.Iterator, g layout.Generation, written *Sum) (counted bool, damage error) {
+func (s *Store) count(it *badger.Iterator, g layout.Generation, written *Sum) (counted bool, damage error) {
 	var found Sum
 	var usage Usages
-	err := headers(ctx, g, it, nil, nil, func(key []byte, item current) {
+	err := headers(context.Background(), g, it, nil, nil, func(key []byte, item current) {
 		usage = s.counting(usage, 1, item.shape(key))
 		found.add(item.hash)
 		if item.at.Length == 0 {
@@ -174,8 +146,8 @@ func (s *Store) count(ctx context.Context, it *badger.Iterator, g layout.Generat
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t := s.tallies[g]; t.partial {
-		s.tallies[g] = tally{Usages: t.plus(usage)}
+	if written != nil {
+		s.tallies[g] = tally{Usages: usage}
 	}
 	return true, damage
 }

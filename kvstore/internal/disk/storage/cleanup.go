@@ -97,7 +97,6 @@ type cleaner struct {
 // cleanUp is the goroutine of the cleanup. Between cleanups, it frees the space of keys that clients
 // have deleted or replaced.
 func (s *Store) cleanUp(ctx context.Context) {
-	<-s.counted
 	c := &cleaner{store: s, shrinkAt: time.Now().Add(shrink.Interval)}
 	for ctx.Err() == nil {
 		pause, err := c.step(ctx)

@@ -103,7 +103,7 @@ func (s *Store) ownerOf(key []byte) []byte {
 // tally is the usage of a generation.
 type tally struct {
 	Usages
-	// partial is set while the keys are missing that the generation had at the start.
+	// partial is set if the census has found the keys corrupt, so that they are not included.
 	partial bool
 }
 
@@ -114,8 +114,7 @@ func (s *Store) addUsage(g layout.Generation, change Usages) {
 }
 
 // Usage returns the usage of a partition, and the last entry that it includes. It reads
-// nothing. known is false until the census has counted the partition, and if keys may have
-// been lost.
+// nothing. known is false if keys may have been lost.
 func (s *Store) Usage(partition uint32) (u Usages, lsn uint64, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -184,8 +183,8 @@ func (p *packer) peek(ctx context.Context, g layout.Generation, key []byte) (cur
 	return item, nil
 }
 
-// Count returns [Usage.Keys] of a space after the last applied transaction. Until the census has
-// counted the partition, it reads keys. Space 0 usually has most, so there it reads the others, and
+// Count returns [Usage.Keys] of a space after the last applied transaction. If the census found the
+// partition corrupt, it reads keys. Space 0 usually has most, so there it reads the others, and
 // subtracts them from the count of the checkpoint.
 // Count returns [ErrCorrupt] if keys may have been lost.
 func (s *Store) Count(ctx context.Context, partition uint32, space byte) (_ int64, err error) {

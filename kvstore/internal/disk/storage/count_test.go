@@ -44,7 +44,6 @@ func (m usageModel) usage() (all counted) {
 
 func wantUsage(t *testing.T, when string, s *Store, want counted) {
 	t.Helper()
-	<-s.counted
 	if got, _, known := s.Usage(0); !known || countedOf(got) != want || len(got) > len(want) {
 		t.Fatalf("%s: %+v, known %t, want %+v", when, got, known, want)
 	}
@@ -87,9 +86,9 @@ func TestCount(t *testing.T) {
 	s.tallies[layout.Generation{Partition: 0, Number: s.checkpoints[0].Generation}] = tally{partial: true}
 	s.mu.Unlock()
 	if _, _, known := s.Usage(0); known {
-		t.Fatal("the usage is known during the census")
+		t.Fatal("the usage is known without a census")
 	}
-	wantCounts(t, "during the census", s, model.usage())
+	wantCounts(t, "without a census", s, model.usage())
 
 	source := mustOpen(t, Options{Dir: t.TempDir()})
 	mustApply(t, source, batch(0, set(50, "\x00", "v"), set(50, "\x02", strings.Repeat("v", 100)), set(50, "z", "v")))

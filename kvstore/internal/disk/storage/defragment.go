@@ -38,7 +38,6 @@ type defragmenter struct {
 
 // defragment is the goroutine of the [defragmenter].
 func (s *Store) defragment(ctx context.Context) {
-	<-s.counted
 	d := &defragmenter{store: s, cursors: map[uint32][]byte{}}
 	s.newRuns.Add(int64(len(s.Checkpoints())) * runsPerSample) // those from before the start are unknown
 	for sleep.For(ctx, sampleInterval) == nil {

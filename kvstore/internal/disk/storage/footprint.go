@@ -12,13 +12,8 @@ const (
 
 // PartitionSizes estimates the disk space of each partition with data, including its share of the
 // overwritten values. A partition with an unfinished load counts towards loading instead. known is
-// false until the census has ended.
+// false if the store is closed or has failed.
 func (s *Store) PartitionSizes() (sizes map[int]int64, loading int64, known bool) {
-	select {
-	case <-s.counted:
-	default:
-		return nil, 0, false
-	}
 	if s.begin() != nil {
 		return nil, 0, false
 	}

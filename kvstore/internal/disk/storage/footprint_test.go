@@ -9,7 +9,6 @@ func TestPartitionSizesIncludeOverwrittenValuesAndOmitLoads(t *testing.T) {
 	const valueBytes = 100_000
 	open := func() *Store {
 		s := mustOpen(t, Options{Dir: t.TempDir(), CountBelow: []byte{0xff}})
-		<-s.counted
 		return s
 	}
 	wantAbout := func(what string, got, want int64) {

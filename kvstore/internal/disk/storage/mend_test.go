@@ -71,7 +71,6 @@ func TestDamagedTableCanBeCompacted(t *testing.T) {
 				spoilSector(t, opts.Dir, seed)
 			}
 			s := mustOpen(t, opts)
-			<-s.counted
 			if running {
 				spoilSector(t, opts.Dir, seed)
 				check(t, s.Scrub(t.Context()))
@@ -93,7 +92,6 @@ func TestDamageThatAReadFindsMendsTheTables(t *testing.T) {
 	short.Heavy(t)
 	opts := Options{Dir: almostCompacted(t), MemTableBytes: minMemTableBytes, ScrubBytesPerSecond: -1}
 	s := mustOpen(t, opts)
-	<-s.counted
 	spoilSector(t, opts.Dir, 1)
 	if _, err := s.Verify(t.Context(), 1, unlimited); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("Verify = %v", err)

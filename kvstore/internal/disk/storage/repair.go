@@ -51,11 +51,6 @@ func (s *Store) Repair(ctx context.Context, partition uint32, opts RepairOptions
 		return err
 	}
 	defer s.users.Done()
-	select {
-	case <-s.counted:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 	c, _ := s.Checkpoint(partition)
 	if condition := s.Condition(partition); condition == Intact || condition == Discarded {
 		return nil

@@ -208,7 +208,6 @@ func TestDiscardedDataAreNotRepairedAfterARestart(t *testing.T) {
 func (r *testReplica) restart() {
 	r.must(r.Close())
 	r.open(r.opts)
-	<-r.counted
 }
 
 // stored returns the entry of a key in Badger.

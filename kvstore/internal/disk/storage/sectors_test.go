@@ -59,7 +59,6 @@ func TestDamagedTableShowsNoEarlierState(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		<-s.counted
 		for i := range keys {
 			v, err := s.Get(1, fmt.Appendf(nil, "key %04d", i))
 			_, known := s.Checkpoint(1)

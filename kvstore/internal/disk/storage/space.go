@@ -84,11 +84,6 @@ func (s *Store) shrinkState(now time.Time, tables shrink.Tables) shrink.State {
 func (s *Store) Sizes() (live, taken int64) {
 	tables := s.tableSpace()
 	size, used := s.values.Sizes()
-	select {
-	case <-s.counted:
-	default:
-		used = size // only the census knows
-	}
 	return tables.Live + used, tables.Size() + size
 }
 

@@ -53,7 +53,6 @@ func TestStaleMemtableBringsNoKeyBack(t *testing.T) {
 		s = mustOpen(t, opts)
 		wantValue(t, s, 1, "deleted", "")
 		wantValue(t, s, 1, "kept", "v")
-		<-s.counted
 		if left, _ := filepath.Glob(filepath.Join(opts.Dir, "*.stale")); len(left) > 0 {
 			t.Errorf("%s stay although all keys are intact", left)
 		}
@@ -135,7 +134,6 @@ func TestStaleMemtableStaysWhileKeysAreMissing(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(opts.Dir, "UNCHECKED"), nil, 0o600))
 
 	s = mustOpen(t, opts)
-	<-s.counted
 	wantDamaged(t, s, 1)
 	filesOf(t, opts.Dir, "*.stale")
 }

@@ -146,8 +146,8 @@ type Store struct {
 	noticed    chan struct{}
 	doubted    chan struct{}
 	unused     chan struct{}
-	// counted is closed after the census, and broken when the store has failed.
-	counted, broken chan struct{}
+	// broken is closed when the store has failed.
+	broken chan struct{}
 
 	collectLimit      *rate.Limiter
 	paddingLimit      *rate.Limiter
@@ -173,7 +173,7 @@ const closeTimeout = 15 * time.Second
 // the directory belongs to another store, and [ErrNoSpace] if opening it could fill
 // the disk.
 //
-// If the checkpoint of a partition is damaged or missing, the partition counts as
+// Open verifies all keys. If some are missing, or a checkpoint is, the partition counts as
 // damaged, see [Store.Damaged]. Generations that a crash left behind are deleted in
 // the background.
 func Open(opts Options) (_ *Store, err error) {
@@ -232,7 +232,6 @@ func Open(opts Options) (_ *Store, err error) {
 		readAhead:   readAheadBudget{free: readAheadWindows * opts.ReadAheadBytes},
 
 		readers: make(map[any]reader),
-		counted: make(chan struct{}),
 		broken:  make(chan struct{}),
 		collect: make(chan struct{}, 1),
 		noticed: make(chan struct{}, 1),
@@ -263,9 +262,9 @@ func Open(opts Options) (_ *Store, err error) {
 		return nil, errors.Join(err, s.closeFiles())
 	}
 	s.publish(true)
+	s.takeCensus()
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stop = cancel
-	s.takeCensus(ctx)
 	s.guardCompactions(ctx)
 	s.background.Go(func() { s.cleanUp(ctx) })
 	s.background.Go(func() { s.defragment(ctx) })

@@ -51,7 +51,6 @@ func (s *Store) unuse(values []valuelog.Ref) {
 //
 // Which values are used is only known in memory, after the census.
 func (s *Store) collectValues(ctx context.Context) {
-	<-s.counted
 	for {
 		if !s.retryLater(ctx, "cannot free the space of large values", s.freeValueFiles(ctx)) {
 			return
