@@ -34,9 +34,9 @@ func memtableFiles(t *testing.T, n *localcluster.Node) []string {
 func TestCrashDuringASnapshotBringsNoKeyBack(t *testing.T) {
 	t.Parallel()
 	short.Heavy(t)
-	ctx := harness.Within(t, 3*time.Minute)
 	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
-	c := harness.NewCluster(t, 1, "PARTITION_COUNT=2", "LOG_RETAIN_BYTES=2MiB", "MIGRATION_BYTES_PER_SECOND=16KiB")
+	ctx := harness.Within(t, 3*time.Minute)
+	c := harness.NewCluster(t, 1, "PARTITION_COUNT=2", "LOG_RETAIN_BYTES=2MiB", "MIGRATION_BYTES_PER_SECOND=64KiB")
 	c.Install(0, binary)
 	c.InstallOnNew(binary)
 	must(t, "start", c.Restart(ctx, 0))

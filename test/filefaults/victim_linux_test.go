@@ -244,7 +244,7 @@ func (v *victim) crashDuringALongRead() {
 	})
 	v.work()
 	v.kill()
-	if v.oldMemtable != nil {
+	if len(v.oldMemtable) > 0 {
 		must(v.t, "put a memtable back", os.WriteFile(filepath.Join(v.DataDir, "kv/data/00000.mem"), v.oldMemtable, 0o600))
 		return
 	}
