@@ -13,8 +13,8 @@
 //  4. It removes the flag file, and releases the inputs.
 //
 // Readers call [Guard.Check] after they have read, so they never use the state between the
-// loss and its repair. If the process ends in that state, the flag file makes the next one
-// verify its keys before it serves them.
+// loss and its repair. If the process ends in that state, the flag file tells the next one
+// that keys may be missing or outdated.
 //
 // A self-test finds the messages by which the guard follows a compaction. If this version of
 // Badger lacks them, the guard does nothing, and [Guard.Problem] says so.
