@@ -15,9 +15,6 @@ import (
 )
 
 // This starts a cluster of one node and looks up the partition of a key.
-//
-// With more nodes, list them all in JoinAddr, also on the node with Bootstrap. Otherwise that
-// node creates a second cluster after it has lost its disk.
 func Example() {
 	dir, err := os.MkdirTemp("", "clusterkit-example-")
 	if err != nil {

@@ -138,20 +138,21 @@ const (
 
 // The errors of the library, for use with [errors.Is].
 var (
-	ErrDataDir     = clusterkit.ErrDataDir
-	ErrDraining    = clusterkit.ErrDraining
-	ErrJoinRefused = clusterkit.ErrJoinRefused
-	ErrLeft        = clusterkit.ErrLeft
-	ErrNoCluster   = clusterkit.ErrNoCluster
-	ErrNoLeader    = clusterkit.ErrNoLeader
-	ErrNoNode      = clusterkit.ErrNoNode
-	ErrNoPartition = clusterkit.ErrNoPartition
-	ErrNotPrimary  = clusterkit.ErrNotPrimary
-	ErrNotReady    = clusterkit.ErrNotReady
-	ErrOptions     = clusterkit.ErrOptions
-	ErrRefused     = clusterkit.ErrRefused
-	ErrStale       = clusterkit.ErrStale
-	ErrStopped     = clusterkit.ErrStopped
-	ErrUnavailable = clusterkit.ErrUnavailable
-	ErrUnknown     = clusterkit.ErrUnknown
+	ErrDataDir       = clusterkit.ErrDataDir
+	ErrDraining      = clusterkit.ErrDraining
+	ErrJoinRefused   = clusterkit.ErrJoinRefused
+	ErrLeft          = clusterkit.ErrLeft
+	ErrNoCluster     = clusterkit.ErrNoCluster
+	ErrNoLeader      = clusterkit.ErrNoLeader
+	ErrNoNode        = clusterkit.ErrNoNode
+	ErrNoPartition   = clusterkit.ErrNoPartition
+	ErrNotPrimary    = clusterkit.ErrNotPrimary
+	ErrNotReady      = clusterkit.ErrNotReady
+	ErrOptions       = clusterkit.ErrOptions
+	ErrRefused       = clusterkit.ErrRefused
+	ErrSecondCluster = clusterkit.ErrSecondCluster
+	ErrStale         = clusterkit.ErrStale
+	ErrStopped       = clusterkit.ErrStopped
+	ErrUnavailable   = clusterkit.ErrUnavailable
+	ErrUnknown       = clusterkit.ErrUnknown
 )

@@ -108,10 +108,11 @@ func (ck *ClusterKit) buildControlPlane(secret string) {
 		Node: node, Ports: ck.ports, Proposer: ck.proposer, Leadership: ck.health.Leadership, Degraded: monitor,
 		Managed: opts.ManagedReplication, ReReplicationDelay: opts.ReReplicationDelay,
 	})
+	_, raftPort, _ := net.SplitHostPort(opts.RaftAddr)
 	ck.membership = membership.New(membership.Config{
 		Node: node, Dialer: ck.dialer, Ports: ck.ports, Proposer: ck.proposer, Controller: ck.controller,
 		Bootstrap: opts.Bootstrap, JoinAddrs: opts.joinAddrs, Wanted: opts.wanted, NewConfig: opts.newConfig,
-		DefaultLease: DefaultLeaseDuration,
+		DefaultLease: DefaultLeaseDuration, RandomPort: raftPort == "0",
 		CheckStorage: func() error { return ck.data.RefuseLeftovers() },
 	})
 	ck.companion = &companion.Keeper{Node: node, Dialer: ck.dialer, Ports: ck.ports, Sessions: ck.controller.Sessions, Secret: secret}

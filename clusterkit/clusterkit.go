@@ -164,6 +164,15 @@ func (s *settings) checkPurpose(id datadir.Identity) error {
 	if id.ClusterUUID == "" && !s.Bootstrap && len(s.joinAddrs) == 0 {
 		return errNoCluster(s.DataDir)
 	}
+	if id.Founder {
+		caller, err := datadir.CalledBy(s.DataDir)
+		if err != nil {
+			return err
+		}
+		if caller != "" {
+			return datadir.SecondCluster(s.DataDir, s.NodeID, caller)
+		}
+	}
 	if id.Config != nil {
 		if reason := state.ConfigContradiction(s.wanted, *id.Config); reason != "" {
 			return fmt.Errorf("%w %s", ErrOptions, reason)

@@ -15,6 +15,9 @@ var (
 	// cluster, is in use by another process, needs another version of this package, or
 	// cannot be used.
 	ErrDataDir = fault.ErrDataDir
+	// ErrSecondCluster is returned when a node has created a cluster and is alone in it, but another
+	// cluster calls for the node: see [Options.Bootstrap]. The error also matches ErrDataDir.
+	ErrSecondCluster = fault.ErrSecondCluster
 	// ErrJoinRefused is returned when the cluster permanently refuses this node: the
 	// cluster has another name, partition count or hash, uses a protocol version that
 	// this program does not know, or another running node has the same node ID.

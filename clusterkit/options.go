@@ -61,8 +61,11 @@ type Options struct {
 	// by one, because a name with several addresses may be incomplete at first. The
 	// node whose NodeID sorts first then creates the cluster.
 	//
-	// A node that has data returns to its cluster, and ignores Bootstrap. Without a
-	// JoinAddr, a node that has lost its disk creates a second cluster.
+	// A node that has data returns to its cluster, and ignores Bootstrap. If it has lost
+	// its disk, the other nodes still call for its NodeID at its RaftAddr. So it listens before it
+	// creates a cluster, for 0.75 s on loopback and 1.5 s elsewhere, and rejoins one that calls.
+	// If they call only later, while it is alone in its new cluster, it ends with
+	// [ErrSecondCluster]. With a JoinAddr, it also waits for nodes that are down.
 	Bootstrap bool
 	// DataDir stores the identity of the node and its Raft log. Only one process can
 	// use it at a time.
@@ -79,9 +82,7 @@ type Options struct {
 	// Grow lets a cluster begin with one node. Without data and without a JoinAddr, the node
 	// creates a cluster that accepts writes with one copy. Nodes that join get the other
 	// copies, and Config.MinInSync applies from the moment every partition has enough.
-	//
-	// Give the first node a JoinAddr when others have joined, or it creates a second cluster
-	// if it loses its disk. [ClusterKit.Warnings] names the addresses.
+	// A first node that has lost its disk behaves as with Bootstrap.
 	Grow bool
 
 	// AdvertiseAddr is the host, without a port, at which other nodes reach this one.

@@ -68,7 +68,8 @@ func RunCompanion() { companion.Main() }
 // [ClusterKit.Ready]. If the cluster refuses the node, [ClusterKit.Done] reports it.
 //
 // If Start returns an error, the node is stopped. The error matches [ErrJoinRefused] if
-// the node already runs on another copy of its data directory: see [Fork].
+// the node already runs on another copy of its data directory: see [Fork]. For [ErrSecondCluster],
+// see [Options.Bootstrap].
 func (ck *ClusterKit) Start() error {
 	if err := ck.StartInBackground(); err != nil {
 		return err
@@ -81,12 +82,17 @@ func (ck *ClusterKit) Start() error {
 // meanwhile, and for programs that start several nodes.
 func (ck *ClusterKit) StartInBackground() error {
 	bootstrapped, err := ck.start()
-	if err == nil && bootstrapped {
-		if err = ck.awaitRole(); err != nil {
-			return errors.Join(err, ck.Stop())
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	ck.membership.LeadIfAlone()
+	if !bootstrapped {
+		return nil
+	}
+	if err := ck.awaitRole(); err != nil {
+		return errors.Join(err, ck.Stop())
+	}
+	return nil
 }
 
 func (ck *ClusterKit) start() (bootstrapped bool, err error) {
@@ -105,7 +111,7 @@ func (ck *ClusterKit) start() (bootstrapped bool, err error) {
 // run starts the parts in the order of their dependencies.
 func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	node := ck.node
-	if err := ck.ports.Listen(ck.opts.RaftAddr, ck.opts.HTTPAddr); err != nil {
+	if err := ck.ports.Listen(ck.opts.RaftAddr, ck.opts.HTTPAddr, ck.membership); err != nil {
 		return false, err
 	}
 	if err := ck.membership.Convert(); err != nil {
@@ -124,6 +130,9 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	node.AddressBook.Self, node.AddressBook.Remembered = ck.ports.Streams.PeerAddr(), node.Addresses.Load()
 	// Other nodes that look for a cluster or a twin can already ask this node.
 	ck.ports.Serve(ck.controlHandler(), ck.Handler())
+	if err := ck.membership.ListenForCalls(); err != nil {
+		return false, err
+	}
 	if !empty {
 		if err := ck.membership.RefuseTwin(); err != nil {
 			return false, err

@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/advice"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
 )
 
 // Warnings returns the problems of [Options.GetCertificate], each with its fix. Once the node has
-// joined, it also returns the options that do not fit the cluster, signs that the node has
-// created a second cluster, a disk that hangs, hooks that keep failing or hold up copies, and
+// joined, it also returns the options that do not fit the cluster, another cluster that
+// expects the node, a disk that hangs, hooks that keep failing or hold up copies, and
 // replicas on which its writes fail.
 func (ck *ClusterKit) Warnings() []string {
 	return slices.Concat(ck.membershipWarnings(), ck.dialer.Warnings(), ck.health.DiskWarnings(), ck.data.StorageWarnings(), ck.hooks.Warnings(), ck.data.Failures.Warnings(ck.Map()), ck.certificates.Report().Warnings())
@@ -87,24 +86,5 @@ func (s *settings) warnings(m *Map) (warnings []string) {
 	if set, used := config.LeaseDuration, m.Config.LeaseDuration; set != 0 && set != used {
 		warnings = append(warnings, fmt.Sprintf("Config.LeaseDuration=%s is ignored, because the cluster has recorded %s: remove the setting. The lease duration is fixed when the cluster is created", set, used))
 	}
-	if s.Grow && len(s.joinAddrs) == 0 && len(m.Nodes) > 1 {
-		warning := fmt.Sprintf("this node would create a second cluster if it lost its disk: add NodeID=%s JoinAddr=%s to its settings", s.NodeID, joinAddrFor(m, s.NodeID))
-		if s.Token != "" {
-			warning += ", and keep the Token there too"
-		}
-		warnings = append(warnings, warning)
-	}
 	return warnings
-}
-
-// joinAddrFor returns the addresses of a few other nodes.
-func joinAddrFor(m *Map, nodeID string) string {
-	const enough = 4
-	var addrs []string
-	for _, n := range m.Nodes {
-		if n.ID != nodeID && len(addrs) < enough {
-			addrs = append(addrs, n.IP)
-		}
-	}
-	return strings.Join(addrs, ",")
 }

@@ -29,9 +29,6 @@ func (v *visits) Snapshot(w io.Writer) error { return gob.NewEncoder(w).Encode(v
 func (v *visits) Restore(r io.Reader) error  { return gob.NewDecoder(r).Decode(v) }
 
 // A cluster of one node that counts visits.
-//
-// With more nodes, list them all in JoinAddr, also on the node with Bootstrap. Otherwise that
-// node creates a second cluster after it has lost its disk.
 func Example() {
 	dir, err := os.MkdirTemp("", "visits-")
 	if err != nil {

@@ -12,6 +12,9 @@ func TestOneNodeGrowsToThreeAndShrinksAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, clusterkit.Config{PartitionCount: 2}, newLedger, Options{}, func(o *clusterkit.Options) {
 			o.Bootstrap, o.Grow = false, true
+			if o.NodeID == "node-1" {
+				o.JoinAddr = ""
+			}
 		})
 		last := ""
 		update := func(node, tag string) {
@@ -25,9 +28,6 @@ func TestOneNodeGrowsToThreeAndShrinksAgain(t *testing.T) {
 		c.Add("node-2")
 		c.Add("node-3")
 		c.WaitHealthy()
-		if got := strings.Join(c.store("node-1").Warnings(), "\n"); !strings.Contains(got, "JoinAddr="+c.Map().Node("node-2").IP) {
-			t.Errorf("the first node warns %q", got)
-		}
 		c.Kill("node-1")
 		c.WaitPrimary("k")
 		update("node-2", "without the first")
@@ -35,8 +35,10 @@ func TestOneNodeGrowsToThreeAndShrinksAgain(t *testing.T) {
 			t.Errorf("writes need %d copies", got)
 		}
 
+		c.Wipe("node-1")
 		c.Restart("node-1")
 		c.WaitHealthy()
+		update("node-1", "after the loss of a disk")
 		if err := c.Node("node-2").SetMinInSync(t.Context(), 1); err != nil {
 			t.Fatal(err)
 		}

@@ -25,13 +25,18 @@ func (c *config) defaultToFirstNode(from sources) {
 	node := c.stored
 	if node == nil || node.ClusterUUID == "" {
 		c.needsID = c.clusterSetting(from)
-	} else if !node.Founder || node.Config.PendingMinInSync == 0 {
+	} else if grows := node.Founder && node.Config.PendingMinInSync != 0; !grows && !c.hasRejoined(node.ID) {
 		c.needsID = fmt.Sprintf("DATA_DIR has the data of %q", node.ID)
 	}
 	if c.needsID == "" {
 		c.control.NodeID = firstNodeID
 		c.control.Grow = true
 	}
+}
+
+// hasRejoined reports whether the node in DATA_DIR is a first node that its cluster has called for.
+func (c *config) hasRejoined(nodeID string) bool {
+	return nodeID == firstNodeID && exists(filepath.Join(c.control.DataDir, calledFile))
 }
 
 // clusterSetting says which cluster setting the node has, or returns "".

@@ -54,8 +54,12 @@ func runNode(ctx context.Context, r *reloader, out *outputs) error {
 		} else {
 			err = serve(ctx, r, reloads, out.queuedStdout(), log)
 		}
-		if err != nil || ctx.Err() != nil || !standby && !cfg.isRemoved() {
+		again := errors.Is(err, errStartsAgain) || err == nil && (standby || cfg.isRemoved())
+		if !again {
 			return err
+		}
+		if ctx.Err() != nil {
+			return nil //nolint:nilerr // a signal has come before the next start
 		}
 		if r.cfg, r.flags, err = readConfig(r.args, r.env); err != nil {
 			return err
@@ -162,6 +166,8 @@ func serve(ctx context.Context, r *reloader, reloads <-chan os.Signal, stdout io
 // during the start and a removal from the cluster are normal stops.
 func (c *config) outcome(err error, store *kvstore.Store, log *slog.Logger) error {
 	switch {
+	case errors.Is(err, clusterkit.ErrSecondCluster):
+		return c.leaveSecondCluster(err, store, log)
 	case err != nil && store.Node().Failure() != nil:
 		return diskFailure{err}
 	case c.Standby != standbyOff && reportsRemoval(err):

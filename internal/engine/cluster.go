@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
@@ -25,10 +26,25 @@ type Cluster interface {
 	HoldsLease() bool
 	LeasedMap() *clusterkit.Map
 	CheckMajority() error
+	// Done is closed when the node can no longer be part of the cluster, and Err then says why.
+	Done() <-chan struct{}
+	Err() error
 
 	proposals.ControlPlane
 	degraded.Node
 	diskspace.Cluster
+}
+
+// failInSecondCluster ends all roles if the node turns out to run a second cluster. A primary with
+// the only replica needs no lease, so it would serve until the application closes it.
+func (n *Node) failInSecondCluster(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-n.cluster.Done():
+		if err := n.cluster.Err(); errors.Is(err, clusterkit.ErrSecondCluster) {
+			n.Fail(err)
+		}
+	}
 }
 
 // staysPresent reports whether the copy is on a node that is present and is not

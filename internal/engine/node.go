@@ -233,6 +233,7 @@ func Open(opts Options) (*Node, error) {
 	n.wg.Go(func() { n.stepAside(ctx) })
 	n.wg.Go(func() { n.proposals.Run(ctx) })
 	n.wg.Go(func() { n.reconcile(ctx) })
+	n.wg.Go(func() { n.failInSecondCluster(ctx) })
 	n.wg.Go(func() { n.standDown(ctx) })
 	return n, nil
 }

@@ -164,6 +164,7 @@ func startForeignCluster(e *episode) {
 	e.now("kill "+e.name(id)+", and start another cluster at its address", func() {
 		e.kill(id)
 		e.nextStart[id] = func(o *clusterkit.Options) {
+			o.NodeID = "foreign-" + id // with the same ID, it would join the cluster that calls for it
 			o.DataDir = dir
 			o.JoinAddr = ""
 			o.Bootstrap = true

@@ -110,6 +110,7 @@ func (f *fleet) open(control clusterkit.Options, o kvstore.Options) (_ *kvstore.
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.processes[id] = p
+	f.processes[control.NodeID] = p // a foreign process has its own ID
 	return p.store, nil
 }
 

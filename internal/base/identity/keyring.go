@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// memberName is the server name for which members connect to each other. Their
+// MemberName is the server name for which members connect to each other. Their
 // certificates contain it, and those for clients do not.
-const memberName = "member.clusterkit.internal"
+const MemberName = "member.clusterkit.internal"
 
 // handshakeTimeout limits a handshake, because the kernel of a peer accepts connections even
 // while its process is suspended.
@@ -111,7 +111,7 @@ func (k *Keyring) Authority() *Authority {
 }
 
 func (k *Keyring) issue(authorities []*Authority) (*configs, error) {
-	member, err := authorities[0].issue(k.name, []string{memberName}, x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth)
+	member, err := authorities[0].issue(k.name, []string{MemberName}, x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (k *Keyring) issue(authorities []*Authority) (*configs, error) {
 	return &configs{
 		member: &tls.Config{
 			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{member},
-			ServerName: memberName, RootCAs: trusted,
+			ServerName: MemberName, RootCAs: trusted,
 			ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: trusted,
 			// A resumed session could outlive a token.
 			SessionTicketsDisabled: true,
@@ -176,7 +176,7 @@ func (k *Keyring) server(l *link, clients bool) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		c := k.configs()
 		switch {
-		case hello.ServerName == memberName || !clients:
+		case hello.ServerName == MemberName || !clients:
 			return l.track(c.member), nil
 		case k.GetCertificate != nil:
 			return &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: k.GetCertificate}, nil

@@ -49,7 +49,7 @@ const handshakeRecord = 22
 // IsClientHello reports whether the first bytes of a connection begin the TLS handshake of a
 // client. It is false for that of a member.
 func IsClientHello(first []byte) bool {
-	return len(first) > 0 && first[0] == handshakeRecord && !bytes.Contains(first, []byte(memberName))
+	return len(first) > 0 && first[0] == handshakeRecord && !bytes.Contains(first, []byte(MemberName))
 }
 
 // Peek waits for the first bytes of a connection from [Keyring.Port], and returns up to limit of

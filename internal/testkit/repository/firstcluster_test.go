@@ -65,17 +65,42 @@ func TestTheFirstNodeGrowsAndIsKilled(t *testing.T) {
 	p.awaitOutput("node-1", `REPLICATION_FACTOR=1 is ignored.*kvctl cluster set --replication-factor`)
 	p.awaitOutput("node-1", `MIN_IN_SYNC=1 is ignored.*kvctl cluster set --min-in-sync`)
 	p.awaitOutput("node-1", `WEIGHT=2 is ignored.*kvctl node weight`)
-	advice := p.awaitOutput("node-1", `lost its disk: add (.*) to its settings`)
 	p.shell("bin/kvctl cluster wait --timeout 1m")
 
 	loseDisk := func() {
 		p.kill("node-1")
 		must(t, os.RemoveAll(filepath.Join(p.dir, "data")))
 	}
+	exportFromFirst := p.ports.Replace("bin/kvctl export --timeout 1m --endpoints 127.0.0.1:8080")
+	expectRejoined := func() {
+		t.Helper()
+		p.awaitOutput("node-1", "accepted by the cluster")
+		checkExport(p.shell(exportFromFirst))
+		p.shell("bin/kvctl cluster wait --for balanced --timeout 1m")
+	}
 	loseDisk()
 	startFirst("")
-	p.awaitOutput("node-1", "another cluster expects this node")
-	loseDisk()
-	startFirst(advice)
-	checkExport(p.shell(p.ports.Replace("bin/kvctl export --timeout 1m --endpoints 127.0.0.1:8080")))
+	checkExport(p.shell(exportFromFirst))
+	expectRejoined()
+	p.kill("node-1")
+	startFirst("")
+	checkExport(p.shell(exportFromFirst))
+
+	// While the other nodes are down, nothing shows that the cluster exists.
+	startAlone := func() {
+		p.kill("node-2")
+		p.kill("node-3")
+		loseDisk()
+		startFirst("")
+		p.awaitOutput("node-1", "one replica")
+	}
+	startAlone()
+	p.start("node-2")
+	p.start("node-3")
+	expectRejoined()
+
+	startAlone()
+	p.shell("bin/kvctl set written 1")
+	p.start("node-2")
+	p.awaitOutput("node-1", `DATA_DIR "[^"]*" has a second cluster`)
 }

@@ -25,6 +25,7 @@ func TestUnrelatedClusterOnThePortOfADeadNodeGetsNoRequest(t *testing.T) {
 		if unrelated {
 			control.Bootstrap = true
 			control.JoinAddr = ""
+			control.RaftAddr = replaced + ":9002" // at the old one, the survivor would call for the node
 			control.Config = &clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1, MinInSync: 1}
 		}
 	}

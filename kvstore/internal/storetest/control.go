@@ -262,6 +262,12 @@ func (*Handle) ClusterWarnings() []string { return nil }
 // CheckMajority always succeeds.
 func (*Handle) CheckMajority() error { return nil }
 
+// Done returns a channel that is never closed, because this control plane ends no node.
+func (*Handle) Done() <-chan struct{} { return nil }
+
+// Err returns nil: see [Handle.Done].
+func (*Handle) Err() error { return nil }
+
 // ReportDiskUsage does nothing, because tests place the replicas themselves.
 func (*Handle) ReportDiskUsage(context.Context, topology.DiskUsage) error { return nil }
 

@@ -181,7 +181,7 @@ func startVoter(t *testing.T) (addr string, proofs <-chan companion.Proof) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	streams := raftnode.NewStreams(&net.Dialer{}, l, connlimit.New(connlimit.PerPort()), "n2/d", l.Addr().String(), func() string { return "c" }, nil)
+	streams := raftnode.NewStreams(&net.Dialer{}, l, connlimit.New(connlimit.PerPort()), "n2/d", l.Addr().String(), func() string { return "c" }, nil, nil)
 	t.Cleanup(streams.Close)
 	received := make(chan companion.Proof, 10)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -44,7 +44,7 @@ const (
 	// joins: this node has no Bootstrap, or has given way.
 	joins founderState = iota
 	mayBootstrap
-	// bootstraps is final: this node creates the cluster.
+	// bootstraps is final: this node creates the cluster, unless another one calls for it.
 	bootstraps
 )
 
@@ -133,16 +133,38 @@ func (ms *Membership) enter(ctx context.Context) (bootstrapped bool, err error) 
 	if ms.Life.IsStopping() {
 		return false, fault.ErrStopped
 	}
-	if err == nil {
-		ms.founder.yield("accepted by a cluster")
-		// A node with Bootstrap knows only now that it does not create the cluster.
-		if err := ms.CheckStorage(); err != nil {
-			return false, err
+	if attempt, foundNone := errors.AsType[joinError](err); foundNone {
+		creates := ms.ClusterUUID() == "" && ms.founder.decide(attempt)
+		if creates {
+			if err := ms.awaitCall(ctx); err != nil {
+				return false, err
+			}
 		}
-		return false, ms.Adopt(resp)
+		// A node that its caller has accepted before asks it again, until it has registered.
+		switch caller := ms.calls.cluster.Load(); {
+		case caller != nil && (creates || *caller == ms.GreetingName()):
+			resp, err = ms.joinCaller(ctx, *caller)
+		case creates:
+			return ms.create()
+		}
 	}
-	attempt, ok := errors.AsType[joinError](err)
-	if !ok || !ms.founder.decide(attempt) {
+	if err != nil {
+		return false, err
+	}
+	ms.founder.yield("accepted by a cluster")
+	// A node with Bootstrap knows only now that it does not create the cluster.
+	if err := ms.CheckStorage(); err != nil {
+		return false, err
+	}
+	return false, ms.Adopt(resp)
+}
+
+// create creates the cluster after no other one has called.
+func (ms *Membership) create() (bootstrapped bool, err error) {
+	if ms.Life.IsStopping() {
+		return false, fault.ErrStopped
+	}
+	if err := ms.checkOtherToken(); err != nil {
 		return false, err
 	}
 	err = ms.bootstrap()
@@ -163,7 +185,7 @@ func (ms *Membership) BootstrapOrJoin() (bootstrapped bool, err error) {
 		return false, ms.CheckStorage()
 	}
 	bootstrapped, err = ms.enter(ms.Life.Starting())
-	if _, undecided := errors.AsType[joinError](err); undecided || errors.Is(err, fault.ErrNodeIDInUse) {
+	if _, undecided := errors.AsType[joinError](err); undecided || errors.Is(err, fault.ErrNodeIDInUse) || errors.Is(err, errCalled) {
 		ms.Log.Info("no cluster created or joined yet, retrying", "error", err)
 		return false, nil
 	}

@@ -183,8 +183,11 @@ func (ms *Membership) Join() {
 }
 
 // joinLogLevel returns the level for a failed attempt to join. It is normal that the other nodes have
-// not started yet, but only the operator can correct a wrong port.
+// not started yet, but only the operator can correct a wrong port, or help a cluster that calls.
 func joinLogLevel(err error) slog.Level {
+	if errors.Is(err, errCalled) {
+		return slog.LevelWarn
+	}
 	if failed, ok := errors.AsType[joinError](err); ok && slices.Contains(failed.reasons, hostport.ErrNotHTTP) {
 		return slog.LevelWarn
 	}

@@ -3,6 +3,7 @@
 //
 //   - founder.go decides whether a new node creates the cluster. Otherwise join.go asks to be accepted,
 //     at the addresses of joinaddr.go. Package controller accepts it on the leader.
+//   - called.go keeps a first node that has lost its disk from running a second cluster.
 //   - twin.go and claim.go keep two processes from running as one node, and upgrade.go converts an old directory.
 //   - announce.go finds the cluster while the node has no lease. majority.go and needed.go report who answers.
 //   - rejoin.go brings back a directory that Raft has forgotten.
@@ -43,6 +44,8 @@ type Config struct {
 	Bootstrap bool
 	JoinAddrs []string
 	Wanted    topology.Config
+	// RandomPort is set if the system chooses the Raft port.
+	RandomPort bool
 	// DefaultLease stands in for the lease duration of a cluster that is not known yet.
 	DefaultLease time.Duration
 	// NewConfig returns the configuration of a cluster that this node creates.
@@ -58,6 +61,7 @@ type Membership struct {
 	VoteGate *raftnode.VoteGate
 
 	founder *founder
+	calls   calls
 	// rollCall is the result of the last announcement. It is nil while this node has a lease.
 	rollCall atomic.Pointer[rollCall]
 	// departing is true while this node decommissions itself.
@@ -67,6 +71,7 @@ type Membership struct {
 // New returns the membership of a node that is not started yet.
 func New(config Config) *Membership {
 	ms := &Membership{Config: config}
+	ms.calls.first = make(chan struct{})
 	mayCreate := ms.Bootstrap && ms.ClusterUUID() == ""
 	ms.founder = newFounder(ms.ServerID(), mayCreate, len(ms.joinAddrs()) == 0, ms.Log)
 	ms.VoteGate = raftnode.NewVoteGate(raft.ServerID(ms.ServerID()), ms.Dir.Identity().Protocol, ms.AddressBook.Voters, ms.Registered)
@@ -144,15 +149,16 @@ func (e removedError) Error() string {
 
 func (e removedError) Unwrap() []error { return []error{fault.ErrLeft, e.refusal} }
 
-// Warnings reports signs of a second cluster. The node must have joined in the map.
-func (ms *Membership) Warnings(m *topology.Map) (warnings []string) {
-	switch sought := ms.Ports.Streams.SoughtByAnotherCluster(); {
-	case m.RecoveredFrom != "" && (sought || ms.Ports.Streams.ClaimedByAnotherCluster()):
-		warnings = append(warnings, "another cluster expects this node at this address, so a node that was lost before the recovery has probably restarted: "+
-			"stop that node, because it could re-form the old cluster with other lost nodes (split brain)")
-	case sought:
-		warnings = append(warnings, "another cluster expects this node at this address, so the node has probably lost its disk and created a second cluster: "+
-			"export any data written since then, and restart the node with an empty DataDir, its NodeID, and the other nodes in JoinAddr")
+// Warnings reports another cluster that calls for this node, and cannot stop it. The node must have
+// joined in the map.
+func (ms *Membership) Warnings(m *topology.Map) []string {
+	switch {
+	case !ms.Ports.Streams.ClaimedByAnotherCluster():
+		return nil
+	case m.RecoveredFrom != "":
+		return []string{"another cluster expects this node at this address, so a node that was lost before the recovery has probably restarted: " +
+			"stop that node, because it could re-form the old cluster with other lost nodes (split brain)"}
+	default:
+		return []string{"another cluster expects this node at this address: stop the nodes of the cluster that you no longer use"}
 	}
-	return warnings
 }

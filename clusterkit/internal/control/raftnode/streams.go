@@ -59,6 +59,9 @@ func readGreeting(r io.Reader) (greeting, error) {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return greeting{}, fmt.Errorf("read greeting: %w", err)
 	}
+	if head[0] == tlsHandshakeRecord {
+		return greeting{}, errTLS
+	}
 	if string(head[:len(StreamMagic)]) != StreamMagic {
 		return greeting{}, errors.New("read greeting: the peer does not speak this protocol")
 	}
@@ -109,6 +112,7 @@ type Streams struct {
 	advertised string
 	cluster    func() string
 	missed     func(peer string)
+	callee     Callee
 
 	raft, control *acceptQueue
 
@@ -122,9 +126,7 @@ type Streams struct {
 
 	mu    sync.Mutex
 	conns map[*trackedConn]struct{}
-	// sought is when another cluster last asked for a node with this ID.
-	sought time.Time
-	// claimed is when another cluster last asked for this very data directory.
+	// claimed is when another cluster last asked for a node with this ID.
 	claimed time.Time
 	// replaced is when this node's own cluster last asked for another data directory with its ID.
 	replaced time.Time
@@ -133,9 +135,9 @@ type Streams struct {
 // NewStreams accepts connections on the listener until [Streams.Close]. self is the Raft ID
 // of this node, and advertised the host:port at which others reach it. cluster returns the
 // UUID of the cluster, or "" while it is unknown. missed is called with each peer,
-// "serverID@host:port", that could not be reached.
-func NewStreams(network dialer, listener net.Listener, limit *connlimit.Limit, self, advertised string, cluster func() string, missed func(peer string)) *Streams {
-	s := &Streams{network: network, listener: listener, limit: limit, self: self, advertised: advertised, cluster: cluster, missed: missed, conns: make(map[*trackedConn]struct{})}
+// "serverID@host:port", that could not be reached. callee may be nil.
+func NewStreams(network dialer, listener net.Listener, limit *connlimit.Limit, self, advertised string, cluster func() string, missed func(peer string), callee Callee) *Streams {
+	s := &Streams{network: network, listener: listener, limit: limit, self: self, advertised: advertised, cluster: cluster, missed: missed, callee: callee, conns: make(map[*trackedConn]struct{})}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.raft, s.control = newAcceptQueue(s), newAcceptQueue(s)
 	s.wg.Go(s.accept)
@@ -175,6 +177,10 @@ func (s *Streams) accept() {
 func (s *Streams) greet(conn *trackedConn) {
 	_ = conn.SetDeadline(time.Now().Add(greetingTimeout))
 	g, err := readGreeting(conn)
+	if s.callee != nil && s.callee.AwaitsCalls() && s.takeCall(conn.Conn, g, err) {
+		_ = conn.Close()
+		return
+	}
 	if err == nil {
 		err = s.check(g)
 	}
@@ -206,14 +212,15 @@ func (s *Streams) greet(conn *trackedConn) {
 }
 
 func (s *Streams) check(g greeting) error {
-	switch cluster := s.cluster(); {
+	cluster := s.cluster()
+	// A control call may come from the companion of a cluster that has ended.
+	if g.kind == StreamRaft && cluster != "" && s.isFromOtherCluster(g) {
+		s.mu.Lock()
+		s.claimed = time.Now()
+		s.mu.Unlock()
+	}
+	switch {
 	case g.target != s.self:
-		// A control call may come from the companion of a cluster that has ended.
-		if g.kind == StreamRaft && cluster != "" && g.cluster != "" && g.cluster != cluster && NodeIDOf(g.target) == NodeIDOf(s.self) {
-			s.mu.Lock()
-			s.sought = time.Now()
-			s.mu.Unlock()
-		}
 		if cluster != "" && g.cluster == cluster && NodeIDOf(g.target) == NodeIDOf(s.self) {
 			s.mu.Lock()
 			s.replaced = time.Now()
@@ -225,27 +232,14 @@ func (s *Streams) check(g greeting) error {
 	case g.cluster+ConvertedSuffix == cluster:
 		return errors.New("the cluster was converted from release 0.0.1: start the program that its other nodes run")
 	case g.cluster != cluster:
-		if g.cluster != "" {
-			s.mu.Lock()
-			s.claimed = time.Now()
-			s.mu.Unlock()
-		}
 		return fmt.Errorf("%s belongs to cluster %s, not %s", s.self, cluster, g.cluster)
 	default:
 		return nil
 	}
 }
 
-// SoughtByAnotherCluster reports whether another cluster has asked for a node with this ID
+// ClaimedByAnotherCluster reports whether another cluster has asked for a node with this ID
 // on this port within the last half minute.
-func (s *Streams) SoughtByAnotherCluster() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Since(s.sought) < 30*time.Second
-}
-
-// ClaimedByAnotherCluster is like [Streams.SoughtByAnotherCluster] for this node's Raft ID. The
-// data directory must have belonged to that cluster.
 func (s *Streams) ClaimedByAnotherCluster() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

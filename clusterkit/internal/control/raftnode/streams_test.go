@@ -38,7 +38,7 @@ func newTestStreams(t *testing.T, self, cluster string) *Streams {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := NewStreams(new(net.Dialer), l, connlimit.New(4), self, l.Addr().String(), func() string { return cluster }, func(string) {})
+	s := NewStreams(new(net.Dialer), l, connlimit.New(4), self, l.Addr().String(), func() string { return cluster }, func(string) {}, nil)
 	t.Cleanup(s.Close)
 	return s
 }
@@ -73,7 +73,7 @@ func TestSilentConnectionsMakeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const most = 4
 		network, start := make(pipeNetwork), time.Now()
-		s := NewStreams(network, network, connlimit.New(most), "n1/s1", "", func() string { return "ours" }, func(string) {})
+		s := NewStreams(network, network, connlimit.New(most), "n1/s1", "", func() string { return "ours" }, func(string) {}, nil)
 		defer s.Close()
 		var silent, peers []net.Conn
 		for range 2 {

@@ -48,7 +48,7 @@ const (
 )
 
 // Listen opens the ports, and lets the node advertise their numbers. Nothing is answered yet.
-func (p *Ports) Listen(raftAddr, httpAddr string) error {
+func (p *Ports) Listen(raftAddr, httpAddr string, callee raftnode.Callee) error {
 	raftListener, err := listenOn(p.Dialer.Network, "RaftAddr", raftAddr)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (p *Ports) Listen(raftAddr, httpAddr string) error {
 	if p.Dialer.Keyring != nil {
 		raftListener = p.Dialer.Keyring.Members(raftListener)
 	}
-	p.Streams = raftnode.NewStreams(DialFunc(p.Dialer.DialAny), raftListener, connlimit.New(connlimit.PerPort()), p.ServerID(), self.RaftAddr, p.GreetingName, p.AddressBook.Forget)
+	p.Streams = raftnode.NewStreams(DialFunc(p.Dialer.DialAny), raftListener, connlimit.New(connlimit.PerPort()), p.ServerID(), self.RaftAddr, p.GreetingName, p.AddressBook.Forget, callee)
 	p.Client = raftnode.NewClient(p.Streams)
 	return nil
 }
