@@ -192,3 +192,30 @@ func TestASplitBackupIsRestoredOnlyWithPermission(t *testing.T) {
 		o.says("restore --allow-partial "+dir, "1 keys restored, 0 existed")
 	})
 }
+
+func TestRestoreFailsIfAClientWritesItsKeysMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := kvtest.New(t, singleNode(1))
+		o, dir := operatorOf(t, cluster), t.TempDir()
+		o.run("set", "key", "saved")
+		o.run("backup", dir)
+		o.run("del", "key")
+		c := cluster.Store("node-1").Client() // its requests have no delay
+		epoch := cluster.Map().Partitions[0].Epoch
+		cluster.SetDelay(clustertest.Outside, "node-1", 50*time.Millisecond)
+
+		restored := make(chan result)
+		go func() { restored <- o.try(t.Context(), "", "restore", dir) }()
+		// The restore raises the epochs after it has found the cluster empty.
+		for m := range cluster.Node("node-1").Watch(t.Context()) {
+			if m.Partitions[0].Epoch > epoch {
+				break
+			}
+		}
+		_, err := c.Set(t.Context(), "key", []byte("new"))
+		must(t, "set", err)
+		if got := <-restored; got.code != session.ExitUnequal || !strings.Contains(got.stderr, "clients wrote keys") {
+			t.Errorf("%+v", got)
+		}
+	})
+}

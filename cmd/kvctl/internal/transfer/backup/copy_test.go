@@ -73,3 +73,23 @@ func TestCopyNeedsACut(t *testing.T) {
 		})
 	}
 }
+
+func TestCopyLacksTheKeysThatExpireWhileItIsTaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t, 1)
+		m.fault = func(string) error {
+			if m.scans == 1 && len(m.logs[0]) == m.transactions {
+				m.set("short")
+				m.logs[0][m.transactions].TTL = 1000
+				m.logs[1][m.transactions].TTL = 3_600_000
+			}
+			return nil
+		}
+		got, err := m.takeCopy(bulk.Selection{Database: api.AllDatabases})
+		want := m.atCut
+		delete(want, "\x00a")
+		if err != nil || !maps.Equal(got, want) || got["\x00b"] != "short" {
+			t.Errorf("%q, %v, want %q", got, err, want)
+		}
+	})
+}
