@@ -33,7 +33,7 @@ var (
 	// Names of other projects, of HTTP, and of the manual's own examples.
 	foreignPackages = []string{"errors", "json", "os", "signal", "time"}
 	foreignNames    = []string{
-		"Allow", "ClusterStateReloadInterval", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
+		"Allow", "Authorization", "ClusterStateReloadInterval", "EnvironmentFile", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
 		"MarshalText", "MaxRedirects", "ReadOnly", "RouteByLatency", "RouteRandomly",
 	}
 )
