@@ -71,6 +71,10 @@ func TestStaleMemtableBringsNoDroppedPartitionBack(t *testing.T) {
 		await.True(t, "the cleanup has deleted its mark", func() bool { return !hasKey(s, layout.Generation{Partition: 1, Number: 1}.Mark()) })
 		compactAll(t, s)
 		mustClose(t, s)
+		s = mustOpen(t, opts)
+		synctest.Wait()
+		check(t, s.db.Flatten(1)) // drops the tombstone of the last padding, and writes no new one
+		mustClose(t, s)
 		putBack()
 
 		if left := mustOpen(t, opts).Checkpoints(); len(left) > 0 {
