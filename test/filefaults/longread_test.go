@@ -36,7 +36,7 @@ func TestCrashDuringASnapshotBringsNoKeyBack(t *testing.T) {
 	short.Heavy(t)
 	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	ctx := harness.Within(t, 3*time.Minute)
-	c := harness.NewCluster(t, 1, "PARTITION_COUNT=2", "LOG_RETAIN_BYTES=2MiB", "MIGRATION_BYTES_PER_SECOND=64KiB")
+	c := harness.NewCluster(t, 1, "PARTITION_COUNT=2", "LOG_RETAIN_BYTES=2MiB")
 	c.Install(0, binary)
 	c.InstallOnNew(binary)
 	must(t, "start", c.Restart(ctx, 0))
@@ -49,6 +49,7 @@ func TestCrashDuringASnapshotBringsNoKeyBack(t *testing.T) {
 		must(t, "set", err)
 	}
 	harness.Ctl(t, ctx, c, "partition", "verify", "--all") // moves the keys from the log to the memtable
+	harness.Ctl(t, ctx, c, "migration", "throttle", "--bytes-per-second", "64KiB")
 
 	_, err := c.Add()
 	must(t, "add a node", err)
