@@ -79,6 +79,11 @@ func (d *shapeDiff) members(at string, old, now types.Type) {
 	if types.Comparable(old) && !types.Comparable(now) {
 		d.report(at, "no longer comparable")
 	}
+	d.promoted(at, old, now)
+}
+
+// promoted checks that now has the methods and fields of old, which may be only an embedded part of a type.
+func (d *shapeDiff) promoted(at string, old, now types.Type) {
 	for _, method := range typeutil.IntuitiveMethodSet(old, nil) {
 		d.objects(at, method.Obj(), member(now, method.Obj().Name()))
 	}
@@ -94,7 +99,7 @@ func (d *shapeDiff) members(at string, old, now types.Type) {
 	for field := range fields.Fields() {
 		name := field.Name()
 		if field.Embedded() && !field.Exported() {
-			d.members(at, field.Type(), now)
+			d.promoted(at, field.Type(), now)
 		}
 		d.objects(at, field, member(now, name))
 		if was, is := jsonTag(old, name), jsonTag(now, name); tagged && member(now, name) != nil && was != is {
@@ -190,6 +195,7 @@ func TestCompatShapeDiffFindsBreaks(t *testing.T) {
 		{"struct{ A map[int][]int }", "struct{ A map[int][]uint }", "p.T.A: changed from int to uint"},
 		{"struct{ A int `json:\"a\"` }", "struct{ A int }", `p.T.A: JSON tag changed from "a" to ""`},
 		{"struct{}", "struct{ a []int }", "p.T: no longer comparable"},
+		{"struct{ e; a []int }; type e struct{}", "struct{ e; a []int }; type e struct{}", ""},
 		{"int", "string", "p.T: changed from int to string"},
 		{"int; func (*T) M() {}", "int", "p.T.M: removed"},
 		{"func()", "func(int)", "p.T: changed from () to (int)"},
