@@ -358,6 +358,7 @@ func (n *Node) prepareRedis(o Options) {
 		Writes:        tracking.SourceOf(n.core, n.features.watches),
 		Authenticate:  func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) },
 		Anonymous:     n.anonymous,
+		HasUsers:      n.HasUsers,
 	}
 	n.redis = resp.New(redis)
 }

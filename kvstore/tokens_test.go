@@ -68,6 +68,7 @@ func TestAnAnonymousNodeChecksEveryTokenOfARedisClient(t *testing.T) {
 			{"HELLO 2 AUTH default " + token, "", "value", "NOPERM"},
 			// redis-cli continues after a failed AUTH.
 			{"AUTH " + token + "x", "WRONGPASS", "NOAUTH", "NOAUTH"},
+			{"AUTH wrong", "WRONGPASS", "NOAUTH", "NOAUTH"},
 			{"HELLO 2 AUTH stranger " + token, "WRONGPASS", "NOAUTH", "NOAUTH"},
 		} {
 			conn := w.RawRedis()

@@ -57,10 +57,10 @@ func authCommand(c *client, a args) (reply, error) {
 }
 
 // logIn gives the connection the permissions of a user. Some clients, such as redis-cli, continue after
-// a failed AUTH. So a revoked token ends anonymous access too, but a password that is no token does not.
+// a failed AUTH. So a wrong or revoked token ends anonymous access too.
 func (c *client) logIn(name, token string) error {
 	authenticate := c.server.opts.Authenticate
-	if authenticate == nil || c.isAnonymous() && !identity.ResemblesUserToken(token) {
+	if authenticate == nil || c.isAnonymous() && !c.server.couldBeToken(token) {
 		return refusal("ERR AUTH is not needed: this node lets clients in without credentials")
 	}
 	c.sentToken = true
@@ -86,6 +86,11 @@ func (c *client) logIn(name, token string) error {
 	c.features.onLogin(session)
 	c.conn.chooseIdleTimeout()
 	return nil
+}
+
+// couldBeToken is false for the password that a client has for another server, in a cluster without users.
+func (s *Server) couldBeToken(password string) bool {
+	return identity.ResemblesUserToken(password) || s.opts.HasUsers == nil || s.opts.HasUsers()
 }
 
 // logOut gives the connection the permissions of a new one.

@@ -112,6 +112,8 @@ type Options struct {
 	Authenticate func(name, token string) (Session, error)
 	// Anonymous gives all permissions to the clients that send no token.
 	Anonymous bool
+	// HasUsers reports whether the cluster has any user. If it is nil, it may have some.
+	HasUsers func() bool
 	// Timeout limits the time for a command. It should be less than the timeout of
 	// the clients, because they repeat commands that are not answered. go-redis
 	// does so after three seconds. Default 2.5 s.
