@@ -75,6 +75,9 @@ func TestImportAndExport(t *testing.T) {
 
 		owner.request(http.MethodPost, api.PathLocks+"job?ttl=1h", "")
 		expect(session.ExitOK, "\"lock/job\"\n0 keys exported", "", "export", "--prefix", "lock/")
+		owner.run("set", "lock/counter", "5", "--ttl", "1h")
+		owner.says("export --prefix lock/", `"key":"lock/counter"`)
+		owner.run("del", "lock/counter")
 		expect(session.ExitOK, "0 keys imported, 1 skipped", header+"lock/job,1\n", "import", "-", "--overwrite", "--allow-partial")
 
 		// The stored values of this batch fit only into the answer of a large request.

@@ -55,6 +55,8 @@ func TestImportOfAFileFailsBeforeItLeavesOutData(t *testing.T) {
 			`without their "metadata"`:       `{"key":"a","value":"1","base64":false,"metadata":{"owner":"ann"}}`,
 			`without their "pttl"`:           "key,value,pttl\na,1,60000\n",
 			`without their "database"`:       "key,value,database\na,1,3\n",
+			`"ttl_sec" is not imported`:      "key,value,ttl_sec\na,1,60\n",
+			`"expireAtMs" is not imported`:   `{"key":"a","value":"1","expireAtMs":1900000000000}`,
 			"line 1 looks like a row":        "b,2\nkey,value\na,1\n",
 			"differ in their expiry":         "key,type,field,content,ttl\na,hash,x,1,\na,hash,y,2,60\n",
 			"is a lock that a client holds:": "key,value\na,1\nlock/job,1\n",

@@ -60,7 +60,7 @@ func TestRestoreOfAPrefixRevivesNoLockAndNoTimer(t *testing.T) {
 		o.run("set", api.ObjectPrefix+"cart/1", "{}")
 		want := contentOf(t, c)
 		for _, key := range []string{api.LockKey("a"), api.TimersPausedKey, api.TimerPrefix + "a", api.ReceiptPrefix + "a", api.TimerNamePrefix + "a"} {
-			_, err := c.SetWith(t.Context(), key, []byte("7"), client.SetOptions{TTL: time.Hour})
+			_, err := c.SetWith(t.Context(), key, []byte("1099511627778"), client.SetOptions{TTL: time.Hour})
 			must(t, "set", err)
 		}
 		o.run("backup", place)

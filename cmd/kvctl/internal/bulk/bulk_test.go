@@ -105,7 +105,8 @@ func TestDecide(t *testing.T) {
 		{"shifted by latency", inAnHour, stored(time.Hour + 20*time.Millisecond), Unchanged, Unchanged},
 		{"shifted by a failover", inAnHour, stored(time.Hour + 8*time.Second), Unchanged, Overwritten},
 		{"lifetime of an earlier import", Record{Value: one, TTL: time.Hour}, stored(time.Minute), Unchanged, Overwritten},
-		{"held lock", Record{Key: api.LockKey("a")}, stored(time.Minute), Locked, Locked},
+		{"held lock", Record{Key: api.LockKey("a")}, api.Result{Found: true, Value: []byte("1099511627778"), TTL: 60_000}, Locked, Locked},
+		{"expiring counter named like a lock", Record{Key: api.LockKey("a")}, stored(time.Minute), Kept, Overwritten},
 		{"only named like a lock", Record{Key: api.LockKey("a")}, stored(0), Kept, Overwritten},
 	} {
 		if a, b := decide(tc.record, tc.state, now, false), decide(tc.record, tc.state, now, true); a != tc.want || b != tc.overwrite {

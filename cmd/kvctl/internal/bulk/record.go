@@ -63,8 +63,9 @@ func (r Record) IsLock() bool {
 	if r.Expires.IsZero() || !r.HasKeyOfLock() {
 		return false
 	}
-	_, err := strconv.ParseUint(string(r.Value), 10, 64)
-	return err == nil
+	const firstToken = 1 << 40 // the higher bits are an epoch, which is never 0
+	token, err := strconv.ParseUint(string(r.Value), 10, 64)
+	return err == nil && token >= firstToken
 }
 
 // HasKeyOfLock reports whether a client could hold the key of the record as a lock.

@@ -48,6 +48,9 @@ AWS_ENDPOINT_URL_S3.`,
 					fmt.Fprintf(k.Stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
 				}})
 			})
+			if err != nil && cmd.Context().Err() != nil {
+				return fmt.Errorf("the backup is incomplete: run the command again with --continue: %w", err)
+			}
 			return withSplitAdvice(err)
 		},
 	}

@@ -144,7 +144,7 @@ func (r *reader) checkColumns(h header) error {
 	for i, f := range h.fields {
 		if f == ignored {
 			if h.extras[i] == ignored { // the rows decide on the others
-				r.noteIgnored(cmp.Or(h.names[i], strconv.Itoa(i+1)))
+				r.noteUnknown(cmp.Or(h.names[i], strconv.Itoa(i+1)))
 			}
 		} else if first := slices.Index(h.fields, f); first < i {
 			return atLine(h.lines+1, fmt.Errorf("the columns %s and %s mean the same: rename or remove one", bulk.Quote(h.names[first]), bulk.Quote(h.names[i])))

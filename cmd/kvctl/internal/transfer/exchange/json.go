@@ -43,7 +43,7 @@ func (r *reader) readObject(d jsonDecoder) error {
 			}
 			raw.extras = append(raw.extras, extra{name: name, field: meaning, value: value})
 		case f == ignored:
-			r.noteIgnored(name)
+			r.noteUnknown(name)
 		case fields[f] != nil:
 			bad = fmt.Errorf("the field %s appears twice: remove one", bulk.Quote(name))
 		case f != valueText && kind != '"' && kind != '0' && kind != 'n':

@@ -169,6 +169,8 @@ type reader struct {
 	// at the end of the file.
 	ignored map[string]bool
 	unused  map[string]field
+	// omitsExpiry is set once an ignored name has been reported as a possible expiration.
+	omitsExpiry bool
 
 	survey    typeSurvey
 	encodings base64Survey
@@ -191,6 +193,20 @@ func (r *reader) reject(line int, err error) error {
 func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, err) }
 
 func (r *reader) note(format string, args ...any) { r.sink.Note(fmt.Sprintf(format, args...)) }
+
+// expiryName matches the [plainName] of a column that probably says when the keys expire.
+var expiryName = regexp.MustCompile(`^p?(ttl|expir)|ttl$`)
+
+// noteUnknown reports a column without a meaning. The first that seems to have expirations is an
+// omission, because the keys would become permanent.
+func (r *reader) noteUnknown(name string) {
+	if !r.omitsExpiry && expiryName.MatchString(plainName(name)) {
+		r.omitsExpiry = true
+		r.ignored[name] = true
+		r.sink.Omit(fmt.Sprintf("the %s %s is not imported, so the keys would not expire: name it ttl, ttl_ms or expires", r.noun, bulk.Quote(name)))
+	}
+	r.noteIgnored(name)
+}
 
 // noteIgnored says once that a column is not imported, unless there are too many to read.
 func (r *reader) noteIgnored(name string) {

@@ -77,6 +77,6 @@ func ignoreEOF(err error) error {
 	return err
 }
 
-const encodingAdvice = "or name its encoding, like --encoding windows-1250"
+const encodingAdvice = "or pass the encoding that it has, such as --encoding windows-1250, shift_jis or utf-16le"
 
 var errBinary = errors.New("this is binary data, or text in an unknown encoding: save the file as CSV or JSON Lines in UTF-8, " + encodingAdvice)
