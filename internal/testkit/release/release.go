@@ -143,7 +143,7 @@ func build(t *testing.T, commit, name, main string) string {
 // skipUnlessChosen skips a test of an older release if the environment has RELEASES=last.
 func skipUnlessChosen(t *testing.T, commit string) {
 	t.Helper()
-	switch chosen := os.Getenv("RELEASES"); chosen {
+	switch chosen := os.Getenv("RELEASES"); chosen { //nolint:forbidigo // only tests call this, in several packages and modules
 	case "":
 	case "last":
 		if commit != All[len(All)-1].Commit {
