@@ -163,9 +163,16 @@ func redisAttacks(t *testing.T, ctx context.Context, n *localcluster.Node, token
 func TestTokenIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := harness.Within(t, 2*time.Minute)
 	file := filepath.Join(t.TempDir(), "token")
 	old, next := identity.NewToken(), identity.NewToken()
+	// Deriving the keys of a token takes many seconds under the race detector, so it precedes the deadline.
+	keyrings := map[string]*identity.Keyring{}
+	for _, tokens := range []string{next + "," + old, next, old + "," + next} {
+		k, err := identity.NewKeyring("node-9", nil, tokens)
+		must(t, "keyring", err)
+		keyrings[tokens] = k
+	}
+	ctx := harness.Within(t, 2*time.Minute)
 	write := func(tokens string) {
 		t.Helper()
 		must(t, "write", os.WriteFile(file+".new", []byte(tokens), 0o600))
@@ -175,12 +182,10 @@ func TestTokenIsReplacedUnderLoad(t *testing.T) {
 	c := harness.StartCluster(t, ctx, 3, "JOIN_TOKEN_FILE="+file)
 	// accepts reports whether a node and a member with these tokens accept each other.
 	accepts := func(n *localcluster.Node, tokens string) bool {
-		k, err := identity.NewKeyring("node-9", nil, tokens)
-		must(t, "keyring", err)
 		raw, err := net.Dial("tcp", n.RaftAddr)
 		must(t, "dial", err)
 		defer raw.Close()
-		conn, err := k.Connect(ctx, raw)
+		conn, err := keyrings[tokens].Connect(ctx, raw)
 		if err != nil {
 			return false
 		}
