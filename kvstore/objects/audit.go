@@ -197,6 +197,10 @@ func describeUnread(typ string, unread codec.Unread, err error) (texts []string)
 		texts = append(texts, fmt.Sprintf("objects of type %q have the field %.64q, which this application preserves but does not read: "+
 			"if it was renamed or removed, restore its JSON name or convert the objects with objects.Migrate; if it is new, upgrade this node", typ, field))
 	}
+	if unread.Renamed != "" {
+		texts = append(texts, fmt.Sprintf("objects of type %q lack the field %.64q and have an unknown one, so their calls fail: "+
+			"restore the JSON name of the renamed field, or convert the objects with objects.Migrate", typ, unread.Renamed))
+	}
 	if unread.Rounded != "" {
 		texts = append(texts, fmt.Sprintf("objects of type %q have a number that this application would round, so calls cannot change them: "+
 			"restore the type of the field, or convert the objects with objects.Migrate", typ))

@@ -130,8 +130,8 @@ func TestHiddenDataThatArriveLaterAreReportedToo(t *testing.T) {
 			t.Errorf("the status warns without a cause:\n%s", status)
 		}
 		<-time.After(2 * auditRetry) // if the first audit saw the next objects, the second would come a minute later
-		b.set("object/account/called", `{"Cents":1}`)
-		b.set("object/account/read", `{"Euros":1}`)
+		b.set("object/account/called", `{"Balance":0,"Log":[],"Cents":1}`)
+		b.set("object/account/read", `{"Balance":0,"Log":[],"Euros":1}`)
 		must(t, errorOf(b.add.Call(t.Context(), "called", 1)))
 		b.expect("read", 0)
 		if !b.warns(`"Cents"`) || !b.warns(`"Euros"`) {

@@ -83,6 +83,9 @@ func openObject[T any](c *Call, d *definition, stored []byte) (object *codec.Doc
 		return nil, errUnreadable(c.key, err)
 	}
 	c.rt.audit.notice(c.key, object.Unread, nil)
+	if err := object.Unread.Misread(); err != nil {
+		return nil, errUnreadable(c.key, err)
+	}
 	return object, nil
 }
 
@@ -173,7 +176,11 @@ func (f *Func[A, R]) call(ctx context.Context, id string, arg A, requestID strin
 	if encoded, err = readAnswer(answer); err != nil {
 		return result, err
 	}
-	if result, err = codec.Decode[R](encoded); err != nil {
+	result, err = codec.Decode[R](encoded)
+	if err == nil {
+		err = codec.Compare(encoded, &result).Misread()
+	}
+	if err != nil {
 		// The caller must not take this for a call without effect.
 		err = api.Errorf(api.CodeOutcomeUnknown, "the call has taken effect, but its result does not fit this version of the program: %v", err)
 	}

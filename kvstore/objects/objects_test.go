@@ -126,7 +126,7 @@ func TestOlderVersionKeepsOrRefusesWhatItDoesNotKnow(t *testing.T) {
 		b := newBank(t)
 		replace := Method(b.accounts, "replace", func(_ *Call, a *account, with account) (None, error) { *a = with; return None{}, nil })
 		b.start(1)
-		b.set("object/account/ann", `{"Balance":1,"Limit":500}`)
+		b.set("object/account/ann", `{"Balance":1,"Log":[],"Limit":500}`)
 		must(t, errorOf(b.add.Call(t.Context(), "ann", 1)))
 		type newer struct{ Balance, Limit int }
 		expectError(t, errorOf((&Func[newer, None]{replace.method}).Call(t.Context(), "ann", newer{5, 7})), ErrIncompatible, `"Limit"`)

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,8 @@ func (d *definition) addMethod(name string, m *method) bool {
 
 // Define adds a type to an application. The name is stored, so a later release that changes it needs
 // [Type.Formerly]. T may get new fields, and a release that does not know them keeps them. Other
-// changes of T need [Migrate]. A node warns of stored data that its program cannot read.
+// changes of T need [Migrate]. A node warns of stored data that its program cannot read, and returns
+// [ErrIncompatible] for an object with a renamed field.
 //
 // [App.Open] refuses a T that would not survive encoding as JSON, such as one with an unexported
 // field. The tag `json:"-"` marks a field that is not stored.
@@ -97,10 +99,11 @@ func (t *Type[T]) Get(ctx context.Context, id string) (value T, err error) {
 func (t *Type[T]) read(rt *runtime, key string, stored []byte) (T, error) {
 	value, unread, err := t.decode(stored)
 	rt.audit.notice(key, unread, err)
-	if err != nil {
-		err = errUnreadable(key, err)
+	if err := cmp.Or(err, unread.Misread()); err != nil {
+		var zero T
+		return zero, errUnreadable(key, err)
 	}
-	return value, err
+	return value, nil
 }
 
 func (t *Type[T]) decode(stored []byte) (value T, unread codec.Unread, err error) {

@@ -20,6 +20,18 @@ type Unread struct {
 	Fields []string
 	// Rounded is a stored number that the value has with less precision, or "".
 	Rounded string
+	// Renamed is a field of the value that the stored JSON lacks although it has unknown fields, or "".
+	// The JSON of an older program only lacks fields, and that of a newer one only has unknown ones.
+	// Both together mean that the data of this field may be stored under another name.
+	Renamed string
+}
+
+// Misread returns an error if a field of the value may be zero only because it was renamed.
+func (u Unread) Misread() error {
+	if u.Renamed == "" {
+		return nil
+	}
+	return fmt.Errorf("it has the unknown field %q, and lacks %q, as after a rename", u.Fields[0], u.Renamed)
 }
 
 // Err returns [ErrUnknownField] or [ErrRounded], or nil if everything was read.
@@ -52,8 +64,12 @@ func compare[T any](stored, known []byte) Unread {
 	to, _ := parse(known)
 	var u comparison
 	u.add(from, to)
-	if len(u.hollow) > 0 && !knowsAllFields[T](stored) {
+	mayBeRenamed := len(u.Fields) > 0 && len(u.absent) > 0
+	if (mayBeRenamed || len(u.hollow) > 0) && !knowsAllFields[T](stored) {
 		u.Fields = append(u.Fields, u.hollow...)
+		if len(u.absent) > 0 {
+			u.Renamed = slices.Min(u.absent)
+		}
 	}
 	slices.Sort(u.Fields)
 	u.Fields = slices.Compact(u.Fields)
@@ -71,6 +87,8 @@ type comparison struct {
 	// hollow are the missing fields that are objects of empty values. Such a field is a zero struct
 	// that omitzero has left out, or a set whose keys are data.
 	hollow []string
+	// absent are the fields of the value that the stored JSON lacks.
+	absent []string
 }
 
 func (u *comparison) add(stored, known *node) {
@@ -91,6 +109,11 @@ func (u *comparison) add(stored, known *node) {
 			u.Fields = append(u.Fields, name)
 		case len(field.fields) > 0:
 			u.hollow = append(u.hollow, name)
+		}
+	}
+	for _, name := range known.names {
+		if stored.fields != nil && stored.field(name) == nil {
+			u.absent = append(u.absent, name)
 		}
 	}
 }
