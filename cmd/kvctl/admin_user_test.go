@@ -39,7 +39,7 @@ func TestUserKeepsWhatIsNotNamed(t *testing.T) {
 		{"", "", "read-only for all keys"},
 	} {
 		got := kvctlRun(t, "", strings.Fields("user create app --endpoints "+addr+" "+step.flags)...)
-		if got.code != session.ExitOK || got.stdout != step.stdout || !strings.Contains(got.stderr, step.rights) || !strings.Contains(got.stderr, "not enforced") {
+		if got.code != session.ExitOK || got.stdout != step.stdout || !strings.Contains(got.stderr, step.rights) || !strings.Contains(got.stderr, "only to clients that send a token") {
 			t.Errorf("%+v: %+v", step, got)
 		}
 	}

@@ -39,7 +39,7 @@ func (c *config) warnings(hasUsers bool) []string {
 		add("TLS_CERT_FILE is ignored for Redis clients, and HTTP clients can connect without TLS")
 	}
 	if hasUsers {
-		add("users are not enforced, and clients without a token have all permissions")
+		add("users are optional, because clients without a token have all permissions")
 	}
 	return warnings
 }

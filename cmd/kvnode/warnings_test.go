@@ -44,7 +44,7 @@ func TestSettingsForOldClients(t *testing.T) {
 func TestUsersOnLoopback(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	const warning = "users are not enforced, and"
+	const warning = "users are optional, because"
 	env := valid(t)
 	log, stop := start(t, env)
 	defer stop()

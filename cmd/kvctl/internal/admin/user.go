@@ -183,7 +183,7 @@ func (k *kvctl) putUser(ctx context.Context, a *admin, change api.User) (user ap
 // warnIfAnonymous warns if a node answers a request without credentials.
 func (k *kvctl) warnIfAnonymous(ctx context.Context) {
 	if _, ok := k.Nodes().Accepted(ctx, identity.Login{}); ok {
-		fmt.Fprintln(k.Stderr, "kvctl: warning: users are not enforced: clients without a token have full access, which is the default on loopback. "+
+		fmt.Fprintln(k.Stderr, "kvctl: warning: permissions apply only to clients that send a token. The others have full access, which is the default on loopback. "+
 			"Start all nodes with ANONYMOUS=false and the same JOIN_TOKEN, and without INSECURE. If that token is new, run kvctl user rotate afterwards.")
 	}
 }

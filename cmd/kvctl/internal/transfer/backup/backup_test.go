@@ -53,7 +53,7 @@ func TestVerifyAcceptsResavedFilesAndRefusesChangedOnes(t *testing.T) {
 func TestAdviceNamesTwoTokensOnlyIfThereAreTwo(t *testing.T) {
 	for _, tc := range []struct{ before, now, want string }{
 		{"a", "b", "NEW,OLD"},
-		{"a", "", "not enforced"},
+		{"a", "", "clients without a token"},
 		{"", "b", "made without a token"},
 	} {
 		if got := authorityAdvice(tc.before, tc.now); !strings.Contains(got, tc.want) {

@@ -116,7 +116,7 @@ func restoreUsers(ctx context.Context, c Cluster, from Place, f UsersFile, warn 
 func authorityAdvice(before, now string) string {
 	switch {
 	case now == "":
-		return "this cluster accepts clients without a token, so the users are not enforced: start all nodes with ANONYMOUS=false and the old JOIN_TOKEN"
+		return "this cluster gives all permissions to clients without a token: start all nodes with ANONYMOUS=false and the old JOIN_TOKEN"
 	case before == "":
 		return "the backup was made without a token, so kvctl and the Go client may not trust this cluster with the users' old tokens: if they reject one, give the user a new token with kvctl user rotate"
 	}
