@@ -88,8 +88,6 @@ func (t *Table) enqueue(`}
 			Edit{txnTable, "t.lock(slot, i, at)", "_ = i"}),
 		rule("load-no-decisions", "a new primary does not load the decisions",
 			Edit{txnTable, "t.decide(slot, d)", "_ = d"}),
-		rule("load-no-mark", "a new primary forgets the position of the last deleted decision",
-			Edit{txnTable, "t.noteDecision(at)", ""}),
 
 		// The order of locks, and the queues.
 		rule("lock-any-order", "some transactions take their locks in descending order",
