@@ -21,7 +21,7 @@ func TestAnUndeclaredRenameFailsInsteadOfShowingZero(t *testing.T) {
 			return None{}, nil
 		})
 		b.replace(renamed)
-		const cause = `it has the unknown field "Balance", and lacks "Cents"`
+		const cause = `it lacks the field "Cents" and has the unknown fields ["Balance"]`
 		expectError(t, errorOf(add.Call(ctx, "ann", 5)), ErrIncompatible, cause)
 		expectError(t, errorOf(accounts.Get(ctx, "ann")), ErrIncompatible, cause)
 		var listed error
@@ -46,7 +46,7 @@ func TestAResultWithARenamedFieldIsNotReadAsZero(t *testing.T) {
 		must(t, errorOf(b.add.Call(t.Context(), "ann", 1000)))
 
 		renamed := &Func[None, centsAccount]{read.method}
-		expectError(t, errorOf(renamed.Call(t.Context(), "ann", None{})), ErrOutcomeUnknown, `lacks "Cents"`)
+		expectError(t, errorOf(renamed.Call(t.Context(), "ann", None{})), ErrOutcomeUnknown, `lacks the field "Cents"`)
 		older := &Func[None, struct{}]{read.method}
 		must(t, errorOf(older.Call(t.Context(), "ann", None{})))
 	})

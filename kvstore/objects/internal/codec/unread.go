@@ -31,7 +31,7 @@ func (u Unread) Misread() error {
 	if u.Renamed == "" {
 		return nil
 	}
-	return fmt.Errorf("it has the unknown field %q, and lacks %q, as after a rename", u.Fields[0], u.Renamed)
+	return fmt.Errorf("it lacks the field %q and has the unknown fields %q, as after a rename", u.Renamed, u.Fields)
 }
 
 // Err returns [ErrUnknownField] or [ErrRounded], or nil if everything was read.
