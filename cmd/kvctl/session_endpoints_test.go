@@ -86,7 +86,7 @@ func TestHTTPSEndpointsNeverFallBackToPlaintext(t *testing.T) {
 		plain.Start()
 		for _, tc := range []struct{ variable, token, want string }{
 			{"KVCTL_TOKEN", "", "require a token"},
-			{"KVCTL_TOKEN", "a.b", "does not use TLS"},
+			{"KVCTL_TOKEN", "a.b", "To enable TLS, start all nodes with the same JOIN_TOKEN"},
 			{"JOIN_TOKEN", identity.NewToken(), "does not use TLS"},
 		} {
 			env := map[string]string{"KVCTL_ENDPOINTS": "https://" + plain.Listener.Addr().String(), tc.variable: tc.token}

@@ -32,7 +32,7 @@ func (e Environment) Advice(err error, endpoints []string) string {
 	case Unauthenticated(err) && strings.Contains(err.Error(), "protocol version not supported"):
 		return "The server does not support TLS 1.3. If it is a proxy, enable TLS 1.3 there."
 	case Unauthenticated(err) && (errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, http.ErrSchemeMismatch)):
-		return "The node does not use TLS, which both tokens and https:// endpoints require.\n" + e.tokenAdvice()
+		return "The node does not use TLS, which both tokens and https:// endpoints require.\n" + e.plaintextAdvice()
 	case Unauthenticated(err):
 		return e.tokenAdvice() + e.rotationAdvice(err)
 	case !errors.Is(err, api.ErrUnavailable) && !errors.Is(err, api.ErrOutcomeUnknown):
@@ -59,6 +59,19 @@ func (e Environment) ignoredVariableAdvice() string {
 		}
 	}
 	return ""
+}
+
+// plaintextAdvice is for a node without TLS, which no other token would help to reach.
+func (e Environment) plaintextAdvice() string {
+	const enable = "To enable TLS, start all nodes with the same " + JoinTokenVar + "."
+	switch source := e.source(); source {
+	case "":
+		return enable
+	case savedSource:
+		return "kvctl used the token saved by an earlier login: remove it with kvctl logout. " + enable
+	default:
+		return source + " is set: unset it for this cluster. " + enable
+	}
 }
 
 func (e Environment) tokenAdvice() string {
