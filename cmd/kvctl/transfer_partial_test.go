@@ -58,6 +58,8 @@ func TestImportOfAFileFailsBeforeItLeavesOutData(t *testing.T) {
 			`"ttl_sec" is not imported`:      "key,value,ttl_sec\na,1,60\n",
 			`"expireAtMs" is not imported`:   `{"key":"a","value":"1","expireAtMs":1900000000000}`,
 			"line 1 looks like a row":        "b,2\nkey,value\na,1\n",
+			"line 2 looks like a row":        "People\nb,2\n\nkey,value\na,1\n",
+			`"valid_until" is not imported`:  "key,value,valid_until\na,1,2030-01-01T00:00:00Z\n",
 			"differ in their expiry":         "key,type,field,content,ttl\na,hash,x,1,\na,hash,y,2,60\n",
 			"is a lock that a client holds:": "key,value\na,1\nlock/job,1\n",
 		} {
@@ -72,7 +74,7 @@ func TestImportThatLosesNothingNeedsNoFlag(t *testing.T) {
 		for _, file := range []string{
 			"key,value\na,0\na,1\nkey,value\nlock/free,1\n",
 			"People\nkey,value,comment\na,1,new\n",
-			"Exported,today\n\nkey,value\na,1\n",
+			"Exported today,\n\nkey,value\na,1\n",
 			"key,value,expires\na,1,\nb,2,1999-01-01T00:00:00Z\n",
 			"key,value,pttl,database\na,1,-1,0\n",
 			`{"key":"a","flags":0,"value":"MQ==","namespace":"default"}`,
@@ -80,6 +82,33 @@ func TestImportThatLosesNothingNeedsNoFlag(t *testing.T) {
 			if got := o.try(t.Context(), file, "import", "-"); got.code != session.ExitOK || o.run("run", "GETDEL", "a") != "1\n" {
 				t.Errorf("%q: %+v", file, got)
 			}
+		}
+	})
+}
+
+func TestImportRejectsConcatenatedFilesThatItWouldMisread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := operatorOf(t, kvtest.New(t, singleNode(1)))
+		for file, flags := range map[string][]string{
+			"key,value\na,1\nvalue,key\n2,b\n":        nil,
+			"key,value\na,1\n\ufeffKey,Value\nb,2\n":  nil,
+			"key,value,ttl\na,1,60\nkey,value\nb,2\n": nil,
+			"key,value,note\na,1,\nnote,key,value\n":  nil,
+			"id,name\na,1\nname,id\n2,b\n":            {"--key-column", "id", "--value-column", "name"},
+			"\ufeffa,1\nb,2\n\ufeffc,3\n":             {"--no-header"},
+		} {
+			got := o.try(t.Context(), file, append([]string{"import", "-"}, flags...)...)
+			if got.code != session.ExitError || !strings.Contains(got.stderr, "line 3") || !strings.Contains(got.stderr, "each file") {
+				t.Errorf("%q: %+v", file, got)
+			}
+		}
+		o.says("count", "0\n")
+
+		o.run("set", "value", "key")
+		exported := o.try(t.Context(), "", "export", "--format", "csv").stdout
+		o.run("del", "value")
+		if got := o.try(t.Context(), exported, "import", "-"); got.code != session.ExitOK || o.run("run", "GET", "value") != "key\n" {
+			t.Errorf("an export with a row that resembles a header: %+v", got)
 		}
 	})
 }

@@ -55,6 +55,12 @@ func (r *reader) addCells(h header, line int, cells []cell) error {
 		r.headerRepeated = true
 		return nil
 	}
+	if !r.NoHeader && h.isAnother(cells, r.Options) {
+		return atLine(line, errors.New("this row looks like a different header, as in concatenated files: import each file by itself"))
+	}
+	if r.NoHeader && bytes.HasPrefix(cells[0].text, []byte(byteOrderMark)) {
+		return atLine(line, errors.New("this row begins with a byte order mark, as in concatenated files: import each file by itself"))
+	}
 	raw, err := r.rowOf(h, line, cells)
 	if err != nil {
 		return r.reject(line, err)

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 )
@@ -51,14 +52,15 @@ func (r *reader) findHeader() (header, error) {
 		return r.numberColumns(h, separators)
 	}
 	title, titleLine := "", 1
-	var above []byte
+	var above [][]byte
 	for ; h.offset < len(head) && h.lines <= maxTitleLines; h.lines++ {
 		for _, h.separator = range separators {
 			if r.nameColumns(&h); !h.complete() && !h.namesMembers(r.Options) {
 				continue
 			}
-			if h.fits(above) {
-				r.sink.Omit(fmt.Sprintf("line %d looks like a row, but is above the header and is not imported: move the header to the top, or put an empty line below a title", h.lines))
+			if i := slices.IndexFunc(above, h.fits); i >= 0 {
+				line := h.lines - len(above) + i + 1
+				r.sink.Omit(fmt.Sprintf("line %d looks like a row, but is above the header and is not imported: move the header to the top, or remove the line", line))
 			} else if title != "" {
 				r.note("the header is in line %d; the text above it is not imported: %s", h.lines+1, bulk.Quote(title))
 			}
@@ -69,7 +71,7 @@ func (r *reader) findHeader() (header, error) {
 			title, titleLine = string(bytes.TrimSpace(line)), h.lines+1
 		}
 		h.offset += len(line)
-		above = line
+		above = append(above, line)
 	}
 	if bytes.IndexByte(head, 0) >= 0 {
 		return h, errBinary
@@ -85,6 +87,27 @@ func (h header) fits(line []byte) bool {
 	filled := len(withoutEmptyEnd(cells))
 	isComment := bytes.HasPrefix(line, []byte("#"))
 	return !isComment && 1 < filled && filled <= len(h.fields)
+}
+
+// maxNameBytes limits the cells that [header.isAnother] compares with the names of columns.
+const maxNameBytes = 64
+
+// isAnother reports whether a row is the header of a second file: it has only names of columns, and these
+// include a key and a value. No row of an export does, because its last cell is empty or "percent".
+func (h header) isAnother(cells []cell, o Options) bool {
+	var other header
+	for _, c := range cells {
+		if len(c.text) > maxNameBytes {
+			return false
+		}
+		name := strings.Trim(string(c.text), blanks+byteOrderMark)
+		f := o.fieldNamed(name)
+		if f == ignored && !slices.Contains(h.names, name) {
+			return false
+		}
+		other.fields = append(other.fields, f)
+	}
+	return other.complete()
 }
 
 // preview returns a scanner for the part of the table that is in the head of the file.

@@ -195,7 +195,7 @@ func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, 
 func (r *reader) note(format string, args ...any) { r.sink.Note(fmt.Sprintf(format, args...)) }
 
 // expiryName matches the [plainName] of a column that probably says when the keys expire.
-var expiryName = regexp.MustCompile(`^p?(ttl|expir)|ttl$`)
+var expiryName = regexp.MustCompile(`^p?(ttl|expir)|ttl$|^exp$|^valid(until|to)$`)
 
 // noteUnknown reports a column without a meaning. The first that seems to have expirations is an
 // omission, because the keys would become permanent.
