@@ -52,7 +52,7 @@ func createAndDelete(ctx context.Context, c *client.Client, creators [][]string)
 }
 
 func TestRestoreAndImportFinishWhileKeysComeAndGo(t *testing.T) {
-	for _, command := range []string{"restore --prefix app/", "restore --continue", "import", "import --overwrite"} {
+	for _, command := range []string{"restore --prefix app/", "restore --continue --allow-partial", "import", "import --overwrite"} {
 		runInBubble(t, command, func(t *testing.T) {
 			cluster := kvtest.New(t, singleNode(1))
 			c, o := cluster.Client(), operatorOf(t, cluster)

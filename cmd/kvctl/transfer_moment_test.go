@@ -193,6 +193,22 @@ func TestASplitBackupIsRestoredOnlyWithPermission(t *testing.T) {
 	})
 }
 
+func TestAContinuedRestoreFailsIfAClientHasWrittenItsKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, dir := operatorOf(t, kvtest.New(t, singleNode(1))), t.TempDir()
+		o.run("set", "restored", "saved", "--ttl", "1h")
+		o.run("set", "written", "saved")
+		o.run("backup", dir)
+		o.run("del", "written")
+		o.says("restore --continue "+dir, "1 keys restored, 1 existed")
+
+		o.run("set", "written", "new")
+		o.failsWith(session.ExitUnequal, "restore --continue "+dir, "clients wrote keys", "(keys: 1)", "--allow-partial")
+		o.says("restore --continue --allow-partial "+dir, "0 keys restored, 2 existed")
+		o.says("get written", "new")
+	})
+}
+
 func TestRestoreFailsIfAClientWritesItsKeysMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := kvtest.New(t, singleNode(1))

@@ -130,7 +130,7 @@ func TestARestoredBankKeepsItsSum(t *testing.T) {
 	a.start(a.nodes[0].Binary)
 	a.kvctl("restore", backup)
 	check()
-	a.kvctl("restore", backup, "--continue")
+	a.kvctl("restore", backup, "--continue", "--allow-partial") // the timers have changed the accounts
 	check()
 }
 

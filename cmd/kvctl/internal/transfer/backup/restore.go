@@ -32,6 +32,7 @@ type RestoreOptions struct {
 	// Continue accepts a cluster that has keys.
 	Continue bool
 	// AllowPartial accepts a backup that fails [Manifest.CheckWhole], and a prefix whose timers are skipped.
+	// With Continue, it also accepts keys that have other values than in the backup.
 	AllowPartial bool
 	// Users also creates the users of the backup.
 	Users bool
@@ -77,8 +78,9 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	switch {
 	case err != nil:
 		o.Warn("the restore is incomplete: keep clients away from the cluster, and rerun the command with --continue")
-	case n[bulk.Kept] > 0 && !o.Continue:
-		err = fmt.Errorf("%w: clients wrote keys during the restore, which keep their values (keys: %d): restore into an empty cluster that no client uses", bulk.ErrPartial, n[bulk.Kept])
+	case n[bulk.Kept] > 0 && (!o.Continue || !o.AllowPartial):
+		err = fmt.Errorf("%w: clients wrote keys of the backup, which keep their values (keys: %d). The other keys were restored. "+
+			"Restore into an empty cluster that no client uses, or accept these values with --continue --allow-partial", bulk.ErrPartial, n[bulk.Kept])
 	}
 	return done, err
 }
