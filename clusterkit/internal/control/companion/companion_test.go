@@ -228,7 +228,8 @@ func TestNoReportWithoutProof(t *testing.T) {
 }
 
 // A process that the node has started can still hold the pipe when the node has ended. The
-// first process of a container knows better, because it has waited for the node.
+// first process of a container knows better, because it has waited for the node. It may not have
+// read the last briefing by then.
 func TestAnInheritedPipeDoesNotHideTheEnd(t *testing.T) {
 	t.Parallel()
 	voter, proofs := startVoter(t)
@@ -240,7 +241,7 @@ func TestAnInheritedPipeDoesNotHideTheEnd(t *testing.T) {
 	if _, err := fmt.Fprintf(w, `{"proof":{"node":"n1","secret":"s"},"cluster":"c","voters":[%q]}`, voter); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.SetReadDeadline(time.Now().Add(2 * time.Second)); err != nil {
+	if err := r.SetReadDeadline(time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	companion.Follow(companion.ChildPipe(r))

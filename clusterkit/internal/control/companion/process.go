@@ -22,12 +22,7 @@ const (
 	pipeFD       = 3
 )
 
-const (
-	writeTimeout = 100 * time.Millisecond
-	// leakTimeout is how long the companion waits for the end of the pipe of a child that has
-	// ended. A process that the child has started may still have the pipe open.
-	leakTimeout = time.Second
-)
+const writeTimeout = 100 * time.Millisecond
 
 // enabled is true if main has called Main, so that a companion does not run the program
 // itself.
@@ -120,21 +115,36 @@ func runNode() (code int, err error) {
 		Follow(childPipe{r})
 	}()
 	code = reap(node.Pid)
-	_ = r.SetReadDeadline(time.Now().Add(leakTimeout))
+	_ = r.SetReadDeadline(time.Now())
 	<-reported
 	return code, nil
 }
 
-// childPipe is the pipe of a child. Its read deadline is set only after the child has ended,
-// so it ends the pipe too.
+// childPipe is the pipe of a child, which a process that the child has started may keep open. Its read
+// deadline is set only after the child has ended. The pipe then ends with what the child has written.
 type childPipe struct{ *os.File }
 
 func (p childPipe) Read(b []byte) (int, error) {
 	n, err := p.File.Read(b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = io.EOF
+		return p.readRemaining(b)
 	}
 	return n, err
+}
+
+// readRemaining reads without waiting, and despite the deadline. A file with a deadline is nonblocking.
+func (p childPipe) readRemaining(b []byte) (n int, err error) {
+	raw, err := p.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	if err := raw.Control(func(fd uintptr) { n, _ = syscall.Read(int(fd), b) }); err != nil {
+		return 0, err
+	}
+	if n <= 0 {
+		return 0, io.EOF
+	}
+	return n, nil
 }
 
 // reap waits for all children, also adopted ones, until the one with this ID has ended. It
