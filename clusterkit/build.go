@@ -156,6 +156,7 @@ func (ck *ClusterKit) buildData() {
 		IsPrimary: ck.IsPrimary, GiveUp: ck.handover.GiveUp, PrepareStop: ck.PrepareStop,
 		HandleForNodes: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
 		Volatile: opts.VolatileStore, Managed: opts.ManagedReplication, ExternalHTTP: opts.ExternalHTTP, Machine: opts.Machine,
+		MinInSync:  cmp.Or(opts.Config, new(Config)).MinInSync,
 		Partitions: cmp.Or(opts.wanted.PartitionCount, opts.BootstrapPartitionCount, DefaultPartitionCount),
 	})
 }
@@ -187,6 +188,7 @@ func (ck *ClusterKit) published(prev, next *Map) {
 		ck.data.Losses.Observe(prev, next)
 	}
 	ck.hooks.Observe(prev, next)
+	ck.data.ObserveReadiness(next)
 	ck.events.observe(next)
 	ck.node.Watchers.Publish(next)
 	ck.api.Changed.Notify()

@@ -53,6 +53,15 @@ type Storage struct {
 	// first reads the partition, and saves the items that the other nodes have lost.
 	// After an error, the deletion may still be committed: with a [DB], for up to an hour.
 	Delete func(ctx context.Context, partitionID string) error
+
+	// Seal is optional, and only a [DB] with durable storage calls it. It durably stores next, a text of up
+	// to 64 bytes, together with the items, and returns the value of the previous call. It returns ""
+	// instead if anything but this DB may have changed the storage since.
+	//
+	// The DB calls it at each start, and up to ten times a second while keys are deleted. So it recognizes
+	// any older copy of the storage, and a restarted node does not have to compare all its items. If Seal
+	// cannot detect other writers, the DB may miss single edited items.
+	Seal func(ctx context.Context, next string) (previous string, err error)
 }
 
 // CopyPartitions lets the library move the data of the application. It copies each partition that

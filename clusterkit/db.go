@@ -33,6 +33,7 @@ type DB struct {
 // with [ErrDataDir].
 func NewDB(ck *ClusterKit, storage Storage) *DB {
 	inner := ck.data.NewDB(ck.checkedStorage(storage))
+	ck.data.UseSeal(storage.Seal)
 	ck.data.AddVerify(ck.api)
 	ck.WhilePrimary(inner.Lead)
 	return &DB{ck: ck, inner: inner}
@@ -57,15 +58,7 @@ func (db *DB) GroupCommit(storeAll func(ctx context.Context, byPartition map[str
 	})
 }
 
-// Seal makes restarts cheap. Only the storage can tell whether something has changed it while its node
-// was down, so without a seal, a restarted node compares all its items with another replica.
-//
-// The node calls swap once when it starts. swap must durably store next, and return the value of the
-// previous call. It must return "" instead if anything but this DB may have changed the storage since.
-// A storage that always returns the previous value leaves that promise to you: the DB still finds an
-// empty or older storage, but may miss single edited items.
-//
-// Seal has no effect with [Options.VolatileStore]. It panics after [ClusterKit.Start], and if swap is nil.
+// Seal sets Storage.Seal after [NewDB]. It panics after [ClusterKit.Start], and if swap is nil.
 func (db *DB) Seal(swap func(ctx context.Context, next string) (previous string, err error)) {
 	if swap == nil || db.ck.life.IsStarted() {
 		panic("clusterkit: Seal: call it with a function, before Start")

@@ -259,7 +259,7 @@ func (o Options) resolve() (settings, error) {
 		s.wanted, s.Config = *o.Config, new(*o.Config)
 	}
 	if s.wanted.MinInSync == 0 && !o.ManagedReplication {
-		s.wanted.MinInSync = 1
+		s.wanted.MinInSync = 1 // until state.ResolveMinInSync applies the default
 	}
 	if _, err := configWithDefaults(s.wanted); err != nil {
 		return s, err
@@ -397,7 +397,7 @@ func configWithDefaults(c Config) (Config, error) {
 		c.ReplicationFactor = DefaultReplicationFactor
 	}
 	if c.MinInSync == 0 {
-		c.MinInSync = min(2, c.ReplicationFactor)
+		c.MinInSync = state.DefaultMinInSync(c.ReplicationFactor)
 	}
 	if c.Hash == "" {
 		c.Hash = HashXX64

@@ -28,7 +28,7 @@ const (
 // Other applications do not need it. The announcement ends with the session. The errors
 // match [ErrNoLeader], [ErrUnknown], or [ErrStale] if this node has no session.
 func (ck *ClusterKit) PrepareStop(ctx context.Context) error {
-	return ck.proposer.Change(ctx, "prepare to stop", state.PrepareStop{Session: ck.node.SessionRef()})
+	return ck.proposer.Change(ctx, "prepare to stop", state.PrepareStop{Session: ck.node.SessionRef(), Evacuate: ck.data.MayLoseData()})
 }
 
 // Stop calls [ClusterKit.Shutdown] with a timeout of ten seconds. It may be called more
@@ -53,7 +53,6 @@ func (ck *ClusterKit) Stop() error {
 // its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 	ck.awaitLastReleases(ctx)
-	ck.data.RecallSpared(ctx)
 	loss := ck.data.Evacuate(ctx)
 	err := ck.life.Halt(ctx, func() error {
 		if ck.life.IsStarted() && ck.life.Running().Err() == nil {

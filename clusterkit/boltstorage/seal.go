@@ -12,8 +12,8 @@ import (
 const sealKey = "seal"
 
 // SwapSeal puts a new seal on the file, and returns the previous one. It returns "" if the file has
-// none, or if anything has written to it outside the Store that had set that seal. Pass it to
-// [clusterkit.DB.Seal].
+// none, or if anything has written to it outside the Store that had set that seal. It is the
+// function Seal of [Store.Storage].
 func (s *Store) SwapSeal(ctx context.Context, next string) (previous string, err error) {
 	if err := ctx.Err(); err != nil {
 		return "", err

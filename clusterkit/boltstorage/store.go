@@ -7,7 +7,6 @@
 //	defer store.Close() // after the node has stopped
 //	db := clusterkit.NewDB(ck, store.Storage())
 //	db.GroupCommit(store.StoreAll)
-//	db.Seal(store.SwapSeal)
 //
 // It works with the module's root package and with package clusterkit, whose types are the same.
 //
@@ -75,7 +74,7 @@ func Open(path string, tombstones Tombstones) (*Store, error) {
 
 // Storage returns the functions for [clusterkit.NewDB] or [clusterkit.ClusterKit.CopyPartitions].
 func (s *Store) Storage() clusterkit.Storage {
-	return clusterkit.Storage{Read: s.read, Store: s.store, Delete: s.delete}
+	return clusterkit.Storage{Read: s.read, Store: s.store, Delete: s.delete, Seal: s.SwapSeal}
 }
 
 // StoreAll stores the items of several partitions in one transaction. Pass it to

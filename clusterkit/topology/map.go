@@ -22,8 +22,9 @@ type Config struct {
 	// primary. While there are fewer nodes, there are fewer copies. Default 3.
 	ReplicationFactor int `json:"replication_factor"`
 	// MinInSync is the minimum number of in-sync copies of a partition that accepts
-	// writes. Default: min(2, ReplicationFactor) with Options.ManagedReplication.
-	// Without it, writes need only the primary, and the default is 1.
+	// writes. Default: min(2, ReplicationFactor). Without Options.ManagedReplication, a
+	// cluster begins with 1. The default applies once the application uses a DB or
+	// Replicate, and every partition has had two copies.
 	MinInSync int `json:"min_in_sync"`
 	// PendingMinInSync replaces MinInSync as soon as every partition has that many in-sync
 	// copies up. It is 0 if no rise is pending. Options.Grow and ClusterKit.SetMinInSync
@@ -37,6 +38,16 @@ type Config struct {
 	// Default 1 s, minimum 100 ms.
 	LeaseDuration time.Duration `json:"lease_duration_ns"`
 }
+
+// Origin says where a setting of the cluster comes from.
+type Origin string
+
+const (
+	// OriginDefault is for a setting that follows the library's default.
+	OriginDefault Origin = "default"
+	// OriginChosen is for a setting that the application or an operator has made.
+	OriginChosen Origin = "chosen"
+)
 
 // Node is one member of the cluster.
 type Node struct {
@@ -57,6 +68,9 @@ type Node struct {
 	// Stopping is true when the node is about to stop. It is then not elected as a
 	// primary: see ClusterKit.PrepareStop.
 	Stopping bool `json:"stopping,omitempty"`
+	// Evacuating is true if a stopping node may lose its data, although it has no
+	// VolatileStore. Its last replicas are then copied to other nodes.
+	Evacuating bool `json:"evacuating,omitempty"`
 	// Stopped is true while the node is down after a clean shutdown, and false after a crash.
 	Stopped bool `json:"stopped,omitempty"`
 	// Store identifies the data of the application on the node: its disk or, with
@@ -189,6 +203,8 @@ type Map struct {
 	// rises by one when all nodes are up and know the next version, and it never falls.
 	Protocol int    `json:"protocol"`
 	Config   Config `json:"config"`
+	// MinInSyncOrigin says where Config.MinInSync comes from. It is "" until that is known.
+	MinInSyncOrigin Origin `json:"min_in_sync_origin,omitempty"`
 	// RaftTerm is the term of the Raft entry that has made this map, or 0 before protocol 6.
 	RaftTerm uint64 `json:"raft_term,omitempty"`
 	// Nodes are sorted by ID.

@@ -101,6 +101,22 @@ func CountPrimaries(m *topology.Map) map[string]int {
 // For example, MinInSync is 2, a is healthy, b is slow and c has a full disk. Only c is spared.
 // If a fails, none is.
 func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
+	return s.spared(m, p, max(1, m.Config.MinInSync))
+}
+
+// KeptByDB returns how many in-sync replicas a DB keeps when it spares others. That is two even with a
+// MinInSync of 1, because its replicas may be in memory, where one crash would lose the last one.
+func KeptByDB(m *topology.Map) int { return max(2, m.Config.MinInSync) }
+
+// SparedByDB is [Set.Spared] with the limit of [KeptByDB].
+func (s Set) SparedByDB(m *topology.Map, p *topology.Partition) (nodes []string) {
+	if len(s) == 0 || topology.LiveInSync(m, p) < 2 {
+		return nil
+	}
+	return s.spared(m, p, KeptByDB(m))
+}
+
+func (s Set) spared(m *topology.Map, p *topology.Partition, needed int) (nodes []string) {
 	if len(s) == 0 || s.holdUpDrain(m, p) {
 		return nil
 	}
@@ -111,7 +127,6 @@ func (s Set) Spared(m *topology.Map, p *topology.Partition) (nodes []string) {
 			available = append(available, s.severity(c.Node))
 		}
 	}
-	needed := max(1, m.Config.MinInSync)
 	if len(available) <= needed {
 		return nil
 	}

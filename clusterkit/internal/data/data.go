@@ -5,8 +5,9 @@
 //   - leftovers.go keeps a new node with old items out of the cluster.
 //   - storagecheck.go tells the cluster whether a restarted storage is intact. storagepeers.go and
 //     storageblank.go ask the other nodes, and storagewaiver.go ends the wait if no storage is.
-//   - seal.go finds out whether anything else has written to the storage.
-//   - restart.go and spared.go keep a stop from costing a partition its last replicas.
+//   - seal.go finds out whether anything else has written to the storage, or has replaced it.
+//   - stop.go keeps a stop from costing a partition its last replicas, and readiness.go delays the next one.
+//   - mininsync.go applies the default of MinInSync.
 //   - copyreports.go says how far the copies on this node are.
 package data
 
@@ -18,6 +19,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/local"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/proposal"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/failures"
@@ -53,6 +55,8 @@ type Config struct {
 	// The remaining fields are options of the node.
 	Volatile, Managed, ExternalHTTP bool
 	Machine                         machine.Machine
+	// MinInSync is that of the node's options, or 0.
+	MinInSync int
 	// Partitions is the number of partitions that a node without a map expects.
 	Partitions int
 }
@@ -69,10 +73,12 @@ type Data struct {
 	sequencer replica.Sequencer
 	// storageCalls counts the goroutines that use the application's Storage outside of hooks.
 	storageCalls wait.Group
-	// caughtUp is set once the node has had its data back after a restart.
+	// caughtUp is set once the node has had its data after the start.
 	caughtUp atomic.Bool
+	// resolve is the result of [Data.minInSyncCommand].
+	resolve state.ResolveMinInSync
 
-	// swapSeal is nil unless the application has called DB.Seal.
+	// swapSeal is nil unless the storage of a DB has a seal.
 	swapSeal SealFunc
 	// copier and host are nil unless the application has called NewDB or CopyPartitions.
 	copier atomic.Pointer[copier.Copier]
@@ -84,7 +90,9 @@ type Data struct {
 
 // New returns the data of a node, which has no storage yet.
 func New(config Config) *Data {
-	return &Data{Config: config, Failures: failures.NewTracker(config.Log), Losses: failures.NewLosses(config.Log)}
+	d := &Data{Config: config, Failures: failures.NewTracker(config.Log), Losses: failures.NewLosses(config.Log)}
+	d.resolve = d.minInSyncCommand()
+	return d
 }
 
 // HasStorage reports whether the application has called NewDB or CopyPartitions.
@@ -96,8 +104,11 @@ func (d *Data) HasDB() bool { return d.db.Load() != nil }
 // Handle adds the control calls.
 func (d *Data) Handle(mux *http.ServeMux) { mux.HandleFunc("POST "+pathEvidence, d.serveEvidence) }
 
-// Start lets the copier follow the rate limit in the map.
+// Start lets the copier follow the rate limit in the map, and resolves MinInSync.
 func (d *Data) Start() {
+	if !d.Managed && (d.HasStorage() || d.resolve.KeepOne) {
+		d.Life.Go(func() { d.keepResolvingMinInSync(d.Life.InCluster()) })
+	}
 	if c := d.copier.Load(); c != nil {
 		d.Life.Go(func() { c.Run(d.Life.Running()) })
 	}

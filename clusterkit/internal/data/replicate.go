@@ -26,6 +26,9 @@ func (d *Data) Replicate(ctx context.Context, partition *topology.Partition, sel
 	deadline := time.Now().Add(hooks.RequestTime)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	if err := d.resolveMinInSync(ctx); err != nil {
+		return rejectedWrite{fmt.Errorf("cannot record MinInSync: %s", err.Error())} // the write has no unknown outcome
+	}
 	end, err := d.sequencer.BeginWrite(ctx, partition.Index)
 	if err != nil {
 		return rejectedWrite{err}

@@ -4,29 +4,44 @@ import (
 	"context"
 	"errors"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
 )
 
-// SealFunc is the argument of clusterkit.DB.Seal.
+// SealFunc is clusterkit.Storage.Seal.
 type SealFunc = func(ctx context.Context, next string) (previous string, err error)
 
-// UseSeal sets the function with which the start seals the storage of a DB.
+// UseSeal sets the function that seals the storage of a DB. It may be nil.
 func (d *Data) UseSeal(swap SealFunc) { d.swapSeal = swap }
 
-// sealStorage puts the seal of this process on the storage, and returns the previous one. Without an
-// intact one it returns "", and the replicas are compared in full.
-func (d *Data) sealStorage() (previous string) {
+// sealStorage puts the first seal of this process on the storage, and adds the previous one to self.
+func (d *Data) sealStorage(self *ledger.Process) {
+	self.Seal = ledger.FirstSeal(self.Store, self.Start, d.Process)
 	if d.swapSeal == nil {
-		return ""
+		return
 	}
-	ctx, cancel := context.WithTimeout(d.Life.Starting(), replica.StallTime)
-	defer cancel()
-	previous, err := replica.Detached(ctx, d.host.Load(), func() (string, error) { return d.swapSeal(ctx, d.Process) })
+	previous, err := d.swapSealInTime(d.Life.Starting(), self.Seal)
 	if err == nil {
-		return previous
-	}
-	if !errors.Is(err, context.Canceled) {
+		self.FoundSeal = previous
+		self.IsSealed = true
+	} else if !errors.Is(err, context.Canceled) {
 		d.Log.Warn("cannot seal the storage, so its replicas are compared in full", "error", err)
 	}
-	return ""
+}
+
+// keepSealed renews the seal until the node stops. The last renewal happens during the stop.
+func (d *Data) keepSealed(l *ledger.Ledger, first string) {
+	if d.swapSeal == nil {
+		return
+	}
+	running := d.Life.Running()
+	l.KeepSealed(running, first, func(next string) (string, error) {
+		return d.swapSealInTime(context.WithoutCancel(running), next)
+	})
+}
+
+func (d *Data) swapSealInTime(ctx context.Context, next string) (previous string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
+	defer cancel()
+	return replica.Detached(ctx, d.host.Load(), func() (string, error) { return d.swapSeal(ctx, next) })
 }

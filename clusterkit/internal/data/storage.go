@@ -34,11 +34,12 @@ func (d *Data) CopyPartitions(storage appdata.Storage) {
 func (d *Data) NewDB(storage appdata.Storage) *replication.DB {
 	c, host := d.useStorage(storage, copier.DropsTombstones)
 	db := replication.NewDB(host, replication.Cluster{
-		Changed:  d.Life.Changed,
-		CanRoute: d.canRoute,
-		Failures: d.Failures,
-		Degraded: d.Degraded,
-		Copied:   c.Storage(),
+		Changed:    d.Life.Changed,
+		CanRoute:   d.canRoute,
+		IsStarting: d.isStarting,
+		Failures:   d.Failures,
+		Degraded:   d.Degraded,
+		Copied:     c.Storage(),
 	})
 	d.Hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
 		return db.CatchUp(ctx, change.Index, change.Member, func() error { return c.Copy(ctx, change.Index, change.Member) })

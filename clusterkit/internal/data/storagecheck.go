@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
@@ -34,8 +35,7 @@ func (d *Data) StartStorageCheck() error {
 		return nil
 	}
 	self := ledger.Process{Store: d.StoreID, Start: d.Dir.Identity().Starts + 1, Boot: d.Machine.Clocks().Read().Boot}
-	self.Seal = d.Process
-	self.FoundSeal = d.sealStorage()
+	d.sealStorage(&self)
 	if err := l.Open(self); err != nil {
 		return errLedger(err)
 	}
@@ -43,6 +43,7 @@ func (d *Data) StartStorageCheck() error {
 	d.Session.Amend = c.amend
 	d.storageCalls.Go(func() { l.Check(d.Life.Running()) })
 	d.Life.Go(func() { l.KeepSyncing(d.Life.Running()) })
+	d.Life.Go(func() { d.keepSealed(l, self.Seal) })
 	d.Life.Go(func() { c.keepReporting(d.Life.InCluster()) })
 	d.Life.Go(func() { c.keepWaiving(d.Life.InCluster()) })
 	return nil
@@ -76,13 +77,17 @@ func (c *storageCheck) amend(ctx context.Context, r *state.Register) error {
 	if len(faults) > 0 {
 		c.logOnce.Do(func() { c.d.Log.Error(describeFaults(faults)) })
 	}
-	r.Storage = &state.StorageReport{TracksWrites: c.tracksWrites(), Suspect: slices.Sorted(maps.Keys(faults)), Behind: behind}
+	suspect := append(slices.Sorted(maps.Keys(faults)), c.ledger.Unproven()...)
+	r.Storage = &state.StorageReport{TracksWrites: c.tracksWrites(), Suspect: suspect, Behind: behind}
 	hasLost := len(blank) > 0 || slices.ContainsFunc(r.Storage.Suspect, c.ledger.HasLostWrites)
 	if hasLost && c.d.Dir.Identity().Protocol < protocol.EligibleReplicas {
 		r.Known = nil // the cluster ignores the report, but rebuilds the replicas of a rolled-back disk
 	}
 	return nil
 }
+
+// hasSuspects reports whether a replica has failed its check, or is unproven.
+func (c *storageCheck) hasSuspects() bool { return len(c.ledger.Faults())+len(c.ledger.Unproven()) > 0 }
 
 // keepReporting updates the report in the map, until the context ends or nothing can change any more.
 func (c *storageCheck) keepReporting(ctx context.Context) {
@@ -91,7 +96,7 @@ func (c *storageCheck) keepReporting(ctx context.Context) {
 		if m == nil || !c.d.Joined(m) {
 			continue
 		}
-		isFinal := len(c.ledger.Faults()) == 0
+		isFinal := !c.hasSuspects()
 		update := state.ReportStorage{
 			Session: state.Session{Node: c.d.ID, Incarnation: m.Node(c.d.ID).Incarnation},
 			Report:  state.StorageReport{TracksWrites: c.tracksWrites(), Cleared: c.ledger.Cleared()},
@@ -117,11 +122,24 @@ func (d *Data) StorageWarnings() (warnings []string) {
 	if faults := l.Faults(); len(faults) > 0 {
 		warnings = append(warnings, describeFaults(faults))
 	}
+	if waiting := d.waitingUnproven(l); len(waiting) > 0 {
+		warnings = append(warnings, "the replicas of "+hooks.ListSome(waiting)+" on this node may be older than the others, and wait for an intact one: "+
+			"start the other nodes, or accept the data loss")
+	}
 	if waived := l.Waived(); len(waived) > 0 {
 		warnings = append(warnings, "data loss: all replicas of "+hooks.ListSome(waived)+" have lost items, and continue with the rest: "+
 			"check the application's databases, or set VolatileStore if they are in memory")
 	}
 	return warnings
+}
+
+// waitingUnproven returns the IDs of the unproven replicas whose partitions have no source for them.
+func (d *Data) waitingUnproven(l *ledger.Ledger) []string {
+	m := d.Map()
+	return slices.DeleteFunc(l.Unproven(), func(partitionID string) bool {
+		p, err := state.PartitionByID(m, partitionID)
+		return err != nil || topology.LiveInSync(m, p) > 0
+	})
 }
 
 func describeFaults(faults map[string]error) string {

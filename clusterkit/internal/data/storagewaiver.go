@@ -19,10 +19,10 @@ const (
 	waiverRest = 8
 )
 
-// keepWaiving runs until the context ends or no fault is left.
+// keepWaiving runs until the context ends, or no suspect is left after the registration.
 func (c *storageCheck) keepWaiving(ctx context.Context) {
 	pause := waiverInterval
-	for sleep.For(ctx, pause) == nil && len(c.ledger.Faults()) > 0 {
+	for sleep.For(ctx, pause) == nil && (!c.d.Registered() || c.hasSuspects()) {
 		began := time.Now()
 		if m := c.d.Map(); m != nil && c.d.Joined(m) {
 			for i := range m.Partitions {
@@ -35,11 +35,14 @@ func (c *storageCheck) keepWaiving(ctx context.Context) {
 
 func (c *storageCheck) waiveIfBest(ctx context.Context, m *topology.Map, p *topology.Partition) {
 	own, _ := state.CopyOn(p, c.host.ID, c.host.Store)
-	if p.Primary != "" || !state.IsSuspect(p, own) || !c.ledger.HasLostWrites(p.ID) {
+	if p.Primary != "" || !state.IsSuspect(p, own) {
 		return
 	}
+	if !state.HasCompleteReplica(m, p) {
+		c.ledger.Trust(p.ID)
+	}
 	members, areAllUp := state.StoredMembers(m, p)
-	if areAllUp && c.host.IsBestOfLost(ctx, p.Index, own, members) {
+	if c.ledger.HasLostWrites(p.ID) && areAllUp && c.host.IsBestOfLost(ctx, p.Index, own, members) {
 		c.ledger.Waive(p.ID)
 	}
 }

@@ -150,7 +150,7 @@ func (c *Controller) proposeForPeer(ctx context.Context, encoded []byte) (state.
 		return state.Result{}, fmt.Errorf("%w: %w", fault.ErrBadRequest, err)
 	}
 	switch c := command.(type) {
-	case state.PartitionCommand, state.Batch, state.ReportStorage:
+	case state.PartitionCommand, state.Batch, state.ReportStorage, state.ResolveMinInSync:
 	case state.Drain, state.SetWeight, state.Remove, state.AcceptDataLoss, state.Relocate, state.ReportDisk:
 	case state.Pause, state.CancelMoves, state.SetReplicationFactor, state.SetMinInSync, state.RaiseEpochs, state.SetMetadata, state.PrepareStop:
 	case state.Register:

@@ -86,6 +86,7 @@ const (
 	kindInSyncBatch
 	kindReportDisk
 	kindBatch
+	kindResolveMinInSync
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -172,6 +173,8 @@ func decodeKind(kind commandKind, body []byte) (Command, error) {
 		return decodeInSyncBatch(body)
 	case kindBatch:
 		return decodeBatch(body)
+	case kindResolveMinInSync:
+		return decodeBody[ResolveMinInSync](body)
 	case kindReportDisk:
 		return decodeBody[ReportDisk](body)
 	default:

@@ -22,6 +22,9 @@ func (c SetReplicationFactor) apply(m *topology.Map, _ uint64) (*topology.Map, R
 	}
 	config := m.Config
 	config.ReplicationFactor = c.ReplicationFactor
+	if m.MinInSyncOrigin == topology.OriginDefault && c.ReplicationFactor > 0 {
+		config = wantInSync(config, DefaultMinInSync(c.ReplicationFactor))
+	}
 	if config.PendingMinInSync > c.ReplicationFactor {
 		config = wantInSync(config, max(config.MinInSync, c.ReplicationFactor))
 	}
@@ -73,6 +76,9 @@ func (c SetMinInSync) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	}
 	e := newEdit(m)
 	e.setConfig(wantInSync(m.Config, c.MinInSync))
+	if m.Protocol >= protocol.DefaultMinInSync {
+		e.setMinInSyncOrigin(topology.OriginChosen)
+	}
 	return e.result(), Result{}
 }
 

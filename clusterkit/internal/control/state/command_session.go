@@ -77,7 +77,7 @@ func (c Register) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	e := newEdit(m)
 	node := c.Node
 	node.Weight = max(1, node.Weight)
-	node.Draining, node.Stopping = false, false
+	node.Draining, node.Stopping, node.Evacuating = false, false, false
 	if m.Protocol < protocol.PlannedAbsences {
 		node.ReReplicationDelay = 0
 	}
@@ -185,6 +185,8 @@ func (c Renew) apply(m *topology.Map, term uint64) (*topology.Map, Result) {
 // PrepareStop marks a node that is about to stop.
 type PrepareStop struct {
 	Session Session `json:"session"`
+	// Evacuate becomes [topology.Node.Evacuating]. It has no effect before protocol.EvacuatingNodes.
+	Evacuate bool `json:"evacuate,omitempty"`
 }
 
 func (PrepareStop) kind() commandKind { return kindPrepareStop }
@@ -201,6 +203,7 @@ func (c PrepareStop) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 		return m, Result{}
 	}
 	node.Stopping = true
+	node.Evacuating = c.Evacuate && m.Protocol >= protocol.EvacuatingNodes
 	e := newEdit(m)
 	e.putNode(node)
 	return e.result(), Result{}

@@ -3,14 +3,14 @@ package state
 import (
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
-// Endangered reports whether all in-sync replicas of a partition are in the memory of stopping nodes.
+// Endangered reports whether all in-sync replicas of a partition are on stopping nodes, which may have
+// them only in memory.
 func Endangered(m *topology.Map, p *topology.Partition) bool { return endangered(m, p.InSync) }
 
 func endangered(m *topology.Map, inSync []topology.Member) bool {
@@ -26,8 +26,11 @@ func IsLastToStay(m *topology.Map, p *topology.Partition, member topology.Member
 // anyStays reports whether one of the members is up, and is not about to lose its data.
 func anyStays(m *topology.Map, members []topology.Member) bool {
 	return slices.ContainsFunc(members, func(c topology.Member) bool {
-		isVolatile := strings.HasPrefix(c.Store, VolatilePrefix)
-		return m.Present(c) && (!isVolatile || !m.Node(c.Node).Stopping)
+		if !m.Present(c) {
+			return false
+		}
+		n := m.Node(c.Node)
+		return !n.Stopping || !IsVolatile(c) && !n.Evacuating
 	})
 }
 

@@ -37,6 +37,23 @@ func MissingReplicas(m *topology.Map, nodeID, store string) (copyable, blocked i
 	return copyable + queued, blocked
 }
 
+// MissingRedundancy counts the partitions that lack replicas, and that a new node can supply. The moves
+// of a rebalance do not count, because their data is already safe.
+func MissingRedundancy(m *topology.Map, nodeID, store string) (count int) {
+	wanted := min(m.Config.ReplicationFactor, placeableNodes(m, ""))
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		_, isLearner := CopyOn(p, nodeID, store)
+		isPlanned := slices.Contains(p.Desired, nodeID)
+		awaitsPlan := len(p.Desired) < wanted && !m.Paused
+		lacksReplicas := topology.LiveInSync(m, p) < wanted && !HasInSync(p, nodeID, store)
+		if lacksReplicas && (isPlanned || awaitsPlan) && canCopy(m, p, isLearner) {
+			count++
+		}
+	}
+	return count
+}
+
 // canCopy reports whether a partition has a source, and no pause holds a node's copy back.
 func canCopy(m *topology.Map, p *topology.Partition, isLearner bool) bool {
 	switch {

@@ -60,6 +60,9 @@ func (r Recovery) Map(last *topology.Map) *topology.Map {
 	m.Version++
 	m.ClusterUUID, m.RecoveredFrom = r.ClusterUUID, last.ClusterUUID
 	m.Protocol, m.Paused = max(last.Protocol, protocol.Recovery), false
+	if m.MinInSyncOrigin == topology.OriginDefault { // as in a new cluster, one node can accept writes
+		m.Config = wantInSync(wantInSync(m.Config, 1), DefaultMinInSync(m.Config.ReplicationFactor))
+	}
 	m.Nodes, m.Removed = nil, slices.Clone(last.Removed)
 	for _, n := range last.Nodes {
 		if !slices.Contains(r.Survivors, n.ID) {
@@ -67,12 +70,14 @@ func (r Recovery) Map(last *topology.Map) *topology.Map {
 			continue
 		}
 		n.Alive, n.Stopping, n.Draining, n.Process = false, false, false, RecoveredProcess
+		n.Evacuating = false
 		m.Nodes = append(m.Nodes, n)
 	}
 	m.Removed = m.Removed[max(0, len(m.Removed)-maxRemoved):]
 	m.Partitions = slices.Clone(last.Partitions)
 	for i := range m.Partitions {
 		r.partition(last, &m.Partitions[i])
+		m.Partitions[i].Recovered = len(m.Partitions[i].InSync) < m.Config.MinInSync
 	}
 	return &m
 }
@@ -95,7 +100,6 @@ func (r Recovery) partition(last *topology.Map, p *topology.Partition) {
 	p.Epoch, p.Primary, p.InSync = r.Epoch, "", copies
 	p.Departures = nil
 	p.Eligible = nil
-	p.Recovered = len(copies) < last.Config.MinInSync
 	setPlan(p, nil, nil)
 	for _, c := range copies {
 		p.Desired = append(p.Desired, c.Node)

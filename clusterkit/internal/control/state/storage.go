@@ -75,6 +75,14 @@ func StoredMembers(m *topology.Map, p *topology.Partition) (members []topology.M
 	return members, areAllUp
 }
 
+// HasCompleteReplica reports whether a replica is in sync or eligible, and is up or can return.
+func HasCompleteReplica(m *topology.Map, p *topology.Partition) bool {
+	return slices.ContainsFunc(p.Members, func(member topology.Member) bool {
+		n := m.Node(member.Node)
+		return n != nil && n.Store == member.Store && (p.IsInSync(member) || IsEligible(p, member))
+	})
+}
+
 // ReportStorage updates the report of a running node. That is needed when a suspect replica has
 // passed its check, and when the node has registered before the cluster knew such reports.
 type ReportStorage struct {

@@ -11,12 +11,15 @@ import (
 // whether it can return after a restart.
 const VolatilePrefix = "volatile-"
 
+// IsVolatile reports whether a copy ends with the process of its node.
+func IsVolatile(c topology.Member) bool { return strings.HasPrefix(c.Store, VolatilePrefix) }
+
 // isGone reports whether the copy is permanently lost: it was in the memory of a
 // process, and its node now has another store. A node that only does not respond may
 // still have its data.
 func (e *edit) isGone(c topology.Member) bool {
 	n := e.node(c.Node)
-	return n != nil && n.Store != c.Store && strings.HasPrefix(c.Store, VolatilePrefix)
+	return n != nil && n.Store != c.Store && IsVolatile(c)
 }
 
 // assignLost starts partitions empty whose in-sync copies are all permanently lost.

@@ -64,6 +64,9 @@ func (l *Ledger) checkPartition(ctx context.Context, partitionID string) error {
 	}
 
 	deleted, err := expected.check(ctx, l.storage, partitionID)
+	if err == nil && !l.hasIntactSeal {
+		err = l.findDeletedValues(ctx, partitionID)
+	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -74,7 +77,7 @@ func (l *Ledger) checkPartition(ctx context.Context, partitionID string) error {
 	if err != nil {
 		return err
 	}
-	p.cleared = p.Suspect
+	p.cleared = p.Suspect && !p.Unproven
 	c := p.unchanged()
 	c.Stale = false
 	c.Forget = deleted
@@ -133,24 +136,28 @@ func (l *Ledger) Faults() map[string]error {
 	return faults
 }
 
-// ReportFaults is like [Ledger.Faults], for a report to the cluster. If one of these partitions passes
-// later, in any process, [Ledger.Cleared] lists it.
+// ReportFaults is like [Ledger.Faults], for a report to the cluster that also names the unproven
+// partitions. If one of these partitions passes later, in any process, [Ledger.Cleared] lists it.
 func (l *Ledger) ReportFaults() (map[string]error, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	faults := map[string]error{}
+	isEmpty := true
 	for id, p := range l.partitions {
-		if p.fault == nil {
+		if p.fault == nil && !p.Unproven {
 			continue
 		}
-		faults[id] = p.fault
+		isEmpty = false
+		if p.fault != nil {
+			faults[id] = p.fault
+		}
 		c := p.unchanged()
 		c.Suspect = true
 		if err := l.commit(p, c); err != nil {
 			return nil, err
 		}
 	}
-	if len(faults) == 0 {
+	if isEmpty {
 		return faults, nil
 	}
 	return faults, l.journal.Sync()

@@ -41,6 +41,7 @@ func (l *Ledger) Lead(partitionID string, epoch uint64) {
 	p, _ := l.use(partitionID) // the next write reports a journal that fails
 	gap := Gap{After: p.inherited, Epoch: epoch, Unverified: !p.isCurrent && !p.Reached.IsAssigned(), Unsealed: p.Unsealed}
 	p.isCurrent = true
+	l.prove(p)
 	if epoch == 1 || !gap.After.IsAssigned() && !gap.Unverified {
 		return
 	}

@@ -86,6 +86,7 @@ func (l *Ledger) CaughtUp(partitionID string, primary History) {
 	p.inherited = appdata.Version{}
 	c := p.unchanged()
 	c.Unsealed = false
+	c.Unproven = false
 	c.Gaps = primary.Gaps
 	c.DeletionsSince = primary.Since
 	p.inheritLog(&c, primary.KeyLog)

@@ -16,6 +16,7 @@ type entry struct {
 	Change *change
 	// Closed marks the last entry of a process that has stopped cleanly.
 	Closed bool
+	Seals  *seals
 }
 
 // header is the first entry.
@@ -28,7 +29,22 @@ type header struct {
 func (e *entry) Fields(codec *journal.Codec) {
 	journal.Optional(&e.Header, codec, (*header).fields)
 	journal.Optional(&e.Change, codec, (*change).fields)
-	codec.Bools(&e.Closed)
+	// Release 0.6.0 ends the entry after these flags, and ignores further ones and what follows.
+	hasSeals := e.Seals != nil
+	codec.Bools(&e.Closed, &hasSeals)
+	if hasSeals {
+		journal.Optional(&e.Seals, codec, (*seals).fields)
+	}
+}
+
+func (s *seals) fields(codec *journal.Codec) {
+	journal.Bytes(&s.Placed, codec)
+	journal.List(&s.Awaited, codec, (*awaitedSeal).fields)
+}
+
+func (a *awaitedSeal) fields(codec *journal.Codec) {
+	journal.Bytes(&a.Partition, codec)
+	journal.Bytes(&a.Seal, codec)
 }
 
 func (h *header) fields(codec *journal.Codec) {
@@ -42,7 +58,7 @@ func (h *header) fields(codec *journal.Codec) {
 func (c *change) fields(codec *journal.Codec) {
 	journal.Bytes(&c.Partition, codec)
 	codec.Versions(&c.Reached, &c.Confirmed, &c.DeletionsSince, &c.LogSince, &c.LogDropped)
-	codec.Bools(&c.Settled, &c.Partial, &c.Suspect, &c.Deletes, &c.Stale, &c.Anchored, &c.Reset, &c.Unsealed, &c.Checked)
+	codec.Bools(&c.Settled, &c.Partial, &c.Suspect, &c.Deletes, &c.Stale, &c.Anchored, &c.Reset, &c.Unsealed, &c.Checked, &c.Older, &c.Unproven)
 	journal.List(&c.Forget, codec, journal.Bytes)
 	journal.List(&c.Add, codec, (*witness).fields)
 	journal.List(&c.Gaps, codec, (*Gap).fields)
@@ -81,6 +97,7 @@ func (d *deletion) fields(codec *journal.Codec) {
 // contents is what a journal has, up to its first invalid entry.
 type contents struct {
 	header
+	seals   seals
 	changes []change
 	// torn is set if there is an invalid entry.
 	closed, torn bool
@@ -96,6 +113,9 @@ func readJournal(dataDir string) (found contents, err error) {
 		switch {
 		case decoded.Header != nil:
 			found.header = *decoded.Header
+			found.seals.Placed = found.Process.Seal // a journal of release 0.6.0 has no other
+		case decoded.Seals != nil:
+			found.seals = *decoded.Seals
 		case decoded.Change != nil:
 			found.changes = append(found.changes, *decoded.Change)
 		default:
@@ -118,9 +138,9 @@ func newJournalFile(dataDir string, first header) *journalFile {
 	return &journalFile{File: journal.File{Path: filepath.Join(dataDir, fileName)}, header: first}
 }
 
-// rewrite replaces the file with its header and the changes.
-func (j *journalFile) rewrite(changes []change) error {
-	entries := []journal.Record{&entry{Header: &j.header}}
+// rewrite replaces the file with its header, the seals and the changes.
+func (j *journalFile) rewrite(current seals, changes []change) error {
+	entries := []journal.Record{&entry{Header: &j.header}, &entry{Seals: &current}}
 	for _, c := range changes {
 		entries = append(entries, &entry{Change: &c})
 	}

@@ -5,6 +5,7 @@
 //   - record.go has the witnesses of one partition, and journal.go their file.
 //   - observe.go follows the calls of the storage, and survey.go replaces deleted witnesses.
 //   - check.go looks for the witnesses after a start, and peers.go for those of other nodes.
+//   - seal.go detects an older storage that has all witnesses, and unproven.go one that may be older.
 //   - gaps.go identifies the writes whose loss is found too late, and history.go those that were deleted.
 //   - rewrites.go tells the versions of repairs from those of writes.
 //   - keylog.go has the keys of the latest writes, and checkpoint.go those that a returning replica compares.
@@ -32,9 +33,9 @@ type Ledger struct {
 	log     *slog.Logger
 	// isVolatile is set if the ledger has no journal: see [NewVolatile].
 	isVolatile bool
-	// surveyDue wakes [Ledger.Survey].
-	surveyDue chan struct{}
-	attempted chan struct{}
+	// surveyDue wakes [Ledger.Survey], and sealDue [Ledger.KeepSealed].
+	surveyDue, sealDue chan struct{}
+	attempted          chan struct{}
 
 	mu sync.Mutex
 	// journal is nil before Open and after Close.
@@ -42,6 +43,9 @@ type Ledger struct {
 	partitions map[string]*partition
 	// isSettledIfNew is the initial value of flags.Settled. It is false if writes may be unrecorded.
 	isSettledIfNew bool
+	seals          seals
+	// hasIntactSeal is set if this process has found the seal of the last one.
+	hasIntactSeal bool
 }
 
 // partition is a record, together with the state that ends with the process.
@@ -55,6 +59,8 @@ type partition struct {
 	cleared bool
 	// inherited is the position of the last process. It is zero once the replica has led or caught up.
 	inherited appdata.Version
+	// seen is that position, or the version of a later deletion.
+	seen appdata.Version
 	// isCurrent is set once the replica has led or caught up in this process.
 	isCurrent bool
 	// waivedAt is the time of [Ledger.Waive].
@@ -73,6 +79,8 @@ type Process struct {
 	// Seal is the seal that this process puts on the storage. FoundSeal is the intact one that it has
 	// found there, or "". Only Seal is in the journal.
 	Seal, FoundSeal string
+	// IsSealed is false if the storage has no seals, or has failed to swap them.
+	IsSealed bool
 }
 
 // New returns a ledger that is not open yet.
@@ -82,6 +90,7 @@ func New(dataDir string, storage appdata.Storage, log *slog.Logger) *Ledger {
 		storage:    storage,
 		log:        log,
 		surveyDue:  make(chan struct{}, 1),
+		sealDue:    make(chan struct{}, 1),
 		attempted:  make(chan struct{}),
 		partitions: map[string]*partition{},
 	}
@@ -112,27 +121,30 @@ func (l *Ledger) Open(self Process) error {
 	// The page cache survives a crash of the process, but not one of the machine.
 	isComplete := found.closed || !found.torn && self.Boot != "" && self.Boot == found.Process.Boot
 	l.isSettledIfNew = found.SettledIfNew && isComplete
-	isSealed := self.FoundSeal != "" && self.FoundSeal == found.Process.Seal
 	for _, c := range found.changes {
 		l.partition(c.Partition).apply(c)
 	}
+	l.applySeal(self, found.seals)
 	for _, p := range l.partitions {
 		if !isComplete {
+			p.Checked = false
 			p.Settled = false
 			p.LogSince = appdata.Version{}
 			p.Stale = p.Stale || p.Deletes
 		}
-		p.Unsealed = p.Unsealed || !isSealed
-		p.Checked = p.Checked && isSealed && isComplete
 		if p.Stale {
 			p.DeletionsSince = appdata.Version{}
 		}
 		p.Deletes = false
 		p.fault = errUnchecked
+		if p.Older {
+			p.fault = errOlder
+		}
 		p.inherited = p.position()
+		p.seen = p.newestSeen()
 	}
 	l.journal = newJournalFile(l.dataDir, header{Process: self, SettledIfNew: l.isSettledIfNew})
-	return l.journal.rewrite(l.snapshot())
+	return l.journal.rewrite(l.seals, l.snapshot())
 }
 
 // Close marks the journal as complete. Writes to the storage fail afterwards.
@@ -192,7 +204,7 @@ func (l *Ledger) commit(p *partition, c change) error {
 	case l.isVolatile:
 		return nil
 	case l.journal.NeedsRewrite():
-		return l.journal.rewrite(l.snapshot())
+		return l.journal.rewrite(l.seals, l.snapshot())
 	case isNews:
 		return l.journal.Append(&entry{Change: new(c)})
 	default:

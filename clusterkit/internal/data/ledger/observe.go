@@ -142,6 +142,7 @@ func (l *Ledger) endStore(byPartition map[string][]appdata.Item, from origin) er
 		for _, item := range items {
 			if item.Deleted || p.deleting[item.Key] {
 				p.deleting[item.Key] = false
+				l.wakeSeal()
 			}
 		}
 		p.pruneDeleting()

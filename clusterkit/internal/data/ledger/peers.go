@@ -133,16 +133,22 @@ func (l *Ledger) confirmedAfter(positions Positions) Evidence {
 }
 
 // Behind calls report for each partition in which the storage lacks a write of the evidence. The
-// positions alone would not prove that, because a power failure can lose the end of the journal.
+// positions alone would not prove that, because a power failure can lose the end of the journal. So a
+// later deletion that has left no trace only makes the partition unproven.
 func (l *Ledger) Behind(ctx context.Context, evidence Evidence, report func(partitionID string)) {
 	for id, witnesses := range evidence {
 		if ctx.Err() != nil {
 			return
 		}
+		if len(witnesses) == 0 {
+			continue
+		}
 		var expected record
 		expected.apply(change{Add: witnesses})
 		if _, err := expected.check(ctx, l.storage, id); errors.Is(err, ErrLost) {
 			report(id)
+		} else if last := slices.MaxFunc(expected.decisive(), byVersion); last.Deleted {
+			l.doubtUnlessSeen(id, last.Version)
 		}
 	}
 }

@@ -61,6 +61,10 @@ type flags struct {
 	Suspect bool
 	// Unsealed is set from a start without an intact seal until the replica has caught up or leads.
 	Unsealed bool
+	// Older is set if the storage has had an older seal than the ledger, until the replica is rebuilt.
+	Older bool
+	// Unproven is set while the storage passes its check, but may be older: see [Ledger.Unproven].
+	Unproven bool
 	// Checked is the result of [Ledger.IsChecked].
 	Checked bool
 

@@ -87,7 +87,7 @@ func (w *world) powerOffLater(nodeIDs ...string) (powerOff func()) {
 
 // edit changes the items of the only partition behind the back of the DB.
 func (d *disk) edit(change func([]clusterkit.Item) []clusterkit.Item) {
-	d.replaceFile(databaseFile{only: change(d.items(only))})
+	d.replace(change(d.items(only)))
 }
 
 func TestAShortAbsenceReadsFewItems(t *testing.T) {
@@ -330,7 +330,9 @@ func TestAReplicaIsComparedWithAPrimaryThatWasEdited(t *testing.T) {
 		edited, intact := planned[0], planned[1]
 		w.fillIdle(beyondSample)
 		w.pauseDuring(intact, func() {
-			w.stopDuring(edited, func() { w.disk(edited).edit(edits["lost"]) })
+			w.Kill(edited) // a clean stop would hand its intact replica to the third node
+			w.disk(edited).edit(edits["lost"])
+			w.Restart(edited)
 			w.expect(edited, keyOf(0), keyOf(0))
 		})
 		w.settle()

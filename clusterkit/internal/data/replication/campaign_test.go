@@ -48,7 +48,7 @@ func TestADBSurvivesRandomFaults(t *testing.T) {
 			}
 			s.purges = !s.dropsTombstones && random.IntN(2) == 0
 			s.sealed = seed%4 > 0
-			s.volatile = s.volatile && *onlyFault == ""
+			s.volatile = s.volatile && len(drawable(true)) > 0
 			t.Logf("%+v", s)
 			inWorld(t, s, func(w *world) {
 				c := &campaign{world: w, random: random, began: time.Now(), calls: semaphore.NewWeighted(clients)}

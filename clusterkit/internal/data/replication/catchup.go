@@ -209,7 +209,7 @@ func (l *learner) fetchHistory(ctx context.Context, p *topology.Partition) (err 
 
 // requestSync calls [term.sync] on the primary of p's epoch, for the replica on this node.
 func (db *DB) requestSync(ctx context.Context, p *topology.Partition, member topology.Member, differing []string) (response, error) {
-	req := request{Op: opSync, Partition: p.Index, Wait: retryTime, Learner: member, Epoch: p.Epoch, Keys: differing}
+	req := request{Op: opSync, Partition: p.Index, Wait: retryTime, Learner: member, Epoch: p.Epoch, Keys: differing, Starting: db.cluster.IsStarting()}
 	return db.sendOnce(ctx, req)
 }
 
@@ -220,6 +220,9 @@ func (t *term) sync(req request, blocked error) error {
 	m, p := t.current()
 	if req.Epoch != t.partition.Epoch || !t.host.IsPrimary(t.partition) || !p.IsMember(req.Learner) {
 		return errors.New("the primary and the learner have different maps")
+	}
+	if !p.IsInSync(req.Learner) {
+		t.starting.record(m.Node(req.Learner.Node), req.Starting)
 	}
 	if err := t.holdBack(m, p, req.Learner); err != nil {
 		return err

@@ -22,8 +22,8 @@
 // A scan merges one cursor per partition (scan.go, scancursor.go), and scanroute.go takes each request
 // to a primary. scanpage.go reads a page there, with the help of repairwatch.go and scansuspects.go.
 //
-// degraded.go keeps writes from waiting for degraded nodes. storagehealth.go and slowreads.go watch the
-// storage of this one.
+// degraded.go keeps writes from waiting for degraded nodes, except those of starting.go. storagehealth.go
+// and slowreads.go watch the storage of this one.
 //
 // Two checks guard against a wrong deployment: versions.go finds a storage from another cluster, and
 // deletions.go keeps a node without a DB from bringing deleted keys back.
@@ -48,8 +48,10 @@ type Cluster struct {
 	Changed func() <-chan struct{}
 	// CanRoute reports whether the map is recent enough to find a primary.
 	CanRoute func() bool
-	Failures *failures.Tracker
-	Degraded *degraded.Monitor
+	// IsStarting reports whether the node has not had its data since its start.
+	IsStarting func() bool
+	Failures   *failures.Tracker
+	Degraded   *degraded.Monitor
 	// Copied is the storage as the copier uses it.
 	Copied appdata.Storage
 }
@@ -74,6 +76,7 @@ type DB struct {
 	storageHealth       *storageHealth
 	readTimer           readTimer
 	follower            mapFollower
+	starting            startingNodes
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.

@@ -61,18 +61,18 @@ func (r *round) recordAck(a ack) {
 // spared returns the degraded nodes that the partition does without. It has none while its rounds fail,
 // because the replicas that count as healthy may be the cause.
 func (t *term) spared(m *topology.Map, p *topology.Partition) []string {
-	spared := t.cluster.Degraded.SetForLibrary(m).Spared(m, p)
+	spared := t.cluster.Degraded.SetForLibrary(m).SparedByDB(m, p)
 	if len(spared) == 0 || time.Since(t.failedAt) < troubleLasts {
 		return nil
 	}
-	return spared
+	return slices.DeleteFunc(spared, func(node string) bool { return t.mayCatchUpOnce(m, node) })
 }
 
 // evictSpared evicts a degraded replica as soon as a write waits for no other one. It reports whether
 // it has tried that. A partition without writes keeps its degraded replicas in sync.
 func (r *round) evictSpared(ctx context.Context, m *topology.Map, p *topology.Partition, missing []topology.Member) bool {
 	spared := r.spared(m, p)
-	if len(spared) == 0 || r.req.Op != replica.OpStore || r.countStored(p) < max(1, m.Config.MinInSync) {
+	if len(spared) == 0 || r.req.Op != replica.OpStore || r.countStored(p) < degraded.KeptByDB(m) {
 		return false
 	}
 	for _, member := range missing {

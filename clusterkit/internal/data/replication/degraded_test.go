@@ -196,10 +196,13 @@ func TestADegradedNodeReturnsWhenItIsNeeded(t *testing.T) {
 	}
 }
 
-// With MinInSync 1, the healthy node is the only one in sync. Its clean stop must not stop the partitions.
-func TestTheLastHealthyReplicaHandsOverBeforeItStops(t *testing.T) {
-	withSlowNode(t, setup{replicas: 2}, func(w *world) {
+// The two healthy nodes are the only ones in sync. A clean stop of one must not stop the partitions.
+func TestAHealthyReplicaRecallsASparedOneBeforeItStops(t *testing.T) {
+	withSlowNode(t, setup{minInSync: 2, sealed: true}, func(w *world) {
 		w.Stop("node-2")
+		if count := w.inSyncOn("node-3"); count != 6 {
+			w.t.Errorf("node-3 is in sync for %d partitions", count)
+		}
 		_, err := w.slowestWrite("node-1", 2*time.Second)
 		w.must(err)
 	})
@@ -237,34 +240,30 @@ func TestADrainOntoADegradedNodeEnds(t *testing.T) {
 	})
 }
 
-func TestARestartedNodeWithSlowLinksIsReady(t *testing.T) {
+func TestARestartedNodeWithSlowLinksCatchesUpOnce(t *testing.T) {
 	inWorld(t, setup{partitions: 4}, func(w *world) {
 		disk := w.disk("node-3")
 		w.Stop("node-3")
 		w.fill(400)
-		disk.set(diskFault{delay: 20 * time.Second}) // so that it is degraded before it has caught up
+		disk.set(diskFault{readHangs: true}) // so that it is degraded before it has caught up
 		for _, other := range []string{"node-1", "node-2"} {
 			w.SetDelay(other, "node-3", 50*time.Millisecond)
 		}
-		ctx, cancel := context.WithTimeout(w.t.Context(), 15*time.Second)
-		defer cancel()
-		w.must(w.Restart("node-3").Ready(ctx))
+		ck := w.Restart("node-3")
+		w.Eventually("the verdict", func() bool { return len(w.Node("node-1").SlowNodes()) > 0 })
 		w.setDisks(diskFault{})
-	})
-}
-
-// A supervisor restarts a program that is not ready in time, which would renew its probation forever.
-func TestANodeOnProbationIsReady(t *testing.T) {
-	inWorld(t, setup{partitions: 4}, func(w *world) {
-		for range 3 {
-			w.Kill("node-3")
-			w.WaitFor("the end of its session", func(m *clusterkit.Map) bool { return !m.Node("node-3").Alive })
-			ctx, cancel := context.WithTimeout(w.t.Context(), 4*time.Second)
-			w.must(w.Restart("node-3").Ready(ctx))
-			cancel()
+		stop := w.keepWriting("node-1")
+		ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
+		defer cancel()
+		w.must(ck.Ready(ctx))
+		held := 0
+		for _, items := range disk.copyFile().partitions {
+			held += len(items)
 		}
-		if slow := w.Node("node-1").SlowNodes(); !slices.Equal(slow, []string{"node-3"}) {
-			w.t.Errorf("the degraded nodes are %v", slow)
+		if held < 400 {
+			w.t.Errorf("the node is ready with %d of 400 items", held)
 		}
+		w.Eventually("the writes to do without it", func() bool { return w.inSyncOn("node-3") == 0 })
+		stop()
 	})
 }

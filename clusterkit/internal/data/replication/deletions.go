@@ -33,7 +33,9 @@ func HasDeletions(m *topology.Map) bool { return m.Metadata[deletionsKey] != "" 
 // needsComparison reports whether a copy alone could bring a deleted key back. That risk is accepted
 // if the whole partition would otherwise be lost.
 func needsComparison(m *topology.Map, partition int) bool {
-	return HasDeletions(m) && !state.Endangered(m, &m.Partitions[partition])
+	p := &m.Partitions[partition]
+	isAboutToBeLost := state.Endangered(m, p) && slices.ContainsFunc(p.InSync, state.IsVolatile)
+	return HasDeletions(m) && !isAboutToBeLost
 }
 
 // AwaitCopyWithoutDB blocks the learner of a node without a DB while it needs a comparison.

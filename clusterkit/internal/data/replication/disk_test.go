@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -56,7 +57,7 @@ type disk struct {
 	readsEnd   time.Time
 	// yielded counts the items that Read has returned.
 	yielded int
-	// seal stays, whatever a test does to the items.
+	// seal stays, whatever a test does to the items. Only another file replaces it.
 	seal string
 }
 
@@ -224,15 +225,18 @@ func (d *disk) corrupt(key string) {
 	}
 }
 
-// databaseFile is the content of a disk, by partition ID.
-type databaseFile map[string][]clusterkit.Item
+// databaseFile is the content of a disk.
+type databaseFile struct {
+	partitions map[string][]clusterkit.Item
+	seal       string
+}
 
 func (d *disk) copyFile() databaseFile {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	file := databaseFile{}
+	file := databaseFile{partitions: map[string][]clusterkit.Item{}, seal: d.seal}
 	for partitionID, held := range d.partitions {
-		file[partitionID] = slices.Clone(held)
+		file.partitions[partitionID] = slices.Clone(held)
 	}
 	return file
 }
@@ -240,5 +244,7 @@ func (d *disk) copyFile() databaseFile {
 func (d *disk) replaceFile(file databaseFile) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.partitions = file
+	clear(d.partitions)
+	maps.Copy(d.partitions, file.partitions)
+	d.seal = file.seal
 }

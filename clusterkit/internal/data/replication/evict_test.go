@@ -132,7 +132,7 @@ func TestAReturningNodeRelievesAFailingOne(t *testing.T) {
 
 func TestAPartlyWrittenCallHasAnUnknownOutcome(t *testing.T) {
 	inWorld(t, setup{partitions: 3, replicas: 1}, func(w *world) {
-		w.Stop("node-3")
+		w.Kill("node-3")
 		var items []clusterkit.Item
 		for i := range 30 {
 			items = append(items, clusterkit.Item{Key: keyOf(i)})

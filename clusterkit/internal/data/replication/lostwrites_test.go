@@ -197,7 +197,7 @@ func TestEmptyStorageWithoutLedgerIsRebuilt(t *testing.T) {
 // After a deletion, a storage may be empty for a good reason.
 func TestLearnerSavesWhatPrimaryWithoutLedgerLacks(t *testing.T) {
 	for kept := range 3 {
-		inWorld(t, setup{replicas: 2, dropsTombstones: true}, func(w *world) {
+		inWorld(t, setup{replicas: 2, dropsTombstones: true, sealed: true}, func(w *world) {
 			planned := w.Map().Partitions[0].Desired
 			last, learner := planned[0], planned[1]
 			w.fill(3)

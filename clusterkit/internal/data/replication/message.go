@@ -46,6 +46,8 @@ type request struct {
 	Learner topology.Member
 	Epoch   uint64
 	Keys    []string
+	// Starting is the result of [Cluster.IsStarting] on the node of Learner.
+	Starting bool
 }
 
 type response struct {

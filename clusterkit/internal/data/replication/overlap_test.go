@@ -171,7 +171,7 @@ func TestVerifySavesTheIntactItemsOfAReplicaThatItReplaces(t *testing.T) {
 		w.fill(100)
 		w.disk(second).put(only, clusterkit.Item{Key: keyOf(0), Version: clusterkit.Version{Epoch: 1 << 40}})
 		for _, id := range []string{primary, third} {
-			w.disk(id).replaceFile(databaseFile{only: slices.Delete(w.disk(id).items(only), 90, 91)})
+			w.disk(id).replace(slices.Delete(w.disk(id).items(only), 90, 91))
 		}
 		if got, _ := w.verify(primary); !strings.Contains(got[second], "impossible version") {
 			w.t.Fatal(got)

@@ -28,19 +28,24 @@ var scenarios = []scenario{
 	{"full stop", 1, func(c *campaign) { c.stopAll(keepFile) }},
 	{"lost file", 1, func(c *campaign) { c.stopAll(loseFile) }},
 	{"older file", 1, func(c *campaign) { c.stopAll(revertFile) }},
+	{"older queue", 2, (*campaign).revertQueue},
+	{"repeated crashes", 2, (*campaign).crashRepeatedly},
 }
 
-func (c *campaign) playScenario() {
-	if c.volatile { // data in memory survive only one fault at a time
-		c.strike()
-		return
-	}
-	var candidates []scenario
+// drawable returns the scenarios that match the flag -fault, each as often as its weight says. Data in
+// memory survive only one fault at a time.
+func drawable(volatile bool) (candidates []scenario) {
 	for _, s := range scenarios {
-		if strings.Contains(s.name, *onlyFault) {
+		isSurvivable := !volatile || s.name == "single fault" || s.name == "repeated crashes"
+		if isSurvivable && strings.Contains(s.name, *onlyFault) {
 			candidates = append(candidates, slices.Repeat([]scenario{s}, s.weight)...)
 		}
 	}
+	return candidates
+}
+
+func (c *campaign) playScenario() {
+	candidates := drawable(c.volatile)
 	if len(candidates) == 0 {
 		c.t.Fatalf("-fault %q matches no scenario", *onlyFault)
 	}
@@ -119,6 +124,23 @@ func (c *campaign) strike() {
 	}
 	c.pause(5 * time.Second)
 	c.Heal()
+}
+
+// crashRepeatedly kills one node at a time, like a supervisor that knows only /readyz. The early
+// victims are on probation when the last one dies.
+func (c *campaign) crashRepeatedly() {
+	ids := c.shuffled(c.IDs())
+	last, early := ids[0], ids[1:]
+	victims := append(c.shuffled(slices.Repeat(early, 2+c.random.IntN(2))), last)
+	c.note("kill", victims)
+	for _, id := range victims {
+		c.Kill(id)
+		c.pause(time.Second)
+		c.Restart(id)
+		for _, id := range ids {
+			c.awaitReadyz(id)
+		}
+	}
 }
 
 // degradeNode lets a node half work until the others do without it. Then another node often fails.
@@ -292,7 +314,11 @@ func (c *campaign) stopAll(fault fileFault) {
 		c.note("power off all nodes")
 		c.PowerOff(c.IDs()...)
 	} else {
-		c.stopIdleCluster()
+		c.whileIdle(func() {
+			ids := c.shuffled(c.IDs())
+			c.note("stop", ids)
+			c.endAll(c.Stop, 0, ids...)
+		})
 	}
 	switch fault {
 	case loseFile:
@@ -318,13 +344,31 @@ func (c *campaign) stopAll(fault fileFault) {
 	c.Restart(last)
 }
 
-func (c *campaign) stopIdleCluster() {
+func (c *campaign) whileIdle(do func()) {
 	c.must(c.calls.Acquire(c.t.Context(), clients))
 	defer c.calls.Release(clients)
 	<-time.After(10 * time.Second) // for the writes whose callers have given up, and for late commits
+	do()
+}
+
+// revertQueue gives one node a file with jobs that were deleted long ago. No later value is left, so
+// the file lacks nothing that the other nodes have.
+func (c *campaign) revertQueue() {
 	ids := c.shuffled(c.IDs())
-	c.note("stop", ids)
-	for _, id := range ids {
-		c.Stop(id)
-	}
+	victim := c.disk(ids[len(ids)-1])
+	jobs := 50 + c.random.IntN(300)
+	c.awaitGoodLinks()
+	c.whileIdle(func() {
+		olderFile := c.workOffQueue(victim, jobs)
+		ending := []string{"stop", "kill", "power off"}[c.random.IntN(3)]
+		c.note(ending, ids, "with", jobs, "jobs")
+		c.endAll(endings[ending](c.world), 0, ids...)
+		victim.replaceFile(olderFile)
+		for _, id := range c.shuffled(ids) {
+			c.Restart(id)
+			c.pause(time.Second)
+		}
+		c.WaitHealthy()
+		c.expectNoJobs(jobs)
+	})
 }

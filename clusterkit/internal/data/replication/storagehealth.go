@@ -77,7 +77,10 @@ func (db *DB) ownReason() degraded.Reason { return db.cluster.Degraded.Set()[db.
 // isHeldBack reports whether the primary probably keeps this learner from catching up.
 func (l *learner) isHeldBack() bool {
 	m := l.host.Map()
-	return slices.Contains(l.cluster.Degraded.SetForLibrary(m).Spared(m, &m.Partitions[l.partition]), l.host.ID)
+	if l.cluster.IsStarting() && l.ownReason() != degraded.FailingStorage {
+		return false
+	}
+	return slices.Contains(l.cluster.Degraded.SetForLibrary(m).SparedByDB(m, &m.Partitions[l.partition]), l.host.ID)
 }
 
 // waitHeldBack waits until the learner should ask its primary again, and tests the storage meanwhile.

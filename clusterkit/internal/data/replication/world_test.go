@@ -25,13 +25,16 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// setup describes an application and its cluster. The default is one partition on three nodes.
+// setup describes an application and its cluster. The default is one partition on three nodes, with a
+// MinInSync of 1.
 type setup struct {
 	nodes, partitions, replicas, minInSync int
 	volatile, dropsTombstones, groupCommit bool
 	token                                  string
 	// reReplicationDelay replaces the short one of a test cluster.
 	reReplicationDelay time.Duration
+	// defaultMinInSync leaves Config.MinInSync to the library.
+	defaultMinInSync bool
 	// sealed is set if the application calls DB.Seal.
 	sealed bool
 	// purges is set if the test purges tombstones, so that replicas may differ in them.
@@ -73,6 +76,9 @@ func (b *logBuffer) String() string {
 // inWorld runs a test on virtual time.
 func inWorld(t *testing.T, s setup, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
+		if !s.defaultMinInSync {
+			s.minInSync = max(1, s.minInSync)
+		}
 		w := &world{t: t, setup: s}
 		w.Cluster = clustertest.New(t, clustertest.Config{
 			Nodes:   s.nodes,

@@ -6,17 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
-// This file makes a rolling restart safe for data in memory. A node hands over its last replicas
-// before it stops, and is not ready after the start until it has its data back.
+// This file makes a node hand over its last replicas before it stops.
 
 const (
 	// evacuationPercent is the share of Shutdown's time for the handover, and evacuationTimeout
@@ -31,22 +29,24 @@ const (
 	evacuationPoll = 20 * time.Millisecond
 )
 
-// hasVolatileData reports whether the application has data in memory, which its hooks copy.
-func (d *Data) hasVolatileData() bool {
-	return d.Volatile && !d.Managed && d.Hooks.CopiesData()
+// MayLoseData reports whether the data that the application's hooks copy may end with this process. Only
+// a seal shows that a storage is durable, because a program can keep a map without setting VolatileStore.
+func (d *Data) MayLoseData() bool {
+	return !d.Managed && d.Hooks.CopiesData() && (d.Volatile || d.swapSeal == nil)
 }
 
-// Evacuate waits until other nodes have the partitions whose data would end with this process. With a DB,
-// it returns an error if the time runs out. Other programs only log that, because Stop has always
-// returned nil to them.
+// Evacuate waits until other nodes have the partitions whose data may end with this process, and until the
+// spared replicas that have to replace this node have caught up. With a DB in memory, it returns an error
+// if the time runs out. Other programs only log that.
 func (d *Data) Evacuate(ctx context.Context) error {
-	if m := d.Map(); !d.hasVolatileData() || d.Life.IsStopping() || d.Life.Err() != nil || m == nil || !d.Joined(m) {
+	m := d.Map()
+	if d.Life.IsStopping() || d.Life.Err() != nil || m == nil || !d.Joined(m) || !d.MayLoseData() && !d.isNeededForSpared(m) {
 		return nil
 	}
 	timeout := evacuationTime(ctx)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if db := d.db.Load(); db != nil {
+	if db := d.db.Load(); db != nil && d.Volatile {
 		probing, cancel := context.WithTimeout(ctx, timeout/100*probePercent)
 		db.ProbeReplicas(probing)
 		cancel()
@@ -56,8 +56,14 @@ func (d *Data) Evacuate(ctx context.Context) error {
 	if len(last) == 0 {
 		return nil
 	}
-	loss := fmt.Errorf("data loss: this node stops with the last replica of %s, which no other node has taken in time: "+
-		"unless the whole cluster stops, drain a node first, or give Shutdown more time", hooks.ListSome(last))
+	const fix = "unless the whole cluster stops, drain a node first, or give Shutdown more time"
+	if !d.Volatile {
+		if ctx.Err() != nil {
+			d.Log.Warn("this node stops with the last replica of " + hooks.ListSome(last) + ", which is lost if it is only in memory: " + fix)
+		}
+		return nil
+	}
+	loss := fmt.Errorf("data loss: this node stops with the last replica of %s, which no other node has taken in time: %s", hooks.ListSome(last), fix)
 	d.Log.Error(loss.Error())
 	if ctx.Err() != nil && d.db.Load() != nil {
 		return loss
@@ -89,7 +95,7 @@ func (d *Data) awaitEvacuation(ctx context.Context) {
 			announcing, cancel := context.WithTimeout(ctx, time.Second)
 			_ = d.PrepareStop(announcing) // the map shows the outcome
 			cancel()
-		case len(d.lastReplicas(m)) == 0 && wait.CountConcurrently(m.Nodes, isSilent) == 0:
+		case len(d.lastReplicas(m)) == 0 && !d.isNeededForSpared(m) && wait.CountConcurrently(m.Nodes, isSilent) == 0:
 			return
 		}
 		if d.HoldsLease() {
@@ -99,8 +105,11 @@ func (d *Data) awaitEvacuation(ctx context.Context) {
 	}
 }
 
-// lastReplicas returns the partitions that are in sync here, and on no node that stays.
+// lastReplicas returns the partitions that may be lost here, and are in sync on no node that stays.
 func (d *Data) lastReplicas(m *topology.Map) (partitionIDs []string) {
+	if !d.MayLoseData() {
+		return nil
+	}
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		if state.HasInSync(p, d.ID, d.StoreID) && (len(p.InSync) == 1 || state.Endangered(m, p)) {
@@ -110,32 +119,15 @@ func (d *Data) lastReplicas(m *topology.Map) (partitionIDs []string) {
 	return partitionIDs
 }
 
-// AwaitsData reports whether the readiness of this node depends on its replicas.
-func (d *Data) AwaitsData() bool {
-	m := d.Map()
-	isRolledBack := d.copier.Load() != nil && m != nil && replication.HasDeletions(m)
-	return d.db.Load() != nil || d.hasVolatileData() || isRolledBack
-}
-
-// CheckData fails while a restarted node still has to copy partitions.
-func (d *Data) CheckData(m *topology.Map) httpapi.Check {
-	missing := d.MissingReplicas(m)
-	return httpapi.Checked("data", missing == 0, fmt.Sprintf("this node has restarted, and still has to copy %d partitions: kvctl migration ls shows the progress", missing))
-}
-
-// MissingReplicas counts the partitions that a restarted node still has to copy. It leaves out those
-// without a source, because an operator may start the next node only when this one is ready. Once
-// the node has caught up, later moves do not count. Neither does a degraded node wait: a supervisor
-// would keep restarting it.
-func (d *Data) MissingReplicas(m *topology.Map) int {
-	if d.caughtUp.Load() || m == nil || !d.Joined(m) {
-		return 0
-	}
-	copyable, blocked := state.MissingReplicas(m, d.ID, d.StoreID)
-	isNew := m.Node(d.ID).Incarnation == 1
-	if isNew || d.isHeldBack(m) || copyable+blocked == 0 {
-		d.caughtUp.Store(true)
-		return 0
-	}
-	return copyable
+// isNeededForSpared reports whether a partition would fall below MinInSync without this node, while it
+// has a degraded learner that could take its place.
+func (d *Data) isNeededForSpared(m *topology.Map) bool {
+	set := d.Degraded.Set()
+	return d.HasDB() && slices.ContainsFunc(m.Partitions, func(p topology.Partition) bool {
+		canReturn := func(c topology.Member) bool {
+			return set.Has(c.Node) && set[c.Node].Reason != degraded.FailingStorage && degraded.Stays(m, c) && !p.IsInSync(c)
+		}
+		isNeeded := state.HasInSync(&p, d.ID, d.StoreID) && len(p.InSync) <= m.Config.MinInSync
+		return isNeeded && slices.ContainsFunc(p.Members, canReturn)
+	})
 }

@@ -1,0 +1,9 @@
+package protocol
+
+// DefaultMinInSync is the first version whose map records whether the MinInSync of a library
+// application follows the default.
+const DefaultMinInSync = 7
+
+// EvacuatingNodes is the first version in which a stopping node can have its last replicas copied
+// although its store is not volatile.
+const EvacuatingNodes = 7
