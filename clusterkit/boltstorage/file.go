@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"runtime/debug"
+	"strings"
+	"sync"
 	"sync/atomic"
 
 	"go.etcd.io/bbolt"
@@ -21,6 +23,10 @@ type file struct {
 	// stuck is set once bbolt has panicked at the beginning of a transaction. It then still holds
 	// its locks, so any further call would hang.
 	stuck atomic.Pointer[error]
+	// writing is held during a write transaction. bbolt releases its own lock before failed is set.
+	writing sync.Mutex
+	// failed is set after a commit whose outcome on the disk is unknown. See [file.commit].
+	failed atomic.Pointer[error]
 	// seal is the last argument of [Store.SwapSeal], or "". Only the holder of bbolt's write lock uses it.
 	seal string
 }
@@ -41,14 +47,43 @@ func (f *file) update(write func(*bbolt.Tx) error) error {
 	})
 }
 
+// commit renews the seal and commits. If a sync has failed, the disk may have the new meta page, while
+// bbolt has already freed the pages that it refers to. Another commit would overwrite them, so all
+// later transactions fail, as in the Raft store.
+func (f *file) commit(tx *bbolt.Tx) error {
+	if err := f.renewSeal(tx); err != nil {
+		return err
+	}
+	err := tx.Commit()
+	if err == nil || hasChangedNothing(err) {
+		return err
+	}
+	err = fmt.Errorf("a commit has failed, and the file may or may not have it (%w): check the disk, and restart the node", err)
+	f.failed.Store(&err)
+	return err
+}
+
+// hasChangedNothing reports whether a commit has failed because the file could not take a page, as on a full disk.
+func hasChangedNothing(err error) bool {
+	write, ok := errors.AsType[*fs.PathError](err)
+	return ok && write.Op == "write" || strings.HasPrefix(err.Error(), "file resize error") // bbolt does not wrap that cause
+}
+
 // transact does without bbolt's Update, which reads the file again after a panic. A second panic
 // would keep the write lock.
 func (f *file) transact(writable bool, use func(*bbolt.Tx) error) error {
+	if writable {
+		f.writing.Lock()
+		defer f.writing.Unlock()
+	}
 	tx, err := f.begin(writable)
 	if err != nil {
 		return fileError(f.path, err)
 	}
 	defer func() { _ = tx.Rollback() }() // it fails only after a commit
+	if failed := f.failed.Load(); failed != nil {
+		return fileError(f.path, *failed)
+	}
 	return fileError(f.path, catchCorruption(func() error { return use(tx) }))
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+	"golang.org/x/sys/unix"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
@@ -27,6 +28,8 @@ const (
 
 // lockTimeout is how long Open waits for another process to close the file.
 const lockTimeout = time.Second
+
+var errLocked = errors.New("the file is locked by another process or Store: close that one, or give each node its own file")
 
 // openFile checks an existing file before it opens it for writes, or creates a new one.
 func openFile(path string) (*file, error) {
@@ -58,17 +61,44 @@ func create(path string) error {
 	if err := durable.OS.MkdirAll(filepath.Dir(path)); err != nil {
 		return err
 	}
+	// A rename would replace the file of a concurrent Open, and not all file systems have hard links.
+	unlock, err := lockCreation(path)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return check(path) // another process has created it meanwhile
+	}
 	leaveEmpty := func(io.Writer) error { return nil }
-	err := durable.WriteWhole(path, leaveEmpty, func(temporary, path string) error {
+	return durable.WriteWhole(path, leaveEmpty, func(temporary, path string) error {
 		if err := initialize(temporary); err != nil {
 			return err
 		}
-		return os.Link(temporary, path)
+		return os.Rename(temporary, path)
 	})
-	if errors.Is(err, fs.ErrExist) {
-		return check(path) // another process has created it meanwhile
+}
+
+// lockCreation locks a file next to path. unlock removes it once path exists, because every later
+// holder of any lock then finds path.
+func lockCreation(path string) (unlock func(), err error) {
+	lock, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
 	}
-	return err
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		_ = lock.Close()
+		if errors.Is(err, unix.EWOULDBLOCK) {
+			return nil, errLocked
+		}
+		return nil, fmt.Errorf("lock %s: %w", lock.Name(), err)
+	}
+	return func() {
+		if _, err := os.Stat(path); err == nil {
+			_ = os.Remove(lock.Name()) // a file that stays does no harm
+		}
+		_ = lock.Close()
+	}, nil
 }
 
 // initialize turns an empty file into a database with the format marker.
@@ -139,7 +169,7 @@ func openBolt(path string, options bbolt.Options) (db *bbolt.DB, err error) {
 	case err == nil:
 		return db, nil
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return nil, errors.New("the file is locked by another process or Store: close that one, or give each node its own file")
+		return nil, errLocked
 	case isSystemError(err):
 		return nil, err
 	default:

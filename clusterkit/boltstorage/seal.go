@@ -39,13 +39,11 @@ func intactSeal(tx *bbolt.Tx) string {
 	return string(value[size:])
 }
 
-// commit renews the seal, if this process has set one, and commits.
-func (f *file) commit(tx *bbolt.Tx) error {
-	if f.seal != "" {
-		value := append(binary.AppendUvarint(nil, uint64(tx.ID())), f.seal...)
-		if err := tx.Bucket([]byte(formatBucket)).Put([]byte(sealKey), value); err != nil {
-			return err
-		}
+// renewSeal puts the ID of tx into the seal, if this process has set one.
+func (f *file) renewSeal(tx *bbolt.Tx) error {
+	if f.seal == "" {
+		return nil
 	}
-	return tx.Commit()
+	value := append(binary.AppendUvarint(nil, uint64(tx.ID())), f.seal...)
+	return tx.Bucket([]byte(formatBucket)).Put([]byte(sealKey), value)
 }

@@ -45,7 +45,8 @@ const (
 // Store holds the items of one node. Its methods may be called concurrently.
 //
 // A write whose context ends is dropped, unless its commit has begun. The call then waits for the
-// outcome. So no write commits after its call has returned.
+// outcome. So no write commits after its call has returned. After a failed fsync, all calls fail
+// until the file is opened again.
 type Store struct {
 	file       *file
 	commits    *committer
