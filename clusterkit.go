@@ -6,8 +6,8 @@
 //     that hold a partition.
 //   - [ClusterKit.IsPrimary] and [ClusterKit.IsReplica] report the role of this node, and
 //     [ClusterKit.GetMyNodeID] returns its ID.
-//   - [ClusterKit.OnPartitionChange] adds the hook, which is called when a node needs the data of
-//     a partition.
+//   - [ClusterKit.HandlePartitionChange] adds the hook, which is called when a node needs the data of
+//     a partition. [ClusterKit.OnPartitionChange] is the same hook without an error result.
 //
 // For example:
 //
@@ -17,10 +17,11 @@
 //	if err != nil {
 //		return err
 //	}
-//	ck.OnPartitionChange(func(partitionID string, copyFrom, copyTo *clusterkit.Node) {
-//		if copyTo.ID == ck.GetMyNodeID() && copyFrom != nil {
-//			copyPartition(partitionID, copyFrom)
+//	ck.HandlePartitionChange(func(ctx context.Context, change clusterkit.PartitionChange) error {
+//		if change.CopyTo.ID != ck.GetMyNodeID() || change.CopyFrom == nil {
+//			return nil
 //		}
+//		return copyPartition(ctx, change.PartitionID, change.CopyFrom)
 //	})
 //	if err := ck.Start(); err != nil {
 //		return err
@@ -67,6 +68,13 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 	}
 	return &ClusterKit{ck}, nil
 }
+
+// NodePaths returns the paths at which nodes call each other, as patterns of [http.ServeMux]. A login in
+// front of the node's handler must exempt them. [clusterkit.NodePaths] has an example.
+func NodePaths() []string { return clusterkit.NodePaths() }
+
+// IsNodePath reports whether the path of a request is among [NodePaths].
+func IsNodePath(path string) bool { return clusterkit.IsNodePath(path) }
 
 // Wrap returns the same node as a ClusterKit of this package, or nil if ck is nil. Use it
 // for the nodes that package clustertest returns. The field ClusterKit converts back.
@@ -146,8 +154,8 @@ func Run(ctx context.Context, ck *ClusterKit) error { return clusterkit.Run(ctx,
 // Ready waits until this node is a working member of the cluster.
 func (ck *ClusterKit) Ready(ctx context.Context) error { return ck.ClusterKit.Ready(ctx) }
 
-// Stop announces the stop, so that other nodes take over at once, and stops the node
-// within ten seconds. Further calls have no effect.
+// Stop hands over the node's last replicas and its primaries, lets running requests finish, and stops
+// the node within ten seconds. Further calls have no effect. [clusterkit.ClusterKit.Shutdown] has the details.
 func (ck *ClusterKit) Stop() error { return ck.ClusterKit.Stop() }
 
 // GetPartition returns the partition of a key. The result does not follow later changes
@@ -223,7 +231,8 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 }
 
 // OnPartitionChange is like [ClusterKit.HandlePartitionChange], for a hook that cannot
-// fail. Most applications use [NewDB] instead.
+// report a failure. The library therefore calls no hook of [ClusterKit.HandlePartitionRelease] in
+// such a program, unless it sets ExplicitAcknowledge. Most applications use [NewDB] instead.
 //
 // A hook may retry copyFrom only while that node has a complete copy. When IsComplete is false for
 // it in the current partition, the hook must return. That return does not count as success: the
@@ -236,7 +245,8 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
 // of a database are not. That also holds inside pprof.Do. The goroutines that the rest of the
 // program starts meanwhile are not awaited. If the node cannot tell them apart, it calls the hook
-// again with Go's execution trace: see docs/reference/library.md.
+// again with Go's execution trace. If that fails too, the copy stays incomplete until it is
+// acknowledged: see docs/reference/library.md.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
@@ -253,7 +263,8 @@ func (ck *ClusterKit) Detach(f func()) { ck.ClusterKit.Detach(f) }
 
 // HandlePartitionRelease adds a hook that deletes this node's data of a partition. Call it before
 // [ClusterKit.Start]. The hook is called when the partition has left this node and is safe on the
-// others, and again after an error. It never overlaps with a copy hook of the same partition.
+// others, and again after an error. It never overlaps with a copy hook of the same partition. It
+// is never called beside a hook of [ClusterKit.OnPartitionChange], unless ExplicitAcknowledge is set.
 //
 // After each start, it is also called for every partition that this node does not hold, so it
 // must succeed if there are no data. It must finish its work before it returns, and should return
@@ -263,8 +274,9 @@ func (ck *ClusterKit) HandlePartitionRelease(hook func(ctx context.Context, part
 }
 
 // WhilePrimary calls f in a new goroutine for each partition of which this node becomes
-// the primary. The context ends when the node is no longer the primary, and f must return
-// then. partition.Epoch is a fencing token. Call WhilePrimary before [ClusterKit.Start].
+// the primary. The context ends when the node gives up or loses that role, and f must return
+// then. A planned handover waits for f, so it can still save its state, with another context.
+// partition.Epoch is a fencing token. Call WhilePrimary before [ClusterKit.Start].
 //
 // The partition does not follow later changes of the replicas. If f writes data, it must
 // call [ClusterKit.GetPartitionByID] for each write, because new replicas are missing in

@@ -17,7 +17,6 @@ import "github.com/skshohagmiah/clusterkit/clusterkit"
 //	defer store.Close()
 //	db := clusterkit.NewDB(ck, store.Storage())
 //	db.GroupCommit(store.StoreAll)
-//	db.Seal(store.SwapSeal)
 //
 //	ck.HandleFunc("POST /greetings/{name}", func(w http.ResponseWriter, r *http.Request) {
 //		item := clusterkit.Item{Key: r.PathValue("name"), Value: []byte("hello")}
@@ -45,7 +44,7 @@ func NewDB(ck *ClusterKit, storage Storage) *DB { return clusterkit.NewDB(ck.Clu
 //	// GroupCommit lets all partitions share an fsync. Call it before the start.
 //	GroupCommit(storeAll func(ctx, byPartition map[string][]Item) error)
 //
-//	// Seal lets a restarted node skip the comparison of all its items. Call it before the start.
+//	// Seal sets the function of that name in the Storage. Call it before the start.
 //	Seal(swap func(ctx, next string) (previous string, err error))
 //
 // A call retries for up to ten seconds during a failover. After [ErrRefused] or [ErrUnavailable],
@@ -80,6 +79,9 @@ type Range = clusterkit.Range
 //
 //	// Delete deletes all items of a partition.
 //	Delete func(ctx, partitionID string) error
+//
+//	// Seal is optional. It replaces one durable value, by which a DB recognizes an older database.
+//	Seal func(ctx, next string) (previous string, err error)
 //
 // [clusterkit.Storage] has the rules, and package
 // [github.com/skshohagmiah/clusterkit/clusterkit/storagetest] checks them.

@@ -16,7 +16,7 @@ import "github.com/skshohagmiah/clusterkit/clusterkit"
 // Many applications also set:
 //
 //	Config        *Config       // the partitions and replicas of a new cluster
-//	VolatileStore bool          // required if the application's data is only in memory
+//	VolatileStore bool          // set it if the application's data is only in memory
 //	Token         string        // a shared secret for TLS; required on several machines
 //	AdvertiseAddr string        // the host at which others reach a node that listens on 0.0.0.0
 //	Zone          string        // the node's failure domain, such as a rack
@@ -27,7 +27,8 @@ import "github.com/skshohagmiah/clusterkit/clusterkit"
 //
 //   - Placement: Weight, Distant, ReReplicationDelay, Grow, BootstrapPartitionCount
 //   - Failover and replication: Companion, ManagedReplication, ExplicitAcknowledge
-//   - Names and ports: NodeName, HostNames, Services, ExternalHTTP, GetCertificate, Insecure
+//   - Names and ports: NodeName, HostNames, Services, ExternalHTTP
+//   - Access: GetCertificate, TrustedOrigins, Insecure
 //   - Metrics: Registerer, Gatherer
 //   - Tests: Network, Clock, Machine
 type Options = clusterkit.Options
@@ -38,7 +39,7 @@ type Options = clusterkit.Options
 //	ClusterName       string         // "clusterkit"
 //	PartitionCount    int            // 16; it can never change
 //	ReplicationFactor int            // 3, including the primary
-//	MinInSync         int            // 1: the number of replicas that a write needs at least
+//	MinInSync         int            // 2, once two replicas exist: how many a write needs at least
 //	Hash              string         // HashXX64; only HashCRC16Slots supports a {tag} in keys
 //	LeaseDuration     time.Duration  // one second; a failover takes at least that long
 //

@@ -59,6 +59,18 @@ func (n apiNode) Readiness() []httpapi.Check {
 
 func (n apiNode) Depart(ctx context.Context) error { return n.membership.Depart(ctx) }
 
+func (n apiNode) AcknowledgeReplica(ctx context.Context, p *Partition, nodeID string) error {
+	if !n.acceptsAcknowledgements() {
+		return fmt.Errorf("%w: no hook of this application makes the copies, so they complete by themselves", ErrRefused)
+	}
+	member, isMember := n.Map().CurrentMember(p, nodeID)
+	if !isMember {
+		return fmt.Errorf("%w: %.64q has no replica of %s: GET /moves lists the migrations", ErrRefused, nodeID, p.ID)
+	}
+	n.node.Log.Warn("an operator acknowledges a replica", "partition_id", p.ID, "onto", nodeID)
+	return n.proposer.Change(ctx, "acknowledge "+p.ID+" on "+nodeID, state.Acknowledge{Partition: p.Index, Member: member})
+}
+
 func (n apiNode) Relocate(ctx context.Context, partition int, r state.Relocation) (httpapi.Relocated, error) {
 	moved, err := n.ClusterKit.Relocate(ctx, partition, Relocation(r))
 	return httpapi.Relocated(moved), err

@@ -25,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
@@ -92,7 +93,10 @@ func (ck *ClusterKit) buildTransport(keyring *identity.Keyring) {
 	}
 	ck.dialer = transport.NewDialer(ck.node, opts.Network, keyring, opts.ExternalHTTP)
 	ck.ports = &transport.Ports{Node: ck.node, Dialer: ck.dialer}
-	ck.gate = &transport.Gate{Keyring: keyring, AdmitsClients: opts.ExternalHTTP || opts.Insecure || addresses.IsLoopback(opts.HTTPAddr)}
+	ck.gate = &transport.Gate{
+		Keyring: keyring, Map: ck.node.Map, Hosts: hostport.Names(opts.hosts()).With(opts.joinAddrs...), Origins: opts.origins,
+		Loopback: addresses.IsLoopback(opts.HTTPAddr), ExternalHTTP: opts.ExternalHTTP, Insecure: opts.Insecure,
+	}
 	ck.forwarder = transport.NewForwarder(ck.dialer)
 	ck.peers = peer.NewClient(ck.dialer.DialContext, ck.node.ClusterUUID)
 }
@@ -146,7 +150,8 @@ func (ck *ClusterKit) buildHooks() {
 	}
 	node.Session.Confirm = ck.hooks.ConfirmedVersion
 	ck.events = &eventFeeds{joined: node.Joined, log: node.Log}
-	ck.tasks = primary.NewTasks(node.Log)
+	ck.jobs = primary.NewTasks(node.Log)
+	ck.terms = primary.NewTasks(node.Log)
 }
 
 func (ck *ClusterKit) buildData() {

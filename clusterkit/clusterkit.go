@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/companion"
@@ -26,6 +27,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/base/inflight"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -46,6 +48,8 @@ type ClusterKit struct {
 	ports     *transport.Ports
 	gate      *transport.Gate
 	forwarder *transport.Forwarder
+	// requests has the running requests of the application's routes and endpoints.
+	requests inflight.Requests
 	// peers holds the connections of endpoints.
 	peers *peer.Client
 	// certificates is nil unless clients see a certificate of Options.GetCertificate.
@@ -61,11 +65,13 @@ type ClusterKit struct {
 	monitorHolder
 
 	// The application's functions and data.
-	hooks  *hooks.Runner
-	fence  hooks.Fence
-	tasks  *primary.Tasks
-	events *eventFeeds
-	data   *data.Data
+	hooks *hooks.Runner
+	fence hooks.Fence
+	// jobs runs the functions of WhilePrimary, and terms the primaries of a DB. A job ends first, so it can
+	// still write.
+	jobs, terms *primary.Tasks
+	events      *eventFeeds
+	data        *data.Data
 
 	// What operators see. logs holds the lines until Options.Logger has written them.
 	api     *httpapi.API
@@ -187,6 +193,7 @@ func (s *settings) checkPurpose(id datadir.Identity) error {
 func (ck *ClusterKit) Options() Options {
 	o := ck.opts.Options
 	o.Services = maps.Clone(o.Services)
+	o.TrustedOrigins = slices.Clone(o.TrustedOrigins)
 	if o.Config != nil {
 		o.Config = new(*o.Config)
 	}

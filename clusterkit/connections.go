@@ -28,8 +28,7 @@ func (ck *ClusterKit) DialNode(ctx context.Context, network, address string) (ne
 	return ck.dialer.DialNode(ctx, network, address, false)
 }
 
-// Forward sends the request to the same path on the primary of the partition, and the
-// answer back. The handler there sees the request as if the client had sent it: a
+// Forward sends the request to the primary of the partition, and the answer back. The handler there sees the request as if the client had sent it: a
 // handler that begins with
 //
 //	if !ck.IsPrimary(partition) {
@@ -42,6 +41,10 @@ func (ck *ClusterKit) DialNode(ctx context.Context, network, address string) (ne
 // request that may have been executed is never repeated: the answer is 502. That is also
 // the answer if the primary does not begin its own within 30 seconds. Connections that
 // change the protocol, such as WebSocket, work and end when this node stops.
+//
+// The request keeps the path that the client has sent, also below [http.StripPrefix]. To send
+// another one, change r.URL and clear r.RequestURI. It never reaches the cluster API. The primary's
+// response headers replace those that a middleware has already set on this node.
 //
 // The body can have up to 16 MiB. A handler of [ClusterKit.HandleFunc] may have read up to
 // 1 MiB of it, and the primary still gets all of it. A handler that has read more, or that

@@ -35,7 +35,7 @@ func NewDB(ck *ClusterKit, storage Storage) *DB {
 	inner := ck.data.NewDB(ck.checkedStorage(storage))
 	ck.data.UseSeal(storage.Seal)
 	ck.data.AddVerify(ck.api)
-	ck.WhilePrimary(inner.Lead)
+	ck.terms.Add(inner.Lead)
 	return &DB{ck: ck, inner: inner}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
@@ -48,7 +49,10 @@ func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler fun
 		MaxAnswerBytes:   maxEndpointBytes,
 		Lane:             peer.Long, // a handler may call further endpoints
 	}
-	ck.handleForNodes(e.route.Pattern(), e.route.Serve(handler))
+	serve := e.route.Serve(handler).ServeHTTP
+	ck.handleForNodes(e.route.Pattern(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ck.requests.Serve(w, r, serve)
+	}))
 	return e
 }
 
@@ -60,13 +64,10 @@ func (ck *ClusterKit) handleForNodes(pattern string, handler http.Handler) {
 // handleForAnyNode is for a request that does not name its cluster, such as the upgrade of a
 // connection. Its sender has checked the cluster when it connected.
 func (ck *ClusterKit) handleForAnyNode(pattern string, handler http.Handler) {
-	ck.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		if !ck.FromNode(r) {
-			http.Error(w, "this route is for the nodes of the cluster", http.StatusForbidden)
-			return
-		}
-		handler.ServeHTTP(w, r)
-	})
+	if _, path, _ := strings.Cut(pattern, " "); !IsNodePath(path) {
+		panic("clusterkit: " + pattern + " is missing in NodePaths")
+	}
+	ck.handle(pattern, ck.gate.CheckNode, http.NewCrossOriginProtection().Handler(handler).ServeHTTP)
 }
 
 // Call runs the function on a node, which may be this one, and never repeats it. Only the context

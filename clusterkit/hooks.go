@@ -36,7 +36,8 @@ type PartitionChange struct {
 	Attempt int
 }
 
-// OnPartitionChange adds a hook that copies data. It is called on every node, in its
+// OnPartitionChange adds a hook that copies data and cannot report a failure. Prefer
+// [ClusterKit.HandlePartitionChange], whose hook returns an error. A hook is called on every node, in its
 // own goroutine, when a copy of a partition has to be made. Only the node copyTo has to
 // act: it copies the data of the partition from copyFrom. Most applications need no hook
 // of their own, because [ClusterKit.CopyPartitions] makes the copies for them.
@@ -57,7 +58,8 @@ type PartitionChange struct {
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
 // of a database are not. That also holds inside pprof.Do. The goroutines that the rest of the
 // program starts meanwhile are not awaited. If the node cannot tell them apart, it calls the hook
-// again with Go's execution trace: see docs/reference/library.md.
+// again with Go's execution trace. If that fails too, the copy stays incomplete until it is
+// acknowledged: see docs/reference/library.md.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
@@ -68,8 +70,9 @@ type PartitionChange struct {
 // hook is called again with another source. For any other error, a hook without an error result
 // must keep retrying.
 //
-// A hook that logs an error and returns loses data. Use [ClusterKit.HandlePartitionChange]
-// for hooks that can fail; its documentation applies to both kinds.
+// A hook that logs an error and returns leaves an incomplete replica in service. The library cannot
+// see that, so it never calls [ClusterKit.HandlePartitionRelease] hooks in a program with such a hook,
+// unless [Options.ExplicitAcknowledge] is set. The documentation of HandlePartitionChange applies to both kinds.
 //
 // copyFrom is nil only when the partition starts empty, so that there is nothing to
 // copy. This happens at its first assignment and, with VolatileStore, when all
@@ -81,7 +84,7 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 		panic("clusterkit: OnPartitionChange: the hook is nil")
 	}
 	ck.hooks.Include(hook)
-	ck.hooks.Add(func(_ context.Context, c hooks.Change) error {
+	ck.hooks.AddUnchecked(func(_ context.Context, c hooks.Change) error {
 		hook(c.PartitionID, c.CopyFrom, &c.CopyTo)
 		return nil
 	})
@@ -129,18 +132,18 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 // A copy that waits for such a goroutine names it in [ClusterKit.Moves] and [ClusterKit.Warnings].
 func (ck *ClusterKit) Detach(f func()) { spawned.Detach(f) }
 
-// Acknowledge reports that a copy is complete. It is used with
-// [Options.ExplicitAcknowledge]. The copy must contain everything that CopyFrom had,
-// and all writes since. The change is one that a hook on this node received; only Index
-// and Member are used.
+// Acknowledge reports that a copy is complete. With [Options.ExplicitAcknowledge], nothing else
+// completes it. Without, it ends the wait for the goroutines of a hook. The copy must contain
+// everything that CopyFrom had, and all writes since. The change is one that a hook on this node
+// received; only Index and Member are used.
 //
 // If Acknowledge returns nil, the copy is in sync, even if it already was before. The
 // map of this node may show it a moment later. The error matches [ErrStale] if this
 // copy is no longer needed, [ErrNoLeader] or [ErrUnknown] if the call may be repeated,
-// or [ErrOptions] if ExplicitAcknowledge is not set.
+// or [ErrOptions] if no hook of the application makes the copies.
 func (ck *ClusterKit) Acknowledge(ctx context.Context, change PartitionChange) error {
-	if !ck.opts.ExplicitAcknowledge {
-		return fault.Option("ExplicitAcknowledge", "it is not set, so a copy is acknowledged when its hooks return: set it, or do not call Acknowledge")
+	if !ck.acceptsAcknowledgements() {
+		return fault.Option("ExplicitAcknowledge", "it is not set, and no hook of the application makes the copies: set it, or do not call Acknowledge")
 	}
 	if c := change.Member; c.Node != ck.opts.NodeID || c.Store != ck.node.StoreID {
 		return fmt.Errorf("%w: the copy is not in the current store of this node", ErrStale)
@@ -150,6 +153,11 @@ func (ck *ClusterKit) Acknowledge(ctx context.Context, change PartitionChange) e
 		return nil
 	}
 	return err
+}
+
+// acceptsAcknowledgements is false if the library or the primaries know when a copy is complete.
+func (ck *ClusterKit) acceptsAcknowledgements() bool {
+	return ck.opts.ExplicitAcknowledge || ck.hooks.HasPlainHooks() && !ck.opts.ManagedReplication && !ck.data.HasStorage()
 }
 
 // inSync reports whether the newest map shows the copy in sync.
@@ -172,7 +180,7 @@ func (ck *ClusterKit) copied(ctx context.Context, partition int, c Member) {
 }
 
 // WhilePrimary calls f for each partition that this node leads, each time in a new
-// goroutine. The context ends when the node stops being the primary, for any reason, and f
+// goroutine. The context ends when the node gives up or loses that role, for any reason, and f
 // returns then. If f returns earlier, it is called again the next time that the node
 // becomes the primary.
 //
@@ -184,8 +192,10 @@ func (ck *ClusterKit) copied(ctx context.Context, partition int, c Member) {
 // The replicas can change while the node stays the primary, and the argument of f does not
 // follow that. So f calls [ClusterKit.GetPartitionByID] for each write.
 //
-// A planned hand-over and [ClusterKit.Stop] wait for f, up to five seconds. Nothing
-// waits for it when the lease runs out. If f has to stop the node, it does that in a
+// A planned hand-over and [ClusterKit.Stop] wait for f, up to five seconds. The node stays the
+// primary meanwhile, so f can save its state before the next primary's job starts. That write
+// needs another context, such as that of [context.WithoutCancel]. Nothing waits for f when the
+// lease runs out. If f has to stop the node, it does that in a
 // goroutine, and returns.
 //
 // WhilePrimary is called before [ClusterKit.Start], and panics after it, or if f is nil.
@@ -193,5 +203,5 @@ func (ck *ClusterKit) WhilePrimary(f func(ctx context.Context, partition *Partit
 	if f == nil {
 		panic("clusterkit: WhilePrimary: the function is nil")
 	}
-	ck.tasks.Add(f)
+	ck.jobs.Add(f)
 }

@@ -65,11 +65,21 @@ func (ck *ClusterKit) Transfer(ctx context.Context, req TransferRequest) error {
 		case p.Epoch < req.Epoch:
 			return fmt.Errorf("%w: this node has seen only epoch %d of %s, not epoch %d", ErrNoLeader, p.Epoch, p.ID, req.Epoch)
 		case p.Epoch == req.Epoch && p.Primary == req.From:
-			ck.handover.GiveUp(req.Partition, req.Epoch)
-			ck.tasks.End(ctx, req.Partition)
+			ck.resign(ctx, req.Partition, req.Epoch)
 		}
 	}
 	return ck.proposer.Submit(ctx, state.Transfer{TransferRequest: state.TransferRequest(req)})
+}
+
+// resign ends the role of this node in an epoch. Where the library decides on handovers, the jobs of
+// WhilePrimary end first, so that their last writes still have a primary.
+func (ck *ClusterKit) resign(ctx context.Context, partition int, epoch uint64) {
+	if !ck.opts.ManagedReplication {
+		ck.jobs.End(ctx, partition, epoch)
+	}
+	ck.handover.GiveUp(partition, epoch)
+	ck.jobs.End(ctx, partition, epoch)
+	ck.terms.End(ctx, partition, epoch)
 }
 
 // RebuildReplicaRequest replaces a damaged copy, if the partition still has this epoch.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/machine"
+	"github.com/skshohagmiah/clusterkit/internal/base/origins"
 	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
@@ -93,8 +95,14 @@ type Options struct {
 	// HostNames are more names by which clients reach this node, such as that of a load
 	// balancer: host names, IP addresses and wildcards like *.example.com, separated by
 	// commas or spaces. Schemes and ports are ignored. With a Token, the certificate for
-	// clients has them besides the node's own hosts and loopback. At most 100.
+	// clients has them besides the node's own hosts and loopback. Clients without the token
+	// need them too: see [ClusterKit.IsForeignHost]. At most 100.
 	HostNames string
+	// TrustedOrigins are the web origins whose pages may send changes to the routes of
+	// [ClusterKit.HandleFunc], such as "https://app.example.com", or "*" for all. These routes
+	// also accept their hosts, as behind a reverse proxy. The application still sends its own
+	// CORS headers. The cluster API ignores the option. Default: only the route's own origin.
+	TrustedOrigins []string
 	// Services are addresses of the application on this node, by name. Other nodes find
 	// them in [Node.Services]. An address is host:port, or :port for the host at which
 	// others reach this node. At most 16.
@@ -125,8 +133,8 @@ type Options struct {
 	// again. If all in-sync copies of a partition are lost in this way, the partition
 	// starts empty; see [ClusterKit.OnPartitionChange].
 	//
-	// A rolling restart loses nothing: GET /readyz fails until a restarted node has its data
-	// back, and [ClusterKit.Shutdown] hands over a last replica.
+	// A rolling restart does not depend on the option. With any hook, GET /readyz fails until
+	// a node has its data, and [ClusterKit.Shutdown] hands over a last replica.
 	VolatileStore bool
 	// ExplicitAcknowledge is for applications that copy data in the background. A copy
 	// is complete when the application calls [ClusterKit.Acknowledge], not when the
@@ -151,7 +159,8 @@ type Options struct {
 
 	// Token secures the traffic between the nodes with TLS 1.3. All nodes need the same
 	// token. Each derives its certificate from it, and only accepts nodes that have done
-	// the same. So a program that knows the token can do everything that a node can.
+	// the same. So a program that knows the token can do everything that a node can. The
+	// cluster API then needs the token on every address, also on loopback and with ExternalHTTP.
 	//
 	// Use 16 characters or more that cannot be guessed. To replace a token on a running
 	// cluster, see [ClusterKit.SetToken].
@@ -166,7 +175,7 @@ type Options struct {
 	GetCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 	// Insecure allows addresses other than loopback without a Token. Any client that
 	// reaches them can then change the cluster. With a Token, it only lets clients use
-	// HTTPAddr without a certificate. Use it only on networks that only trusted machines
+	// the cluster API without it. Use it only on networks that only trusted machines
 	// can reach.
 	//
 	// HTTPAddr does not need it with ExternalHTTP, because the application then
@@ -223,6 +232,7 @@ type settings struct {
 	Options
 	joinAddrs []string
 	hostNames hostport.Names
+	origins   *origins.Trusted
 	// advertiseHTTP and advertiseRaft are the hosts at which other nodes reach this
 	// one.
 	advertiseHTTP, advertiseRaft string
@@ -282,6 +292,10 @@ func (o Options) resolve() (settings, error) {
 		return s, fault.Option("HostNames", "%v", err)
 	}
 	s.hostNames, s.HostNames = names, names.String()
+	s.TrustedOrigins = slices.Clone(o.TrustedOrigins)
+	if s.origins, err = origins.Parse(o.TrustedOrigins); err != nil {
+		return s, fault.Option("TrustedOrigins", "%v", err)
+	}
 	if o.ManagedReplication && o.ExplicitAcknowledge {
 		return s, fault.Option("ExplicitAcknowledge", "it cannot be combined with ManagedReplication, where the primaries decide the in-sync sets: set only one of the two")
 	}

@@ -11,6 +11,9 @@ import (
 //   - This node has no copy of the partition, and none is planned for it.
 //   - Other nodes that are up have all the complete copies that the replication factor asks for.
 //   - All nodes know that, and requests that started earlier have had their second to finish.
+//   - The copies were confirmed by a nil from [ClusterKit.HandlePartitionChange] hooks, or by
+//     [ClusterKit.Acknowledge]. So a program with an [ClusterKit.OnPartitionChange] hook needs
+//     [Options.ExplicitAcknowledge]. Otherwise it keeps its data, and [ClusterKit.Warnings] says so.
 //
 // After each start, it is also called for every partition that this node does not hold. That
 // covers partitions that left while the node was down, and deletions that a crash interrupted.

@@ -15,9 +15,18 @@ import (
 // always true without a [Options.Token], because any client can then pretend to be a node.
 func (ck *ClusterKit) FromNode(r *http.Request) bool { return ck.gate.FromNode(r) }
 
+// IsForeignHost reports whether the header Host of a request may name a website, and not this cluster.
+// A page can reach a node on loopback or in a private network under such a name, by DNS rebinding.
+// It is false for [Options.HostNames], the hosts of the nodes, IP addresses, names without a dot, and
+// names below .localhost, .local, .internal, .svc, .lan and .test.
+//
+// The cluster API refuses a foreign host from clients without the token. The routes of
+// [ClusterKit.HandleFunc] do so on a loopback address without a Token.
+func (ck *ClusterKit) IsForeignHost(host string) bool { return ck.gate.IsForeignHost(host) }
+
 // SecureHTTP prepares the server of an application with ExternalHTTP. The server must
 // use the returned listener. With a [Options.Token], it accepts connections with and
-// without TLS, so the handler decides what each client may do.
+// without TLS, so the application's handlers decide what each client may do.
 func (ck *ClusterKit) SecureHTTP(s *http.Server, l net.Listener) net.Listener {
 	return ck.ports.SecureHTTP(s, l)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/primary"
 )
 
 const (
@@ -26,8 +27,8 @@ const (
 	startGrace = 2 * time.Second
 )
 
-// Run starts a node, and stops it when the context ends or the node can no longer be part of the
-// cluster. It returns nil after a clean stop and after a decommission, so main can exit with 0:
+// Run starts a node, and stops it when the context ends, even during the start, or when the node can
+// no longer be part of the cluster. It returns nil after a clean stop and after a decommission, so main can exit with 0:
 //
 //	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 //	defer stop()
@@ -35,7 +36,12 @@ const (
 //		log.Fatal(err)
 //	}
 func Run(ctx context.Context, ck *ClusterKit) error {
-	if err := ck.StartInBackground(); err != nil {
+	keepStarting := context.AfterFunc(ctx, ck.life.AbortStart)
+	err := ck.StartInBackground()
+	if !keepStarting() && err != nil {
+		return ck.Stop()
+	}
+	if err != nil {
 		return err
 	}
 	select {
@@ -191,8 +197,10 @@ func (ck *ClusterKit) startGoroutines(notify <-chan bool) {
 	if ck.opts.Companion {
 		life.Go(ck.companion.Run)
 	}
-	if ck.tasks.Seal() {
-		life.Go(func() { ck.tasks.Run(node, ck.IsPrimary) })
+	for _, tasks := range []*primary.Tasks{ck.terms, ck.jobs} {
+		if tasks.Seal() {
+			life.Go(func() { tasks.Run(node, ck.IsPrimary) })
+		}
 	}
 	if !ck.opts.ManagedReplication {
 		changes := node.Watch(running)
@@ -203,8 +211,9 @@ func (ck *ClusterKit) startGoroutines(notify <-chan bool) {
 // Ready waits until this node has joined the cluster and holds its lease. It returns
 // the error of the context, or that of [ClusterKit.Err] if the node can never be ready.
 //
-// With a [DB], a node that has restarted also waits until its replicas have caught up, as GET /readyz
-// does. That needs the HTTP port, so it does not apply with [Options.ExternalHTTP].
+// With a [DB], it also waits until the node has its replicas, as GET /readyz does with any hook. It does
+// not with [Options.ExternalHTTP] or without a DB, because the copies may then need a port on which the
+// application listens only afterwards.
 func (ck *ClusterKit) Ready(ctx context.Context) error {
 	if ck.data.HasDB() && !ck.opts.ExternalHTTP {
 		return ck.life.Await(ctx, func() bool { return ck.HoldsLease() && ck.data.MissingReplicas(ck.Map()) == 0 })
@@ -229,7 +238,7 @@ func (ck *ClusterKit) awaitRole() error {
 	switch {
 	case ck.awaitLookups(bootstrapTimeout):
 		return nil
-	case ck.life.IsStopping():
+	case ck.life.Starting().Err() != nil:
 		return ErrStopped
 	case ck.Err() != nil:
 		return ck.Err()

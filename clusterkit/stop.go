@@ -31,41 +31,67 @@ func (ck *ClusterKit) PrepareStop(ctx context.Context) error {
 	return ck.proposer.Change(ctx, "prepare to stop", state.PrepareStop{Session: ck.node.SessionRef(), Evacuate: ck.data.MayLoseData()})
 }
 
-// Stop calls [ClusterKit.Shutdown] with a timeout of ten seconds. It may be called more
-// than once.
+// Stop calls [ClusterKit.Shutdown] with a timeout of ten seconds. A request that it cancels after that
+// time, such as an event stream, is no error if its handler returns. Stop may be called more than once.
 func (ck *ClusterKit) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
-	return ck.Shutdown(ctx)
+	_, err := ck.shutdown(ctx)
+	return err
 }
 
-// Shutdown stops the node. It ends the lease and the session first, so that other nodes
-// take over its partitions immediately. A [ClusterKit.Start] in progress returns
-// [ErrStopped]. When Shutdown returns nil, no goroutine of this node is left.
+// Shutdown stops the node, in these steps:
 //
-// With [Options.VolatileStore], a node that has the last in-sync replica of a partition first waits
-// until another node has copied it. That may take 70 % of the context's time, or 30 seconds if it has
-// no deadline. If no node can take the replica, Shutdown logs the loss and continues. With a [DB],
-// it also returns an error if the time has run out.
+//  1. With any copy hook, a node that has the last in-sync replica of a partition waits until another
+//     node has copied it. That may take 70 % of the context's time, or 30 seconds if it has no deadline.
+//     If no node can take the replica, Shutdown logs that and continues. With a [DB] and
+//     [Options.VolatileStore], it also returns an error if the time has run out. A storage with a
+//     Seal is known to be durable, so its replicas stay.
+//  2. The functions of [ClusterKit.WhilePrimary] end.
+//  3. The lease and the session end, so that other nodes take over immediately.
+//  4. The HTTP port closes, and the running requests of the application finish. They can still use
+//     a DB. Shortly before the context ends, Shutdown cancels those that are left, and returns an error.
 //
-// The context limits the wait for running hooks, event handlers, functions of
-// WhilePrimary and disk writes. An application with Options.ManagedReplication hands
-// its primaries over before the call.
+// The context also limits the wait for running hooks, event handlers and disk writes. When Shutdown
+// returns nil, no goroutine of this node is left. A [ClusterKit.Start] in progress returns [ErrStopped].
+// An application with Options.ManagedReplication hands its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
+	canceled, err := ck.shutdown(ctx)
+	return errors.Join(canceled, err)
+}
+
+// shutdown returns the error about canceled requests separately.
+func (ck *ClusterKit) shutdown(ctx context.Context) (canceled, err error) {
 	ck.awaitLastReleases(ctx)
 	loss := ck.data.Evacuate(ctx)
-	err := ck.life.Halt(ctx, func() error {
+	ck.jobs.Stop(ctx)
+	err = ck.life.Halt(ctx, func() error {
 		if ck.life.IsStarted() && ck.life.Running().Err() == nil {
-			ck.tasks.Stop(ctx)
+			ck.terms.Stop(ctx)
 			ck.endSession(ctx)
-			if ck.api.Extended.Load() {
-				_ = sleep.For(ctx, lastForwards)
-			}
+			canceled = ck.drain(ctx)
 		}
 		return ck.tearDown(ctx)
 	})
 	// A hook may itself be what called this, and another one too.
-	return errors.Join(loss, err, ck.hooks.Wait(ctx), ck.events.wait(ctx), ck.tasks.Wait(ctx), ck.data.AwaitStorage(ctx))
+	return canceled, errors.Join(loss, err, ck.requests.Wait(ctx), ck.hooks.Wait(ctx), ck.events.wait(ctx),
+		ck.jobs.Wait(ctx), ck.terms.Wait(ctx), ck.data.AwaitStorage(ctx))
+}
+
+// drain lets the running requests of the application finish. Raft still runs, so the node can route them.
+func (ck *ClusterKit) drain(ctx context.Context) error {
+	if !ck.api.Extended.Load() {
+		return nil
+	}
+	_ = sleep.For(ctx, lastForwards)
+	ck.api.EndPolls()
+	ck.ports.StopAccepting()
+	err := ck.requests.Drain(ctx)
+	if err != nil {
+		ck.node.Log.Warn("requests were still running at the end of the stop", "error", err)
+		ck.ports.SeverHTTP()
+	}
+	return err
 }
 
 // Abort stops the node like a crash, except that its files are closed. The session is
@@ -119,7 +145,7 @@ func (ck *ClusterKit) tearDown(ctx context.Context) error {
 		defer ck.logs.Close()
 		ck.hooks.Stop()
 		released := make(chan error, 1)
-		go func() { released <- ck.release() }()
+		go func() { released <- ck.release(ctx) }()
 		select {
 		case err := <-released:
 			return err
@@ -131,15 +157,15 @@ func (ck *ClusterKit) tearDown(ctx context.Context) error {
 
 // release ends everything that uses the data directory, waits for pending writes, and
 // unlocks the directory.
-func (ck *ClusterKit) release() error {
+func (ck *ClusterKit) release(ctx context.Context) error {
 	node := ck.node
 	var errs []error
 	if r := node.Raft(); r != nil {
 		stopped := ck.proposer.Pending.Shutdown(r)
-		ck.ports.Close()
+		ck.ports.Close(ctx)
 		errs = append(errs, stopped.Error())
 	} else {
-		ck.ports.Close()
+		ck.ports.Close(ctx)
 	}
 	ck.life.MarkPortsClosed()
 	errs = append(errs, node.Session.Stop(context.Background()))

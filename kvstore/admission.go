@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/console"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -29,6 +30,9 @@ func (n *Node) admit(next http.Handler) http.Handler {
 	browsers := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch path := r.URL.Path; {
+		case r.Header.Get(protocol.ForwardedHeader) != "":
+			rest.Fail(w, api.Errorf(api.CodeForbidden, "a forwarded request cannot use the API of the store: give the application's route another path"))
+			return
 		case path == "/livez", path == "/readyz", path == "/", strings.HasPrefix(path, console.Path):
 			next.ServeHTTP(w, r)
 			return
@@ -96,7 +100,7 @@ func (n *Node) fromConsole(w http.ResponseWriter, r *http.Request) bool {
 	}
 	port := cmp.Or(origin.Port(), map[string]string{"http": "80", "https": "443"}[origin.Scheme])
 	from, here := hostport.Canonical(origin.Host), hostport.Canonical(r.Host)
-	onThisMachine := from == here && (here == "localhost" || net.ParseIP(here).IsLoopback() || n.hosts.names.Match(here))
+	onThisMachine := from == here && (here == "localhost" || net.ParseIP(here).IsLoopback() || n.hostNames.Match(here))
 	if !slices.ContainsFunc(m.Nodes, func(known clusterkit.Node) bool {
 		_, knownPort, _ := net.SplitHostPort(known.IP)
 		return port == knownPort && (from == hostport.Canonical(known.IP) || onThisMachine)
@@ -133,6 +137,14 @@ func (n *Node) identify(r *http.Request) (sender string, session *access.Session
 		return "unknown", nil, err
 	}
 	return session.User().Name, session, nil
+}
+
+// checkApplicationHost protects the application's routes on a port that only the loopback interface protects.
+func (n *Node) checkApplicationHost(r *http.Request) error {
+	if n.loopback && n.anonymous && n.isForeign(r.Host) && !n.application.origins.Hosts.Match(r.Host) {
+		return errHost(r.Host)
+	}
+	return nil
 }
 
 func hasToken(r *http.Request) bool { return r.Header.Get("Authorization") != "" }

@@ -5,10 +5,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/base/inflight"
+	"github.com/skshohagmiah/clusterkit/internal/base/origins"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -31,9 +32,11 @@ type application struct {
 	// used is set if there is a route.
 	used atomic.Bool
 
-	mu       sync.Mutex
-	stopping bool
-	running  sync.WaitGroup
+	// origins may send changes to the routes.
+	origins *origins.Trusted
+
+	stopping atomic.Bool
+	requests inflight.Requests
 }
 
 func (a *application) handle(pattern string, handler http.HandlerFunc) {
@@ -45,16 +48,26 @@ func (a *application) handle(pattern string, handler http.HandlerFunc) {
 	case isOwnPath(path), path == "/{$}":
 		panic("kvstore: HandleFunc: " + pattern + " is among the paths of the store: choose a path that is not / and begins with none of /" + strings.Join(ownPaths, ", /") + ", " + diagnostic.Path)
 	}
-	a.routes.Handle(pattern, http.NewCrossOriginProtection().Handler(handler))
+	a.routes.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		if err := a.origins.Check(r); err != nil {
+			http.Error(w, err.Error(), http.StatusForbidden)
+			return
+		}
+		handler(w, r)
+	})
 	a.used.Store(true)
 }
 
 // before returns a handler that serves the routes of the application, and passes all other
 // requests to the store.
-func (a *application) before(store http.Handler) http.Handler {
+func (a *application) before(store http.Handler, checkHost func(*http.Request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !a.used.Load() || r.URL.Path == "/" || isOwnPath(r.URL.Path) {
 			store.ServeHTTP(w, r)
+			return
+		}
+		if err := checkHost(r); err != nil {
+			rest.Fail(w, err)
 			return
 		}
 		a.ServeHTTP(w, r)
@@ -63,39 +76,18 @@ func (a *application) before(store http.Handler) http.Handler {
 
 // ServeHTTP serves the routes of the application, and none of the store.
 func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	entered := a.enter()
-	if !entered {
-		rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
-		return
-	}
-	defer a.running.Done()
-	a.routes.ServeHTTP(w, r)
+	a.requests.Serve(w, r, func(w http.ResponseWriter, r *http.Request) {
+		if a.stopping.Load() {
+			rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
+			return
+		}
+		a.routes.ServeHTTP(w, r)
+	})
 }
 
-// enter counts a running request, unless the node is stopping.
-func (a *application) enter() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.stopping {
-		return false
-	}
-	a.running.Add(1)
-	return true
-}
-
-// stop refuses further requests, and waits for the running ones until the context ends. They
-// may still need the store.
-func (a *application) stop(ctx context.Context) {
-	a.mu.Lock()
-	a.stopping = true
-	a.mu.Unlock()
-	ended := make(chan struct{})
-	go func() {
-		a.running.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-	case <-ctx.Done():
-	}
+// stop refuses further requests, and waits for the running ones, which may still need the store. It
+// returns an error if it has to cancel some.
+func (a *application) stop(ctx context.Context) error {
+	a.stopping.Store(true)
+	return a.requests.Drain(ctx)
 }

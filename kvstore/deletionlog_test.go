@@ -41,7 +41,7 @@ func TestEachAPILogsBulkDeletionsWithTheUser(t *testing.T) {
 		want := []string{
 			`command="DELETE /v1/keys" user=ann db=2 prefix=a deleted=2 complete=true`,
 			`command=FLUSHDB user=ann db=2 deleted=1 complete=true`,
-			`command=FLUSHALL user=ann db=all deleted=3 complete=true`,
+			`command=FLUSHALL user=ann all_dbs=true deleted=3 complete=true`,
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)

@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"context"
 	"net/http"
 	"time"
 )
@@ -20,7 +21,10 @@ const (
 // Drain prepares an orderly stop. The node hands its primaries over and leaves the in-sync
 // sets. It still answers every request, and then closes the connection. Partitions that it
 // could not hand over fail over when the session of the node ends.
-func (n *Node) Drain() {
+func (n *Node) Drain() { n.drain(context.Background()) }
+
+// drain returns early if the context ends.
+func (n *Node) drain(stopping context.Context) {
 	n.leaving.Store(true)
 	n.core.Engine.PlanShutdown()
 	n.binary.Drain()
@@ -28,6 +32,7 @@ func (n *Node) Drain() {
 	defer said.Stop()
 	ctx, cancel := n.core.Router.WithStopTimeout(handOverTimeout, largeStopTimeout)
 	defer cancel()
+	defer context.AfterFunc(stopping, cancel)()
 	err := n.ck.PrepareStop(ctx)
 	if err == nil {
 		err = n.core.Engine.HandOver(ctx)
@@ -38,6 +43,7 @@ func (n *Node) Drain() {
 	select {
 	case <-said.C:
 	case <-n.Failed():
+	case <-stopping.Done():
 	}
 }
 

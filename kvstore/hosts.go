@@ -2,47 +2,16 @@ package kvstore
 
 import (
 	"cmp"
-	"maps"
 	"net"
-	"slices"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 )
 
-// privateDomains can never belong to a website.
-var privateDomains = []string{".localhost", ".local", ".internal", ".svc", ".lan", ".test"}
-
-// mayBeWebsite reports whether a host name may belong to a website, and not to one of the
-// nodes. An attacker can let the name of a website point to a node. A browser that opens the
-// website then sends requests to the node, and the page can read the answers.
-func mayBeWebsite(host string, nodes []clusterkit.Node) bool {
-	name := hostport.Canonical(host)
-	return strings.Contains(name, ".") && net.ParseIP(name) == nil &&
-		!slices.ContainsFunc(privateDomains, func(domain string) bool { return strings.HasSuffix(name, domain) }) &&
-		!slices.ContainsFunc(nodes, func(n clusterkit.Node) bool { return hostport.Canonical(n.IP) == name })
-}
-
 // isForeign reports whether the header Host of a request may name a website, and not this cluster.
 func (n *Node) isForeign(host string) bool {
-	var nodes []clusterkit.Node
-	if m := n.ck.Map(); m != nil {
-		nodes = m.Nodes
-	}
-	return mayBeWebsite(host, nodes) && !n.hosts.names.Match(host) && !n.hosts.own.Match(host)
-}
-
-// ownHosts returns the hosts at which this node listens, and those that it publishes.
-func ownHosts(ck *clusterkit.ClusterKit) hostport.Names {
-	control := ck.Options()
-	return hostport.Names{}.With(control.HTTPAddr, ck.Self().IP).With(slices.Collect(maps.Values(control.Services))...)
-}
-
-// knownHosts are the hosts under which clients may reach a node.
-type knownHosts struct {
-	// names are those of the options, and own those of this node's addresses.
-	names, own hostport.Names
+	return n.ck.IsForeignHost(host) && !n.hostNames.Match(host)
 }
 
 // hostNamesOf returns the HostNames of both options. The ClusterKit has already issued the

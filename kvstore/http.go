@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/console"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
@@ -100,7 +101,7 @@ func (n *Node) handler(conns *connlimit.Limit) http.Handler {
 	h = n.admit(h)
 	h = httpapi.CheckCluster(n.ck, h)
 	h = httpapi.AwaitStart(n.core.Router, n.routes, h)
-	h = n.application.before(h)
+	h = n.application.before(h, n.checkApplicationHost)
 	h = leaveRoom(conns, n.ck.FromNode, h)
 	h = n.announceEnd(h)
 	return n.recoverPanics(h)
@@ -134,10 +135,11 @@ func (n *Node) router() http.Handler {
 	return r
 }
 
-// announceStore tells clusterkit and its clients that this port also serves the store.
+// announceStore tells clusterkit and its clients that this port also serves the store. [Node.admit] has
+// already checked the sender.
 func announceStore(control http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(protocol.StoreHeader, protocol.WithStore)
-		control.ServeHTTP(w, r)
+		control.ServeHTTP(w, identity.Admitted(r))
 	})
 }

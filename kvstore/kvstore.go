@@ -35,8 +35,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/base/origins"
+	"github.com/skshohagmiah/clusterkit/internal/base/registration"
 	"github.com/skshohagmiah/clusterkit/internal/base/sysmon"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
@@ -153,9 +156,10 @@ type Node struct {
 	anonymous bool
 	// loopback is set if only programs on this machine can connect.
 	loopback bool
-	hosts    *knownHosts
-	http     *http.Server
-	binary   *binaryapi.Server
+	// hostNames are those of both options.
+	hostNames hostport.Names
+	http      *http.Server
+	binary    *binaryapi.Server
 	// peerCalls serves the connections that the waiters of other nodes share.
 	peerCalls *multiplex.Server
 	redis     *resp.Server
@@ -166,6 +170,8 @@ type Node struct {
 	application *application
 	// legacyJSON is the current value of [Options.LegacyJSON].
 	legacyJSON atomic.Pointer[bool]
+	// metrics are those that the node has registered.
+	metrics *registration.Set
 }
 
 // Open recovers the data of a node whose ClusterKit has not been started. The ClusterKit
@@ -183,14 +189,20 @@ func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	logs := logqueue.Of(ck.Logger())
 	o.Logger = logs.Logger(cmp.Or(o.Logger, slog.Default()))
-	n, err := open(ctx, ck, o)
+	if o.Registerer == nil {
+		o.Registerer = prometheus.NewRegistry()
+	}
+	metrics := registration.New(o.Registerer)
+	o.Registerer = metrics
+	n, err := open(ctx, ck, o, metrics)
 	if err != nil {
+		metrics.UnregisterAll()
 		logs.Flush()
 	}
 	return n, err
 }
 
-func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
+func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *registration.Set) (*Node, error) {
 	o = o.withDefaults(ck)
 	warnings, err := checkSetup(ck, o)
 	if err != nil {
@@ -200,6 +212,10 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 		return nil, err
 	}
 	hostNames, err := hostNamesOf(ck.Options(), o)
+	if err != nil {
+		return nil, err
+	}
+	trusted, err := origins.Parse(ck.Options().TrustedOrigins)
 	if err != nil {
 		return nil, err
 	}
@@ -214,9 +230,10 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 		features:    new(features),
 		users:       access.New(ck, ck.Authority),
 		anonymous:   o.Anonymous,
-		hosts:       &knownHosts{names: hostNames, own: ownHosts(ck)},
+		hostNames:   hostNames,
 		served:      make(chan error, 3),
-		application: new(application),
+		application: &application{origins: trusted},
+		metrics:     metrics,
 	}
 	if err := n.openFeatures(o); err != nil {
 		n.features.close()
@@ -354,7 +371,7 @@ func (n *Node) prepareRedis(o Options) {
 		Capacity:      n.features.status,
 		AllowFlush:    o.AllowFlush,
 		Advertised:    o.RedisAdvertiseAddr != "",
-		GatewayHost:   n.hosts.names.First(),
+		GatewayHost:   n.hostNames.First(),
 		Writes:        tracking.SourceOf(n.core, n.features.watches),
 		Authenticate:  func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) },
 		Anonymous:     n.anonymous,
@@ -450,10 +467,15 @@ func (n *Node) SetCleanupRate(keysPerSecond int) {
 	n.core.Replicas.Storage().SetCollectRate(keysPerSecond)
 }
 
-// Close ends the requests that are under way, and closes the log and the data.
-func (n *Node) Close() error {
+// Close ends the requests that are under way, closes the log and the data, and unregisters the metrics.
+func (n *Node) Close() error { return n.close(context.Background()) }
+
+// close gives the requests less time if the context ends.
+func (n *Node) close(ctx context.Context) error {
+	defer n.metrics.UnregisterAll()
 	drain, cancel := n.core.Router.WithStopTimeout(drainTimeout, largeStopTimeout)
 	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
 	n.serving.Go(func() { _ = n.redis.Shutdown(drain) }) // it ends either way
 	n.serving.Go(func() { n.binary.Shutdown(drain) })
 	n.serving.Go(func() { n.peerCalls.Shutdown(drain) })

@@ -32,8 +32,11 @@ type Store struct {
 	// local is the address of the HTTP listener. It is nil while the store does not serve.
 	local atomic.Pointer[string]
 
-	watching  sync.WaitGroup
-	closeOnce func() error
+	watching sync.WaitGroup
+	// stopped is closed when the first stop has ended, and stopErr is then its result.
+	stopOnce sync.Once
+	stopped  chan struct{}
+	stopErr  error
 	// endClient is called when the client can no longer succeed.
 	endClient context.CancelFunc
 }
@@ -65,6 +68,9 @@ func New(control clusterkit.Options, o Options) (*Store, error) {
 }
 
 func create(ctx context.Context, control clusterkit.Options, o Options) (s *Store, err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	control = withDefaults(control)
 	if err := checkStore(control, o); err != nil {
 		return nil, err
@@ -118,8 +124,7 @@ func Attach(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Store, 
 	if o.Registerer == nil {
 		o.Registerer = control.Registerer
 	}
-	s := &Store{ck: ck, options: o}
-	s.closeOnce = sync.OnceValue(s.stop)
+	s := &Store{ck: ck, options: o, stopped: make(chan struct{})}
 	lifetime, endClient := context.WithCancel(context.Background())
 	s.endClient = endClient
 	var err error
@@ -134,6 +139,8 @@ func Attach(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Store, 
 	}
 	s.node, err = OpenContext(ctx, ck, o)
 	if err != nil {
+		endClient()
+		s.client.Close()
 		return nil, err
 	}
 	return s, nil
@@ -164,7 +171,8 @@ func (s *Store) Now() time.Time {
 // as /v1/ and /metrics; a pattern with wildcards never gets these requests.
 //
 // The store asks for no credentials on these routes, even with a Token: the handler decides what
-// each client may do. Changes that a browser sends for a page of another site are refused.
+// each client may do. Changes that a browser sends for a page of another site are refused, except
+// from [clusterkit.Options.TrustedOrigins].
 //
 // A proxy in front of that port also publishes the keys and the cluster API. Give it [Store.Routes].
 func (s *Store) HandleFunc(pattern string, handler http.HandlerFunc) {
@@ -289,26 +297,60 @@ func (s *Store) Wait(ctx context.Context) error {
 	return errors.Join(cause, s.Close())
 }
 
-// Close hands the partitions over to other nodes, gives running requests two seconds to end, and
-// stops the node and its ClusterKit. Large requests get up to 24 seconds. It may be called again.
-func (s *Store) Close() error { return s.closeOnce() }
+// closeTimeout is how long [Store.Close] waits for the requests of the application's routes.
+const closeTimeout = 10 * time.Second
 
-func (s *Store) stop() error {
+// Close is [Store.Shutdown] without a deadline, except that it cancels the requests of the application's
+// routes after ten seconds. That is no error if their handlers then return. It may be called again.
+func (s *Store) Close() error {
+	s.stopOnce.Do(func() {
+		requests, cancel := context.WithTimeout(context.Background(), closeTimeout)
+		defer cancel()
+		_ = s.stop(context.Background(), requests)
+	})
+	<-s.stopped
+	return s.stopErr
+}
+
+// Shutdown hands the partitions over to other nodes, lets the running requests of the application's
+// routes finish, and stops the node and its ClusterKit. Requests of the store's own clients get two
+// seconds, and large ones up to 24.
+//
+// Shortly before the context ends, Shutdown cancels the requests that are left, and returns an error.
+// The store may then still be closing its files, for which [Store.Close] waits.
+func (s *Store) Shutdown(ctx context.Context) error {
+	canceled := make(chan error, 1)
+	go func() {
+		defer close(canceled)
+		s.stopOnce.Do(func() { canceled <- s.stop(ctx, ctx) })
+	}()
+	select {
+	case <-s.stopped:
+		return errors.Join(<-canceled, s.stopErr)
+	case <-ctx.Done():
+		return fmt.Errorf("the store is still stopping: %w", ctx.Err())
+	}
+}
+
+// stop sets stopErr, and returns the error about canceled requests. ctx shortens all waits, and
+// requests limits that for the application's routes.
+func (s *Store) stop(ctx, requests context.Context) (canceled error) {
+	defer close(s.stopped)
 	s.mu.Lock()
 	s.closing = true
 	started := s.started
 	s.mu.Unlock()
 	if started && s.ck.Err() == nil && s.node.Failure() == nil {
-		s.node.Drain()
+		s.node.drain(ctx)
 	}
-	running, cancel := context.WithTimeout(context.Background(), drainTimeout)
-	defer cancel()
-	s.node.application.stop(running)
+	canceled = s.node.application.stop(requests)
+	running := s.node.application.requests.Wait(requests)
 	s.local.Store(nil)
 	s.endClient()
-	err := s.node.Close()
+	err := s.node.close(ctx)
 	s.client.Close()
 	s.listeners.close()
-	defer s.watching.Wait()
-	return errors.Join(err, s.ck.Stop()) // last, because it unlocks the directory
+	s.stopErr = errors.Join(running, err, s.ck.Stop()) // last, because it unlocks the directory
+	s.watching.Wait()
+	return canceled
 }

@@ -43,6 +43,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/base/registration"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
@@ -125,6 +126,7 @@ type Options struct {
 // Store is one node of the cluster. It has the state of some partitions, and sends
 // commands for the others to their primaries. Its methods may be called concurrently.
 type Store[S StateMachine] struct {
+	metrics  *registration.Set
 	ck       *clusterkit.ClusterKit
 	log      *slog.Logger
 	node     *engine.Node
@@ -179,6 +181,7 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	}
 	logs := logqueue.Of(ck.Logger())
 	s := &Store[S]{ck: ck, log: logs.Logger(cmp.Or(o.Logger, slog.Default())), closed: make(chan struct{})}
+	s.metrics = registration.New(o.Registerer)
 	dir := filepath.Join(dataDir, "replicated")
 	var err error
 	if s.machines, err = openMachines(filepath.Join(dir, "state"), program[S]{create, o.AcceptChangedAnswers}, ck, s.log); err != nil {
@@ -188,11 +191,12 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	s.node, err = engine.Open(engine.Options{
 		Dir: dir, Cluster: ck, Storage: s.machines, Dial: ck.DialNode, Logger: s.log,
 		Clock: s.machines.clock, ClockTracksDay: true, MayLead: s.machines.unfit.mayLead,
-		Registerer:     prometheus.WrapRegistererWithPrefix("replicated_", o.Registerer),
+		Registerer:     prometheus.WrapRegistererWithPrefix("replicated_", s.metrics),
 		Migration:      func(*clusterkit.Map) migration.Settings { return limits },
 		LogRetainBytes: retainLogBytes, LogSegmentBytes: logSegmentBytes,
 	})
 	if err != nil {
+		s.metrics.UnregisterAll()
 		s.machines.close()
 		logs.Flush()
 		return nil, err
@@ -306,6 +310,7 @@ func (s *Store[S]) Close() error {
 }
 
 func (s *Store[S]) stop() error {
+	defer s.metrics.UnregisterAll()
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
 	if s.ck.Err() == nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 )
 
 // Node returns a running node, or nil while it is down.
@@ -93,7 +94,7 @@ type consensus struct {
 
 func consensusOf(node *clusterkit.ClusterKit) consensus {
 	answer := httptest.NewRecorder()
-	node.Handler().ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/consensus/stats", nil))
+	node.Handler().ServeHTTP(answer, identity.Admitted(httptest.NewRequest(http.MethodGet, "/consensus/stats", nil)))
 	var out consensus
 	// What cannot be read is no consensus.
 	_ = json.Unmarshal(answer.Body.Bytes(), &out)

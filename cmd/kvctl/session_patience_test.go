@@ -32,7 +32,7 @@ func commandLines(t *testing.T) (lines [][]string) {
 		"node describe": {"n2"}, "node drain": {"n2"}, "node undrain": {"n2"}, "node decommission": {"n2"}, "node remove": {"n2"}, "node weight": {"n2", "2"},
 		"partition describe": {"partition-0"}, "partition move": {"partition-0", "--primary", "n2"}, "partition verify": {"--all"},
 		"user create": {"app"}, "user rotate": {"app"}, "user delete": {"app"}, "quarantine dismiss": {"--all", "--yes"},
-		"debug bundle": {t.TempDir() + "/bundle.zip"}, "disconnect": {"192.0.2.1"},
+		"debug bundle": {t.TempDir() + "/bundle.zip"}, "disconnect": {"192.0.2.1"}, "migration ack": {"partition-0", "n2"},
 	}
 	for todo := (&kvctl{&session.Session{Getenv: noEnv}}).rootCommand().Commands(); len(todo) > 0; todo = append(todo[1:], todo[0].Commands()...) {
 		if name := strings.TrimPrefix(todo[0].CommandPath(), "kvctl "); todo[0].RunE != nil && !slices.Contains(local, name) {

@@ -54,7 +54,6 @@ func main() {
 	}
 	db := clusterkit.NewDB(ck, store.Storage())
 	db.GroupCommit(store.StoreAll)
-	db.Seal(store.SwapSeal)
 	serve(ck, db)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -1,4 +1,4 @@
-// Command hook copies partitions with the plain hook, OnPartitionChange. It keeps sets of words in
+// Command hook copies partitions with its own hook, HandlePartitionChange. It keeps sets of words in
 // memory. A set only grows, so writes and copies may arrive in any order, and need no versions.
 // For real data, use NewDB, as examples/kv does.
 //

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit"
 )
@@ -31,34 +30,23 @@ func serveWords(ck *clusterkit.ClusterKit) {
 	})
 	w.list = clusterkit.NewEndpoint(ck, "list", w.listPartition)
 	ck.HandleFunc("/words/{word}", w.serve)
-	ck.OnPartitionChange(func(partitionID string, copyFrom, copyTo *clusterkit.Node) {
-		if copyTo.ID == ck.GetMyNodeID() && copyFrom != nil {
-			go w.copyPartitionData(partitionID, copyFrom) // the copy is complete when this ends
-		}
-	})
+	ck.HandlePartitionChange(w.copyPartition)
 }
 
-// copyPartitionData retries only while its source has a complete copy. If it gives up for that
-// reason, the hook is called again with another source.
-func (w *words) copyPartitionData(partitionID string, from *clusterkit.Node) {
-	for w.ck.Err() == nil && !w.hasLost(partitionID, from) {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		texts, err := w.list.Call(ctx, from, partitionID)
-		cancel()
-		if err == nil {
-			for _, text := range texts {
-				w.partitionIDs.Store(text, partitionID)
-			}
-			return
-		}
-		<-time.After(200 * time.Millisecond)
+// copyPartition returns an error unless this node has the whole partition. The library then calls it
+// again, with another source if the first one is lost.
+func (w *words) copyPartition(ctx context.Context, change clusterkit.PartitionChange) error {
+	if change.CopyTo.ID != w.ck.GetMyNodeID() || change.CopyFrom == nil {
+		return nil // this node is not the target, or there is nothing to copy
 	}
-}
-
-// hasLost is true only if it is certain that the node has no complete copy any more.
-func (w *words) hasLost(partitionID string, node *clusterkit.Node) bool {
-	partition, err := w.ck.GetPartitionByID(partitionID)
-	return err == nil && !w.ck.IsComplete(partition, node.ID)
+	texts, err := w.list.Call(ctx, change.CopyFrom, change.PartitionID)
+	if err != nil {
+		return err
+	}
+	for _, text := range texts {
+		w.partitionIDs.Store(text, change.PartitionID)
+	}
+	return nil
 }
 
 // listPartition answers only from a complete copy. This program deletes nothing, so one check is enough.

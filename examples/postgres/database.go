@@ -16,6 +16,7 @@ CREATE TABLE IF NOT EXISTS owner (
 	only_row boolean PRIMARY KEY DEFAULT true CHECK (only_row),
 	store_id text NOT NULL
 );
+ALTER TABLE owner ADD COLUMN IF NOT EXISTS seal text NOT NULL DEFAULT '';
 CREATE TABLE IF NOT EXISTS entries (
 	partition_id text,
 	key          bytea,

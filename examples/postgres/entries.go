@@ -11,9 +11,15 @@ import (
 // deleteAtOnce keeps the transactions small that delete a partition.
 const deleteAtOnce = 1000
 
-// storage returns the three functions that the library needs.
+// storage returns the three functions that the library needs, and the seal.
 func (db *database) storage() clusterkit.Storage {
-	return clusterkit.Storage{Read: db.read, Store: db.store, Delete: db.drop}
+	return clusterkit.Storage{Read: db.read, Store: db.store, Delete: db.drop, Seal: db.swapSeal}
+}
+
+// swapSeal lets the library recognize an older backup of the database.
+func (db *database) swapSeal(ctx context.Context, next string) (previous string, err error) {
+	err = db.pool.QueryRowContext(ctx, `UPDATE owner SET seal = $1 FROM owner AS before RETURNING before.seal`, next).Scan(&previous)
+	return previous, err
 }
 
 // read yields the entries that follow a key. The keys are of the type bytea, which sorts by bytes.

@@ -15,9 +15,9 @@
 // console is at /console/.
 //
 // If a database fails, the other nodes continue without it, and it catches up later. A deleted key
-// keeps a row, which "DELETE FROM entries WHERE deleted" may remove at any time. A database and the
-// node's directory belong together. Never put an older backup in the place of either: empty both, and
-// the node copies again.
+// keeps a row, which "DELETE FROM entries WHERE deleted" may remove at any time. A node whose
+// database was restored from an older backup copies again from the others. If you edit the entries of a
+// stopped node, also set the seal in the table owner to an empty text.
 package main
 
 import (

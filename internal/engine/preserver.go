@@ -71,7 +71,7 @@ func (p *preserver) add(s *suspension, replica quarantine.Replica) {
 		level = slog.LevelError
 	}
 	p.node.log.Log(p.node.ctx, level, "the partition has continued without some writes of this replica, which are kept in quarantine",
-		"partition", replica.Partition, "id", s.id, "loss", replica.Loss, "after", replica.After, "last", replica.Last)
+		"partition", replica.Partition, "id", s.id, "loss", replica.Loss, "after_position", replica.After, "last_position", replica.Last)
 	p.enqueue(s)
 }
 

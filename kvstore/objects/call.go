@@ -116,7 +116,7 @@ func (c *Call) run(m *method, in command.Invocation) (result []byte, err error) 
 		c.returned.Store(true)
 		value := recover()
 		if outcome == "panic" {
-			c.rt.log.Error("a method has panicked, so its call has no effect", "object", in.Key, "method", m.name, "panic", value, "stack", string(debug.Stack()))
+			c.rt.log.Error("a method has panicked, so its call has no effect", "object", in.Key, "method", m.name, "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
 			c.rt.panics.WithLabelValues(m.typ.name, m.name).Inc()
 			err = refuse(errors.New(fmt.Sprint("the method has panicked: ", value)))
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
@@ -41,13 +42,17 @@ func eachDBCluster(t *testing.T, test func(*testing.T, dbCluster)) {
 	})
 }
 
-// checkUpgraded waits for the latest protocol version. Old and new items must then survive a crash of all nodes.
+// checkUpgraded waits for the latest protocol version, and the default MinInSync. Old and new items must then
+// survive a crash of all nodes.
 func (c dbCluster) checkUpgraded(t *testing.T) {
 	t.Helper()
-	await.True(t, "the latest protocol version", func() bool {
-		var cluster struct{ Protocol int }
+	await.True(t, "the latest protocol version, and two replicas for each write", func() bool {
+		var cluster struct {
+			Protocol int
+			Config   topology.Config
+		}
 		err := json.Unmarshal([]byte(nodehttp.Get(c.nodes[0].Addr, "/cluster")), &cluster)
-		return err == nil && cluster.Protocol == protocol.Latest
+		return err == nil && cluster.Protocol == protocol.Latest && cluster.Config.MinInSync == 2
 	})
 	c.contents.check()
 	c.contents.grow()

@@ -17,12 +17,12 @@ func (d *Data) AwaitsData() bool { return !d.Managed && d.Hooks.CopiesData() }
 // CheckData fails while a node that has started still has to copy partitions.
 func (d *Data) CheckData(m *topology.Map) httpapi.Check {
 	missing := d.MissingReplicas(m)
-	return httpapi.Checked("data", missing == 0, fmt.Sprintf("this node has started, and still has to copy %d partitions: kvctl migration ls shows the progress", missing))
+	return httpapi.Checked("data", missing == 0, fmt.Sprintf("this node has started, and waits for the copies of %d partitions: kvctl migration ls shows the progress", missing))
 }
 
-// MissingReplicas counts the partitions that this node still has to copy. It leaves out those without
-// a source, because an operator may start the next node only when this one is ready. Once the node has
-// caught up, later moves do not count.
+// MissingReplicas counts the partitions that this node still has to copy, or that the next crash could
+// lose. It leaves out those without a source, because an operator may start the next node only when this
+// one is ready. Once the node has caught up, later moves do not count.
 func (d *Data) MissingReplicas(m *topology.Map) int {
 	if d.caughtUp.Load() || m == nil || !d.Joined(m) {
 		return 0
@@ -38,7 +38,11 @@ func (d *Data) countMissing(m *topology.Map) (copyable, blocked int) {
 	if isNew := m.Node(d.ID).Incarnation == 1; isNew {
 		return state.MissingRedundancy(m, d.ID, d.StoreID), 0
 	}
-	return state.MissingReplicas(m, d.ID, d.StoreID)
+	copyable, blocked = state.MissingReplicas(m, d.ID, d.StoreID)
+	if d.MayLoseData() {
+		copyable += state.LastReplicas(m, d.ID)
+	}
+	return copyable, blocked
 }
 
 // ObserveReadiness is called with each map. A degraded node may have all its replicas for only one map.

@@ -102,7 +102,7 @@ func (d *Data) useStorage(data appdata.Storage, tombstones copier.Tombstones) (*
 		},
 	}, data, guard)
 	d.host.Store(host)
-	d.Hooks.AddRelease(host.Release)
+	d.Hooks.SetCopierRelease(host.Release)
 	d.HandleForNodes(copier.Pattern(), c)
 	d.copier.Store(c)
 	return c, host

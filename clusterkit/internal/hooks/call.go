@@ -80,10 +80,10 @@ func (h *Runner) complete(j *copyJob) bool {
 		}
 		due = failed
 		if errors.Is(err, spawned.ErrUntraced) {
-			h.log.Warn("partition hook will be called again, with the execution trace", "partition", change.PartitionID, "reason", err)
+			h.log.Warn("partition hook will be called again, with the execution trace", "partition_id", change.PartitionID, "reason", err)
 			continue
 		}
-		h.log.Error("partition hook failed and will be called again: the copy is not complete yet", "partition", change.PartitionID, "to", change.CopyTo.ID, "attempt", change.Attempt, "error", err)
+		h.log.Error("partition hook failed and will be called again: the copy is not complete yet", "partition_id", change.PartitionID, "to", change.CopyTo.ID, "attempt", change.Attempt, "error", err)
 	}
 }
 
@@ -258,10 +258,10 @@ func (h *Runner) callEach(ctx context.Context, j *copyJob, hooks []Hook, change 
 	}
 	wg.Wait()
 	if acknowledges {
-		h.awaitGoroutines(j, watches)
+		ambiguous := h.awaitGoroutines(j, watches)
 		for i, w := range watches {
-			if errs[i] == nil && j.ctx.Err() == nil {
-				errs[i] = h.checkDoubt(j, w)
+			if errs[i] == nil && slices.Contains(ambiguous, w) {
+				errs[i] = errAmbiguous
 			}
 		}
 	}

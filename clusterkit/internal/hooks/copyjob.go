@@ -40,8 +40,6 @@ type copyJob struct {
 	// awaited is set while the hooks have returned and this goroutine of theirs still works.
 	awaited      spawned.Goroutine
 	awaitedSince time.Time
-	// doubtRetries counts the errors of [Runner.checkDoubt]. Only the partition's goroutine uses it.
-	doubtRetries int
 	// unexplained has the orphans of calls that were ambiguous. Only the partition's goroutine changes it.
 	unexplained spawned.Unexplained
 }

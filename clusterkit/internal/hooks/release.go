@@ -46,13 +46,34 @@ type release struct {
 // releasePoll is how often the runner checks what releases and fences wait for.
 const releasePoll = 100 * time.Millisecond
 
-// AddRelease panics after seal.
+// AddRelease adds a release hook of the application. It is never called if a copy hook cannot report a
+// failure, because this node may then have the only complete data. It panics after seal.
 func (h *Runner) AddRelease(hook ReleaseHook) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.refuseIfSealed()
+	h.heldBack = append(h.heldBack, hook)
+}
+
+// SetCopierRelease adds the library's own release hook, which deletes only what the copier has copied.
+// It panics after seal.
+func (h *Runner) SetCopierRelease(hook ReleaseHook) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.refuseIfSealed()
 	h.releaseHooks = append(h.releaseHooks, hook)
-	h.Fence.armed.Store(true)
+}
+
+const heldBackWarning = "the release hook is never called, so this node keeps the partitions that have moved away: " +
+	"a hook of OnPartitionChange cannot report a failed copy; use HandlePartitionChange, or ExplicitAcknowledge and Acknowledge"
+
+func (h *Runner) releaseWarnings() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.sealed || len(h.heldBack) == 0 {
+		return nil
+	}
+	return []string{heldBackWarning}
 }
 
 func (h *Runner) ownCopy(p *topology.Partition) (topology.Member, bool) {

@@ -45,6 +45,7 @@ func newReleaser(t *testing.T, copyHook Hook, releaseHook func(context.Context) 
 		}
 		return releaseHook(ctx)
 	})
+	r.Seal()
 	t.Cleanup(func() {
 		r.Stop()
 		_ = r.Wait(context.Background()) // it fails only with its context

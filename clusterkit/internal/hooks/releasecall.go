@@ -91,7 +91,7 @@ func (h *Runner) endRelease(call *releaseCall, err error) {
 	h.mu.Unlock()
 	h.Node.FenceChanged()
 	if failed {
-		h.log.Error("release hook failed and will be called again: this node may still have data of the partition", "partition", call.partitionID, "attempt", attempt, "error", err)
+		h.log.Error("release hook failed and will be called again: this node may still have data of the partition", "partition_id", call.partitionID, "attempt", attempt, "error", err)
 	}
 }
 
@@ -123,7 +123,7 @@ func (h *Runner) rebuild(partition int, c topology.Member) {
 			return
 		}
 		if err := h.Node.Rebuild(h.ctx, p, c); err != nil {
-			h.log.Debug("cannot replace a copy that was assigned during its release yet, retrying", "partition", p.ID, "error", err)
+			h.log.Debug("cannot replace a copy that was assigned during its release yet, retrying", "partition_id", p.ID, "error", err)
 		}
 		_ = sleep.For(h.ctx, wait.MaxRetry)
 	}

@@ -51,6 +51,10 @@ type Runner struct {
 	copier       Hook
 	releaseHooks []ReleaseHook
 	sealed       bool
+	// isUnchecked is set if a copy can complete on the return of a hook that cannot report a failure.
+	isUnchecked bool
+	// heldBack has the application's release hooks until the start. They stay there if isUnchecked is set.
+	heldBack []ReleaseHook
 	// watching is set once the application has a hook whose goroutines are awaited.
 	watching bool
 	// blind is the warning of a program whose goroutines cannot be seen, or "".
@@ -98,6 +102,14 @@ func (h *Runner) Add(hook Hook) {
 	defer h.mu.Unlock()
 	h.refuseIfSealed()
 	h.hooks = append(h.hooks, hook)
+}
+
+// AddUnchecked is like [Runner.Add], for a hook that cannot report a failure.
+func (h *Runner) AddUnchecked(hook Hook) {
+	h.Add(hook)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.isUnchecked = h.Acknowledge != nil
 }
 
 // SetCopier adds the library's own hook. It is called only for the copies of this node that have
@@ -151,6 +163,16 @@ func (h *Runner) Seal() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.sealed = true
+	if !h.isUnchecked {
+		h.releaseHooks = append(h.releaseHooks, h.heldBack...)
+		h.heldBack = nil
+	}
+	if len(h.heldBack) > 0 {
+		h.log.Warn(heldBackWarning)
+	}
+	if len(h.releaseHooks) > 0 {
+		h.Fence.armed.Store(true)
+	}
 }
 
 // Observe is called with each change of the map, in order. It does not block.

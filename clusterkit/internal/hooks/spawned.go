@@ -1,7 +1,6 @@
 package hooks
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,20 +17,18 @@ const goroutineWarning = 10 * time.Second
 // GoroutineFix is the advice for a copy that waits for a goroutine.
 const GoroutineFix = "if that goroutine is not part of the migration, start it before Start or inside ClusterKit.Detach"
 
-// The advice for a copy that waits for a goroutine of unknown origin, and for a program whose
-// goroutines cannot be seen at all.
-const (
-	blindFix = "let ClusterKit.CopyPartitions copy the data, or set Options.ExplicitAcknowledge"
-	doubtFix = "if that goroutine is not part of the migration, start it inside ClusterKit.Detach, or " + blindFix
-)
+// blindFix is the advice for a program whose goroutines cannot be seen, or cannot be told apart.
+const blindFix = "let ClusterKit.CopyPartitions copy the data, or set Options.ExplicitAcknowledge and call ClusterKit.Acknowledge"
 
-// explain says why a copy waits for the goroutine, and names the fix.
-func explain(g spawned.Goroutine) string {
+// explain says why the copy of a partition waits for the goroutine, and names the fix.
+func (h *Runner) explain(partitionID string, g spawned.Goroutine) string {
+	acknowledge := fmt.Sprintf("the replica stays incomplete until it is acknowledged: once the copy has finished, run kvctl migration ack %s %s", partitionID, h.node)
 	switch {
 	case g.Line == "":
-		return fmt.Sprintf("the library cannot see whether its goroutines are done, because %s: %s", g.Doubt, blindFix)
+		return fmt.Sprintf("the library cannot see whether its goroutines are done, because %s; %s. To avoid that, %s", g.Doubt, acknowledge, blindFix)
 	case g.Doubt != "":
-		return fmt.Sprintf("the library cannot tell whether the goroutine %s, at %s, belongs to the hook, because %s: %s", g.Function, g.Line, g.Doubt, doubtFix)
+		return fmt.Sprintf("the library cannot tell whether the goroutine %s, at %s, belongs to the hook, because %s; %s. To avoid that, start unrelated goroutines inside ClusterKit.Detach, %s",
+			g.Function, g.Line, g.Doubt, acknowledge, blindFix)
 	default:
 		return fmt.Sprintf("the goroutine %s is still running at %s: %s", g.Function, g.Line, GoroutineFix)
 	}
@@ -39,70 +36,67 @@ func explain(g spawned.Goroutine) string {
 
 // describeGoroutines says why a copy waits whose hooks have returned. The lock is held.
 func (h *Runner) describeGoroutines(j *copyJob) string {
-	text := "its hook has returned, but " + explain(j.awaited)
+	text := "its hook has returned, but " + h.explain(j.partitionID, j.awaited)
 	if call := h.describeCall(j); call != "" {
 		return text + ". With its goroutines, " + call
 	}
 	return text
 }
 
-// awaitGoroutines waits until the goroutines that the hooks have started are done, or the copy is
-// no longer needed.
-func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
+// errAmbiguous is the result of a call that must be repeated with the execution trace.
+var errAmbiguous = fmt.Errorf("the library could not tell whether the hook's goroutines were done, because %w", spawned.ErrUntraced)
+
+// awaitGoroutines waits until the goroutines that the hooks have started are done, the copy is
+// acknowledged, or it is no longer needed. No timeout ends the wait. It returns the watches whose calls
+// were ambiguous.
+func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) (ambiguous []*spawned.Watch) {
 	defer h.awaits(j, spawned.Goroutine{})
 	began := time.Now()
 	warned := false
 	for len(watches) > 0 && j.ctx.Err() == nil {
-		left, working := unfinished(watches)
-		j.endAmbiguous(watches)
-		watches = left
+		if h.isAcknowledged(j) {
+			for _, w := range watches {
+				w.Close()
+			}
+			return nil
+		}
+		var working spawned.Goroutine
+		watches, working = unfinished(watches)
+		ambiguous = append(ambiguous, j.endAmbiguous(watches)...)
 		if len(watches) == 0 {
-			return
+			break
 		}
 		if working.Function != "" {
 			h.awaits(j, working)
 		}
 		if working.Function != "" && !warned && time.Since(began) >= goroutineWarning {
 			warned = true
-			h.log.Warn("a partition hook has returned, and the copy waits: "+explain(working),
-				"partition", j.partitionID, "goroutine", working.Function, "at", working.Line)
+			h.log.Warn("a partition hook has returned, and the copy waits: "+h.explain(j.partitionID, working),
+				"partition_id", j.partitionID, "goroutine", working.Function, "at", working.Line)
 		}
 		_ = sleep.For(j.ctx, spawned.Interval)
 	}
 	h.abandon(j.partition, watches)
+	return ambiguous
 }
 
-// endAmbiguous ends the watches whose calls must be repeated with the execution trace.
-func (j *copyJob) endAmbiguous(watches []*spawned.Watch) {
+// isAcknowledged reports whether the application or an operator has completed the copy.
+func (h *Runner) isAcknowledged(j *copyJob) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.newest.Partitions[j.partition].IsInSync(j.member)
+}
+
+// endAmbiguous ends and returns the watches whose calls must be repeated with the execution trace.
+func (j *copyJob) endAmbiguous(watches []*spawned.Watch) (ended []*spawned.Watch) {
 	for _, w := range watches {
 		if orphans := w.EndIfAmbiguous(); orphans != nil {
 			maps.Copy(orphans, j.unexplained)
 			j.unexplained = orphans
+			ended = append(ended, w)
 		}
 	}
-}
-
-// maxDoubtRetries limits the retries of a hook during which the execution trace always fails.
-const maxDoubtRetries = 2
-
-// checkDoubt returns an error if a finished watch may have missed a goroutine, and the watch of another
-// call would not.
-func (h *Runner) checkDoubt(j *copyJob, w *spawned.Watch) error {
-	doubt := w.Doubt()
-	if doubt == nil {
-		return nil
-	}
-	retry := fmt.Errorf("the library could not tell whether the hook's goroutines were done, because %w", doubt)
-	if errors.Is(doubt, spawned.ErrUntraced) {
-		return retry
-	}
-	if j.doubtRetries < maxDoubtRetries*len(h.hooks) && spawned.CanTrace() {
-		j.doubtRetries++
-		return retry
-	}
-	h.log.Warn("a copy no longer waits for goroutines of unknown origin: if the hook replaces its profiler labels, let it wait for its goroutines, or "+blindFix,
-		"partition", j.partitionID, "waited", spawned.OrphanWait, "error", doubt)
-	return nil
+	return ended
 }
 
 // unfinished checks the watches once. It returns those that are not done, and a goroutine that
@@ -210,7 +204,7 @@ func (h *Runner) goroutineWarnings() []string {
 	for _, function := range slices.Sorted(maps.Keys(partitions)) {
 		reason := fmt.Sprintf("the migration is waiting for its goroutine %s: %s", function, GoroutineFix)
 		if g := goroutines[function]; g.Doubt != "" {
-			reason = explain(g)
+			reason = h.explain(partitions[function][0], g)
 		}
 		warnings = append(warnings, fmt.Sprintf("the hook has returned for %s, but %s", strings.Join(partitions[function], ", "), reason))
 	}

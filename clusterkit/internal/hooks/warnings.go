@@ -11,9 +11,10 @@ import (
 // between that many calls add up to 13 seconds.
 const callsBeforeWarning = 8
 
-// Warnings reports hooks that keep failing or outlast their source, and goroutines of hooks that hold up copies.
+// Warnings reports hooks that keep failing, outlast their source or are never called, and goroutines of
+// hooks that hold up copies.
 func (h *Runner) Warnings() []string {
-	return slices.Concat(h.failureWarnings(), h.sourceWarnings(), h.goroutineWarnings())
+	return slices.Concat(h.failureWarnings(), h.sourceWarnings(), h.goroutineWarnings(), h.releaseWarnings())
 }
 
 // failing are the partitions for which one kind of hook keeps failing.

@@ -159,7 +159,7 @@ func TestForcedPrimaryWaitsForItsReleaseHook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, node, finish := stuckRelease(t, clustertest.Config{Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 1}})
 		holder := s.Map().Partitions[0].Primary
-		s.Stop(holder)
+		s.Kill(holder)
 		s.Eventually("the operator to accept the loss", func() bool {
 			return s.Node(node).AcceptDataLoss(t.Context(), 0, s.Map().Partitions[0].Epoch, node) == nil
 		})

@@ -78,7 +78,7 @@ var keyLogRules = []Rule{
 	},
 	{
 		Name: "db-seal-forgotten", Broken: "a second restart hides a broken seal",
-		Edits: []Edit{{ledgerDir + "ledger.go", "p.Unsealed = p.Unsealed || !isSealed", "p.Unsealed = !isSealed"}},
+		Edits: []Edit{{ledgerDir + "seal.go", "p.Unsealed = p.Unsealed || state != sealIntact", "p.Unsealed = state != sealIntact"}},
 	},
 	{
 		Name: "db-seal-of-primary", Broken: "a primary without an intact seal is never compared",
@@ -86,7 +86,15 @@ var keyLogRules = []Rule{
 	},
 	{
 		Name: "db-seal-versions", Broken: "the versions count as checked after a broken seal",
-		Edits: []Edit{{ledgerDir + "ledger.go", "p.Checked && isSealed &&", "p.Checked &&"}},
+		Edits: []Edit{{ledgerDir + "seal.go", "p.Checked && state == sealIntact", "p.Checked"}},
+	},
+	{
+		Name: "db-seal-older", Broken: "a storage with an older seal counts as complete",
+		Edits: []Edit{{ledgerDir + "seal.go", "p.Older = p.Older || state == sealOlder", "p.Older = false"}},
+	},
+	{
+		Name: "db-seal-not-renewed", Broken: "a copy of the running storage has the current seal",
+		Edits: []Edit{{ledgerDir + "observe.go", "\t\t\t\tl.wakeSeal()\n", ""}},
 	},
 	{
 		Name: "db-sample-in-flight", Broken: "a sample mistakes a write in flight for a difference",

@@ -116,7 +116,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-handover-in-flight", Broken: "a handover does not wait for the batch in flight",
-		Edits: []Edit{{"clusterkit/managed.go", "\t\t\tck.tasks.End(ctx, req.Partition)\n", ""}},
+		Edits: []Edit{{"clusterkit/managed.go", "\tck.terms.End(ctx, partition, epoch)\n", ""}},
 	},
 	{
 		Name: "db-keep-leftovers", Broken: "a partition that restarts empty keeps a part of its items",
@@ -136,15 +136,15 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "ready-without-data", Broken: "a restarted node is ready at once",
-		Edits: []Edit{{dataDir + "restart.go", "\treturn copyable\n", "\treturn 0\n"}},
+		Edits: []Edit{{dataDir + "readiness.go", "\treturn copyable\n", "\treturn 0\n"}},
 	},
 	{
 		Name: "ready-needs-source", Broken: "a node is not ready while a partition has no source",
-		Edits: []Edit{{dataDir + "restart.go", "\treturn copyable\n", "\treturn copyable + blocked\n"}},
+		Edits: []Edit{{dataDir + "readiness.go", "\treturn copyable\n", "\treturn copyable + blocked\n"}},
 	},
 	{
 		Name: "stop-with-last-replica", Broken: "Stop does not hand over a last replica",
-		Edits: []Edit{{dataDir + "restart.go", "\td.awaitEvacuation(ctx)\n", ""}},
+		Edits: []Edit{{dataDir + "stop.go", "\td.awaitEvacuation(ctx)\n", ""}},
 	},
 	{
 		Name: "release-evacuated", Broken: "the replica that takes over from a stopping node is released",
@@ -152,7 +152,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "stop-trusts-map", Broken: "Stop relies on the replica of a node that has just crashed",
-		Edits: []Edit{{dataDir + "restart.go", "isSilent) == 0:", "isSilent) >= 0:"}},
+		Edits: []Edit{{dataDir + "stop.go", "isSilent) == 0:", "isSilent) >= 0:"}},
 	},
 	{
 		Name: "ready-needs-slot", Broken: "a node is not ready while partitions without a source have all its copy slots",
@@ -228,7 +228,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "refuse-last-replica", Broken: "a node without a DB does not take a last replica",
-		Edits: []Edit{{replicationDir + "deletions.go", " && !state.Endangered(m, &m.Partitions[partition])", ""}},
+		Edits: []Edit{{replicationDir + "deletions.go", "&& !isAboutToBeLost", "&& (isAboutToBeLost || true)"}},
 	},
 	{
 		Name: "db-skip-without-db", Broken: "a node without a DB joins without the writes since its eviction",
@@ -252,7 +252,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "stop-without-probe", Broken: "Stop relies on a replica that cannot read",
-		Edits: []Edit{{dataDir + "restart.go", "db.ProbeReplicas(probing)", "_ = probing"}},
+		Edits: []Edit{{dataDir + "stop.go", "db.ProbeReplicas(probing)", "_ = probing"}},
 	},
 	{
 		Name: "db-hang-blocks-learner", Broken: "no learner can replace a last replica whose Store hangs",

@@ -3,6 +3,7 @@ package testworld
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -46,8 +47,9 @@ func (w *World) Logged() string {
 // ForbidPanics fails the test at its end if the node has recovered from a panic.
 func (w *World) ForbidPanics() {
 	w.T.Cleanup(func() {
-		if n := w.Metric("kvstore_request_panics_total"); n > 0 || w.Failure() != nil {
-			w.T.Errorf("%v requests have panicked:\n%s", n, w.Logged())
+		// A node that has stopped has no metrics any more.
+		if logged := w.Logged(); strings.Contains(logged, "a request has panicked") || w.Failure() != nil {
+			w.T.Errorf("a request has panicked, or the node has failed:\n%s", logged)
 		}
 	})
 }

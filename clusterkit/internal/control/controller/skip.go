@@ -48,13 +48,13 @@ func (c *Controller) skipOldProtocol(ctx context.Context) error {
 		return fmt.Errorf("leave protocol version %d: %w", from, err)
 	}
 	if len(older) > 0 {
-		c.Log.Error("the cluster keeps its old protocol version, because other nodes run an older program", "protocol", from, "nodes", older)
+		c.Log.Error("the cluster keeps its old protocol version, because other nodes run an older program", "protocol", from, "older_nodes", older)
 		return nil
 	}
 	if _, err := c.Proposer.Apply(ctx, state.SkipToProtocol{Protocol: protocol.Latest}); err != nil {
 		return fmt.Errorf("leave protocol version %d: %w", from, err)
 	}
-	c.Log.Info("the cluster has skipped to the latest protocol version, so no node can return to an older program", "from", from, "protocol", protocol.Latest)
+	c.Log.Info("the cluster has skipped to the latest protocol version, so no node can return to an older program", "old_protocol", from, "protocol", protocol.Latest)
 	return nil
 }
 

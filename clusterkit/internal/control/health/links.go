@@ -66,7 +66,7 @@ func (h *Health) takeRole(before, now *links.State) {
 	case role == links.Role{}:
 		h.Log.Info("this node returns to the roles that it had given up because of its links")
 	default:
-		h.Log.Warn("this node gives up roles because of its links", "session", role.Out, "writes", role.Avoided, "raft_leadership", role.Follows, "links", now.Warnings())
+		h.Log.Warn("this node gives up roles because of its links", "is_out", role.Out, "writes", role.Avoided, "raft_leadership", role.Follows, "links", now.Warnings())
 	}
 }
 

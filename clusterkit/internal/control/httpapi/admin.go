@@ -150,6 +150,24 @@ func (a *API) acceptDataLoss(w *Responder, r *http.Request) error {
 	return w.Done(a.operator.AcceptDataLoss(r.Context(), p.Index, *body.Epoch, body.Node))
 }
 
+func (a *API) acknowledge(w *Responder, r *http.Request) error {
+	const example = `{"node":"node-4"}`
+	var body struct {
+		Node string `json:"node"`
+	}
+	if err := ReadJSON(w, r, example, &body); err != nil {
+		return err
+	}
+	if body.Node == "" {
+		return Missing("node", example)
+	}
+	p, err := a.partition(PathVar(r, "id"))
+	if err != nil {
+		return err
+	}
+	return w.Done(a.operator.AcknowledgeReplica(r.Context(), p, body.Node))
+}
+
 func (a *API) partition(id string) (*topology.Partition, error) {
 	m := a.node.Map()
 	if m == nil {

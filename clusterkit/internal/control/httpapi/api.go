@@ -25,6 +25,11 @@ const (
 	PathAnnounceHTTP = "/cluster/announce"
 )
 
+// NodePaths is clusterkit.NodePaths.
+func NodePaths() []string {
+	return []string{PathJoinHTTP, PathAnnounceHTTP, identifyPath, "/clusterkit/", "/internal/calls"}
+}
+
 // API is the HTTP API of one node.
 type API struct {
 	*Endpoints
@@ -72,10 +77,9 @@ func NewAPI(ctx context.Context, c Config) *API {
 		a.Router.Handle("/metrics", a.Handler("/metrics", a.guard("/metrics", a.metrics))).Methods(http.MethodGet, http.MethodHead)
 	}
 	unknown := a.Handler(NoRoute, noEndpoint)
-	application := http.NewCrossOriginProtection().Handler(a.Application)
 	a.Router.NotFoundHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if a.Extended.Load() {
-			application.ServeHTTP(w, r)
+			a.Application.ServeHTTP(w, r)
 			return
 		}
 		unknown.ServeHTTP(w, r)
@@ -123,6 +127,7 @@ func (a *API) routes() []route {
 		{get, "/partitions/stats", a.view(viewStats), poll},
 		{get, "/partitions/key", a.viewOf(viewKey), query("key", "version", "wait")},
 		{post, "/partitions/{id}/accept-data-loss", a.acceptDataLoss, jsonBody},
+		{post, "/partitions/{id}/acknowledge", a.acknowledge, jsonBody},
 		{post, "/partitions/{id}/move", a.relocate, jsonBody},
 
 		{get, "/moves", a.moves(), poll},
@@ -189,8 +194,8 @@ func serveOpenAPI(w *Responder, _ *http.Request) error {
 // guard refuses requests of clients that may not use the endpoint.
 func (a *API) guard(path string, e Endpoint) Endpoint {
 	return func(w *Responder, r *http.Request) error {
-		if !a.gate.Serves(path, r) {
-			return Error{Code: fault.CodeForbidden, Message: "only nodes and tools with the join token may do this: start them with the token, which kvctl reads from JOIN_TOKEN"}
+		if err := a.gate.Check(path, r); err != nil {
+			return err
 		}
 		return e(w, r)
 	}

@@ -77,6 +77,8 @@ type Operator interface {
 	Depart(ctx context.Context) error
 
 	AcceptDataLoss(ctx context.Context, partition int, epoch uint64, nodeID string) error
+	// AcknowledgeReplica completes the copy that hooks have made on a node.
+	AcknowledgeReplica(ctx context.Context, p *topology.Partition, nodeID string) error
 	Relocate(ctx context.Context, partition int, r state.Relocation) (Relocated, error)
 
 	PauseMoves(ctx context.Context) error
@@ -90,8 +92,8 @@ type Operator interface {
 
 // Gate decides which clients may use a route, and which nodes may enter the cluster.
 type Gate interface {
-	// Serves reports whether the sender of the request may use the route with this path.
-	Serves(path string, r *http.Request) bool
+	// Check returns an error unless the sender of the request may use the route with this path.
+	Check(path string, r *http.Request) error
 	// SpeaksFor returns an error if a node has sent the request in the name of another server.
 	SpeaksFor(r *http.Request, server string) error
 	// AdmitAnywhere takes a request to join to the Raft leader, which may be this node.

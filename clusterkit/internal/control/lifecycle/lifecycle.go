@@ -27,7 +27,7 @@ import (
 // contexts end along these steps:
 //
 //	context    ends with
-//	Starting   Halt, so that a stop does not wait for a start
+//	Starting   AbortStart or Halt, so that a stop does not wait for a start
 //	InCluster  Fail
 //	Running    TearDown, which also ends the other two
 type Lifecycle struct {
@@ -95,6 +95,9 @@ func (l *Lifecycle) IsStarted() bool { return l.started.Load() }
 
 // BeginStop ends all roles of the node, and rejects any later start.
 func (l *Lifecycle) BeginStop() { l.stopping.Store(true) }
+
+// AbortStart ends the context of [Lifecycle.Starting], so a start in progress returns soon.
+func (l *Lifecycle) AbortStart() { l.abortStart() }
 
 // IsStopping reports whether a stop has begun.
 func (l *Lifecycle) IsStopping() bool { return l.stopping.Load() }

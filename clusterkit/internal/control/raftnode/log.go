@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -21,6 +22,8 @@ type logger struct {
 	// loudest is the highest level that is used.
 	loudest slog.Level
 	recent  *RecentMessages
+	// with has the arguments of all lines.
+	with []any
 }
 
 const repeatInterval = 30 * time.Second
@@ -36,22 +39,18 @@ func (l logger) Log(level hclog.Level, msg string, args ...any) {
 	if level >= hclog.Warn && !isRoutine(msg, args) && !l.recent.Seen(msg) {
 		to = min(slog.LevelWarn, l.loudest)
 	}
-	l.log.Log(context.Background(), to, "raft: "+msg, withDistinctKeys(args)...)
+	if l.log.Enabled(context.Background(), to) {
+		l.log.LogAttrs(context.Background(), to, "raft: "+msg, attributesOf(slices.Concat(l.with, args))...)
+	}
 }
 
-// withDistinctKeys renames the keys of Raft that each line of the log already has. A log tool would
-// keep only one of the two values, or reject the line.
-func withDistinctKeys(args []any) []any {
-	args = slices.Clone(args)
-	for i := 0; i < len(args); i += 2 {
-		switch args[i] {
-		case "time":
-			args[i] = "elapsed"
-		case "node":
-			args[i] = "server"
-		}
+// attributesOf returns the arguments of a line as text, with a prefix on each key. Raft uses one key for
+// values of several types, and also keys such as "time". A log tool would reject such lines.
+func attributesOf(args []any) (attrs []slog.Attr) {
+	for pair := range slices.Chunk(args, 2) {
+		attrs = append(attrs, slog.String(fmt.Sprint("raft_", pair[0]), fmt.Sprint(pair[1:]...)))
 	}
-	return args
+	return attrs
 }
 
 // isRoutine reports whether a warning of Raft describes what every new or restarted node does.
@@ -90,7 +89,7 @@ func (l logger) Named(string) hclog.Logger      { return l }
 func (l logger) ResetNamed(string) hclog.Logger { return l }
 
 func (l logger) With(args ...any) hclog.Logger {
-	l.log = l.log.With(args...)
+	l.with = slices.Concat(l.with, args)
 	return l
 }
 

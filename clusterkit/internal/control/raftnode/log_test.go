@@ -7,13 +7,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
-func TestRaftRepeatsNoKeyOfTheLine(t *testing.T) {
+func TestTheFieldsOfRaftAreTextAndRepeatNoKeyOfTheLine(t *testing.T) {
 	var out bytes.Buffer
-	to := slog.New(slog.NewTextHandler(&out, nil)).With("node", "n1")
-	NewLogger(to, slog.LevelWarn).Warn("failed to contact", "node", "n2", "time", time.Second)
-	if want := " node=n1 server=n2 elapsed=1s\n"; !strings.HasSuffix(out.String(), want) {
+	to := slog.New(slog.NewJSONHandler(&out, nil)).With("node", "n1")
+	NewLogger(to, slog.LevelWarn).With("term", 7).Warn("failed to contact", "node", "n2", "time", time.Second, "peer", raft.Server{ID: "n2", Address: "a"})
+	if want := `"node":"n1","raft_term":"7","raft_node":"n2","raft_time":"1s","raft_peer":"{Voter n2 a}"}` + "\n"; !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got %q, want the end %q", &out, want)
 	}
 }

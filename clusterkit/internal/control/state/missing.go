@@ -54,6 +54,22 @@ func MissingRedundancy(m *topology.Map, nodeID, store string) (count int) {
 	return count
 }
 
+// LastReplicas counts the partitions that have only one in-sync replica, and are being copied to other
+// nodes than this one. A node that has restarted during a move can be the cause, although it is not planned.
+func LastReplicas(m *topology.Map, nodeID string) (count int) {
+	isUp := func(id string) bool { return m.Node(id) != nil && m.Node(id).Alive }
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		if topology.LiveInSync(m, p) != 1 || slices.Contains(p.Desired, nodeID) || len(p.Desired) < 2 || topology.CopiesPaused(m, p) {
+			continue
+		}
+		if slices.ContainsFunc(p.Desired, func(id string) bool { return isUp(id) && !HasInSync(p, id, m.Node(id).Store) }) {
+			count++
+		}
+	}
+	return count
+}
+
 // canCopy reports whether a partition has a source, and no pause holds a node's copy back.
 func canCopy(m *topology.Map, p *topology.Partition, isLearner bool) bool {
 	switch {

@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/replay"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 const (
@@ -35,7 +36,7 @@ const (
 
 // forwardedHeader marks a request that another node has forwarded, and the refusal of a
 // node that is not the primary.
-const forwardedHeader = "Clusterkit-Forwarded"
+const forwardedHeader = protocol.ForwardedHeader
 
 // IsForwarded reports whether another node has forwarded the request of a client.
 func IsForwarded(r *http.Request) bool { return r.Header.Get(forwardedHeader) != "" }
@@ -85,12 +86,19 @@ func (fw *Forwarder) Forward(w http.ResponseWriter, r *http.Request, partition *
 				}
 			}
 			p.Out.Header.Del("Expect") // the body is here
-			p.Out.Host, p.Out.URL.RawQuery = p.In.Host, p.In.URL.RawQuery
+			if compresses(w.Header()) {
+				p.Out.Header.Del("Accept-Encoding")
+			}
+			p.Out.Host, p.Out.URL = p.In.Host, clientURL(p.In)
 			p.Out.Header.Set(forwardedHeader, fw.ID)
 			p.Out.URL.Scheme = "http"
 			p.Out.ContentLength, p.Out.TransferEncoding = int64(len(body)), nil
 		},
 		Transport: &forward{fw: fw, partition: partition.Index, body: body},
+		ModifyResponse: func(resp *http.Response) error {
+			preferPrimary(w.Header(), resp.Header)
+			return nil
+		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			status := http.StatusBadGateway
 			if errors.Is(err, errNotForwarded) {
@@ -189,10 +197,10 @@ func (f *forward) attempt(r *http.Request, to *topology.Node) (*http.Response, e
 // newForwards returns the connections on which requests are forwarded.
 func newForwards(d *Dialer) *http.Transport {
 	return &http.Transport{
-		DialContext: func(ctx context.Context, protocol, addr string) (net.Conn, error) {
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, forwardDialTimeout)
 			defer cancel()
-			return d.DialNode(ctx, protocol, addr, d.ExternalHTTP)
+			return d.DialNode(ctx, network, addr, d.ExternalHTTP)
 		},
 		ResponseHeaderTimeout: forwardHeaderTimeout,
 		MaxIdleConnsPerHost:   maxIdleForwards,

@@ -158,6 +158,20 @@ func (p *Ports) Sever() {
 		return
 	}
 	p.Streams.Close()
+	p.SeverHTTP()
+}
+
+// StopAccepting closes the HTTP port and its idle connections. Running requests continue.
+func (p *Ports) StopAccepting() {
+	if p.api != nil {
+		ended, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = p.api.Shutdown(ended) // it only reports the running requests
+	}
+}
+
+// SeverHTTP ends every connection of the HTTP port at once.
+func (p *Ports) SeverHTTP() {
 	if p.api != nil {
 		_ = p.api.Close()
 	} else if p.apiListener != nil {
@@ -166,19 +180,20 @@ func (p *Ports) Sever() {
 }
 
 // Close ends every connection; requests to the HTTP API get a moment to end.
-func (p *Ports) Close() {
+func (p *Ports) Close(ctx context.Context) {
 	if p.Streams == nil {
 		return
 	}
 	if p.api != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
-		if p.api.Shutdown(ctx) != nil {
-			_ = p.api.Close()
+		timeout := drainTimeout
+		if deadline, ok := ctx.Deadline(); ok {
+			timeout = min(timeout, time.Until(deadline)/2) // the rest of the stop needs time too
 		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		_ = p.api.Shutdown(ctx) // what is left is severed
 		cancel()
-	} else if p.apiListener != nil {
-		_ = p.apiListener.Close()
 	}
+	p.SeverHTTP()
 	p.Streams.Close()
 	if p.Control != nil {
 		_ = p.Control.Close()

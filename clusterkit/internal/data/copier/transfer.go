@@ -65,7 +65,7 @@ func (t *transfer) run(ctx context.Context) error {
 			if t.progress.cursor() == before {
 				return err
 			}
-			t.node.Log.Warn("a copy was interrupted, and continues", "partition", t.partitionID, "error", err)
+			t.node.Log.Warn("a copy was interrupted, and continues", "partition_id", t.partitionID, "error", err)
 		}
 	}
 	return nil

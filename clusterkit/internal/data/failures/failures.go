@@ -79,7 +79,7 @@ func (t *Tracker) record(p *topology.Partition, f failure, err error) {
 	t.last[replicaID{node, p.Index}] = f
 	if time.Since(t.logged[node]) >= logInterval {
 		t.logged[node] = f.at
-		t.log.Error("a replica is failing", "replica", node, "partition", p.ID, "error", err)
+		t.log.Error("a replica is failing", "replica", node, "partition_id", p.ID, "error", err)
 	}
 }
 

@@ -192,7 +192,7 @@ func (l *Ledger) Waive(partitionID string) {
 	}
 	p.cleared = true
 	p.waivedAt = time.Now()
-	l.log.Error("data loss: all replicas have lost items, and the partition continues with the rest", "partition", p.id, "error", p.fault)
+	l.log.Error("data loss: all replicas have lost items, and the partition continues with the rest", "partition_id", p.id, "error", p.fault)
 }
 
 // Waived returns the sorted IDs of the partitions that were waived recently.

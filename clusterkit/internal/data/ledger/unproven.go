@@ -98,7 +98,7 @@ func (l *Ledger) findDeletedValues(ctx context.Context, partitionID string) erro
 	if !found {
 		return err
 	}
-	l.log.Error("the storage has a value that was deleted, so it may be older: intact replicas on other nodes take precedence", "partition", partitionID)
+	l.log.Error("the storage has a value that was deleted, so it may be older: intact replicas on other nodes take precedence", "partition_id", partitionID)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.doubt(l.partition(partitionID))

@@ -80,7 +80,7 @@ type learner struct {
 // copyAll copies and compares the whole partition. reason says why its changed keys are not enough.
 func (l *learner) copyAll(ctx context.Context, p *topology.Partition, copyItems func() error, reason error) error {
 	if l.host.Reached(p).IsAssigned() {
-		l.host.Log.Info("a returning replica is compared in full", "partition", p.ID, "reason", reason)
+		l.host.Log.Info("a returning replica is compared in full", "partition_id", p.ID, "reason", reason)
 		// The next attempt must not mistake a half-repaired replica for an intact one.
 		l.host.Ledger.InvalidateKeyLog(p.ID)
 	}

@@ -36,7 +36,7 @@ func (l *learner) copyChangedKeys(ctx context.Context, p *topology.Partition) er
 		return err
 	}
 	if checkpoint.MayBeEdited(l.history) {
-		l.host.Log.Info("a returning replica is compared in full", "partition", p.ID, "reason", "its storage or the primary's has restarted without an intact seal")
+		l.host.Log.Info("a returning replica is compared in full", "partition_id", p.ID, "reason", "its storage or the primary's has restarted without an intact seal")
 		return l.compare(ctx)
 	}
 	if err := l.finishWrites(ctx); err != nil {

@@ -60,7 +60,7 @@ func (db *DB) rebuildEmptied(p *topology.Partition, member topology.Member) {
 	switch {
 	case !p.IsMember(member):
 	case len(p.Members) == 1:
-		db.host.Log.Error("data loss: a failed Storage.Delete has committed late on the only replica", "partition", p.ID)
+		db.host.Log.Error("data loss: a failed Storage.Delete has committed late on the only replica", "partition_id", p.ID)
 	case p.Primary != db.host.ID:
 		_ = db.host.Evict(db.host.Context, p, member) // the map shows the outcome
 	case topology.LiveInSync(db.host.Map(), p) > 1:

@@ -31,7 +31,7 @@ func New(dataDir string, log *slog.Logger) *Files {
 // SaveLost durably saves items that their partition has lost.
 func (f *Files) SaveLost(partitionID string, items []appdata.Item) error {
 	if _, exists := f.lost.stat(); !exists {
-		f.log.Error("data loss: a partition has continued without writes that this node has", "partition", partitionID, "saved_in", f.lost.path)
+		f.log.Error("data loss: a partition has continued without writes that this node has", "partition_id", partitionID, "saved_in", f.lost.path)
 	}
 	return f.lost.save(partitionID, items)
 }
@@ -39,7 +39,7 @@ func (f *Files) SaveLost(partitionID string, items []appdata.Item) error {
 // SaveDiscarded durably saves items that are probably outdated. Any crash can leave such an item, so
 // it causes no warning.
 func (f *Files) SaveDiscarded(partitionID string, items []appdata.Item) error {
-	f.log.Info("discarding items that are probably outdated", "partition", partitionID, "items", len(items), "saved_in", f.discarded.path)
+	f.log.Info("discarding items that are probably outdated", "partition_id", partitionID, "items", len(items), "saved_in", f.discarded.path)
 	return f.discarded.save(partitionID, items)
 }
 

@@ -204,7 +204,7 @@ func (v *verification) report() Report {
 		}
 		if r.State != stateOK {
 			report.OK = false
-			v.host.Log.Warn("a replica has failed its verification", "replica", r.Node, "partition", v.partition.ID, "detail", r.Detail)
+			v.host.Log.Warn("a replica has failed its verification", "replica", r.Node, "partition_id", v.partition.ID, "detail", r.Detail)
 		}
 	}
 	return report

@@ -29,11 +29,16 @@ type Tasks struct {
 	sealed    bool
 	// last has the latest task by partition.
 	last map[int]*primaryTask
-	wg   wait.Group
+	// retired has the last epoch of each partition in which no task may start any more.
+	retired map[int]uint64
+	stopped bool
+	wg      wait.Group
 }
 
 // NewTasks returns the tasks of a node, which has no functions yet.
-func NewTasks(log *slog.Logger) *Tasks { return &Tasks{log: log, last: make(map[int]*primaryTask)} }
+func NewTasks(log *slog.Logger) *Tasks {
+	return &Tasks{log: log, last: make(map[int]*primaryTask), retired: make(map[int]uint64)}
+}
 
 // primaryTask is one call of the functions, for one partition in one epoch.
 type primaryTask struct {
@@ -91,7 +96,7 @@ func (t *Tasks) update(ctx context.Context, m *topology.Map, leads func(*topolog
 	defer t.mu.Unlock()
 	for i := range m.Partitions {
 		p, last := &m.Partitions[i], t.last[i]
-		isPrimary := leads(p)
+		isPrimary := leads(p) && !t.stopped && p.Epoch > t.retired[i]
 		if last != nil && (!isPrimary || last.partition.Epoch != p.Epoch) {
 			t.cancel(last)
 		}
@@ -134,16 +139,20 @@ func (t *Tasks) cancel(p *primaryTask) {
 		select {
 		case <-p.returned:
 		case <-time.After(returnTimeout):
-			t.log.Warn("a function of WhilePrimary still runs long after its context has ended, and another node may lead the partition: return when ctx.Done() is closed", "partition", p.partition.ID, "epoch", p.partition.Epoch)
+			t.log.Warn("a function of WhilePrimary still runs long after its context has ended, and another node may lead the partition: return when ctx.Done() is closed", "partition_id", p.partition.ID, "epoch", p.partition.Epoch)
 		}
 	})
 }
 
-// End ends the task of a partition that this node no longer leads. It waits for the
-// functions, up to returnTimeout after the first call.
-func (t *Tasks) End(ctx context.Context, partition int) {
+// End ends the task of a partition for the rest of an epoch, even if this node still leads it. It waits
+// for the functions, up to returnTimeout after the first call.
+func (t *Tasks) End(ctx context.Context, partition int, epoch uint64) {
 	t.mu.Lock()
+	t.retired[partition] = max(t.retired[partition], epoch)
 	last := t.last[partition]
+	if last != nil && last.partition.Epoch > epoch {
+		last = nil
+	}
 	if last != nil {
 		t.cancel(last)
 	}
@@ -156,13 +165,13 @@ func (t *Tasks) End(ctx context.Context, partition int) {
 	}
 }
 
-// Stop ends all tasks and waits for their functions. This node no longer leads any
-// partition.
+// Stop ends all tasks and waits for their functions. No task starts afterwards.
 func (t *Tasks) Stop(ctx context.Context) {
 	var waits sync.WaitGroup
 	t.mu.Lock()
-	for i := range t.last {
-		waits.Go(func() { t.End(ctx, i) })
+	t.stopped = true
+	for i, last := range t.last {
+		waits.Go(func() { t.End(ctx, i, last.partition.Epoch) })
 	}
 	t.mu.Unlock()
 	waits.Wait()

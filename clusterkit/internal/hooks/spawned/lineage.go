@@ -77,16 +77,6 @@ func (l *lineage) close() {
 	l.orphans.since = nil
 }
 
-// CanTrace reports whether a new watch could have the execution trace.
-func CanTrace() bool {
-	trace, _ := processLineage.open(true)
-	defer processLineage.close()
-	processLineage.looking.Lock()
-	defer processLineage.looking.Unlock()
-	trace.flush()
-	return trace.err() == nil
-}
-
 // stopwatch calls a function that costs processor time, unlike the wait for the trace.
 type stopwatch func(func())
 

@@ -14,9 +14,6 @@ import (
 //	go traced(func() { go copyPartition() }) // in a hook
 //	go traced(func() { go readPump() })      // in a server
 
-// OrphanWait is how long a watch without the trace waits for the orphans that appeared since its call.
-const OrphanWait = time.Minute
-
 // goroutinesCreated counts the goroutines that the process has ever started. It is 0 if the runtime
 // lacks that metric.
 func goroutinesCreated() uint64 {
@@ -78,11 +75,9 @@ type suspects struct {
 	// since is when they became the only reason to wait, and waited is how long they have been seen since.
 	since  time.Time
 	waited time.Duration
-	// abandoned is set if the watch has stopped waiting for one.
-	abandoned bool
 }
 
-// find returns a suspect to wait for. The dump shows no other work of the call.
+// find returns a suspect to wait for, however long it runs. The dump shows no other work of the call.
 func (s *suspects) find(dump []dumped, isSuspect func(dumped) bool) (suspect stack, wait bool) {
 	s.found = map[gotrace.ID]stack{}
 	for _, g := range dump {
@@ -99,6 +94,5 @@ func (s *suspects) find(dump []dumped, isSuspect func(dumped) bool) (suspect sta
 		s.since = time.Now()
 	}
 	s.waited = time.Since(s.since)
-	s.abandoned = s.waited > OrphanWait
-	return suspect, !s.abandoned
+	return suspect, true
 }

@@ -3,7 +3,6 @@ package spawned
 import (
 	"errors"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/gotrace"
@@ -18,30 +17,18 @@ const RepeatAfter = 5 * time.Second
 // ErrUntraced is the doubt of a watch that has not tried to start the trace.
 var ErrUntraced = errors.New("the call ran without the execution trace")
 
-// Unexplained holds the orphans of an ambiguous call.
-type Unexplained map[gotrace.ID]unexplainedOrphan
-
-// unexplainedOrphan is a goroutine that may be the copy of the ambiguous call.
-type unexplainedOrphan struct {
-	stack
-	// onlyCandidate is true if the call was not seen working, so that only an orphan can be its copy.
-	onlyCandidate bool
-}
+// Unexplained holds the orphans of an ambiguous call. Each may be its copy.
+type Unexplained map[gotrace.ID]stack
 
 // EndIfAmbiguous ends a watch whose call must be repeated with the trace, and returns the orphans for the
 // next watch. Otherwise it returns nil.
 func (w *Watch) EndIfAmbiguous() Unexplained {
-	if !errors.Is(w.trace.err(), ErrUntraced) || w.suspects.waited < RepeatAfter {
+	if w.done || !errors.Is(w.trace.err(), ErrUntraced) || w.suspects.waited < RepeatAfter {
 		return nil
 	}
 	w.app.needsTrace.Store(true)
-	w.suspects.abandoned = true
 	w.Close()
-	orphans := Unexplained{}
-	for id, s := range w.suspects.found {
-		orphans[id] = unexplainedOrphan{stack: s, onlyCandidate: !w.repetition.worked}
-	}
-	return orphans
+	return w.suspects.found
 }
 
 // repetition decides which orphans of an ambiguous call its repetition still waits for.
@@ -88,24 +75,13 @@ func (r *repetition) awaitsAny() bool {
 // addChildren adds the goroutines to which the earlier orphans may have passed their work.
 func (r *repetition) addChildren(dump []dumped, app *Application) {
 	for _, g := range dump {
-		if parent, isChild := r.earlier[g.parent]; isChild && app.mayCopy(g.stack) {
-			r.earlier[g.id] = unexplainedOrphan{stack: g.stack, onlyCandidate: parent.onlyCandidate}
+		if _, isChild := r.earlier[g.parent]; isChild && app.mayCopy(g.stack) {
+			r.earlier[g.id] = g.stack
 		}
 	}
 }
 
-// firstCopyMayRun reports whether this call has copied nothing, while an earlier orphan is in a task.
-// The wait for such an orphan must not time out. The exception is one without labels, if the first call
-// was seen working: that is far more likely a poller, which never ends.
-func (r *repetition) firstCopyMayRun(dump []dumped) bool {
-	isCopying := func(g dumped) bool {
-		isLikely := r.earlier[g.id].onlyCandidate || r.relabelledTasks[g.entry()]
-		return r.awaits(g.id) && isLikely && inTask(g.stack)
-	}
-	return !r.worked && slices.ContainsFunc(dump, isCopying)
-}
-
 // dismissLike drops the orphans with the stack of a goroutine that the trace has shown to be unrelated.
 func (r *repetition) dismissLike(unrelated stack) {
-	maps.DeleteFunc(r.earlier, func(_ gotrace.ID, orphan unexplainedOrphan) bool { return orphan.equal(unrelated) })
+	maps.DeleteFunc(r.earlier, func(_ gotrace.ID, orphan stack) bool { return orphan.equal(unrelated) })
 }

@@ -48,9 +48,6 @@ func TestAProgramCanStartBothTraceReadersDuringAFirstCall(t *testing.T) {
 	request.Wait()
 	close(end)
 	awaitDone(t, w)
-	if err := w.Doubt(); err != nil {
-		t.Error(err)
-	}
 }
 
 func TestAFirstCallCausesNoDumpOfALargeProgram(t *testing.T) {
@@ -79,7 +76,7 @@ func repeated(t *testing.T, first, second func()) *Watch {
 	<-time.After(RepeatAfter)
 	staysOpen(t, w)
 	orphans := w.EndIfAmbiguous()
-	if len(orphans) == 0 || w.Doubt() == nil {
+	if len(orphans) == 0 {
 		t.Fatal("the first call is not ambiguous")
 	}
 	return run(t, app.Watch(orphans), second)
@@ -146,7 +143,7 @@ func TestASkippedRepetitionWaitsForALongFirstCopy(t *testing.T) {
 				w := repeated(t, func() { first(source) }, func() {})
 				for range 3 {
 					staysOpen(t, w)
-					<-time.After(OrphanWait)
+					<-time.After(time.Minute)
 				}
 				_ = sender.Close()
 				endsSoon(t, w)
@@ -155,7 +152,7 @@ func TestASkippedRepetitionWaitsForALongFirstCopy(t *testing.T) {
 	}
 }
 
-func TestAnUnrelatedOrphanOnlyDelaysARepetition(t *testing.T) {
+func TestARepetitionNeverGuessesThatAnOrphanIsUnrelated(t *testing.T) {
 	idle := func(feed io.Reader) { _, _ = feed.Read(make([]byte, 1)) }
 	poll := func(feed io.Reader) { _, _ = io.ReadAll(feed) }
 	for name, tc := range map[string]struct {
@@ -177,7 +174,9 @@ func TestAnUnrelatedOrphanOnlyDelaysARepetition(t *testing.T) {
 				}
 				w := repeated(t, first, tc.second)
 				staysOpen(t, w)
-				<-time.After(OrphanWait)
+				<-time.After(time.Hour)
+				staysOpen(t, w)
+				_ = sender.Close()
 				endsSoon(t, w)
 			})
 		})

@@ -97,21 +97,21 @@ func TestWithoutTheTraceAWatchStillWaitsForTheHook(t *testing.T) {
 	}
 }
 
-func TestWithoutTheTraceAnUnrelatedOrphanOnlyDelaysAWatch(t *testing.T) {
+func TestWithoutTheTraceAWatchWaitsUntilAnOrphanExits(t *testing.T) {
 	takeFlightRecorder(t)
 	takeStream(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t, func() { go func() {}() })
-		go startTracedPump(t.Context().Done())
+		end := make(chan struct{})
+		go startTracedPump(end)
 		synctest.Wait()
 		if got := staysOpen(t, w); !strings.Contains(got.Doubt, "flight recorder") {
 			t.Errorf("the watch waits for %+v", got)
 		}
-		<-time.After(OrphanWait)
+		<-time.After(time.Hour)
+		staysOpen(t, w)
+		close(end)
 		endsSoon(t, w)
-		if w.Doubt() == nil || CanTrace() {
-			t.Error("the watch hides that it gave up")
-		}
 	})
 }
 

@@ -79,15 +79,6 @@ func (a *Application) Watch(earlier Unexplained) *Watch {
 	return w
 }
 
-// Doubt is nil unless the watch has stopped waiting for an orphan that may belong to the call. It then
-// says why the execution trace could not tell. See [OrphanWait].
-func (w *Watch) Doubt() error {
-	if !w.suspects.abandoned {
-		return nil
-	}
-	return w.trace.err()
-}
-
 // Run calls f. The watch follows all goroutines that f starts, and those that they start. The calling
 // goroutine must start no others, before or afterwards.
 func (w *Watch) Run(ctx context.Context, f func(context.Context)) {
@@ -214,9 +205,6 @@ func (w *Watch) findSuspect(s snapshot) (stack, bool) {
 		return g.orphanSince > w.suspects.dumpBefore && g.owner == "" && w.app.mayCopy(g.stack)
 	}
 	w.repetition.addChildren(s.dump, w.app)
-	if w.repetition.firstCopyMayRun(s.dump) {
-		w.suspects.since = time.Time{}
-	}
 	if w.trace.err() != nil {
 		return w.suspects.find(s.dump, func(g dumped) bool { return isNew(g) || w.repetition.awaits(g.id) })
 	}

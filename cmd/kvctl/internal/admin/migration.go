@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/spf13/cobra"
 
@@ -41,8 +42,28 @@ a weight or the replication factor, the replicas move after the resume.`
 		post("resume", "Resume rebalancing", "/moves/resume"),
 		post("cancel", "Pause rebalancing and discard unfinished migrations", "/moves/cancel"),
 		k.throttleCommand(),
+		k.migrationAckCommand(),
 	)
 	return cmd
+}
+
+func (k *kvctl) migrationAckCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "ack PARTITION NODE",
+		Short: "Declare a replica complete that a library application's hook has copied",
+		Long: `Declare a replica complete that a library application's hook has copied.
+
+Use it when kvctl status asks for it, because the library cannot tell whether the goroutines of the
+hook are done. First check that the copy has finished: the replica can then become the primary.`,
+		Args: session.Named("PARTITION", "NODE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
+				path := "/partitions/" + url.PathEscape(args[0]) + "/acknowledge"
+				_, err := a.Call(ctx, http.MethodPost, path, map[string]string{"node": args[1]}, nil)
+				return err
+			})
+		},
+	}
 }
 
 func (k *kvctl) migrationListCommand() *cobra.Command {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"fmt"
 	"runtime/debug"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -15,7 +16,7 @@ import (
 func (rt *Router) Recovered(value any) error {
 	rt.metrics.panics.Inc()
 	rt.metrics.panicLog.Do(func() {
-		rt.log.Error("a request has panicked: please report this bug", "panic", value, "stack", string(debug.Stack()))
+		rt.log.Error("a request has panicked: please report this bug", "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
 	})
 	return api.Errorf(api.CodeOutcomeUnknown, "internal error, see the log of %s: the request may or may not have been executed", rt.id)
 }

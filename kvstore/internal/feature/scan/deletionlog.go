@@ -37,11 +37,11 @@ func (d Deletion) logProgress(logger *slog.Logger, deleted int64) {
 }
 
 func (d Deletion) describe(logger *slog.Logger) *slog.Logger {
-	var database any = d.Database
+	database := slog.Any("db", d.Database)
 	if d.Database == api.AllDatabases {
-		database = api.QueryAllDatabases
+		database = slog.Bool("all_dbs", true)
 	}
-	return logger.With("command", d.Command, "user", d.User, "db", database,
+	return logger.With("command", d.Command, "user", d.User, database,
 		keyAttribute(api.QueryPrefix, d.Prefix), keyAttribute(api.QueryStart, d.Start), keyAttribute(api.QueryEnd, d.End))
 }
 

@@ -139,5 +139,5 @@ func (c *client) closing() bool {
 
 // warn logs a problem with this client.
 func (c *client) warn(text string, attributes ...any) {
-	c.server.opts.Logger.With("client", c.id, "address", c.conn.RemoteAddr().String()).Warn(text, attributes...)
+	c.server.opts.Logger.With("client_id", c.id, "address", c.conn.RemoteAddr().String()).Warn(text, attributes...)
 }

@@ -1,0 +1,49 @@
+// Package registration remembers the metrics that a part of a program has registered, so that it can
+// remove all of them when it stops, or fails to start.
+package registration
+
+import (
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Set is a [prometheus.Registerer] in front of another one.
+type Set struct {
+	prometheus.Registerer
+	mu         sync.Mutex
+	collectors []prometheus.Collector
+}
+
+// New returns an empty set.
+func New(registerer prometheus.Registerer) *Set { return &Set{Registerer: registerer} }
+
+// Register implements [prometheus.Registerer].
+func (s *Set) Register(collector prometheus.Collector) error {
+	if err := s.Registerer.Register(collector); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.collectors = append(s.collectors, collector)
+	return nil
+}
+
+// MustRegister implements [prometheus.Registerer].
+func (s *Set) MustRegister(collectors ...prometheus.Collector) {
+	for _, collector := range collectors {
+		if err := s.Register(collector); err != nil {
+			panic(err)
+		}
+	}
+}
+
+// UnregisterAll removes the metrics of the set.
+func (s *Set) UnregisterAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, collector := range s.collectors {
+		s.Unregister(collector)
+	}
+	s.collectors = nil
+}
