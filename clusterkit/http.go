@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/replay"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
+	"github.com/skshohagmiah/clusterkit/internal/base/mount"
 )
 
 // Handler returns the HTTP API of this node. GET /openapi.json describes it. The
@@ -56,6 +57,9 @@ func (ck *ClusterKit) HandleFunc(pattern string, handler func(w http.ResponseWri
 		if transport.IsForwarded(r) && !ck.HoldsLease() {
 			transport.RefuseForwarded(w) // the handler could only answer with an error
 			return
+		}
+		if !ck.opts.ExternalHTTP {
+			r = mount.WithoutPrefix(r)
 		}
 		ck.requests.Serve(w, replay.Record(r), handler)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/base/inflight"
+	"github.com/skshohagmiah/clusterkit/internal/base/mount"
 	"github.com/skshohagmiah/clusterkit/internal/base/origins"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -81,7 +82,7 @@ func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
 			return
 		}
-		a.routes.ServeHTTP(w, r)
+		a.routes.ServeHTTP(w, mount.WithoutPrefix(r))
 	})
 }
 

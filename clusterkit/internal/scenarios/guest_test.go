@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -62,6 +63,11 @@ func TestForwardSendsTheClientsPathAndNeverReachesTheClusterAPI(t *testing.T) {
 			if resp, body := exchange(t, c.HTTPClient(), http.MethodDelete, base+"/api"+path); resp.StatusCode != http.StatusOK || body != path {
 				t.Errorf("%s: %s, %q", path, resp.Status, body)
 			}
+		}
+		mounted := httptest.NewRecorder()
+		http.StripPrefix("/v2", forwarder(t, c).Handler()).ServeHTTP(mounted, httptest.NewRequest(http.MethodGet, "/v2/api/users", nil))
+		if body := mounted.Body.String(); body != "/users" {
+			t.Errorf("below a prefix of another server: %q", body)
 		}
 		for _, path := range []string{"/moves/pause", "/cluster/join", "/clusterkit/endpoints/internal"} {
 			if resp, body := exchange(t, c.HTTPClient(), http.MethodPost, base+"/rewrite"+path); resp.StatusCode != http.StatusForbidden {

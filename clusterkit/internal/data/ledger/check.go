@@ -65,7 +65,7 @@ func (l *Ledger) checkPartition(ctx context.Context, partitionID string) error {
 
 	deleted, err := expected.check(ctx, l.storage, partitionID)
 	if err == nil && !l.hasIntactSeal {
-		err = l.findDeletedValues(ctx, partitionID)
+		l.findDeletedValues(ctx, partitionID)
 	}
 
 	l.mu.Lock()

@@ -77,10 +77,10 @@ func (l *Ledger) doubtUnlessSeen(partitionID string, deleted appdata.Version) {
 // findDeletedValues looks for values that the history knows as deleted, and makes the partition unproven
 // if there is one. It is for a storage without a seal. It reads only one page, because the start waits
 // for it. In a queue, that page has the oldest jobs.
-func (l *Ledger) findDeletedValues(ctx context.Context, partitionID string) error {
+func (l *Ledger) findDeletedValues(ctx context.Context, partitionID string) {
 	history := l.History(partitionID, nil)
 	if len(history.Deletions) == 0 {
-		return nil
+		return
 	}
 	_, confirmed := l.Progress(partitionID)
 	for keyHash, version := range history.Deletions {
@@ -90,17 +90,17 @@ func (l *Ledger) findDeletedValues(ctx context.Context, partitionID string) erro
 	}
 	found := false
 	firstPage := appdata.Page{MaxItems: appdata.MaxItems, MaxBytes: appdata.BatchBytes}
-	_, err := l.storage.Read(ctx, partitionID, firstPage, func(item appdata.Item) {
+	// One unreadable item must not keep the replica from serving the others.
+	_, _ = l.storage.Read(ctx, partitionID, firstPage, func(item appdata.Item) {
 		if !item.Deleted && history.HasDeleted(appdata.Summary{Key: item.Key, Version: item.Version}) {
 			found = true
 		}
 	})
 	if !found {
-		return err
+		return
 	}
 	l.log.Error("the storage has a value that was deleted, so it may be older: intact replicas on other nodes take precedence", "partition_id", partitionID)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.doubt(l.partition(partitionID))
-	return nil
 }
