@@ -44,7 +44,7 @@ func (ck *ClusterKit) Stop() error {
 //
 //  1. With any copy hook, a node that has the last in-sync replica of a partition waits until another
 //     node has copied it. That may take 70 % of the context's time, or 30 seconds if it has no deadline.
-//     If no node can take the replica, Shutdown logs that and continues. With a [DB] and
+//     If no node can take the replica, Shutdown logs that and continues. With
 //     [Options.VolatileStore], it also returns an error if the time has run out. A storage with a
 //     Seal is known to be durable, so its replicas stay.
 //  2. The functions of [ClusterKit.WhilePrimary] end.
@@ -83,7 +83,11 @@ func (ck *ClusterKit) drain(ctx context.Context) error {
 	if !ck.api.Extended.Load() {
 		return nil
 	}
-	_ = sleep.For(ctx, lastForwards)
+	pause := lastForwards
+	if deadline, ok := ctx.Deadline(); ok {
+		pause = min(pause, time.Until(deadline)/4) // the rest of the stop needs time too
+	}
+	_ = sleep.For(ctx, pause)
 	ck.api.EndPolls()
 	ck.ports.StopAccepting()
 	err := ck.requests.Drain(ctx)

@@ -36,8 +36,8 @@ func (d *Data) MayLoseData() bool {
 }
 
 // Evacuate waits until other nodes have the partitions whose data may end with this process, and until the
-// spared replicas that have to replace this node have caught up. With a DB in memory, it returns an error
-// if the time runs out. Other programs only log that.
+// spared replicas that have to replace this node have caught up. If the time runs out, it returns an error
+// for volatile data. Other data may be durable, so it only logs that.
 func (d *Data) Evacuate(ctx context.Context) error {
 	m := d.Map()
 	if d.Life.IsStopping() || d.Life.Err() != nil || m == nil || !d.Joined(m) || !d.MayLoseData() && !d.isNeededForSpared(m) {
@@ -65,7 +65,7 @@ func (d *Data) Evacuate(ctx context.Context) error {
 	}
 	loss := fmt.Errorf("data loss: this node stops with the last replica of %s, which no other node has taken in time: %s", hooks.ListSome(last), fix)
 	d.Log.Error(loss.Error())
-	if ctx.Err() != nil && d.db.Load() != nil {
+	if ctx.Err() != nil {
 		return loss
 	}
 	return nil

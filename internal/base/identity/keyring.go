@@ -212,7 +212,7 @@ func explain(err error) error {
 	case outOfDate(err):
 		return fmt.Errorf("the node's certificate is not valid at this time: check its dates, and the clocks of both machines: %w", err)
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return fmt.Errorf("the node has no token: start it with the token of this cluster: %w", err)
+		return fmt.Errorf("the node has no token: start it with the token of this cluster; if it has one, connect without a plaintext proxy, and with ExternalHTTP call SecureHTTP: %w", err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Errorf("the node has another token: start all nodes with the same one: %w", err)
 	default:

@@ -81,7 +81,7 @@ func (q *Requests) Drain(ctx context.Context) error {
 	for _, entry := range left {
 		entry.cancel()
 	}
-	return fmt.Errorf("the stop has canceled %d running requests: %w", len(left), ctx.Err())
+	return fmt.Errorf("the stop has canceled the running requests (%d): %w", len(left), ctx.Err())
 }
 
 // Wait waits for the handlers that run now, until the context ends.

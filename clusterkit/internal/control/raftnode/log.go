@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,7 +49,8 @@ func (l logger) Log(level hclog.Level, msg string, args ...any) {
 // values of several types, and also keys such as "time". A log tool would reject such lines.
 func attributesOf(args []any) (attrs []slog.Attr) {
 	for pair := range slices.Chunk(args, 2) {
-		attrs = append(attrs, slog.String(fmt.Sprint("raft_", pair[0]), fmt.Sprint(pair[1:]...)))
+		key := "raft_" + strings.ReplaceAll(fmt.Sprint(pair[0]), " ", "_")
+		attrs = append(attrs, slog.String(key, fmt.Sprint(pair[1:]...)))
 	}
 	return attrs
 }
