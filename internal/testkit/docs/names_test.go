@@ -34,7 +34,7 @@ var (
 	foreignPackages = []string{"errors", "json", "os", "signal", "time"}
 	foreignNames    = []string{
 		"Allow", "Authorization", "ClusterStateReloadInterval", "EnvironmentFile", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
-		"MarshalText", "MaxRedirects", "ReadOnly", "RouteByLatency", "RouteRandomly",
+		"MarshalText", "MaxRedirects", "ReadOnly", "RequestURI", "RouteByLatency", "RouteRandomly", "StripPrefix",
 	}
 )
 
