@@ -157,7 +157,7 @@ type Node struct {
 	// loopback is set if only programs on this machine can connect.
 	loopback bool
 	// hostNames are those of both options.
-	hostNames hostport.Names
+	hostNames *hostport.Names
 	http      *http.Server
 	binary    *binaryapi.Server
 	// peerCalls serves the connections that the waiters of other nodes share.
@@ -230,7 +230,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *re
 		features:    new(features),
 		users:       access.New(ck, ck.Authority),
 		anonymous:   o.Anonymous,
-		hostNames:   hostNames,
+		hostNames:   &hostNames,
 		served:      make(chan error, 3),
 		application: &application{origins: trusted},
 		metrics:     metrics,
