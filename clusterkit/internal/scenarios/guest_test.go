@@ -17,8 +17,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 )
 
+// responseHead is a response without its body.
+type responseHead struct {
+	Status     string
+	StatusCode int
+	Header     http.Header
+}
+
 // exchange returns the response with its body.
-func exchange(t *testing.T, client *http.Client, method, url string, header ...string) (*http.Response, string) {
+func exchange(t *testing.T, client *http.Client, method, url string, header ...string) (responseHead, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, nil)
 	succeeds(t, err)
@@ -33,7 +40,7 @@ func exchange(t *testing.T, client *http.Client, method, url string, header ...s
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	succeeds(t, err)
-	return resp, string(body)
+	return responseHead{Status: resp.Status, StatusCode: resp.StatusCode, Header: resp.Header}, string(body)
 }
 
 // viaPrimary forwards to the primary of "key", which calls the handler.
