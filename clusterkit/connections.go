@@ -28,8 +28,8 @@ func (ck *ClusterKit) DialNode(ctx context.Context, network, address string) (ne
 	return ck.dialer.DialNode(ctx, network, address, false)
 }
 
-// Forward sends the request to the primary of the partition, and the answer back. The handler there sees the request as if the client had sent it: a
-// handler that begins with
+// Forward sends the request to the primary of the partition, and the answer back. The handler there
+// sees the request as if the client had sent it: a handler that begins with
 //
 //	if !ck.IsPrimary(partition) {
 //		ck.Forward(w, r, partition)

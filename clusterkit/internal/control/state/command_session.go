@@ -77,7 +77,8 @@ func (c Register) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	e := newEdit(m)
 	node := c.Node
 	node.Weight = max(1, node.Weight)
-	node.Draining, node.Stopping, node.Evacuating = false, false, false
+	node.Draining, node.Stopping = false, false
+	node.Evacuating = false
 	if m.Protocol < protocol.PlannedAbsences {
 		node.ReReplicationDelay = 0
 	}

@@ -214,7 +214,8 @@ func (e *edit) electMissing(reason string) {
 // that an acknowledgement from before does not count.
 func (e *edit) endSessions(nodes []topology.Node, dropCopies bool, reason string) {
 	for _, n := range nodes {
-		n.Alive, n.Stopping, n.Evacuating = false, false, false
+		n.Alive, n.Stopping = false, false
+		n.Evacuating = false
 		e.putNode(n)
 	}
 	if !dropCopies {
