@@ -154,8 +154,9 @@ func Run(ctx context.Context, ck *ClusterKit) error { return clusterkit.Run(ctx,
 // Ready waits until this node is a working member of the cluster.
 func (ck *ClusterKit) Ready(ctx context.Context) error { return ck.ClusterKit.Ready(ctx) }
 
-// Stop hands over the node's last replicas and its primaries, lets running requests finish, and stops
-// the node within ten seconds. Further calls have no effect. [clusterkit.ClusterKit.Shutdown] has the details.
+// Stop waits until other nodes have copied the node's last replicas. Within ten more seconds, it hands over
+// its primaries, lets running requests finish, and stops the node. Further calls have no effect.
+// [clusterkit.ClusterKit.Shutdown] has the details.
 func (ck *ClusterKit) Stop() error { return ck.ClusterKit.Stop() }
 
 // GetPartition returns the partition of a key. The result does not follow later changes

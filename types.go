@@ -142,6 +142,7 @@ var (
 	ErrDataDir       = clusterkit.ErrDataDir
 	ErrDraining      = clusterkit.ErrDraining
 	ErrJoinRefused   = clusterkit.ErrJoinRefused
+	ErrLastReplica   = clusterkit.ErrLastReplica
 	ErrLeft          = clusterkit.ErrLeft
 	ErrNoCluster     = clusterkit.ErrNoCluster
 	ErrNoLeader      = clusterkit.ErrNoLeader

@@ -56,6 +56,9 @@ var (
 	// [ClusterKit.Leave] or POST /cluster/leave. It is also returned after a running
 	// node was removed; the error then matches [ErrJoinRefused] too.
 	ErrLeft = fault.ErrLeft
+	// ErrLastReplica is returned by [ClusterKit.Stop] and [ClusterKit.Shutdown] if no other node
+	// has copied a last replica in time. The node has stopped, so data that was only in memory is lost.
+	ErrLastReplica = fault.ErrLastReplica
 )
 
 // Errors of all methods that change the cluster.

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// stopTimeout limits [ClusterKit.Stop].
+	// stopTimeout limits [ClusterKit.Stop] once the node has handed over its last replicas.
 	stopTimeout = 10 * time.Second
 	// lastForwards is how long a node still answers after it has ended its session, if the
 	// application has routes. Nodes that do not know the new primary yet forward requests
@@ -31,21 +31,23 @@ func (ck *ClusterKit) PrepareStop(ctx context.Context) error {
 	return ck.proposer.Change(ctx, "prepare to stop", state.PrepareStop{Session: ck.node.SessionRef(), Evacuate: ck.data.MayLoseData()})
 }
 
-// Stop calls [ClusterKit.Shutdown] with a timeout of ten seconds. A request that it cancels after that
-// time, such as an event stream, is no error if its handler returns. Stop may be called more than once.
+// Stop is [ClusterKit.Shutdown] with no deadline for its first step, and ten seconds for the others. A
+// request that it cancels after that time, such as an event stream, is no error if its handler returns.
+// Stop may be called more than once.
 func (ck *ClusterKit) Stop() error {
+	loss := ck.data.Evacuate(context.Background())
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	_, err := ck.shutdown(ctx)
-	return err
+	return errors.Join(loss, err)
 }
 
 // Shutdown stops the node, in these steps:
 //
 //  1. With any copy hook, a node that has the last in-sync replica of a partition waits until another
-//     node has copied it. That may take 70 % of the context's time, or 30 seconds if it has no deadline.
-//     If no node can take the replica, Shutdown logs that and continues. With
-//     [Options.VolatileStore], it also returns an error if the time has run out. A storage with a
+//     node has copied it. That may take 70 % of the context's time. Without a deadline, it waits until
+//     no copy has completed for a minute. In both cases, Shutdown then continues and returns
+//     [ErrLastReplica]. It does not wait if the other nodes are down or stopping. A storage with a
 //     Seal is known to be durable, so its replicas stay.
 //  2. The functions of [ClusterKit.WhilePrimary] end.
 //  3. The lease and the session end, so that other nodes take over immediately.
@@ -56,14 +58,14 @@ func (ck *ClusterKit) Stop() error {
 // returns nil, no goroutine of this node is left. A [ClusterKit.Start] in progress returns [ErrStopped].
 // An application with Options.ManagedReplication hands its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
+	loss := ck.data.Evacuate(ctx)
 	canceled, err := ck.shutdown(ctx)
-	return errors.Join(canceled, err)
+	return errors.Join(loss, canceled, err)
 }
 
-// shutdown returns the error about canceled requests separately.
+// shutdown runs the steps after the first. It returns the error about canceled requests separately.
 func (ck *ClusterKit) shutdown(ctx context.Context) (canceled, err error) {
 	ck.awaitLastReleases(ctx)
-	loss := ck.data.Evacuate(ctx)
 	ck.jobs.Stop(ctx)
 	err = ck.life.Halt(ctx, func() error {
 		if ck.life.IsStarted() && ck.life.Running().Err() == nil {
@@ -74,7 +76,7 @@ func (ck *ClusterKit) shutdown(ctx context.Context) (canceled, err error) {
 		return ck.tearDown(ctx)
 	})
 	// A hook may itself be what called this, and another one too.
-	return canceled, errors.Join(loss, err, ck.requests.Wait(ctx), ck.hooks.Wait(ctx), ck.events.wait(ctx),
+	return canceled, errors.Join(err, ck.requests.Wait(ctx), ck.hooks.Wait(ctx), ck.events.wait(ctx),
 		ck.jobs.Wait(ctx), ck.terms.Wait(ctx), ck.data.AwaitStorage(ctx))
 }
 

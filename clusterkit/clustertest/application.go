@@ -39,5 +39,10 @@ func (n bareNode) Stop(ctx context.Context) error {
 	if errors.Is(n.kit.Err(), clusterkit.ErrStopped) {
 		return nil
 	}
-	return n.kit.Shutdown(ctx)
+	err := n.kit.Shutdown(ctx)
+	if errors.Is(err, clusterkit.ErrLastReplica) && !n.kit.Options().VolatileStore {
+		// The test may keep the data across the restart. A second call returns only the other errors.
+		return n.kit.Shutdown(ctx)
+	}
+	return err
 }

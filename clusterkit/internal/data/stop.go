@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -17,12 +18,14 @@ import (
 // This file makes a node hand over its last replicas before it stops.
 
 const (
-	// evacuationPercent is the share of Shutdown's time for the handover, and evacuationTimeout
-	// applies if that time has no limit.
+	// evacuationPercent is the share of Shutdown's time for the handover.
 	evacuationPercent = 70
-	evacuationTimeout = 30 * time.Second
 	// probePercent limits the share of that time for finding replicas that cannot read.
 	probePercent = 60
+	// copyPatience is how long a stop without a deadline waits for the next copy of a last replica.
+	copyPatience = time.Minute
+	// catchUpPatience replaces it while the node has no last replica, so that no data is at risk.
+	catchUpPatience = 7 * time.Second
 	// quorumPatience is how long a stopping node waits for a Raft leader. Without one, the other
 	// nodes are probably stopping too.
 	quorumPatience = 3 * time.Second
@@ -36,73 +39,103 @@ func (d *Data) MayLoseData() bool {
 }
 
 // Evacuate waits until other nodes have the partitions whose data may end with this process, and until the
-// spared replicas that have to replace this node have caught up. If the time runs out, it returns an error
-// for volatile data. Other data may be durable, so it only logs that.
+// spared replicas that have to replace this node have caught up. Without a deadline, it waits for as long
+// as the copies progress. It returns an error if it gives up on a last replica that another node could take.
 func (d *Data) Evacuate(ctx context.Context) error {
 	m := d.Map()
 	if d.Life.IsStopping() || d.Life.Err() != nil || m == nil || !d.Joined(m) || !d.MayLoseData() && !d.isNeededForSpared(m) {
 		return nil
 	}
-	timeout := evacuationTime(ctx)
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := withShare(ctx, evacuationPercent)
 	defer cancel()
 	if db := d.db.Load(); db != nil && d.Volatile {
-		probing, cancel := context.WithTimeout(ctx, timeout/100*probePercent)
+		probing, cancel := withShare(ctx, probePercent)
 		db.ProbeReplicas(probing)
 		cancel()
 	}
-	d.awaitEvacuation(ctx)
+	timedOut := d.awaitEvacuation(ctx)
 	last := d.lastReplicas(d.Map())
-	if len(last) == 0 {
+	if len(last) == 0 || !timedOut && !d.Volatile {
 		return nil
 	}
-	const fix = "unless the whole cluster stops, drain a node first, or give Shutdown more time"
+	consequence := "data loss"
 	if !d.Volatile {
-		if ctx.Err() != nil {
-			d.Log.Warn("this node stops with the last replica of " + hooks.ListSome(last) + ", which is lost if it is only in memory: " + fix)
-		}
-		return nil
+		consequence = "data loss, unless the data is on disk"
 	}
-	loss := fmt.Errorf("data loss: this node stops with the last replica of %s, which no other node has taken in time: %s", hooks.ListSome(last), fix)
+	loss := fmt.Errorf("%s: %w of %s, which no other node has taken in time: "+
+		"unless the whole cluster stops, drain a node first, or give Shutdown more time", consequence, fault.ErrLastReplica, hooks.ListSome(last))
 	d.Log.Error(loss.Error())
-	if ctx.Err() != nil {
+	if timedOut {
 		return loss
 	}
 	return nil
 }
 
-// evacuationTime returns how long a stopping node may wait for other nodes to take its replicas.
-func evacuationTime(ctx context.Context) time.Duration {
+// withShare limits a context to a share of its remaining time, if it has a deadline.
+func withShare(ctx context.Context, percent time.Duration) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
-		return time.Until(deadline) / 100 * evacuationPercent
+		return context.WithTimeout(ctx, time.Until(deadline)/100*percent)
 	}
-	return evacuationTimeout
+	return context.WithCancel(ctx)
 }
 
-func (d *Data) awaitEvacuation(ctx context.Context) {
+// awaitEvacuation also returns, without a timeout, if the other nodes are down or stopping too.
+func (d *Data) awaitEvacuation(ctx context.Context) (timedOut bool) {
 	canTakeOver := func(n topology.Node) bool { return n.ID != d.ID && n.Alive && !n.Stopping }
 	// The map shows a crash only after a lease, and the replicas of such a node are already lost.
 	isSilent := func(n topology.Node) bool { return canTakeOver(n) && !d.Ports.StillRunning(ctx, &n) }
+	_, hasDeadline := ctx.Deadline()
 	hadQuorum := time.Now()
-	for ctx.Err() == nil && d.Life.Err() == nil && time.Since(hadQuorum) < quorumPatience {
+	progress := evacuationProgress{since: time.Now()}
+	for d.Life.Err() == nil && time.Since(hadQuorum) < quorumPatience {
 		m := d.Map()
 		self := m.Node(d.ID)
+		if self == nil || !slices.ContainsFunc(m.Nodes, canTakeOver) {
+			return false
+		}
+		if progress.observe(len(d.lastReplicas(m))) {
+			d.Log.Info("waiting for other nodes to copy the last replicas of this node", "last_replicas", progress.left)
+		}
 		switch {
-		case self == nil || !slices.ContainsFunc(m.Nodes, canTakeOver):
-			return
+		case ctx.Err() != nil || !hasDeadline && progress.hasStalled():
+			return true
 		case !self.Stopping:
 			// Raft orders the announcements, so of two nodes that stop together, one sees the other.
 			announcing, cancel := context.WithTimeout(ctx, time.Second)
 			_ = d.PrepareStop(announcing) // the map shows the outcome
 			cancel()
-		case len(d.lastReplicas(m)) == 0 && !d.isNeededForSpared(m) && wait.CountConcurrently(m.Nodes, isSilent) == 0:
-			return
+		case progress.left == 0 && !d.isNeededForSpared(m) && wait.CountConcurrently(m.Nodes, isSilent) == 0:
+			return false
 		}
 		if d.HoldsLease() {
 			hadQuorum = time.Now()
 		}
 		_ = sleep.For(ctx, evacuationPoll)
 	}
+	return false
+}
+
+// evacuationProgress has the number of last replicas, and the time since which it is unchanged.
+type evacuationProgress struct {
+	left  int
+	since time.Time
+}
+
+// observe records the number, and reports whether a wait for last replicas begins.
+func (p *evacuationProgress) observe(left int) (begins bool) {
+	if left == p.left {
+		return false
+	}
+	begins = p.left == 0
+	*p = evacuationProgress{left: left, since: time.Now()}
+	return begins
+}
+
+func (p *evacuationProgress) hasStalled() bool {
+	if p.left == 0 {
+		return time.Since(p.since) >= catchUpPatience
+	}
+	return time.Since(p.since) >= copyPatience
 }
 
 // lastReplicas returns the partitions that may be lost here, and are in sync on no node that stays.

@@ -22,6 +22,7 @@ var (
 	ErrNoNode        error = refusal("no such node")
 	ErrNoPartition   error = refusal("no such partition")
 	ErrDraining            = errors.New("the node is still draining")
+	ErrLastReplica         = errors.New("this node stops with the last replica")
 	ErrLeft                = errors.New("this node has left the cluster")
 	ErrStale               = errors.New("stale proposal")
 	ErrUnknown             = errors.New("outcome of the proposal is unknown")

@@ -2,6 +2,7 @@ package scenarios_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -16,8 +17,10 @@ import (
 )
 
 // mapsInMemory is an application with the default options, whose data ends with each process. Its hook
-// is correct, and takes four seconds.
+// is correct, and slow.
 type mapsInMemory struct {
+	// copying blocks for the time of one copy.
+	copying func()
 	// held has the partitions of each node's latest process, as a *sync.Map.
 	held sync.Map
 }
@@ -36,7 +39,7 @@ func (a *mapsInMemory) attach(ck *clusterkit.ClusterKit) {
 		case from == nil:
 			own.Store(partitionID, true)
 		default:
-			<-time.After(4 * time.Second)
+			a.copying()
 			if _, found := a.of(from.ID).Load(partitionID); found {
 				own.Store(partitionID, true)
 			}
@@ -50,7 +53,7 @@ func TestARollingRestartLosesNothingWithAnyHook(t *testing.T) {
 		kills, waits bool
 	}{{3, false, true}, {3, true, true}, {3, false, false}, {1, false, false}} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
-			var app mapsInMemory
+			app := mapsInMemory{copying: func() { <-time.After(4 * time.Second) }}
 			config := clustertest.Config{Cluster: clusterkit.Config{PartitionCount: 4, ReplicationFactor: tt.replicas}, Prepare: app.attach, Timeout: time.Minute}
 			inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 				for _, id := range []string{"node-1", "node-2", "node-1", "node-2", "node-3"} {
@@ -70,6 +73,56 @@ func TestARollingRestartLosesNothingWithAnyHook(t *testing.T) {
 					if _, found := app.of(p.Primary).Load(p.ID); !found {
 						t.Errorf("%s is lost", p.ID)
 					}
+				}
+			})
+		})
+	}
+}
+
+func TestStopWaitsWhileItsLastReplicasAreCopied(t *testing.T) {
+	app := mapsInMemory{copying: func() {}}
+	config := clustertest.Config{Nodes: 2, Cluster: clusterkit.Config{PartitionCount: 8, ReplicationFactor: 1}, Prepare: app.attach}
+	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+		turn := make(chan struct{}, 1)
+		app.copying = func() { // four partitions take three minutes
+			turn <- struct{}{}
+			<-time.After(45 * time.Second)
+			<-turn
+		}
+		if err := c.Node("node-1").Stop(); err != nil {
+			t.Error(err)
+		}
+		for _, p := range c.Node("node-2").Map().Partitions {
+			if _, found := app.of("node-2").Load(p.ID); !found {
+				t.Errorf("%s is lost", p.ID)
+			}
+		}
+	})
+}
+
+func TestAStopReportsALastReplicaThatWasNotCopied(t *testing.T) {
+	for name, tt := range map[string]struct {
+		stop  func(*clusterkit.ClusterKit) error
+		limit time.Duration
+	}{
+		"Stop": {(*clusterkit.ClusterKit).Stop, 70 * time.Second},
+		"Shutdown": {func(ck *clusterkit.ClusterKit) error {
+			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			defer cancel()
+			return ck.Shutdown(ctx)
+		}, 5 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			app := mapsInMemory{copying: func() {}}
+			config := clustertest.Config{Nodes: 2, Cluster: clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1}, Prepare: app.attach}
+			inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+				stuck := make(chan struct{})
+				defer close(stuck)
+				app.copying = func() { <-stuck }
+				began := time.Now()
+				err := tt.stop(c.Node("node-2"))
+				if took := time.Since(began); !errors.Is(err, clusterkit.ErrLastReplica) || took > tt.limit {
+					t.Errorf("the stop has returned %v after %s", err, took)
 				}
 			})
 		})

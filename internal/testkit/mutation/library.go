@@ -144,7 +144,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "stop-with-last-replica", Broken: "Stop does not hand over a last replica",
-		Edits: []Edit{{dataDir + "stop.go", "\td.awaitEvacuation(ctx)\n", ""}},
+		Edits: []Edit{{dataDir + "stop.go", "timedOut := d.awaitEvacuation(ctx)", "timedOut := false"}},
 	},
 	{
 		Name: "release-evacuated", Broken: "the replica that takes over from a stopping node is released",
