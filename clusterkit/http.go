@@ -23,7 +23,7 @@ import (
 //
 // Requests that a web browser sends for a page of another site are always refused, except for GET,
 // HEAD and OPTIONS. So are those for a host that may be a website: see [ClusterKit.IsForeignHost].
-func (ck *ClusterKit) Handler() http.Handler { return ck.api.Router }
+func (ck *ClusterKit) Handler() http.Handler { return ck.api }
 
 // NodePaths returns the paths at which nodes call each other, as patterns of [http.ServeMux]. A login in
 // front of [ClusterKit.Handler] must exempt them:

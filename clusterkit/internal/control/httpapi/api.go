@@ -34,6 +34,8 @@ func NodePaths() []string {
 type API struct {
 	*Endpoints
 	Router *mux.Router
+	// roots has the first segments of the paths of Router.
+	roots map[string]bool
 	// Application has the routes of HandleFunc. Extended is true if there are any.
 	Application *http.ServeMux
 	Extended    atomic.Bool
@@ -65,16 +67,17 @@ func NewAPI(ctx context.Context, c Config) *API {
 	}
 	a.polls, a.EndPolls = context.WithCancel(ctx)
 	a.Router = mux.NewRouter().UseEncodedPath()
+	a.roots = map[string]bool{}
 	for _, r := range a.routes() {
 		methods := []string{r.method}
 		if r.method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
-		a.Router.Handle(r.path, a.Handler(r.path, a.guard(r.path, r.input.check(r.endpoint)))).Methods(methods...)
+		a.add(r.path, r.input.check(r.endpoint), methods...)
 	}
 	if gatherer := c.Gatherer; gatherer != nil {
 		a.scrape = promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{})
-		a.Router.Handle("/metrics", a.Handler("/metrics", a.guard("/metrics", a.metrics))).Methods(http.MethodGet, http.MethodHead)
+		a.add("/metrics", a.metrics, http.MethodGet, http.MethodHead)
 	}
 	unknown := a.Handler(NoRoute, noEndpoint)
 	a.Router.NotFoundHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -86,6 +89,25 @@ func NewAPI(ctx context.Context, c Config) *API {
 	})
 	a.Router.MethodNotAllowedHandler = a.Handler(NoRoute, a.wrongMethod)
 	return a
+}
+
+func (a *API) add(path string, e Endpoint, methods ...string) {
+	a.roots[firstSegment(path)] = true
+	a.Router.Handle(path, a.Handler(path, a.guard(path, e))).Methods(methods...)
+}
+
+// ServeHTTP lets most requests of the application skip Router, which would try each of its routes in turn.
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if a.Extended.Load() && !a.roots[firstSegment(r.URL.Path)] {
+		a.Application.ServeHTTP(w, r)
+		return
+	}
+	a.Router.ServeHTTP(w, r)
+}
+
+func firstSegment(path string) string {
+	segment, _, _ := strings.Cut(strings.TrimLeft(path, "/"), "/")
+	return segment
 }
 
 // Owns reports whether ClusterKit has an endpoint at the path of the pattern.

@@ -76,8 +76,8 @@ func (g *Gate) CheckNode(r *http.Request) error {
 // CheckApplication returns an error for a request to the application's routes that a browser has sent
 // for a page of another site.
 func (g *Gate) CheckApplication(r *http.Request) error {
-	if g.isLocalOnly(r) && !g.Origins.Hosts.Match(r.Host) {
-		if err := g.checkHost(r, "add its origin to Options.TrustedOrigins"); err != nil {
+	if g.isLocalOnly(r) {
+		if err := g.checkHost(r, "add its origin to Options.TrustedOrigins"); err != nil && !g.Origins.Hosts.Match(r.Host) {
 			return err
 		}
 	}
