@@ -185,3 +185,21 @@ func TestAnEndlessRequestIsNoErrorOfStop(t *testing.T) {
 		}
 	})
 }
+
+func TestARouteForAllPathsGetsThoseThatTheClusterAPILacks(t *testing.T) {
+	const answer = "application"
+	config := clustertest.Config{Nodes: 1, Prepare: func(ck *clusterkit.ClusterKit) {
+		ck.HandleFunc("/{path...}", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, answer) })
+	}}
+	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+		for path, isOwn := range map[string]bool{
+			"/items/1": true, "/nodesets": true, "/health/database": true,
+			"/health": false, "/nodes": false, "//nodes": false, "/items/../nodes": false, "/readyz": false,
+		} {
+			resp, body := exchange(t, c.HTTPClient(), http.MethodGet, "http://node-1:8080"+path)
+			if resp.StatusCode != http.StatusOK || (body == answer) != isOwn {
+				t.Errorf("%s: %s: %.100s", path, resp.Status, body)
+			}
+		}
+	})
+}
