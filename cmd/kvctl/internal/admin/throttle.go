@@ -33,7 +33,6 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&rate, "bytes-per-second", "", "maximum migration rate per node in each direction, such as 33554432 or 32MiB; 0 means unlimited")
 	f.IntVar(&copies, "copies", 0, "maximum number of concurrent migrations per node in each direction")
-	f.Float64("p99-multiple", 0, "deprecated; has no effect")
 	f.BoolVar(&reset, "reset", false, "clear the cluster-wide limits, so that each node uses its own settings")
 	cmd.MarkFlagsMutuallyExclusive("reset", "bytes-per-second")
 	cmd.MarkFlagsMutuallyExclusive("reset", "copies")
@@ -51,12 +50,6 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 		}
 		if f.Changed("copies") {
 			change.Copies = &copies
-		}
-		if f.Changed("p99-multiple") {
-			fmt.Fprintln(k.Stderr, "kvctl: warning: --p99-multiple has no effect: throttle migrations with --bytes-per-second")
-			if !reset && change == (api.Throttle{}) {
-				return nil
-			}
 		}
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 			switch {
