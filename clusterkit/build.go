@@ -62,9 +62,10 @@ func (ck *ClusterKit) buildNode(dir *datadir.Dir, process string) {
 	ck.node = &local.Node{
 		ID: opts.NodeID, StoreID: opts.storeOn(dir), Process: process,
 		DataDir: opts.DataDir, Dir: dir, Clock: opts.Clock, Log: log, Life: ck.life,
-		State: machine, Watchers: state.NewWatchers(machine.Map),
+		State:       machine,
 		AddressBook: &addresses.Book{State: machine}, Addresses: addresses.NewFile(opts.DataDir, log),
 	}
+	ck.node.Watchers = state.NewWatchers(ck.node.Map)
 	_, raftPort, _ := net.SplitHostPort(opts.RaftAddr)
 	_, httpPort, _ := net.SplitHostPort(opts.HTTPAddr)
 	ck.node.Configure(Node{
@@ -185,6 +186,10 @@ func (ck *ClusterKit) buildMonitoring() {
 
 // published is called by the state machine after each change of the map.
 func (ck *ClusterKit) published(prev, next *Map) {
+	if local.Servable(next) == nil {
+		return
+	}
+	prev = local.Servable(prev)
 	ck.metrics.Seen.Observe(prev, next)
 	if prev != nil && prev.Config != next.Config && ck.node.Joined(prev) {
 		ck.node.Log.Info("the number of copies has changed", "replication_factor", next.Config.ReplicationFactor, "min_in_sync", next.Config.MinInSync)

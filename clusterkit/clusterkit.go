@@ -90,8 +90,8 @@ type monitorHolder = degraded.Holder
 
 // NewClusterKit validates the options and locks the data directory. It does not start
 // or listen yet; [ClusterKit.Start] does. The errors match [ErrOptions], [ErrDataDir]
-// or [ErrNoCluster], and [ErrJoinRefused] while other nodes run release 0.0.1.
-// Always stop the returned ClusterKit, even if it was never started.
+// or [ErrNoCluster], and [ErrJoinRefused] if the data is from before release 0.6.0 and another
+// node still runs an older release. Always stop the returned ClusterKit, even if it was never started.
 func NewClusterKit(o Options) (*ClusterKit, error) {
 	opts, err := o.resolve()
 	if err != nil {
@@ -110,7 +110,7 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 	}
 	ck.hooks.Cursor, err = hooks.OpenCursor(opts.DataDir, ck.node.StoreID, ck.node.Log)
 	if err = errors.Join(err, opts.checkPurpose(dir.Identity())); err == nil {
-		err = ck.membership.CheckConversion()
+		err = ck.membership.CheckUpgrade()
 	}
 	if err == nil {
 		err = ck.metrics.Register()

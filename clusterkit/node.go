@@ -2,7 +2,8 @@ package clusterkit
 
 import "context"
 
-// Map returns the newest map that this node knows, or nil if it has none yet.
+// Map returns the newest map that this node knows, or nil if it has none yet. A cluster from before
+// release 0.6.0 has none until a quorum runs this program.
 func (ck *ClusterKit) Map() *Map { return ck.node.Map() }
 
 // Watch returns a channel that delivers the current map and then newer ones. A slow

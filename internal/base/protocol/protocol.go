@@ -23,7 +23,7 @@ const Latest = 7
 
 // OldestPeer is the oldest version in which this program serves requests and replicates. A
 // cluster with an older one needs a stop of all nodes, and then skips to [Latest].
-const OldestPeer = 1
+const OldestPeer = 6
 
 // OldestData is the oldest version whose data this program opens. It never rises, because the
 // data of every release must open in every later one.

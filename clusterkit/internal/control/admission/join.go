@@ -42,7 +42,7 @@ type JoinRequest struct {
 	ClusterUUID string `json:"cluster_uuid,omitempty"`
 	// Bootstrap is set by a node that may create a cluster if it finds none.
 	Bootstrap bool `json:"bootstrap,omitempty"`
-	// Converts is set by programs that can run in a converted cluster: see clusterkit.ClusterKit.Converted.
+	// Converts is always set. A leader of protocol 6 requires it if its cluster began with release 0.0.1.
 	Converts bool `json:"converts,omitempty"`
 }
 

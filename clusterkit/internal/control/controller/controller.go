@@ -121,7 +121,7 @@ func (c *Controller) leadOnce(ctx context.Context) error {
 	if c.Raft().CurrentTerm() != term || c.Raft().State() != raft.Leader {
 		return errors.New("the leader changed during the barrier")
 	}
-	if c.Map() == nil {
+	if c.State.Map() == nil {
 		bootstrap := bootstrapCommand(c.Dir)
 		if bootstrap.ClusterUUID == "" {
 			return fmt.Errorf("%w: the Raft log contains no cluster, and this node did not create it: restore the data directory of the node that did", fault.ErrNoCluster)

@@ -9,7 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // raiseForkedEpochs begins the epochs of a new fork above those that its original may have used
@@ -19,11 +18,6 @@ func (c *Controller) raiseForkedEpochs(ctx context.Context) error {
 	m := c.Map()
 	if !isNewFork(m) {
 		return nil
-	}
-	if m.Protocol < protocol.EpochRaises { // no program of that age can run a fork
-		if _, err := c.Proposer.Apply(ctx, state.SkipToProtocol{Protocol: protocol.EpochRaises}); err != nil {
-			return fmt.Errorf("raise the protocol version of the fork: %w", err)
-		}
 	}
 	used := max(state.HighestEpoch(m), c.Dir.Identity().EpochsAbove)
 	epoch := min(used+topology.EpochMargin, topology.MaxRaisedEpoch)

@@ -22,23 +22,23 @@ import (
 // A node is not removed while its vote is needed. A removed node stops when it learns
 // about its removal, so the leader tells it only after taking its vote.
 func (c *Controller) precheck(ctx context.Context, proposed state.Command) error {
+	m := c.Map()
+	if m == nil {
+		return fmt.Errorf("%w: the leader has no map yet", fault.ErrNoLeader)
+	}
 	switch proposed := proposed.(type) {
 	case state.Register:
-		if c.maySkipProtocol() {
-			return fmt.Errorf("%w: the leader has not settled the protocol version yet", fault.ErrNoLeader)
-		}
 		if proposed.DropCopies && !c.knowsOthers(proposed.Node) {
 			return fmt.Errorf("%w: the leader does not know yet which nodes are up", fault.ErrNoLeader)
 		}
 		id := raft.ServerID(proposed.Node.RaftID)
-		if m := c.Map(); m != nil && voters.WasRemoved(m, id) && c.AddressBook.Votes(id) {
+		if voters.WasRemoved(m, id) && c.AddressBook.Votes(id) {
 			return fmt.Errorf("%w: %s was removed, but still has a vote in Raft", fault.ErrNoLeader, proposed.Node.ID)
 		}
 		return c.checkRegistration(ctx, proposed.Node)
 	case state.Versioned:
-		return proposed.CheckProtocol(c.Map())
+		return proposed.CheckProtocol(m)
 	case state.Remove:
-		m := c.Map()
 		if n, _ := state.NodeMeant(m, proposed.Node, proposed.RaftID); n != nil {
 			return voters.NeedsVote(m, c.AddressBook.Servers(), n.ID)
 		}
@@ -47,7 +47,7 @@ func (c *Controller) precheck(ctx context.Context, proposed state.Command) error
 }
 
 // knowsOthers reports whether the leader knows enough to register the node with
-// DropCopies. It is false while the leader is still starting and may have no map.
+// DropCopies. It is false while the leader is still starting.
 func (c *Controller) knowsOthers(registering topology.Node) bool {
 	sm := c.sessionManager.Load()
 	return sm != nil && sm.KnowsOthers(c.Map(), registering)

@@ -17,7 +17,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // Handle adds the control calls that only the Raft leader can answer. On other nodes, their errors
@@ -58,7 +57,9 @@ func (c *Controller) Handle(mux *http.ServeMux) {
 		}
 		raftnode.WriteControl(w, resp)
 	})
-	mux.HandleFunc("POST "+raftnode.PathProtocol, func(w http.ResponseWriter, _ *http.Request) { raftnode.WriteControl(w, protocol.Latest) })
+	mux.HandleFunc("POST "+raftnode.PathProtocol, func(w http.ResponseWriter, _ *http.Request) {
+		raftnode.WriteControl(w, c.Configured().Protocol)
+	})
 }
 
 // Renew renews a session with the leader, which may be this node.
@@ -111,10 +112,6 @@ func (c *Controller) admit(ctx context.Context, req admission.JoinRequest) (admi
 	m := c.Map()
 	if err := req.Refusal(m); err != nil {
 		return admission.JoinResponse{}, err
-	}
-	if c.Dir.Converted() && !req.Converts {
-		// Not ErrProtocol, whose code release d6d9e75 does not know.
-		return admission.JoinResponse{}, fmt.Errorf("%w: the cluster was converted from release 0.0.1: start the newer program that the other nodes run", fault.ErrJoinRefused)
 	}
 	admitted := admission.JoinResponse{ClusterUUID: m.ClusterUUID, Protocol: m.Protocol, Config: m.Config, Converted: c.Dir.Converted()}
 	id := raft.ServerID(raftnode.ServerID(req.NodeID, req.Store))

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -17,39 +16,25 @@ import (
 // programTimeout is how long a server has to say which protocol version its program knows.
 const programTimeout = 2 * time.Second
 
-// program is what a Raft server runs, compared with this node.
-type program int
-
-const (
-	programUnknown program = iota // the server does not answer
-	programOlder
-	programCurrent // this node's protocol version, or a later one
-)
-
 // serverProgram is a Raft server with its program.
 type serverProgram struct {
 	raft.Server
-	program program
+	program raftnode.Program
 }
 
 // skipOldProtocol brings a cluster whose protocol version is older than [protocol.OldestPeer]
 // to the latest one. That happens after all nodes were stopped, and have returned with this
 // program. The leader calls it before it grants any session.
 //
-// While an older program runs, the version stays. The state machine then refuses to register
-// this node, which ends it, and the older nodes continue.
+// While an older program runs, the version stays, so that the older nodes can continue. Package
+// membership then ends this node.
 func (c *Controller) skipOldProtocol(ctx context.Context) error {
-	from := c.Map().Protocol
+	from := c.State.Map().Protocol
 	if from >= protocol.OldestPeer {
 		return nil
 	}
-	older, err := olderServers(c.askPrograms(ctx))
-	if err != nil {
+	if err := checkPrograms(c.askPrograms(ctx)); err != nil {
 		return fmt.Errorf("leave protocol version %d: %w", from, err)
-	}
-	if len(older) > 0 {
-		c.Log.Error("the cluster keeps its old protocol version, because other nodes run an older program", "protocol", from, "older_nodes", older)
-		return nil
 	}
 	if _, err := c.Proposer.Apply(ctx, state.SkipToProtocol{Protocol: protocol.Latest}); err != nil {
 		return fmt.Errorf("leave protocol version %d: %w", from, err)
@@ -58,34 +43,26 @@ func (c *Controller) skipOldProtocol(ctx context.Context) error {
 	return nil
 }
 
-// maySkipProtocol reports whether this leader has yet to finish [Controller.skipOldProtocol].
-// A registration must wait for that, because its refusal would end the node.
-func (c *Controller) maySkipProtocol() bool {
-	m := c.Map()
-	return c.sessionManager.Load() == nil && (m == nil || m.Protocol < protocol.OldestPeer)
-}
-
-// olderServers returns the nodes that run an older program. It returns an error if it finds
-// none, but a majority of the voters could still be such nodes.
-func olderServers(servers []serverProgram) ([]string, error) {
-	var older []string
+// checkPrograms returns an error if a server runs an older program, or if a quorum of the voters
+// could still do so.
+func checkPrograms(servers []serverProgram) error {
 	var voters, current int
 	for _, s := range servers {
-		if s.program == programOlder {
-			older = append(older, raftnode.NodeIDOf(string(s.ID)))
+		if s.program == raftnode.ProgramOlder {
+			return fmt.Errorf("%s runs an older program", raftnode.NodeIDOf(string(s.ID)))
 		}
 		if s.Suffrage != raft.Voter {
 			continue
 		}
 		voters++
-		if s.program == programCurrent {
+		if s.program == raftnode.ProgramCurrent {
 			current++
 		}
 	}
-	if len(older) == 0 && current <= voters/2 {
-		return nil, fmt.Errorf("only %d of %d voters are known to run this program", current, voters)
+	if current <= voters/2 {
+		return fmt.Errorf("only %d of %d voters are known to run this program", current, voters)
 	}
-	return older, nil
+	return nil
 }
 
 // askPrograms asks all Raft servers at once.
@@ -102,24 +79,13 @@ func (c *Controller) askPrograms(ctx context.Context) []serverProgram {
 	return answers
 }
 
-func (c *Controller) askProgram(ctx context.Context, id raft.ServerID) program {
+func (c *Controller) askProgram(ctx context.Context, id raft.ServerID) raftnode.Program {
 	if id == c.serverID {
-		return programCurrent
+		return raftnode.ProgramCurrent
 	}
 	addr, err := c.AddressBook.ServerAddr(id)
 	if err != nil {
-		return programUnknown
+		return raftnode.ProgramUnknown
 	}
-	var latest int
-	err = c.Ports.Client.Call(ctx, string(addr), raftnode.PathProtocol, struct{}{}, &latest)
-	switch {
-	case errors.Is(err, raftnode.ErrNoSuchCall): // releases up to 0.2.0
-		return programOlder
-	case err != nil:
-		return programUnknown
-	case latest < protocol.Latest:
-		return programOlder
-	default:
-		return programCurrent
-	}
+	return raftnode.ProgramAt(ctx, c.Ports.Client, string(addr))
 }

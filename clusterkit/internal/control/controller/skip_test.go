@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -11,19 +12,18 @@ import (
 )
 
 func TestProtocolIsSkippedOnlyWithAMajorityAndNoOlderProgram(t *testing.T) {
-	const current, older, silent = programCurrent, programOlder, programUnknown
+	const current, older, silent = raftnode.ProgramCurrent, raftnode.ProgramOlder, raftnode.ProgramUnknown
 	for name, tc := range map[string]struct {
-		voters, others []program
-		older          []string
-		waits          bool
+		voters, others []raftnode.Program
+		want           string
 	}{
-		"a single node":             {voters: []program{current}},
-		"a voter is down":           {voters: []program{current, current, silent}},
-		"half of the voters":        {voters: []program{current, silent}, waits: true},
-		"only voters count":         {voters: []program{current, silent, silent}, others: []program{current, current}, waits: true},
-		"an older voter":            {voters: []program{current, current, older}, older: []string{"n2"}},
-		"an older one with no vote": {voters: []program{current}, others: []program{older}, older: []string{"n1"}},
-		"older and silent voters":   {voters: []program{current, older, silent}, older: []string{"n1"}},
+		"a single node":             {voters: []raftnode.Program{current}},
+		"a voter is down":           {voters: []raftnode.Program{current, current, silent}},
+		"half of the voters":        {voters: []raftnode.Program{current, silent}, want: "only 1 of 2 voters"},
+		"only voters count":         {voters: []raftnode.Program{current, silent, silent}, others: []raftnode.Program{current, current}, want: "only 1 of 3 voters"},
+		"an older voter":            {voters: []raftnode.Program{current, current, older}, want: "n2 runs an older program"},
+		"an older one with no vote": {voters: []raftnode.Program{current}, others: []raftnode.Program{older}, want: "n1 runs an older program"},
+		"older and silent voters":   {voters: []raftnode.Program{current, older, silent}, want: "n1 runs an older program"},
 	} {
 		var servers []serverProgram
 		for i, p := range slices.Concat(tc.voters, tc.others) {
@@ -33,9 +33,9 @@ func TestProtocolIsSkippedOnlyWithAMajorityAndNoOlderProgram(t *testing.T) {
 			}
 			servers = append(servers, serverProgram{s, p})
 		}
-		got, err := olderServers(servers)
-		if !slices.Equal(got, tc.older) || (err != nil) != tc.waits {
-			t.Errorf("%s: the older nodes are %v, with the error %v", name, got, err)
+		err := checkPrograms(servers)
+		if (err == nil) != (tc.want == "") || err != nil && !strings.HasPrefix(err.Error(), tc.want) {
+			t.Errorf("%s: got %v, want %q", name, err, tc.want)
 		}
 	}
 }

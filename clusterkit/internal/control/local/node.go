@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // Node is what all parts of a node share: who it is, and what it knows about the cluster. It decides
@@ -32,6 +33,7 @@ type Node struct {
 	Log     *slog.Logger
 	Life    *lifecycle.Lifecycle
 
+	// State also has the maps of old protocol versions. Use [Node.Map] to get a map.
 	State    *state.Machine
 	Watchers *state.Watchers
 	Session  *lease.Client
@@ -50,8 +52,20 @@ func (n *Node) Configure(self topology.Node) { n.configured.Store(&self) }
 // Configured describes this node as configured, without its session.
 func (n *Node) Configured() *topology.Node { return n.configured.Load() }
 
-// Map returns the newest map, or nil.
-func (n *Node) Map() *topology.Map { return n.State.Map() }
+// Map returns the newest map in which this program can serve, or nil.
+func (n *Node) Map() *topology.Map { return Servable(n.State.Map()) }
+
+// Servable returns the map, or nil if its protocol version is older than [protocol.OldestPeer].
+//
+// Raft replays such maps at a start, and an old cluster has one until it skips to the latest version.
+// The node then behaves as if it had no map: it opens no session and serves nothing. So only the state
+// machine and the skip have to know the older versions.
+func Servable(m *topology.Map) *topology.Map {
+	if m == nil || m.Protocol < protocol.OldestPeer {
+		return nil
+	}
+	return m
+}
 
 // Watch delivers the current map and then newer ones, until the context ends or the node stops.
 func (n *Node) Watch(ctx context.Context) <-chan *topology.Map { return n.Watchers.Watch(ctx) }

@@ -14,7 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/protocol0"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
@@ -53,14 +52,10 @@ func (ms *Membership) announce() {
 			case errors.Is(err, fault.ErrJoinRefused):
 				ms.Fail(err)
 				return
-			case errors.Is(err, raftnode.ErrUnconverted) && protocol0.Pending(ms.Dir.Identity()):
-				ms.Log.Warn("a node refuses this converted one", "error", err)
-				ms.Fail(errOldRelease("another node"))
-				return
 			case errors.Is(err, fault.ErrNodeIDInUse):
 				conflict = err
 			case errors.Is(err, fault.ErrAnotherCluster) && !warned.Seen(err.Error()):
-				ms.Log.Warn("JoinAddr points to another cluster", "error", rewordOtherCluster(err))
+				ms.Log.Warn("JoinAddr points to another cluster", "error", err)
 			case errors.Is(err, hostport.ErrNotHTTP) && !warned.Seen(err.Error()):
 				ms.Log.Warn("JoinAddr has a wrong port", "error", err)
 			case errors.Is(err, transport.ErrAddressErased) && delay == maxAnnounceDelay && !warned.Seen(err.Error()):

@@ -82,8 +82,8 @@ func (j *joiner) ask(ctx context.Context, addr string) (admission.JoinResponse, 
 	defer cancel()
 	var answer admission.JoinResponse
 	if err := askNode(ctx, j.http, addr, httpapi.PathJoinHTTP, j.request, &answer); err != nil {
-		if strings.Contains(err.Error(), "the node speaks protocol version") { // as only d6d9e75 says
-			err = errOldRelease("the node at JoinAddr " + addr)
+		if isFromOldCluster(err) {
+			err = errOldCluster(addr)
 		}
 		return answer, err
 	}

@@ -1,7 +1,10 @@
 package membership_test
 
 import (
+	"encoding/json"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/membership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -42,4 +46,21 @@ func TestJoinAtTheRaftPortNamesTheFix(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+func TestJoinOfAnOldClusterNamesTheFix(t *testing.T) {
+	for release, refusal := range map[string]httpapi.ErrorDetail{
+		"0.0.1": {Code: fault.CodeRefused, Message: "join refused: the node speaks protocol version 7, the cluster 1: run the same version of clusterkit on all nodes"},
+		"0.1.0": {Code: fault.CodeProtocol, Message: "the cluster uses protocol version 1, and this program needs at least version 6: first upgrade all nodes to a release in between"},
+	} {
+		old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusConflict)
+			json.NewEncoder(w).Encode(httpapi.ErrorBody{Error: refusal})
+		}))
+		err := membership.AskToJoin(t.Context(), old.Client(), old.Listener.Addr().String(), admission.JoinRequest{})
+		old.Close()
+		if !errors.Is(err, fault.ErrJoinRefused) || !strings.Contains(err.Error(), "upgrade it before you add this node: stop all nodes") {
+			t.Errorf("release %s: got %v", release, err)
+		}
+	}
 }

@@ -4,7 +4,8 @@
 //   - founder.go decides whether a new node creates the cluster. Otherwise join.go asks to be accepted,
 //     at the addresses of joinaddr.go. Package controller accepts it on the leader.
 //   - called.go keeps a first node that has lost its disk from running a second cluster.
-//   - twin.go and claim.go keep two processes from running as one node, and upgrade.go converts an old directory.
+//   - twin.go and claim.go keep two processes from running as one node.
+//   - upgrade.go starts a node on old data, and keeps it out of a cluster that still runs an old release.
 //   - announce.go finds the cluster while the node has no lease. majority.go and needed.go report who answers.
 //   - rejoin.go brings back a directory that Raft has forgotten.
 //   - removal.go removes and decommissions nodes.
@@ -87,6 +88,7 @@ func (ms *Membership) Start() {
 	}
 	maps := ms.Watch(running)
 	ms.Life.Go(func() { ms.Addresses.Follow(maps) })
+	ms.Life.Go(ms.awaitSkip)
 	ms.Life.Go(ms.recordProtocol)
 	ms.Life.Go(func() { ms.confirmDepartures(ms.Life.InCluster()) })
 }

@@ -22,8 +22,8 @@ const MaxBody = 4 << 20
 // ProposeTimeout limits a call whose context has no deadline.
 const ProposeTimeout = 5 * time.Second
 
-// ErrNoSuchCall is returned when the program of the peer lacks the path of a call.
-var ErrNoSuchCall = errors.New("its program does not know this call")
+// errNoSuchCall is returned when the program of the peer lacks the path of a call.
+var errNoSuchCall = errors.New("its program does not know this call")
 
 // Client sends requests to other nodes. It reuses connections.
 type Client struct {
@@ -105,7 +105,7 @@ func (c *Client) Call(ctx context.Context, peer, path string, request, response 
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusNotFound {
-		return fmt.Errorf("%w: %s answered %s: %w", fault.ErrUnknown, peer, resp.Status, ErrNoSuchCall)
+		return fmt.Errorf("%w: %s answered %s: %w", fault.ErrUnknown, peer, resp.Status, errNoSuchCall)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%w: %s answered %s", fault.ErrUnknown, peer, resp.Status)

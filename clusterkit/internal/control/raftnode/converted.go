@@ -10,13 +10,13 @@ import (
 // 0.0.1. That release checks no protocol version, but it refuses other clusters.
 const ConvertedSuffix = "/converted-from-d6d9e75"
 
-// ErrUnconverted is returned when a converted node connects to a peer that is not converted.
-var ErrUnconverted = errors.New("the node still runs release 0.0.1, or cannot run in a cluster that was converted from it")
+// errUnconverted is returned when a converted node connects to a peer that is not converted.
+var errUnconverted = errors.New("the node still runs release 0.0.1, or cannot run in a cluster that was converted from it")
 
 // refused returns the error for a peer's refusal of the greeting.
 func (g greeting) refused(reason string) error {
 	if uuid, converted := strings.CutSuffix(g.cluster, ConvertedSuffix); converted && strings.Contains(reason, "cluster "+uuid+",") {
-		return ErrUnconverted
+		return errUnconverted
 	}
 	return fmt.Errorf("refused: %s", reason)
 }
