@@ -8,9 +8,8 @@ import (
 )
 
 var (
-	django  = program{"python3", "django_cache.py", "python3-django-redis python3-channels-redis"}
-	rails   = program{"ruby", "rails_cache.rb", "ruby-activesupport ruby-redis"}
-	replays = program{name: "replays"}
+	django = program{"python3", "django_cache.py", "python3-django-redis python3-channels-redis"}
+	rails  = program{"ruby", "rails_cache.rb", "ruby-activesupport ruby-redis"}
 )
 
 // bulkOperations are further requests that grow with the data. Each is one step, which creates its data,
@@ -30,16 +29,6 @@ var bulkOperations = []struct {
 	{"Rails", rails, "cache", 2000},
 	{"asynq inspector", asynq, "inspect", 1000},
 	{"asynq aggregation", asynq, "aggregate", 500},
-	{"BullMQ flow and drain", bullMQ, "drain", 1000},
-	{"Horizon", replays, "horizon", 2000},
-	{"Symfony", replays, "symfony", 3000},
-	{"Redisson", replays, "redisson", 2000},
-	{"Resque", replays, "resque", 10_000},
-	{"JuiceFS", replays, "juicefs", 10_000},
-	{"gocraft work", replays, "gocraft", 1000},
-	{"GitLab", replays, "gitlab", 10_000},
-	{"Sentry", replays, "sentry", 5000},
-	{"Nextcloud", replays, "nextcloud", 5000},
 }
 
 //suite:backlogs

@@ -17,7 +17,7 @@ import (
 
 // program is a program in testdata.
 type program struct {
-	// interpreter runs the file called name. Without one, name is an argument of testdata/goprograms.
+	// interpreter runs the file called name. Without one, the program is testdata/goprograms.
 	interpreter, name string
 	// debian lists the packages that the program needs.
 	debian string
@@ -28,7 +28,7 @@ type program struct {
 func (p program) command(t *testing.T) []string {
 	t.Helper()
 	if p.interpreter == "" {
-		return []string{buildGoPrograms(t), p.name}
+		return []string{buildGoPrograms(t)}
 	}
 	if !*all {
 		t.Skip("make campaigns SUITE=backlogs runs this library")

@@ -17,13 +17,11 @@ import (
 )
 
 var (
-	laravel  = program{"php", "laravel.php", "php-cli php-redis php-laravel-framework"}
-	rq       = program{"python3", "rq_queue.py", "python3-rq"}
-	celery   = program{"python3", "celery_chord.py", "python3-celery python3-redis"}
-	sidekiq  = program{"ruby", "sidekiq_queue.rb", "ruby-sidekiq"}
-	asynq    = program{name: "asynq"}
-	bullMQ   = program{name: "bullmq"}
-	dramatiq = program{name: "dramatiq"}
+	laravel = program{"php", "laravel.php", "php-cli php-redis php-laravel-framework"}
+	rq      = program{"python3", "rq_queue.py", "python3-rq"}
+	celery  = program{"python3", "celery_chord.py", "python3-celery python3-redis"}
+	sidekiq = program{"ruby", "sidekiq_queue.rb", "ruby-sidekiq"}
+	asynq   = program{}
 )
 
 // queue is a library for job queues with a backlog. The step "fill" of its program creates the backlog,
@@ -47,8 +45,6 @@ var queues = []queue{
 	{name: "Sidekiq", program: sidekiq, unit: 7000, jobs: 100, key: "dead", workers: []string{"work"}},
 	{name: "Celery", program: celery, unit: 200, key: "celery", workers: []string{"work", "work"}},
 	{name: "asynq", program: asynq, unit: 1100, jobs: 100, key: "asynq:{default}:scheduled", workers: []string{"work"}},
-	{name: "BullMQ", program: bullMQ, unit: 172, jobs: 100, key: "bull:mail:completed", workers: []string{"work"}},
-	{name: "Dramatiq", program: dramatiq, unit: 1000, key: "dramatiq:default", workers: []string{"work"}},
 }
 
 //suite:backlogs

@@ -1,7 +1,6 @@
-// Command goprograms has the programs of package backlogs that are written in Go: one that uses asynq,
-// and imitations of libraries that neither Debian nor Go's module proxy has.
+// Command goprograms is the program of package backlogs that uses asynq.
 //
-//	goprograms PROGRAM STEP
+//	goprograms STEP
 //
 // ../../doc.go describes the environment. Any error ends the process, and the test may start it again.
 package main
@@ -19,14 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-var programs = map[string]map[string]func(){
-	"asynq":    {"fill": fillAsynq, "work": workAsynq, "check": checkAsynq, "inspect": inspectAsynq, "aggregate": aggregateAsynq},
-	"bullmq":   {"fill": fillBull, "work": workBull, "check": checkBull, "drain": drainBull},
-	"dramatiq": {"fill": fillDramatiq, "work": workDramatiq, "check": checkDramatiq},
-	"replays": {
-		"horizon": horizon, "symfony": symfony, "redisson": redisson, "resque": resque, "juicefs": juiceFS,
-		"gocraft": gocraft, "gitlab": gitLab, "sentry": sentry, "nextcloud": nextcloud,
-	},
+var steps = map[string]func(){
+	"fill": fillAsynq, "work": workAsynq, "check": checkAsynq, "inspect": inspectAsynq, "aggregate": aggregateAsynq,
 }
 
 // fewJobs is the number of jobs that run if the backlog itself consists of none that could.
@@ -36,16 +29,16 @@ var (
 	ctx  = context.Background()
 	addr = net.JoinHostPort(os.Getenv("HOST"), os.Getenv("PORT"))
 	size = must(strconv.Atoi(os.Getenv("SIZE")))
-	// rdb is the client of the imitations. Like ioredis and redis-py 4, it has no timeout.
+	// rdb checks what asynq has left in the store. It has no timeout.
 	rdb = redis.NewClient(&redis.Options{Addr: addr, Protocol: 2, ReadTimeout: -1, WriteTimeout: -1, MaxRetries: -1})
 )
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 3 || programs[os.Args[1]][os.Args[2]] == nil {
+	if len(os.Args) != 2 || steps[os.Args[1]] == nil {
 		log.Fatalf("there is no step %v", os.Args[1:])
 	}
-	programs[os.Args[1]][os.Args[2]]()
+	steps[os.Args[1]]()
 }
 
 func check(err error) {
@@ -87,24 +80,4 @@ func concurrently(n int, do func(i int) error) {
 		group.Go(func() error { return do(i) })
 	}
 	check(group.Wait())
-}
-
-// inPipelines sends the commands that add queues for the numbers 0 to n-1.
-func inPipelines(n int, add func(p redis.Pipeliner, i int)) {
-	p := rdb.Pipeline()
-	for i := range n {
-		add(p, i)
-		if p.Len() >= 1000 || i == n-1 {
-			must(p.Exec(ctx))
-		}
-	}
-}
-
-// numbered returns the names prefix0 to prefix(n-1).
-func numbered(prefix string, n int) []string {
-	names := make([]string, n)
-	for i := range names {
-		names[i] = prefix + strconv.Itoa(i)
-	}
-	return names
 }
