@@ -1,8 +1,9 @@
-// Package convict proves that the load tester finds the violations that it
-// looks for. Its tests run stores that are known to be wrong, and fail unless
-// the load tester convicts each of them. Examples are nodes with one broken
-// protocol rule, a configuration with a single copy, and Redis Cluster with its
-// asynchronous replication.
+// Package convict shows that the load tester finds violations in real processes. It runs Redis, whose
+// defaults are known to lose writes, and nodes with a broken rule. Redis without faults must pass,
+// which checks the model against a store that this project has not written.
+//
+// The simulators and the virtual campaigns cover the rules of the protocol at less cost, and the
+// tests of package check cover each kind of anomaly.
 //
 // The tests need the build tag "convict"; see make planted SUITE=processes.
 package convict

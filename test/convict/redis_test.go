@@ -3,11 +3,14 @@
 package convict
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -15,13 +18,15 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/faults/jobs"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/internal/measure/history"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 )
 
-// redisServers is a suspect that consists of redis-server processes: a cluster,
-// or a single server.
+// redisServers is a Redis Cluster, or a single server.
 type redisServers struct {
 	servers []*realredis.Server
 	// clustered is true if the servers form a cluster.
@@ -37,30 +42,31 @@ const (
 	redisNodes = 6
 	// standstill is longer than the time until a replica becomes the primary.
 	standstill = 5 * time.Second
+	// undisturbed is the time under load before and after a fault.
+	undisturbed = time.Second
+	opTimeout   = 3 * time.Second
 )
 
 // startRedis starts servers with the default settings, except for a shorter cluster-node-timeout.
-func startRedis(nodes int, act redisAct) func(*testing.T) suspect {
-	return func(t *testing.T) suspect {
-		c := &redisServers{clustered: nodes > 1, act: act}
-		for range nodes {
-			var settings []string
-			if c.clustered {
-				settings = append(realredis.ClusterSettings(t), "--cluster-node-timeout", "1500")
-			}
-			c.servers = append(c.servers, realredis.StartWithSnapshots(t, settings...))
-		}
+func startRedis(t *testing.T, nodes int, act redisAct) *redisServers {
+	c := &redisServers{clustered: nodes > 1, act: act}
+	for range nodes {
+		var settings []string
 		if c.clustered {
-			args := slices.Concat([]string{"--cluster", "create"}, c.redisAddrs(), []string{"--cluster-replicas", "1", "--cluster-yes"})
-			if out, err := exec.CommandContext(t.Context(), "redis-cli", args...).CombinedOutput(); err != nil {
-				t.Fatalf("redis-cli --cluster create: %v\n%s", err, out)
-			}
+			settings = append(realredis.ClusterSettings(t), "--cluster-node-timeout", "1500")
 		}
-		if err := c.heal(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		return c
+		c.servers = append(c.servers, realredis.StartWithSnapshots(t, settings...))
 	}
+	if c.clustered {
+		args := slices.Concat([]string{"--cluster", "create"}, c.redisAddrs(), []string{"--cluster-replicas", "1", "--cluster-yes"})
+		if out, err := exec.CommandContext(t.Context(), need.Program(t, "redis-cli"), args...).CombinedOutput(); err != nil {
+			t.Fatalf("redis-cli --cluster create: %v\n%s", err, out)
+		}
+	}
+	if err := c.heal(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return c
 }
 
 // ask connects to a server and returns the result of question.
@@ -99,7 +105,7 @@ func (c *redisServers) open(ctx context.Context) (target.Target, error) {
 	return target.Open(ctx, protocol, target.Options{Endpoints: c.redisAddrs(), Timeout: standstill + opTimeout})
 }
 
-func (c *redisServers) hurt(ctx context.Context, _ int) error {
+func (c *redisServers) hurt(ctx context.Context) error {
 	if err := sleep.ForCause(ctx, undisturbed); err != nil {
 		return err
 	}
@@ -110,6 +116,8 @@ func (c *redisServers) hurt(ctx context.Context, _ int) error {
 	}
 	return errors.New("no Redis server is a primary")
 }
+
+func spareRedis(context.Context, *realredis.Server) error { return nil }
 
 func restartRedis(_ context.Context, primary *realredis.Server) error {
 	primary.Restart()
@@ -134,8 +142,59 @@ func (c *redisServers) heal(ctx context.Context) error {
 	})
 }
 
-func (c *redisServers) finish(*check.Verdict) error { return nil }
-
 type silent struct{}
 
 func (silent) Printf(context.Context, string, ...any) {}
+
+// underLoad injects the fault and ends it, while load runs.
+func (c *redisServers) underLoad(t *testing.T, ctx context.Context, load func(context.Context)) {
+	loading, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	running.Go(func() { load(loading) })
+	must(t, "inject the fault", c.hurt(ctx))
+	must(t, "recover", c.heal(ctx))
+}
+
+// historyRound records the workloads of the load tester through a fault, and checks their history.
+func (c *redisServers) historyRound(t *testing.T, round int) *check.Verdict {
+	ctx, cancel := context.WithTimeout(t.Context(), roundTimeout)
+	defer cancel()
+	store, err := c.open(ctx)
+	must(t, "connect", err)
+	defer store.Close()
+	var lines bytes.Buffer
+	recorder := history.NewRecorder(&lines)
+	cfg := history.Defaults(store, fmt.Sprint("round-", round))
+	cfg.Clients = 5 * len(cfg.Workloads)
+	cfg.Keys = 4
+	cfg.Think = 2 * time.Millisecond
+	cfg.Seed = uint64(round)
+	cfg.Witnesses = target.EachNode(store)
+	load, err := history.New(cfg, store, recorder)
+	must(t, "prepare the load", err)
+	c.underLoad(t, ctx, load.Run)
+	unread := load.ReadBack(ctx)
+	must(t, "record", recorder.Close())
+	ops, err := history.Read(&lines)
+	must(t, "read the history", err)
+	v, err := check.History(ops, check.Options{})
+	must(t, "check the history", err)
+	v.AddUnread(unread)
+	return v
+}
+
+// queueRound runs producers and consumers through a fault, and accounts for each job.
+func (c *redisServers) queueRound(t *testing.T, round int) *check.Verdict {
+	ctx, cancel := context.WithTimeout(t.Context(), roundTimeout)
+	defer cancel()
+	nodes := jobs.NewNodes(c.redisAddrs)
+	defer nodes.Close()
+	load := jobs.New(fmt.Sprintf("round-%d/", round), nodes.Clients)
+	c.underLoad(t, ctx, func(loading context.Context) { load.Run(loading, uint64(round), 2*time.Millisecond) })
+	result := load.Finish(ctx)
+	v := &check.Verdict{OK: result.Acknowledged + result.Taken}
+	v.Add(result.Findings...)
+	return v
+}
