@@ -168,12 +168,13 @@ func (v *victim) suffer(t *testing.T, f fileFault) {
 		v.readBack()
 	}
 	v.supervise("verify the copies", v.verify)
-	crashes, err := check.CrashesFile(v.ID, v.LogFile)
+	log, err := check.ReadLogFile(v.ID, v.LogFile)
 	must(t, "read the log", err)
 	// Badger has no memtable after it has failed to create one. A reader may panic on that
 	// before the node has ended.
 	mayPanic := f.phase == serving && f.file == "memtable"
-	crashes, v.crashes = crashes[v.crashes:], len(crashes)
+	crashes := log.Crashes[v.crashes:]
+	v.crashes = len(log.Crashes)
 	for _, c := range crashes {
 		if strings.HasPrefix(c.Detail, "panic") && !mayPanic {
 			t.Errorf("the node ended with a %s", c.Detail)

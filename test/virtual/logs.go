@@ -89,11 +89,11 @@ func (l *logs) findings() []check.Finding {
 	var found []check.Finding
 	var tenures []check.Tenure
 	for run, p := range l.processes {
-		served, err := check.ReadTenures(p.node, bytes.NewReader(p.text.Bytes()))
+		log, err := check.ReadLog(p.node, bytes.NewReader(p.text.Bytes()))
 		if err != nil {
 			found = append(found, check.Finding{Kind: check.Undecided, Unit: p.node, Detail: err.Error()})
 		}
-		for _, tenure := range served {
+		for _, tenure := range log.Tenures {
 			tenure.Run = run
 			tenures = append(tenures, tenure)
 		}

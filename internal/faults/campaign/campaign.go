@@ -232,24 +232,16 @@ func (r *Result) judge(ctx context.Context, o Options, h *recording) error {
 	}
 	var tenures []check.Tenure
 	for node, file := range logs {
-		t, err := check.ReadTenuresFile(node, file)
+		log, err := check.ReadLogFile(node, file)
 		if err != nil {
 			return err
 		}
-		tenures = append(tenures, t...)
-		crashes, err := check.CrashesFile(node, file)
-		if err != nil {
-			return err
-		}
+		tenures = append(tenures, log.Tenures...)
 		if !r.mayEnd(node) {
-			r.Verdict.Add(crashes...)
-		}
-		contradictions, err := check.ContradictionsFile(node, file)
-		if err != nil {
-			return err
+			r.Verdict.Add(log.Crashes...)
 		}
 		if !r.hasLostDisk() {
-			r.Verdict.Add(contradictions...)
+			r.Verdict.Add(log.Contradictions...)
 		}
 	}
 	r.Epochs = len(tenures)

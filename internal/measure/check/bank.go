@@ -7,40 +7,38 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure/history"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 )
 
 // audits returns the answered reads of all accounts of a bank, and none for another unit.
-func (u *unit) audits() []*history.Operation {
-	if !slices.ContainsFunc(u.keys, history.IsAccount) {
+func (u *unit) audits() []model.Operation {
+	if !slices.ContainsFunc(u.keys(), history.IsAccount) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(u.ops), func(o *history.Operation) bool {
-		return o.Outcome != target.OK || !o.Op.IsRead() || len(o.Steps()) != len(u.keys)
-	})
+	return u.fullReads()
 }
 
-// balanced finds reads of all accounts of a bank whose total is not 0.
-func balanced(u *unit, report report) {
-	for _, o := range u.audits() {
-		var balances [][]byte
-		for i := range o.Steps() {
-			if r := o.Answer(i); r.Found {
-				balances = append(balances, r.Value)
+// checkTotals reports the audits whose total is not 0.
+func (u *unit) checkTotals() {
+	for _, audit := range u.audits() {
+		var balances []string
+		for _, step := range audit.Steps {
+			if step.Shown.Found {
+				balances = append(balances, step.Shown.Data)
 			}
 		}
 		if wrong := wrongTotal(balances); wrong != "" {
-			report(Unbalanced, "the read at %v shows %s", o.Call, wrong)
+			u.report(Unbalanced, "the read at %v shows %s", audit.Call, wrong)
 		}
 	}
 }
 
 // wrongTotal describes what is wrong with the balances of a bank. It returns "" if their
 // total is 0.
-func wrongTotal(balances [][]byte) string {
+func wrongTotal(balances []string) string {
 	total := int64(0)
 	for _, balance := range balances {
-		n, err := strconv.ParseInt(string(balance), 10, 64)
+		n, err := strconv.ParseInt(balance, 10, 64)
 		if err != nil {
 			return fmt.Sprintf("the balance %.40q, which is no number", balance)
 		}
@@ -53,13 +51,13 @@ func wrongTotal(balances [][]byte) string {
 }
 
 // Banks collects the balances in a copy of a store, such as a backup, by bank.
-type Banks map[string][][]byte
+type Banks map[string][]string
 
 // Add adds a key of the copy. It ignores keys that are no accounts.
 func (b Banks) Add(key string, value []byte) {
 	if history.IsAccount(key) {
 		bank := history.UnitOf(key)
-		b[bank] = append(b[bank], value)
+		b[bank] = append(b[bank], string(value))
 	}
 }
 

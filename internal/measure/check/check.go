@@ -1,17 +1,18 @@
 package check
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/anishathalye/porcupine"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure/history"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -51,81 +52,65 @@ func History(ops []history.Operation, o Options) (*Verdict, error) {
 			v.Unknown++
 		}
 	}
-	found := make([][]Finding, len(units))
-	errs := make([]error, len(units))
-	free := make(chan struct{}, runtime.GOMAXPROCS(0))
-	var running sync.WaitGroup
+	var checks errgroup.Group
+	checks.SetLimit(runtime.GOMAXPROCS(0))
 	for i, u := range units {
-		free <- struct{}{}
-		running.Go(func() {
-			found[i], errs[i] = u.check(o, i)
-			<-free
-		})
+		checks.Go(func() error { return u.check(o, i) })
 	}
-	running.Wait()
-	for i := range units {
-		if errs[i] != nil {
-			return nil, errs[i]
-		}
-		v.Add(found[i]...)
-		v.Audits += len(units[i].audits())
+	if err := checks.Wait(); err != nil {
+		return nil, err
+	}
+	for _, u := range units {
+		v.Add(u.found...)
+		v.Audits += len(u.audits())
 	}
 	v.Took = time.Since(begun)
 	return v, nil
 }
 
-// check looks for an order of the operations that explains the history of a
-// unit. It also runs checks of single properties, which describe what is wrong.
-func (u *unit) check(o Options, number int) ([]Finding, error) {
-	m, ops := model(u.keys), u.operations()
-	result := porcupine.CheckOperationsTimeout(m, ops, o.Timeout)
-	found := figures(u)
-	switch result {
-	case porcupine.Illegal:
-		found = append(found, Finding{Kind: NotLinearizable, Unit: u.name, Detail: fmt.Sprintf("no order of its %d operations explains them", len(u.ops))})
-	case porcupine.Unknown:
-		found = append(found, Finding{Kind: Undecided, Unit: u.name, Detail: fmt.Sprintf("the check of its %d operations did not finish within %v", len(u.ops), o.Timeout)})
+// check records the findings of a unit. It saves the history of a unit that has any.
+func (u *unit) check(o Options, number int) error {
+	switch err := model.Check(u.modelled, o.Timeout); {
+	case errors.Is(err, model.ErrUndecided):
+		u.nameAnomalies()
+		u.report(Undecided, "the check of its %d operations did not finish within %v", len(u.recorded), o.Timeout)
+	case err != nil:
+		u.nameAnomalies()
+		u.report(NotLinearizable, "no order of its %d operations explains them", len(u.recorded))
 	}
-	if len(found) == 0 || o.Dir == "" {
-		return found, nil
+	u.checkVersions()
+	u.checkTotals()
+	if len(u.found) == 0 || o.Dir == "" {
+		return nil
 	}
-	file, err := u.save(o, number, m, ops)
-	for i := range found {
-		found[i].File = file
+	file, err := u.save(o, number)
+	for i := range u.found {
+		u.found[i].File = file
 	}
-	return found, err
+	return err
 }
 
-// operations returns the history in the form that the linearizability checker
-// needs. It leaves out operations that certainly had no effect. Operations that
-// may still take effect last until the end.
-func (u *unit) operations() []porcupine.Operation {
-	end := int64(0)
-	for _, o := range u.ops {
-		end = max(end, int64(o.Call))
-		if o.Return != history.Forever {
-			end = max(end, int64(o.Return))
+// checkVersions checks that the store never returned one version with two values.
+func (u *unit) checkVersions() {
+	versions := model.Versions{}
+	for _, key := range u.keys() {
+		for _, a := range u.accesses[key] {
+			var err error
+			if a.did(model.Set) {
+				err = versions.Add(key, a.version, a.Data)
+			} else if a.did(model.Get) && a.Shown.Found {
+				err = versions.Add(key, a.version, a.Shown.Data)
+			}
+			if err != nil {
+				u.report(Corrupt, "%v", err)
+			}
 		}
 	}
-	clients := map[int]int{}
-	var ops []porcupine.Operation
-	for _, o := range u.ops {
-		if o.Outcome == target.Failed {
-			continue
-		}
-		id, ok := clients[o.Client]
-		if !ok {
-			id = len(clients)
-			clients[o.Client] = id
-		}
-		ops = append(ops, porcupine.Operation{ClientId: id, Input: o, Call: int64(o.Call), Return: min(int64(o.Return), end+1)})
-	}
-	return ops
 }
 
 // save writes the history of a unit, and a drawing of the part that can be
 // explained. It returns the path of both files without the extension.
-func (u *unit) save(o Options, number int, m porcupine.Model, ops []porcupine.Operation) (string, error) {
+func (u *unit) save(o Options, number int) (string, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return "", err
 	}
@@ -136,15 +121,10 @@ func (u *unit) save(o Options, number int, m porcupine.Model, ops []porcupine.Op
 		return '_'
 	}, u.name)
 	path := filepath.Join(o.Dir, fmt.Sprintf("%d-%s", number, name[:min(len(name), maxName)]))
-	all := make([]history.Operation, len(u.ops))
-	for i, op := range u.ops {
-		all[i] = *op
-	}
-	if err := history.WriteFile(path+".jsonl", all); err != nil {
+	if err := history.WriteFile(path+".jsonl", u.recorded); err != nil {
 		return "", err
 	}
-	_, info := porcupine.CheckOperationsVerbose(m, ops, o.Timeout)
-	return path, porcupine.VisualizePath(m, info, path+".html")
+	return path, model.Draw(path+".html", u.modelled, o.Timeout)
 }
 
 const maxName = 80

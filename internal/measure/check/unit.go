@@ -7,102 +7,114 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure/history"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
 // unit is the history of one key, or of a group of keys.
 type unit struct {
 	name string
-	keys []string
-	// ops are in the order of their calls.
-	ops []*history.Operation
+	// recorded has the operations in the order of their calls, and modelled the same for the model.
+	recorded []history.Operation
+	modelled []model.Operation
+	// accesses has the steps of those operations by their keys.
+	accesses map[string][]access
+	found    []Finding
 }
 
 // access is the part of an operation that concerns one key.
 type access struct {
+	*model.Step
 	*history.Operation
-	step   target.Op
-	answer target.Result
+	outcome model.Outcome
+	// version is that of the value that the step has read or written, or "".
+	version string
 }
 
 // split divides a history into units, sorted by name.
 func split(ops []history.Operation) ([]*unit, error) {
+	var all []history.Operation
+	for _, o := range ops {
+		all = append(all, singles(o)...)
+	}
+	slices.SortStableFunc(all, func(a, b history.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	units := map[string]*unit{}
-	add := func(o *history.Operation) error {
-		name := o.Unit()
-		u := units[name]
-		if u == nil {
-			u = &unit{name: name}
-			units[name] = u
+	for i := range all {
+		name := all[i].Unit()
+		if units[name] == nil {
+			units[name] = &unit{name: name, accesses: map[string][]access{}}
 		}
-		for _, step := range o.Steps() {
-			if _, ok := effect(cell{}, step, nil); !ok {
-				return fmt.Errorf("operation %s at %v cannot be checked", step.Kind, o.Call)
-			}
-			if history.UnitOf(step.Key) != name {
-				return fmt.Errorf("the batch at %v has keys of different units", o.Call)
-			}
-			if !slices.Contains(u.keys, step.Key) {
-				u.keys = append(u.keys, step.Key)
-			}
-		}
-		u.ops = append(u.ops, o)
-		return nil
-	}
-	for i := range ops {
-		for _, o := range singles(&ops[i]) {
-			if err := add(o); err != nil {
-				return nil, err
-			}
+		if err := units[name].add(&all[i]); err != nil {
+			return nil, err
 		}
 	}
-	sorted := slices.SortedFunc(maps.Values(units), func(a, b *unit) int { return cmp.Compare(a.name, b.name) })
-	for _, u := range sorted {
-		slices.Sort(u.keys)
-		slices.SortStableFunc(u.ops, func(a, b *history.Operation) int { return cmp.Compare(a.Call, b.Call) })
-	}
-	return sorted, nil
+	return slices.SortedFunc(maps.Values(units), func(a, b *unit) int { return cmp.Compare(a.name, b.name) }), nil
 }
 
 // singles splits a read of many keys into reads of one key each, because it is
 // not atomic. It drops an empty batch.
-func singles(o *history.Operation) []*history.Operation {
+func singles(o history.Operation) []history.Operation {
 	switch {
 	case o.Op.Kind.IsAtomic() && len(o.Op.Ops) == 0:
 		return nil
 	case o.Op.Kind != target.MGet:
-		return []*history.Operation{o}
+		return []history.Operation{o}
 	}
-	reads := make([]*history.Operation, len(o.Op.Ops))
+	var reads []history.Operation
 	for i, op := range o.Op.Ops {
-		read := *o
-		read.Op, read.Result = op, target.Result{}
+		read := o
+		read.Op = op
+		read.Result = target.Result{}
 		if i < len(o.Result.Results) {
 			read.Result = o.Result.Results[i]
 		}
-		reads[i] = &read
+		reads = append(reads, read)
 	}
 	return reads
 }
 
-// accesses returns all accesses to a key.
-func (u *unit) accesses(key string) []access {
-	var all []access
-	for _, o := range u.ops {
-		for i, step := range o.Steps() {
-			if step.Key == key {
-				all = append(all, access{o, step, o.Answer(i)})
-			}
-		}
+func (u *unit) add(o *history.Operation) error {
+	m, err := modelled(o)
+	if err != nil {
+		return err
 	}
-	return all
+	for i, step := range o.Steps() {
+		if history.UnitOf(step.Key) != u.name {
+			return fmt.Errorf("the batch at %v has keys of different units", o.Call)
+		}
+		a := access{Step: &m.Steps[i], Operation: o, outcome: m.Outcome, version: o.Answer(i).Version}
+		u.accesses[step.Key] = append(u.accesses[step.Key], a)
+	}
+	u.recorded = append(u.recorded, *o)
+	u.modelled = append(u.modelled, m)
+	return nil
 }
 
-// gone returns the kind of finding for a read that misses an acknowledged
-// write. After the load has ended, such a write is lost.
-func (a access) gone() Kind {
-	if a.Final {
-		return Lost
+func (u *unit) keys() []string { return slices.Sorted(maps.Keys(u.accesses)) }
+
+// report records a finding.
+func (u *unit) report(kind Kind, format string, args ...any) {
+	u.found = append(u.found, Finding{Kind: kind, Unit: u.name, Detail: fmt.Sprintf(format, args...)})
+}
+
+// fullReads returns the successful operations that read all keys of the unit.
+func (u *unit) fullReads() (reads []model.Operation) {
+	for i, o := range u.recorded {
+		if o.Outcome == target.OK && o.Op.IsRead() && len(o.Steps()) == len(u.accesses) {
+			read := u.modelled[i]
+			read.Steps = read.Steps[:len(u.accesses)] // without the surplus of a scan
+			reads = append(reads, read)
+		}
 	}
-	return Stale
+	return reads
+}
+
+// did reports whether the access has certainly executed an action.
+func (a access) did(action model.Action) bool {
+	return a.Action == action && a.outcome == model.Succeeded
+}
+
+// mayHaveDone reports whether the access has executed an action, or may have.
+func (a access) mayHaveDone(action model.Action) bool {
+	return a.Action == action && (a.outcome == model.Succeeded || a.outcome == model.Unknown)
 }

@@ -1,8 +1,6 @@
-// Package check decides whether the recorded history of a store is correct. It
-// checks that the history is linearizable. A transaction is one operation on a group
-// of keys, so a linearizable history of the group is strictly serializable. The package
-// also finds writes that were lost or duplicated, and reads that were stale, torn or
-// made up.
+// Package check decides whether a recorded run of a store is correct. It checks the history of each
+// key or group of keys with package model, and names the anomaly in one that is not linearizable.
+// It also checks the logs of the nodes, and compares their replicas.
 package check
 
 import (

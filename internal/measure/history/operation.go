@@ -4,16 +4,16 @@
 package history
 
 import (
-	"math"
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
 // Forever is the return time of an operation of unknown outcome, because it may
 // take effect at any later time.
-const Forever = time.Duration(math.MaxInt64)
+const Forever = model.Forever
 
 // Operation is one operation as its client saw it.
 type Operation struct {

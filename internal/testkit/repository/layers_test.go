@@ -69,6 +69,7 @@ func layers() []layer {
 		{"replicated", []string{"replicated", "internal/engine", "internal/degraded", "internal/migration", "internal/peer", "clusterkit"}},
 
 		{"internal/measure", toolFolders},
+		{"internal/measure/model", nil},
 		{"internal/faults", toolFolders},
 		{"internal/localcluster", toolFolders},
 
@@ -78,7 +79,7 @@ func layers() []layer {
 		{store + "core", inStore("core", "disk", "wire")},
 		{store + "feature", inStore("feature", "core", "disk", "wire")},
 		{store + "serve", []string{store + "serve", store + "feature", store + "core", store + "wire", "kvstore/api", "clusterkit"}},
-		{store + "sim", []string{store + "sim", store + "core", store + "wire", "kvstore/api", "internal/engine/partition", "internal/testkit/schedule"}},
+		{store + "sim", []string{store + "sim", store + "core", store + "wire", "kvstore/api", "internal/engine/partition", "internal/measure/model", "internal/testkit/schedule"}},
 		{store + "storetest", append(inStore("serve", "feature", "core", "disk", "wire"), "internal/testkit")},
 		{store + "testworld", []string{"kvstore", "clusterkit", "internal/testkit"}},
 		{store + "scenarios", nil},

@@ -7,14 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -309,7 +307,7 @@ func (c *cluster) checkBackups(lsns map[write]uint64) {
 // operation of unknown outcome. A scan counts as one read of each key.
 func (c *cluster) checkOrder(executed map[*operation]*attempt) {
 	var ops []model.Operation
-	add := func(o *operation) { ops = append(ops, o.modelled()) }
+	add := func(o *operation) { ops = append(ops, c.modelled(o)) }
 	for _, o := range c.history {
 		switch a := executed[o]; {
 		case a != nil && o.outcome == model.Unknown:
@@ -326,8 +324,8 @@ func (c *cluster) checkOrder(executed map[*operation]*attempt) {
 			add(o)
 		}
 	}
-	if r := c.modelStore().Serializable(ops); r != porcupine.Ok {
+	if err := model.Check(ops, searchTimeout); err != nil {
 		c.print(c.keys)
-		c.violate(Serializability, "history of %d operations: %s", len(ops), r)
+		c.violate(Serializability, "history of %d operations: %v", len(ops), err)
 	}
 }

@@ -6,11 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 // heal ends all faults: every node runs and every link works. stayAway may keep
@@ -145,7 +143,7 @@ func (w *world) checkEnd() {
 // checkVersions checks that clients never saw one version of a key with two
 // values.
 func (w *world) checkVersions() {
-	values := map[seen]string{}
+	versions := model.Versions{}
 	for _, o := range w.history {
 		if o.outcome != model.Succeeded {
 			continue
@@ -156,14 +154,12 @@ func (w *world) checkVersions() {
 			if s.Op == api.OpSet {
 				value = string(s.Value)
 			}
-			if r.Version == "" || s.Op == api.OpExpire {
+			if s.Op == api.OpExpire {
 				continue
 			}
-			at := seen{r.Version, string(s.Key)}
-			if before, ok := values[at]; ok && before != value {
-				w.violate(Versions, "version %s of key %q is %q and %q", r.Version, s.Key, before, value)
+			if err := versions.Add(string(s.Key), r.Version, value); err != nil {
+				w.violate(Versions, "%v", err)
 			}
-			values[at] = value
 		}
 	}
 }
@@ -184,18 +180,15 @@ func (w *world) checkHistory() {
 		var ops []model.Operation
 		for _, o := range w.history {
 			if o.unit == u && !o.stale {
-				ops = append(ops, o.modelled())
+				ops = append(ops, w.modelled(o))
 			}
 		}
-		if r := w.modelStore().Linearizable(ops, u.expires); r != porcupine.Ok {
+		if err := model.Check(ops, searchTimeout); err != nil {
 			w.print(u)
-			w.violate(Linearizability, "history of the %s (%d operations): %s", u.name, len(ops), r)
+			w.violate(Linearizability, "history of the %s (%d operations): %v", u.name, len(ops), err)
 		}
 	}
 }
-
-// modelStore returns the model of a store with the clocks of this run.
-func (w *world) modelStore() model.Store { return model.Store{ExpiryWindow: w.expiryWindow} }
 
 // useStaleReads moves the end of each write that a stale read has seen to the
 // end of that read at the latest. The write was executed by then, so every

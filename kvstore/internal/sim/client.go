@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -49,17 +49,6 @@ type operation struct {
 	call, end time.Duration
 }
 
-// modelled returns what the model needs to know about the operation.
-func (o *operation) modelled() model.Operation {
-	return model.Operation{
-		Steps:   o.steps,
-		Outcome: o.outcome,
-		Results: o.results,
-		Call:    o.call,
-		End:     o.end,
-	}
-}
-
 func (o *operation) isRead() bool {
 	for i := range o.steps {
 		if o.steps[i].Op != api.OpGet {
@@ -72,7 +61,7 @@ func (o *operation) isRead() bool {
 // String describes the operation and its answer.
 func (o *operation) String() string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "%12v - %12v %s", o.call, o.end, [...]string{"succeeded", "refused", "unknown", "not executed"}[o.outcome])
+	fmt.Fprintf(&s, "%12v - %12v %s", o.call, o.end, o.outcome)
 	if o.stale {
 		s.WriteString(" stale")
 	}

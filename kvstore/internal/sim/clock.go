@@ -1,6 +1,10 @@
 package sim
 
-import "time"
+import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
+)
 
 // skew is the maximum error of a clock's rate: rho in the design.
 const skew = 0.01
@@ -37,13 +41,16 @@ func (n *node) observe(ms uint64) {
 	}
 }
 
-// expiryWindow returns the earliest time at which a value may have expired, and
-// the time by which it must have. The value was written between call and end,
-// with a time to live of ttl. The window allows for the largest difference
-// between clocks.
-func (w *world) expiryWindow(call, end, ttl time.Duration) (may, must time.Duration) {
+// expiryWindow returns the time in which a value expires. The value was written
+// between call and end, with a time to live of ttl. The window allows for the
+// largest difference between clocks.
+func (w *world) expiryWindow(call, end, ttl time.Duration) model.Window {
 	const rounded = 3 * time.Millisecond
 	apart := 2*w.plan.apart + rounded
 	drift := func(at time.Duration) time.Duration { return time.Duration(2 * skew * float64(at+ttl)) }
-	return call + ttl - apart - drift(call+ttl), end + ttl + apart + drift(end+ttl)
+	window := model.Window{May: call + ttl - apart - drift(call+ttl), Must: forever}
+	if end != forever {
+		window.Must = end + ttl + apart + drift(end+ttl)
+	}
+	return window
 }

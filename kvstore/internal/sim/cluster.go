@@ -7,14 +7,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 const (
 	// maxPartitions is the upper limit of Options.Partitions.
 	maxPartitions = 4
 	// keysEach is the number of keys in a partition.
-	keysEach = model.MaxKeys / maxPartitions
+	keysEach = 2
 )
 
 // cluster runs transactions over several partitions. Each partition is a world with the real

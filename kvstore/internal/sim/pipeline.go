@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 )
 
 // This file has pipelines of two writes in different partitions. A real node orders them if it leads both.

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 

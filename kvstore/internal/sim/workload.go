@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 // unit is a group of keys that operations use together. Its history is checked
@@ -22,8 +21,14 @@ type unit struct {
 	expires bool
 }
 
-// step is one command of an operation. Its Cell is the index of the key in its unit.
-type step = model.Step
+// step is one command of an operation.
+type step struct {
+	api.Command
+	// Cell is the index of the key in its unit.
+	Cell int
+	// Expect is the value at the version that the condition names.
+	Expect string
+}
 
 // drawUnits draws the units that clients use in a run. There are only a few, so
 // that each of them sees many operations.

@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/schedule"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 // Options configure a run.

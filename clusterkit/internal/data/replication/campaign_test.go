@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anishathalye/porcupine"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
@@ -52,7 +52,7 @@ func TestADBSurvivesRandomFaults(t *testing.T) {
 			t.Logf("%+v", s)
 			inWorld(t, s, func(w *world) {
 				c := &campaign{world: w, random: random, began: time.Now(), calls: semaphore.NewWeighted(clients)}
-				c.history.byKey = map[string][]porcupine.Operation{}
+				c.history.byKey = map[string][]model.Operation{}
 				c.run(seed)
 			})
 		})
@@ -119,10 +119,7 @@ func (c *campaign) run(seed uint64) {
 
 	c.settle()
 	for _, key := range slices.Sorted(maps.Keys(c.history.byKey)) {
-		c.history.record(c.t, key, func(op *operation) error {
-			op.reads, op.seen = true, c.get("node-1", key)
-			return nil
-		})
+		c.history.record(c.t, func() (model.Step, error) { return readStep(key, c.get("node-1", key)), nil })
 	}
 	c.history.check(c.t)
 	c.expect("node-1", coldKey, "intact")
@@ -213,7 +210,8 @@ func (c *campaign) keepCalling(running context.Context, random *rand.Rand) {
 		ctx, cancel := context.WithCancel(c.t.Context())
 		timer := time.AfterFunc(patience, cancel)
 		age := random.IntN([]int{2, 2, 30}[random.IntN(3)])
-		c.history.record(c.t, keyOf(max(0, c.newestKey()-age)), func(op *operation) error { return call(ctx, db, op, random) })
+		key := keyOf(max(0, c.newestKey()-age))
+		c.history.record(c.t, func() (model.Step, error) { return call(ctx, db, key, random) })
 		c.calls.Release(1)
 		timer.Stop()
 		cancel()
@@ -221,24 +219,28 @@ func (c *campaign) keepCalling(running context.Context, random *rand.Rand) {
 	}
 }
 
-func call(ctx context.Context, db *clusterkit.DB, op *operation, random *rand.Rand) error {
+// call makes a random call for a key, and returns what it has tried.
+func call(ctx context.Context, db *clusterkit.DB, key string, random *rand.Rand) (model.Step, error) {
+	write := model.Step{Key: key, Action: model.Delete}
 	if random.IntN(3) > 0 {
-		op.written = fmt.Sprint(random.Uint32())
+		write = model.Step{Key: key, Action: model.Set, Data: fmt.Sprint(random.Uint32())}
 	}
-	item := clusterkit.Item{Key: op.key, Value: []byte(op.written), Deleted: op.written == ""}
+	item := clusterkit.Item{Key: key, Value: []byte(write.Data), Deleted: write.Action == model.Delete}
 	switch random.IntN(4) {
 	case 0:
-		op.writes = true
-		return db.Write(ctx, item)
+		return write, db.Write(ctx, item)
 	case 1:
-		return db.Update(ctx, op.key, func(old clusterkit.Item, _ bool) (clusterkit.Item, error) {
-			op.reads, op.writes, op.seen = true, true, string(old.Value)
+		tried := model.Step{Key: key} // an update writes nothing before it has read
+		err := db.Update(ctx, key, func(old clusterkit.Item, _ bool) (clusterkit.Item, error) {
+			tried = write
+			tried.If = model.IfEqual
+			tried.Expect = valueOf(string(old.Value))
 			return item, nil
 		})
+		return tried, err
 	default:
-		read, _, err := db.Read(ctx, op.key)
-		op.reads, op.seen = true, string(read.Value)
-		return err
+		read, _, err := db.Read(ctx, key)
+		return readStep(key, string(read.Value)), err
 	}
 }
 

@@ -2,87 +2,75 @@ package replication_test
 
 import (
 	"errors"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"github.com/anishathalye/porcupine"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 )
 
-// operation is one call for a key. All written values are unique, and "" stands for no value.
-type operation struct {
-	key           string
-	reads, writes bool
-	// seen is the value that it has read, and written the one that it has written.
-	seen, written string
-	unknown       bool
-}
-
-// register is the model of one key. An operation with an unknown outcome never returns, so it can be
-// ordered after all others if it had no effect.
-var register = porcupine.Model{
-	Init: func() any { return "" },
-	Step: func(state, input, _ any) (bool, any) {
-		op := input.(operation)
-		switch {
-		case op.reads && op.seen != state:
-			return op.unknown, state
-		case op.writes:
-			return true, op.written
-		default:
-			return true, state
-		}
-	},
-}
-
+// history has the calls of a campaign, each with one step. All written values are unique.
 type history struct {
 	// clock orders the calls and returns, which may share one instant of virtual time.
 	clock atomic.Int64
 
-	mu                              sync.Mutex
-	byKey                           map[string][]porcupine.Operation
-	succeeded, unknown, notExecuted int
+	mu       sync.Mutex
+	byKey    map[string][]model.Operation
+	outcomes [model.NotExecuted + 1]int
 }
 
-// record makes a call, which fills in the operation.
-func (h *history) record(t *testing.T, key string, call func(op *operation) error) {
-	op := operation{key: key}
-	began := h.clock.Add(1)
-	err := call(&op)
-	ended := h.clock.Add(1)
+func (h *history) now() time.Duration { return time.Duration(h.clock.Add(1)) }
 
+// valueOf returns the value of the model for data of a campaign, in which "" stands for no value.
+func valueOf(data string) model.Value { return model.Value{Found: data != "", Data: data} }
+
+func readStep(key, seen string) model.Step {
+	return model.Step{Key: key, Shows: model.ValueBefore, Shown: valueOf(seen)}
+}
+
+// record makes a call, which returns what it has tried.
+func (h *history) record(t *testing.T, call func() (model.Step, error)) {
+	began := h.now()
+	step, err := call()
+	op := model.Operation{Call: began, Return: h.now(), Steps: []model.Step{step}}
+	switch unknown := errors.Is(err, clusterkit.ErrUnknown); {
+	case err == nil:
+	case unknown == errors.Is(err, clusterkit.ErrUnavailable), unknown && step.Action == model.Get:
+		t.Errorf("%+v has an error of the wrong kind: %v", step, err)
+		return
+	case unknown:
+		op.Outcome = model.Unknown
+		op.Return = model.Forever
+	default:
+		op.Outcome = model.NotExecuted
+	}
+	h.add(op)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	op.unknown = errors.Is(err, clusterkit.ErrUnknown)
-	switch {
-	case err == nil:
-		h.succeeded++
-	case op.unknown == errors.Is(err, clusterkit.ErrUnavailable), op.unknown && !op.writes:
-		t.Errorf("%+v has an error of the wrong kind: %v", op, err)
-	case op.unknown:
-		h.unknown++
-		ended = math.MaxInt64
-	default:
-		h.notExecuted++
-		return
-	}
-	h.byKey[key] = append(h.byKey[key], porcupine.Operation{Input: op, Call: began, Return: ended})
+	h.outcomes[op.Outcome]++
+}
+
+func (h *history) add(op model.Operation) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	key := op.Steps[0].Key
+	h.byKey[key] = append(h.byKey[key], op)
 }
 
 func (h *history) check(t *testing.T) {
-	t.Logf("%d operations have succeeded, %d have an unknown outcome, and %d were not executed", h.succeeded, h.unknown, h.notExecuted)
-	if h.succeeded < 100 {
+	t.Logf("%d operations have succeeded, %d have an unknown outcome, and %d were not executed",
+		h.outcomes[model.Succeeded], h.outcomes[model.Unknown], h.outcomes[model.NotExecuted])
+	if h.outcomes[model.Succeeded] < 100 {
 		t.Error("too few operations have succeeded")
 	}
 	for key, operations := range h.byKey {
-		if !porcupine.CheckOperations(register, withoutUnobserved(operations)) {
-			t.Errorf("the history of %s is not linearizable", key)
+		if err := model.Check(withoutUnobserved(operations), 0); err != nil {
+			t.Errorf("the history of %s is not linearizable: %v", key, err)
 			for _, op := range operations {
-				t.Logf("%d to %d: %+v", op.Call, op.Return, op.Input)
+				t.Logf("%d to %d: %v", op.Call, op.Return, &op)
 			}
 		}
 	}
@@ -90,16 +78,20 @@ func (h *history) check(t *testing.T) {
 
 // withoutUnobserved drops the operations with an unknown outcome that cannot explain any read. That
 // does not change the verdict, but each of them would double the time of the search.
-func withoutUnobserved(operations []porcupine.Operation) []porcupine.Operation {
+func withoutUnobserved(operations []model.Operation) []model.Operation {
 	seen := map[string]bool{}
-	for _, recorded := range operations {
-		if op := recorded.Input.(operation); op.reads {
-			seen[op.seen] = true
+	for _, op := range operations {
+		switch step := op.Steps[0]; {
+		case op.Outcome == model.NotExecuted:
+		case step.If == model.IfEqual:
+			seen[step.Expect.Data] = true
+		case step.Shows == model.ValueBefore:
+			seen[step.Shown.Data] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(operations), func(recorded porcupine.Operation) bool {
-		op := recorded.Input.(operation)
-		changesNothing := op.reads && op.seen == op.written
-		return op.unknown && (!seen[op.written] || changesNothing)
+	return slices.DeleteFunc(slices.Clone(operations), func(op model.Operation) bool {
+		step := op.Steps[0]
+		changesNothing := step.If == model.IfEqual && step.Expect.Data == step.Data
+		return op.Outcome == model.Unknown && (!seen[step.Data] || changesNothing)
 	})
 }

@@ -7,10 +7,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 )
 
 // fixedKeys is the number of keys that exist throughout a campaign. They fill more than the first pages.
@@ -69,7 +68,7 @@ type checkedScan struct {
 	// pause is how long the loop waits at its first item.
 	pause time.Duration
 	// called is the time of the history at which the scan began.
-	called int64
+	called time.Duration
 }
 
 // run reports whether the scan has reached its end.
@@ -78,7 +77,7 @@ func (s *checkedScan) run(ctx context.Context, db *clusterkit.DB, end string) bo
 	if len(s.fixed) > 0 {
 		keys.Start = s.fixed[0]
 	}
-	s.called = s.history.clock.Add(1)
+	s.called = s.history.now()
 	for item, err := range db.Scan(ctx, keys) {
 		if err != nil {
 			if !errors.Is(err, clusterkit.ErrUnavailable) || errors.Is(err, clusterkit.ErrUnknown) {
@@ -123,10 +122,7 @@ func (s *checkedScan) passMissing(end string) {
 }
 
 func (s *checkedScan) recordNext(seen string) {
-	op := operation{key: s.changing[0], reads: true, seen: seen}
+	read := readStep(s.changing[0], seen)
 	s.changing = s.changing[1:]
-	h := &s.history
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.byKey[op.key] = append(h.byKey[op.key], porcupine.Operation{Input: op, Call: s.called, Return: h.clock.Add(1)})
+	s.history.add(model.Operation{Call: s.called, Return: s.history.now(), Steps: []model.Step{read}})
 }

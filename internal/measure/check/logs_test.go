@@ -18,7 +18,8 @@ time=2026-01-02T15:04:08.000Z level=INFO msg=serving partition=3 epoch=5
 `
 
 func TestEpochs(t *testing.T) {
-	one, err := ReadTenures("node-1", strings.NewReader(log1))
+	log, err := ReadLog("node-1", strings.NewReader(log1))
+	one := log.Tenures
 	if err != nil || !slices.Equal(one, []Tenure{{"node-1", 1, 3, 1}, {"node-1", 1, 4, 1}, {"node-1", 2, 3, 5}}) {
 		t.Fatalf("%+v, %v", one, err)
 	}
@@ -37,7 +38,7 @@ func TestEpochs(t *testing.T) {
 			t.Errorf("%s: %v", tc.name, found)
 		}
 	}
-	if _, err := ReadTenures("node-1", strings.NewReader("level=INFO msg=serving partition=3\n")); err == nil {
+	if _, err := ReadLog("node-1", strings.NewReader("level=INFO msg=serving partition=3\n")); err == nil {
 		t.Error("a line without an epoch was read")
 	}
 }
@@ -48,8 +49,8 @@ func TestCrashes(t *testing.T) {
 		"": 0, stops: 1, stops + stops: 2, "panic: x\n\ngoroutine 1 [running]:\n": 1, "fatal error: x\n": 1,
 		`level=INFO msg="panic: no"` + "\n": 0, "level=INFO msg=stopping\n": 0,
 	} {
-		if found, err := Crashes("node-1", strings.NewReader(log)); err != nil || len(found) != want {
-			t.Errorf("%q: %v, %v", log, found, err)
+		if read, err := ReadLog("node-1", strings.NewReader(log)); err != nil || len(read.Crashes) != want {
+			t.Errorf("%q: %v, %v", log, read.Crashes, err)
 		}
 	}
 }
