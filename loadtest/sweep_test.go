@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -31,7 +32,7 @@ func TestSweepUsage(t *testing.T) {
 func TestSweepMeasuresARealCluster(t *testing.T) {
 	short.Skip(t)
 	if runtime.GOOS != "linux" {
-		t.Skip("the sweep reads /proc")
+		need.Missing(t, "the sweep reads /proc")
 	}
 	// A series of one point cannot have a cliff, so the speed of the machine does not matter.
 	args := strings.Fields("sweep --apis http --axes depth --depths 10 --rtt 0 --duration 30ms --env PARTITION_COUNT=3")

@@ -21,6 +21,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
@@ -44,7 +45,7 @@ func newContainers(t *testing.T) containers {
 	t.Helper()
 	supported, err := exec.Command("docker", "info", "--format", "{{.MemoryLimit}}").Output()
 	if err != nil || strings.TrimSpace(string(supported)) != "true" {
-		t.Skip("needs Docker, with support for memory limits")
+		need.Missing(t, "the benchmark needs Docker, with support for memory limits")
 	}
 	c := containers{t: t, image: fmt.Sprintf("clusterkit-bulk-%x", rand.Uint64()), dir: t.TempDir()}
 	archive := filepath.Join(c.dir, "image.tar")

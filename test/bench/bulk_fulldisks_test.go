@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/faults/disk"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -57,9 +58,7 @@ func TestFourthNodeRelievesFullDisks(t *testing.T) {
 // newDisks returns a file system for each node, by its ID.
 func newDisks(t *testing.T, nodes int) map[string]*disk.Disk {
 	t.Helper()
-	if why := disk.Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, disk.Lacks(t.Context()))
 	disks := map[string]*disk.Disk{}
 	for i := range nodes {
 		d, err := disk.New(t.Context(), t.TempDir(), t.TempDir(), diskBytes)

@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -111,9 +112,7 @@ func (b *testbed) roles() *client.Status {
 }
 
 func (b *testbed) skipWithout(means nemesis.Means) {
-	if why := b.processes.Lacks(means); why != "" {
-		b.t.Skip(why)
-	}
+	need.Met(b.t, b.processes.Lacks(means))
 }
 
 // nodeFault is a fault of the victim. It lasts from the call of begin to that of end.

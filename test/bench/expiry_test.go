@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -68,19 +66,14 @@ func TestExpiryWave(t *testing.T) {
 // setMillion writes a million keys in batches. ttl returns the TTL of each.
 func setMillion(t *testing.T, ctx context.Context, c *client.Client, prefix string, ttl func() time.Duration) {
 	const batch = 500
-	var all errgroup.Group
-	all.SetLimit(8)
-	for b := range million / batch {
-		all.Go(func() error {
-			commands := make([]api.Command, batch)
-			for i := range commands {
-				commands[i] = api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "%s{%d}%d", prefix, b, i), Value: []byte("value"), TTL: ttl().Milliseconds()}
-			}
-			_, err := c.Batch(ctx, commands...)
-			return err
-		})
-	}
-	must(t, "set", all.Wait())
+	must(t, "set", bench.Each(ctx, 8, million/batch, func(ctx context.Context, _, b int) error {
+		commands := make([]api.Command, batch)
+		for i := range commands {
+			commands[i] = api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "%s{%d}%d", prefix, b, i), Value: []byte("value"), TTL: ttl().Milliseconds()}
+		}
+		_, err := c.Batch(ctx, commands...)
+		return err
+	}))
 }
 
 // registry registers services, and notes when a watch hears of their expiry.

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
@@ -95,13 +93,8 @@ func keysOfPartitions(count int) []string {
 
 func writeAll(t *testing.T, ctx context.Context, kv *client.Client, keys []string) {
 	t.Helper()
-	var writers errgroup.Group
-	writers.SetLimit(64)
-	for _, key := range keys {
-		writers.Go(func() error {
-			_, err := kv.Set(ctx, key, []byte("value"))
-			return err
-		})
-	}
-	must(t, "write", writers.Wait())
+	must(t, "write", bench.Each(ctx, 64, len(keys), func(ctx context.Context, _, i int) error {
+		_, err := kv.Set(ctx, keys[i], []byte("value"))
+		return err
+	}))
 }

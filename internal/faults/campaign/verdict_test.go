@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/faults/backups"
 	"github.com/skshohagmiah/clusterkit/internal/faults/jobs"
 	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 )
@@ -29,7 +30,7 @@ func outage(from, to float64) load.Outage {
 func passing() *Result {
 	r := &Result{
 		Began: start, Elapsed: time.Minute, Seed: 7, Budget: 5 * time.Second, Partitions: 16, Epochs: 20,
-		Load:    &load.Result{Writes: load.Counts{OK: 1}, Start: start, Verified: 10},
+		Load:    &load.Result{Writes: bench.Counts{OK: 1}, Start: start, Verified: 10},
 		Verdict: &check.Verdict{OK: 100, Commits: 10, Audits: 5},
 		Backups: &backups.Series{Complete: 1, Banks: 2},
 		Queues:  &jobs.Result{Acknowledged: 3, Taken: 3},

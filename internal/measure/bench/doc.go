@@ -2,8 +2,10 @@
 // microbenchmarks. It knows no store and no protocol.
 //
 //   - A [Loop] decides when requests start: in a closed loop, or at the fixed rate of an open loop.
-//   - A [Load] runs clients in such a loop. It measures their throughput, their [Latencies] and
-//     the CPU time of the servers.
+//     [Repeat] and [Each] are short forms of the closed loop.
+//   - A [Recorder] collects the outcomes and the [Latencies] of the requests.
+//   - A [Load] runs clients in a loop with a recorder. It measures their throughput and the CPU time
+//     of the servers.
 //   - [Alternate] orders the runs of a comparison, so that a drift in the machine's speed favors no side.
 //   - A [Table] collects the results of the runs, and prints their medians and ratios.
 //

@@ -39,8 +39,8 @@ func (l *Latencies) Merge(other Latencies) {
 	l.histogram.Merge(other.histogram)
 }
 
-// Reset empties the histogram, and keeps its memory.
-func (l *Latencies) Reset() {
+// reset empties the histogram, and keeps its memory.
+func (l *Latencies) reset() {
 	if l.histogram != nil {
 		l.histogram.Reset()
 	}

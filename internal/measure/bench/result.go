@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Counts has the numbers of operations of a [Load].
-type Counts struct {
+// Totals has the numbers of operations of a [Load].
+type Totals struct {
 	// Measured is the number of operations that succeeded in the measured time.
 	Measured int
 	// Acknowledged and Failed also include the warm-up and the last responses.
@@ -16,7 +16,7 @@ type Counts struct {
 }
 
 // Add adds the operations of other.
-func (c *Counts) Add(other Counts) {
+func (c *Totals) Add(other Totals) {
 	c.Measured += other.Measured
 	c.Acknowledged += other.Acknowledged
 	c.Failed += other.Failed
@@ -25,14 +25,13 @@ func (c *Counts) Add(other Counts) {
 
 // Result is the result of one run of a [Load].
 type Result struct {
-	Counts
+	Totals
 	// Latency covers the requests that succeeded after the warm-up. A pipeline is one request.
 	// In an open loop, the latency counts from the time when a request was due.
 	Latency Summary
 	// Elapsed is the measured time.
 	Elapsed time.Duration
 	// ServerCPU is the CPU time of [Load].Servers in seconds, and GeneratorCPU that of this process.
-	// Both are 0 without servers.
 	ServerCPU, GeneratorCPU float64
 }
 

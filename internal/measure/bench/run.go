@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
@@ -39,6 +37,8 @@ type Load struct {
 	Servers []int
 	// Timeline, if not nil, records each successful request.
 	Timeline *Timeline
+	// OnMeasuring, if not nil, is called when the warm-up ends.
+	OnMeasuring func()
 
 	// sleep is the [Loop].Sleep of tests on virtual time.
 	sleep func(time.Duration)
@@ -51,7 +51,7 @@ func (l Load) For(ctx context.Context, warmUp, duration time.Duration) (Result, 
 	if !l.ToCompletion {
 		_ = sleep.For(ctx, warmUp) // the result reports the cause
 	}
-	run.BeginMeasuring()
+	run.beginMeasuring()
 	_ = sleep.For(ctx, duration)
 	return run.Stop()
 }
@@ -61,7 +61,7 @@ func (l Load) For(ctx context.Context, warmUp, duration time.Duration) (Result, 
 func (l Load) During(ctx context.Context, disturb func()) (result Result, err error) {
 	run := l.Start(ctx)
 	defer func() { result, err = run.Stop() }()
-	run.BeginMeasuring()
+	run.beginMeasuring()
 	disturb()
 	return result, err
 }
@@ -73,33 +73,25 @@ type Run struct {
 	ctx  context.Context
 	// stop is closed when the measured time ends, and done when all clients have returned.
 	stop, done chan struct{}
-	// measuring is set when the warm-up ends. began and cpuBefore are from that moment.
-	measuring atomic.Bool
+	recorder   Recorder
+	// warmUp is nil until the warm-up ends. began and cpuBefore are from that moment.
+	warmUp    *Statistics
 	began     time.Time
 	cpuBefore cpuSample
-	tallies   [tallies]tally
-}
 
-// tallies is the number of histograms of a run. One for all clients would make them wait for
-// its lock, and one for each client would take too much memory.
-const tallies = 16
-
-// tally is what some of the clients have done.
-type tally struct {
-	mu sync.Mutex
-	Counts
-	latencies Latencies
+	failed     sync.Once
+	firstError error
 }
 
 // Start starts the warm-up. The caller must call [Run.Stop] or [Run.Wait].
 func (l Load) Start(ctx context.Context) *Run {
 	r := &Run{load: l, ctx: ctx, stop: make(chan struct{}), done: make(chan struct{})}
 	if l.ToCompletion {
-		r.BeginMeasuring()
+		r.beginMeasuring()
 	}
 	senders := make([]Sender, len(l.Clients))
 	for i, client := range l.Clients {
-		senders[i] = r.sender(client, &r.tallies[i%tallies])
+		senders[i] = r.sender(i, client)
 	}
 	go func() {
 		defer close(r.done)
@@ -108,41 +100,35 @@ func (l Load) Start(ctx context.Context) *Run {
 	return r
 }
 
-// sender returns a sender that counts the requests of a client in t.
-func (r *Run) sender(client Client, t *tally) Sender {
+// sender returns a sender that records the requests of the client with a number.
+func (r *Run) sender(number int, client Client) Sender {
 	return func(_ uint64, due time.Time) bool {
 		operations, err := client()
 		ended := time.Now()
-		t.mu.Lock()
-		defer t.mu.Unlock()
 		if err != nil {
-			t.Add(Counts{Failed: operations, FirstError: err})
+			r.recorder.Record(number, Counts{Failed: int64(operations)}, 0)
+			r.failed.Do(func() { r.firstError = err })
 			return !errors.Is(err, ErrBroken) && r.ctx.Err() == nil
 		}
-		t.Acknowledged += operations
+		r.recorder.Record(number, Counts{OK: int64(operations)}, ended.Sub(due))
 		if r.load.Timeline != nil {
 			r.load.Timeline.add(due, ended)
-		}
-		if !r.measuring.Load() {
-			return true
-		}
-		// A request that ends after the measured time has a latency too, or a starving client would not show.
-		t.latencies.Record(ended.Sub(due))
-		if r.load.ToCompletion || !isClosed(r.stop) {
-			t.Measured += operations
 		}
 		return true
 	}
 }
 
-// BeginMeasuring ends the warm-up, unless it has ended already.
-func (r *Run) BeginMeasuring() {
-	if r.measuring.Load() {
+// beginMeasuring ends the warm-up, unless it has ended already.
+func (r *Run) beginMeasuring() {
+	if r.warmUp != nil {
 		return
+	}
+	if r.load.OnMeasuring != nil {
+		r.load.OnMeasuring()
 	}
 	r.cpuBefore = sampleCPU(r.load.Servers)
 	r.began = time.Now()
-	r.measuring.Store(true)
+	r.warmUp = r.recorder.Cut()
 }
 
 // Wait is like [Run.Stop], but first waits until all clients of a closed loop have returned [ErrBroken].
@@ -154,23 +140,26 @@ func (r *Run) Wait() (Result, error) {
 // Stop ends the measured time, and waits for the requests in flight. It returns an error if the
 // context of the run has ended, or if the CPU time of a server is unknown.
 func (r *Run) Stop() (Result, error) {
-	r.BeginMeasuring()
+	r.beginMeasuring()
 	close(r.stop)
 	if r.load.ToCompletion {
 		<-r.done
 	}
 	result := Result{Elapsed: time.Since(r.began)}
+	all := r.recorder.Cut()
+	result.Measured = int(all.OK)
 	cpu := sampleCPU(r.load.Servers)
 	result.ServerCPU = cpu.servers - r.cpuBefore.servers
 	result.GeneratorCPU = cpu.generator - r.cpuBefore.generator
-	<-r.done
 
-	var latencies Latencies
-	for i := range r.tallies {
-		result.Add(r.tallies[i].Counts)
-		latencies.Merge(r.tallies[i].latencies)
-	}
-	result.Latency = latencies.Summary()
+	// A request that ends after the measured time has a latency too, or a starving client would not show.
+	<-r.done
+	all.Merge(r.recorder.Cut())
+	result.Latency = all.Latencies.Summary()
+	all.Add(r.warmUp.Counts)
+	result.Acknowledged = int(all.OK)
+	result.Failed = int(all.Failed)
+	result.FirstError = r.firstError
 	return result, cmp.Or(context.Cause(r.ctx), r.cpuBefore.err, cpu.err)
 }
 
@@ -181,10 +170,6 @@ type cpuSample struct {
 }
 
 func sampleCPU(servers []int) cpuSample {
-	if len(servers) == 0 {
-		return cpuSample{}
-	}
-	ofServers, errServers := CPUSeconds(servers...)
-	ofGenerator, errGenerator := CPUSeconds(os.Getpid())
-	return cpuSample{servers: ofServers, generator: ofGenerator, err: cmp.Or(errServers, errGenerator)}
+	seconds, err := CPUSeconds(servers...)
+	return cpuSample{servers: seconds, generator: OwnCPU().Seconds(), err: err}
 }

@@ -40,8 +40,8 @@ func TestOnlyRequestsOfTheMeasuredTimeMakeTheRate(t *testing.T) {
 			return step.operations, step.err
 		}
 		got, err := Load{Clients: []Client{client}}.For(t.Context(), time.Second, 2*time.Second)
-		want := Counts{Measured: 10, Acknowledged: 1011, Failed: 100, FirstError: rejected}
-		if err != nil || got.Counts != want || got.Rate() != 5 {
+		want := Totals{Measured: 10, Acknowledged: 1011, Failed: 100, FirstError: rejected}
+		if err != nil || got.Totals != want || got.Rate() != 5 {
 			t.Errorf("%+v, %v; want %+v at a rate of 5", got, err, want)
 		}
 		if got.Latency.Max.Round(time.Second) != time.Minute || got.Latency.P50.Round(time.Second) != time.Second {

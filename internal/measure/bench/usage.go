@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -29,6 +30,13 @@ func CPUSeconds(pids ...int) (float64, error) {
 		total += stat.CPUTime() + float64(stat.CUTime+stat.CSTime)/ticksPerSecond
 	}
 	return total, nil
+}
+
+// OwnCPU returns the CPU time that this process has used. Unlike [CPUSeconds], it needs no /proc.
+func OwnCPU() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails only for invalid arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // Memory is what some processes have in RAM together, in bytes.

@@ -121,7 +121,6 @@ func TestRightStores(t *testing.T) {
 		fault  intercept
 	}{
 		{"always answers", nil, right},
-		{"with a rate", func(c *history.Config) { c.Rate = 20_000 }, right},
 		{"a single key that is never changed", func(c *history.Config) { c.Keys, c.PerKey = 1, 1<<30 }, right},
 		{"loses requests and answers", nil, func(op target.Op, execute execute) (target.Result, error) {
 			if lost.Add(1)%2 == 0 {

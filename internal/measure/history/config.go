@@ -21,12 +21,9 @@ type Config struct {
 	// Clients is the maximum number of operations in flight.
 	Clients int
 	// Think is the average pause of a client between an answer and its next
-	// operation. It has no effect if Rate is set.
+	// operation.
 	Think time.Duration
-	// Rate is the number of operations to start per second, at equal intervals, as
-	// long as a client is idle. With 0, each client sets its own pace.
-	Rate float64
-	// Pause, if set, replaces Think and Rate. It returns when a client may begin its next
+	// Pause, if set, replaces Think. It returns when a client may begin its next
 	// operation, or when the context ends.
 	Pause func(ctx context.Context, rng *rand.Rand) `json:"-"`
 	// Witnesses has a target for each node, or is empty. After each write, its keys are read through some of
@@ -105,7 +102,6 @@ func (c Config) Validate(t target.Target) error {
 	reject(len(c.Workloads) == 0, "workloads is empty: use some of: %s", strings.Join(Workloads(), ", "))
 	reject(c.Clients < len(c.Workloads), "clients is %d: use at least one for each of the %d workloads", c.Clients, len(c.Workloads))
 	reject(c.Think < 0, "think is %v: use 0 or more", c.Think)
-	reject(c.Rate < 0, "rate is %v: use a positive rate, or 0 for no limit", c.Rate)
 	reject(c.Keys < 1, "keys is %d: use at least 1", c.Keys)
 	reject(c.PerKey < 1, "per key is %d: use at least 1", c.PerKey)
 	reject(c.Prefix == "" || strings.ContainsAny(c.Prefix, "{}"+memberMark), "prefix is %q: it must not be empty, or contain braces or #", c.Prefix)

@@ -5,9 +5,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
@@ -37,7 +39,6 @@ func New(cfg Config, t target.Target, r *Recorder) (*Load, error) {
 
 // Run runs operations until ctx ends, and then waits for those in flight.
 func (l *Load) Run(ctx context.Context) {
-	pace := newPace(l.cfg)
 	// Transactions are slower and use only some keys of a unit, so they need more clients to collide.
 	shares := slices.Clone(l.units)
 	for _, us := range l.units {
@@ -45,59 +46,58 @@ func (l *Load) Run(ctx context.Context) {
 			shares = append(shares, us)
 		}
 	}
-	var clients sync.WaitGroup
-	for i := range l.cfg.Clients {
-		c := &client{
-			load: l, units: shares[i%len(shares)],
-			rng: rand.New(rand.NewPCG(l.cfg.Seed, uint64(i))),
-		}
-		c.renew()
-		clients.Go(func() {
-			for pace.wait(ctx, c.rng) {
-				c.operate(ctx)
-			}
-		})
+	clients := make([]*client, l.cfg.Clients)
+	for i := range clients {
+		clients[i] = &client{load: l, units: shares[i%len(shares)], rng: rand.New(rand.NewPCG(l.cfg.Seed, uint64(i)))}
+		clients[i].renew()
 	}
+	var witnesses sync.WaitGroup
 	for _, w := range l.witnesses {
-		clients.Go(func() { w.run(ctx, l.record) })
+		witnesses.Go(func() { w.run(ctx, l.record) })
 	}
-	clients.Wait()
+	bench.Repeat(ctx, len(clients), func(i int) {
+		l.pause(ctx, clients[i].rng)
+		if ctx.Err() == nil {
+			clients[i].operate(ctx)
+		}
+	})
+	witnesses.Wait()
+}
+
+// pause waits until a client may begin its next operation, or until ctx ends.
+func (l *Load) pause(ctx context.Context, rng *rand.Rand) {
+	switch {
+	case l.cfg.Pause != nil:
+		l.cfg.Pause(ctx, rng)
+	case l.cfg.Think > 0:
+		_ = sleep.For(ctx, time.Duration(rng.Int64N(int64(2*l.cfg.Think))))
+	}
 }
 
 // ReadBack reads everything that may have been written, and returns how many
 // units it could not read. It retries each read until there is an answer or ctx
 // ends. Call it after Run has returned and the store has recovered.
 func (l *Load) ReadBack(ctx context.Context) (unread int) {
-	todo := make(chan target.Op)
-	var (
-		readers sync.WaitGroup
-		mu      sync.Mutex
-	)
-	for range l.cfg.Clients {
-		readers.Go(func() {
-			id := l.record.NewClient()
-			for op := range todo {
-				if !l.readUnit(ctx, id, op) {
-					mu.Lock()
-					unread++
-					mu.Unlock()
-				}
-			}
-		})
-	}
+	var reads []target.Op
 	for _, us := range l.units {
 		for _, u := range us.used() {
-			todo <- us.workload.last(u)
+			reads = append(reads, us.workload.last(u))
 		}
 	}
-	close(todo)
-	readers.Wait()
-	return unread
+	var answered atomic.Int64
+	_ = bench.Each(ctx, l.cfg.Clients, len(reads), func(ctx context.Context, _, i int) error {
+		if l.readUnit(ctx, reads[i]) {
+			answered.Add(1)
+		}
+		return nil
+	})
+	return len(reads) - int(answered.Load())
 }
 
 const readAgainAfter = 20 * time.Millisecond
 
-func (l *Load) readUnit(ctx context.Context, client int, op target.Op) bool {
+func (l *Load) readUnit(ctx context.Context, op target.Op) bool {
+	client := l.record.NewClient()
 	for ctx.Err() == nil {
 		o := Operation{Client: client, Op: op, Final: true}
 		if do(ctx, l.target, l.record, &o); o.Outcome == target.OK {

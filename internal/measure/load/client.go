@@ -24,9 +24,13 @@ type client struct {
 	gap          time.Duration
 }
 
-func newClient(l *load, id int) *client {
-	pcg := rand.NewPCG(0, 0)
-	return &client{load: l, id: id, pcg: pcg, random: rand.New(pcg)}
+func (l *load) newClients() []*client {
+	clients := make([]*client, l.Clients)
+	for id := range clients {
+		pcg := rand.NewPCG(0, 0)
+		clients[id] = &client{load: l, id: id, pcg: pcg, random: rand.New(pcg)}
+	}
+	return clients
 }
 
 // do executes operation i of the load, which was due at intended.

@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"sync"
-	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
@@ -100,17 +97,11 @@ func (l *load) capacity() float64 {
 	probe := &load{Config: l.Config, store: target.NewMemory(), keys: newKeys("probe", l.Keys), chooser: newChooser(l.distribution(), l.Keys)}
 	probe.keys.inserted.Store(uint64(l.Keys))
 	probe.begin()
-	var next atomic.Uint64
-	var clients sync.WaitGroup
-	for i := range l.Clients {
-		clients.Go(func() {
-			c := newClient(probe, i)
-			for n := next.Add(1); n <= probes; n = next.Add(1) {
-				c.do(context.Background(), n, time.Now())
-			}
-		})
-	}
-	clients.Wait()
+	clients := probe.newClients()
+	_ = bench.Each(context.Background(), len(clients), probes, func(ctx context.Context, client, number int) error {
+		clients[client].do(ctx, uint64(number), time.Now())
+		return nil
+	})
 	return probes / max(1e-9, time.Since(probe.start).Seconds())
 }
 
@@ -133,13 +124,4 @@ func (l *load) generator(o offer, elapsed, processor time.Duration) Generator {
 	sent, due := float64(o.Sent), float64(o.Sent+o.Unsent)
 	g.judge(l.Rate*sent/max(1, due)*o.OnTime, l.capacity)
 	return g
-}
-
-// processorTime returns the processor time that this process has used.
-func processorTime() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -56,30 +55,15 @@ const concurrentDeletes = 64
 // the first key that it cannot delete within timeout. It reports whether the range was already
 // empty, as it is with a mistyped run ID.
 func (r KeyRange) Delete(ctx context.Context, store target.Target, timeout time.Duration) (wasEmpty bool, err error) {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	var next atomic.Uint64
 	var found atomic.Bool
-	var workers sync.WaitGroup
-	for range concurrentDeletes {
-		workers.Go(func() {
-			for ctx.Err() == nil {
-				number := next.Add(1) - 1
-				if number >= uint64(r.Count) {
-					return
-				}
-				key := numberedKey(r.RunID, number)
-				if !found.Load() && mayExist(ctx, store, key) {
-					found.Store(true)
-				}
-				if err := deleteKey(ctx, store, key, timeout); err != nil {
-					fail(err)
-				}
-			}
-		})
-	}
-	workers.Wait()
-	return !found.Load(), context.Cause(ctx)
+	err = bench.Each(ctx, concurrentDeletes, r.Count, func(ctx context.Context, _, number int) error {
+		key := numberedKey(r.RunID, uint64(number))
+		if !found.Load() && mayExist(ctx, store, key) {
+			found.Store(true)
+		}
+		return deleteKey(ctx, store, key, timeout)
+	})
+	return !found.Load(), err
 }
 
 // mayExist reports false only if the store confirms that the key is missing.

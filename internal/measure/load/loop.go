@@ -20,11 +20,10 @@ type offer struct {
 // send runs the clients until stop is closed. Operations in flight at the end are
 // completed, unless ctx ends too.
 func (l *load) send(ctx context.Context, stop <-chan struct{}) offer {
-	clients := make([]*client, l.Clients)
+	clients := l.newClients()
 	senders := make([]bench.Sender, l.Clients)
-	for i := range clients {
-		clients[i] = newClient(l, i)
-		senders[i] = clients[i].sender(ctx, stop)
+	for i, c := range clients {
+		senders[i] = c.sender(ctx, stop)
 	}
 	loop := bench.Loop{Rate: l.Rate, Ramp: l.Ramp, End: l.Ramp + l.Warmup + l.Duration, Sleep: l.pause}
 	o := offer{Offer: loop.Run(ctx, l.start, stop, senders)}

@@ -3,6 +3,8 @@ package load
 import (
 	"fmt"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 // Result is the result of a run.
@@ -20,11 +22,11 @@ type Result struct {
 	Measured time.Duration `json:"measured_ns"`
 	// Operations has the figures for each operation. All has the figures for all
 	// of them, and Writes for those that write.
-	Operations map[Operation]*Statistics `json:"operations"`
-	All        Statistics                `json:"all"`
-	Writes     Counts                    `json:"writes"`
-	Intervals  []Interval                `json:"intervals"`
-	Generator  Generator                 `json:"generator"`
+	Operations map[Operation]*bench.Statistics `json:"operations"`
+	All        bench.Statistics                `json:"all"`
+	Writes     bench.Counts                    `json:"writes"`
+	Intervals  []Interval                      `json:"intervals"`
+	Generator  Generator                       `json:"generator"`
 	// Outages has the longest outages first.
 	Outages []Outage `json:"outages"`
 	// ClientGap is the longest time in which no write of one particular client
@@ -52,9 +54,9 @@ func (r *Result) collect(l *load, o offer, processor time.Duration) {
 		}
 	}
 	for operation, s := range r.Operations {
-		r.All.merge(s)
+		r.All.Merge(s)
 		if operation.writes() {
-			r.Writes.add(s.Counts)
+			r.Writes.Add(s.Counts)
 		}
 	}
 	r.Outages = l.availability.outages()

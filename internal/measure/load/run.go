@@ -97,7 +97,7 @@ func run(ctx context.Context, cfg Config, store target.Target, wait func(context
 
 // measure keeps the store under load until wait returns.
 func (l *load) measure(ctx context.Context, r *Result, wait func(context.Context)) {
-	cpu := processorTime()
+	cpu := bench.OwnCPU()
 	l.begin()
 	stop := make(chan struct{})
 	watching := make(chan struct{})
@@ -111,7 +111,7 @@ func (l *load) measure(ctx context.Context, r *Result, wait func(context.Context
 	clients.Wait()
 	close(watching)
 	watcher.Wait()
-	r.collect(l, offered, processorTime()-cpu)
+	r.collect(l, offered, bench.OwnCPU()-cpu)
 }
 
 // begin resets the clock and the figures of the load.
@@ -306,46 +306,36 @@ func (l *load) verify(ctx context.Context) (verified, unreadable int) {
 // each calls do for all keys, from as many goroutines as there are clients. It
 // returns how many calls returned true.
 func (l *load) each(phase Phase, do func(number uint64, k *ledger) bool) int {
-	var (
-		next, done atomic.Int64
-		clients    sync.WaitGroup
-		total      = int64(l.keys.len())
-	)
+	var done atomic.Int64
+	total := int(l.keys.len())
 	end := make(chan struct{})
 	var watcher sync.WaitGroup
 	if l.Progress != nil {
-		watcher.Go(func() {
-			ticker := time.NewTicker(time.Second)
-			defer ticker.Stop()
-			before := 0
-			for {
-				select {
-				case <-ticker.C:
-					p := Progress{Phase: phase, Keys: int(done.Load()), AllKeys: int(total)}
-					if p.Keys == before {
-						p.Failure = l.recorder.lastFailed()
-					}
-					before = p.Keys
-					l.Progress(p)
-				case <-end:
-					return
-				}
-			}
-		})
+		watcher.Go(func() { l.tellKeys(end, Progress{Phase: phase, AllKeys: total}, &done) })
 	}
-	for range l.Clients {
-		clients.Go(func() {
-			for i := next.Add(1) - 1; i < total; i = next.Add(1) - 1 {
-				if do(uint64(i), l.keys.at(uint64(i))) {
-					done.Add(1)
-				}
-			}
-		})
-	}
-	clients.Wait()
+	// do has its own timeout, after which it must still see the remaining keys.
+	_ = bench.Each(context.Background(), l.Clients, total, func(_ context.Context, _, number int) error {
+		if do(uint64(number), l.keys.at(uint64(number))) {
+			done.Add(1)
+		}
+		return nil
+	})
 	close(end)
 	watcher.Wait()
 	return int(done.Load())
+}
+
+// tellKeys reports the number of keys that are done each second, until end is closed.
+func (l *load) tellKeys(end <-chan struct{}, p Progress, done *atomic.Int64) {
+	for bench.Wait(end, time.Second) {
+		before := p.Keys
+		p.Keys = int(done.Load())
+		p.Failure = nil
+		if p.Keys == before {
+			p.Failure = l.recorder.lastFailed()
+		}
+		l.Progress(p)
+	}
 }
 
 // refusedPause is how long a client waits after an operation that was not

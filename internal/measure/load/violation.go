@@ -2,6 +2,7 @@ package load
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -71,18 +72,8 @@ func (v *Violations) add(one Violation) {
 	if v.Counts[one.Kind] > keptViolations {
 		return
 	}
-	at := 0
-	for at < len(v.First) && rank(v.First[at].Kind) <= rank(one.Kind) {
-		at++
-	}
-	v.First = append(v.First[:at:at], append([]Violation{one}, v.First[at:]...)...)
-}
-
-func rank(k Kind) int {
-	for i, kind := range kindsOfViolations {
-		if kind == k {
-			return i
-		}
-	}
-	return len(kindsOfViolations)
+	v.First = append(v.First, one)
+	slices.SortStableFunc(v.First, func(a, b Violation) int {
+		return slices.Index(kindsOfViolations, a.Kind) - slices.Index(kindsOfViolations, b.Kind)
+	})
 }

@@ -206,7 +206,7 @@ func durationCheck(name, label string, got, limit time.Duration) Check {
 	}
 }
 
-func errorRateCheck(all load.Counts, limit float64) Check {
+func errorRateCheck(all bench.Counts, limit float64) Check {
 	failed := all.Failed + all.Unknown
 	share := float64(failed) / max(1, float64(all.Total()))
 	c := Check{

@@ -56,13 +56,13 @@ func (r *Report) WriteHTML(w io.Writer) error {
 type row struct {
 	Name string
 	Rate float64
-	load.Counts
+	bench.Counts
 	bench.Summary
 }
 
 func (r *Report) rows() []row {
 	var rows []row
-	add := func(name string, s *load.Statistics) {
+	add := func(name string, s *bench.Statistics) {
 		rows = append(rows, row{name, r.Load.Rate(s.OK), s.Counts, s.Latencies.Summary()})
 	}
 	for _, o := range load.Operations {

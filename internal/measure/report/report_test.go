@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
@@ -213,7 +214,7 @@ func TestASlowWriteIsNotReportedAsAStall(t *testing.T) {
 		{150 * time.Millisecond, 1, true},
 		{longStall, 0, true},
 	} {
-		r := Report{Load: &load.Result{Outages: []load.Outage{{To: tc.stall}}, Writes: load.Counts{Failed: tc.failed}}}
+		r := Report{Load: &load.Result{Outages: []load.Outage{{To: tc.stall}}, Writes: bench.Counts{Failed: tc.failed}}}
 		var text strings.Builder
 		if err := r.WriteText(&text); err != nil {
 			t.Fatal(err)
@@ -226,7 +227,7 @@ func TestASlowWriteIsNotReportedAsAStall(t *testing.T) {
 }
 
 func TestAnInconclusiveRunFails(t *testing.T) {
-	served := load.Statistics{Counts: load.Counts{OK: 1}}
+	served := bench.Statistics{Counts: bench.Counts{OK: 1}}
 	for want, result := range map[string]*load.Result{
 		"no operation succeeded":             {Verified: 3},
 		"1 of 3 keys could not be read back": {All: served, Verified: 2, Unreadable: 1},

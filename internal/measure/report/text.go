@@ -70,7 +70,7 @@ func (r *Report) writeTable(w io.Writer) error {
 	fmt.Fprintln(w)
 	t := tabwriter.NewWriter(w, 0, 0, 3, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(t, "\tops/s\tok\tfailed\tunknown\tmean\tp50\tp90\tp99\tp99.9\tmax\t")
-	row := func(name string, s *load.Statistics) {
+	row := func(name string, s *bench.Statistics) {
 		f := s.Latencies.Summary()
 		fmt.Fprintf(t, "%s\t%.0f\t%d\t%d\t%d\t%v\t%v\t%v\t%v\t%v\t%v\t\n", name, l.Rate(s.OK), s.OK, s.Failed, s.Unknown,
 			bench.Round(f.Mean), bench.Round(f.P50), bench.Round(f.P90), bench.Round(f.P99), bench.Round(f.P999), bench.Round(f.Max))

@@ -6,9 +6,7 @@ package measure
 import (
 	"fmt"
 	"sync/atomic"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
@@ -34,7 +32,6 @@ func Clients(b *testing.B, clients, operations int, do func(client, call int) er
 			return operations, nil
 		})
 	}
-	before := cpu(b)
 	b.ReportAllocs()
 	b.ResetTimer()
 	result, err := load.Start(b.Context()).Wait()
@@ -45,14 +42,5 @@ func Clients(b *testing.B, clients, operations int, do func(client, call int) er
 	b.ReportMetric(result.Rate(), "ops/s")
 	b.ReportMetric(float64(result.Latency.P50.Microseconds()), "p50-us")
 	b.ReportMetric(float64(result.Latency.P99.Microseconds()), "p99-us")
-	b.ReportMetric(result.Per100k((cpu(b) - before).Seconds()), "cpu-s/100k")
-}
-
-func cpu(b *testing.B) time.Duration {
-	b.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	b.ReportMetric(result.Per100k(result.GeneratorCPU), "cpu-s/100k")
 }

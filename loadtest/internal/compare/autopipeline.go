@@ -40,25 +40,19 @@ func newAutoPipeliner(ctx context.Context, r routes, cmd command) (*autoPipeline
 	return p, nil
 }
 
-func (p *autoPipeliner) caller(ctx context.Context, cmd command, keys *keySpace) caller {
-	if cmd == set {
-		values := keys.newValueBuffer()
-		return func() (int, error) {
-			key := keys.random()
-			return 1, p.primaries[p.routes.of(key)].Set(ctx, key, values.of(key), 0).Err()
-		}
-	}
-	return func() (int, error) {
-		key := keys.random()
-		value, err := p.primaries[p.routes.of(key)].Get(ctx, key).Result()
-		switch {
-		case err == nil:
-			return 1, checkValue(keys, key, value)
-		case errors.Is(err, redis.Nil):
-			return 1, errMissing
-		default:
-			return 1, err
-		}
+func (p *autoPipeliner) set(ctx context.Context, key string, value []byte) error {
+	return p.primaries[p.routes.of(key)].Set(ctx, key, value, 0).Err()
+}
+
+func (p *autoPipeliner) checkGet(ctx context.Context, keys *keySpace, key string) error {
+	value, err := p.primaries[p.routes.of(key)].Get(ctx, key).Result()
+	switch {
+	case err == nil:
+		return checkValue(keys, key, value)
+	case errors.Is(err, redis.Nil):
+		return errMissing
+	default:
+		return err
 	}
 }
 

@@ -7,11 +7,9 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	etcdclient "github.com/skshohagmiah/clusterkit/internal/measure/etcd"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 const (
@@ -54,10 +52,9 @@ type bank interface {
 func (s *servers) bank(ctx context.Context) (bank, error) {
 	if s.etcd == nil {
 		c, err := s.goClient(goClient)
-		return kvBank{c}, err
+		return kvClient{c}, err
 	}
-	c, err := s.etcdClient(ctx)
-	return etcdBank{c}, err
+	return s.etcdClient(ctx)
 }
 
 // inParts calls do for all accounts, a few at a time. i is the index of the first key.
@@ -69,12 +66,9 @@ func (a accounts) inParts(ctx context.Context, s *servers, do func(ctx context.C
 		return err
 	}
 	defer b.Close()
-	var parts errgroup.Group
-	parts.SetLimit(fillWriters)
-	for i := 0; i < len(a); i += accountsAtOnce {
-		parts.Go(func() error { return do(ctx, b, i, a[i:min(i+accountsAtOnce, len(a))]) })
-	}
-	return parts.Wait()
+	return bench.InBatches(ctx, fillWriters, len(a), accountsAtOnce, func(ctx context.Context, _, first, end int) error {
+		return do(ctx, b, first, a[first:end])
+	})
 }
 
 // open creates all accounts.
@@ -121,20 +115,17 @@ func moved(from, to []byte) (less, more []byte, err error) {
 	return strconv.AppendInt(nil, a-1, 10), strconv.AppendInt(nil, b+1, 10), nil
 }
 
-// kvBank is a [bank] on kvnodes.
-type kvBank struct{ *client.Client }
-
-func (b kvBank) open(ctx context.Context, keys []string) error {
+func (c kvClient) open(ctx context.Context, keys []string) error {
 	for _, key := range keys {
-		if _, err := b.Set(ctx, key, []byte(strconv.Itoa(openingBalance))); err != nil {
+		if _, err := c.Set(ctx, key, []byte(strconv.Itoa(openingBalance))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (b kvBank) balances(ctx context.Context, keys []string) (balances [][]byte, err error) {
-	results, err := b.MGet(ctx, keys...)
+func (c kvClient) balances(ctx context.Context, keys []string) (balances [][]byte, err error) {
+	results, err := c.MGet(ctx, keys...)
 	for _, r := range results {
 		balances = append(balances, r.Value)
 	}
@@ -142,16 +133,16 @@ func (b kvBank) balances(ctx context.Context, keys []string) (balances [][]byte,
 }
 
 // increment transfers with one request.
-func (b kvBank) increment(ctx context.Context, from, to string) error {
-	_, err := b.Batch(ctx,
+func (c kvClient) increment(ctx context.Context, from, to string) error {
+	_, err := c.Batch(ctx,
 		api.Command{Op: api.OpIncrement, Key: []byte(from), Delta: -1},
 		api.Command{Op: api.OpIncrement, Key: []byte(to), Delta: 1})
 	return err
 }
 
-func (b kvBank) swap(ctx context.Context, from, to string) error {
+func (c kvClient) swap(ctx context.Context, from, to string) error {
 	for {
-		read, err := b.MGet(ctx, from, to)
+		read, err := c.MGet(ctx, from, to)
 		if err != nil {
 			return err
 		}
@@ -159,7 +150,7 @@ func (b kvBank) swap(ctx context.Context, from, to string) error {
 		if err != nil {
 			return err
 		}
-		_, err = b.Batch(ctx,
+		_, err = c.Batch(ctx,
 			api.Command{Op: api.OpSet, Key: []byte(from), Value: less, If: api.IfVersion, Version: read[0].Version},
 			api.Command{Op: api.OpSet, Key: []byte(to), Value: more, If: api.IfVersion, Version: read[1].Version})
 		if !errors.Is(err, api.ErrConditionFailed) {
@@ -168,34 +159,31 @@ func (b kvBank) swap(ctx context.Context, from, to string) error {
 	}
 }
 
-// etcdBank is a [bank] on etcd, which has no increments.
-type etcdBank struct{ *etcdclient.Client }
-
-func (b etcdBank) open(ctx context.Context, keys []string) error {
+func (c etcdClient) open(ctx context.Context, keys []string) error {
 	entries := make([]etcdclient.Entry, len(keys))
 	for i, key := range keys {
 		entries[i] = etcdclient.Entry{Key: key, Value: []byte(strconv.Itoa(openingBalance))}
 	}
-	created, err := b.Swap(ctx, entries)
+	created, err := c.Swap(ctx, entries)
 	if err == nil && !created {
 		err = errors.New("an account exists already")
 	}
 	return err
 }
 
-func (b etcdBank) balances(ctx context.Context, keys []string) (balances [][]byte, err error) {
-	entries, err := b.Read(ctx, keys...)
+func (c etcdClient) balances(ctx context.Context, keys []string) (balances [][]byte, err error) {
+	entries, err := c.Read(ctx, keys...)
 	for _, e := range entries {
 		balances = append(balances, e.Value)
 	}
 	return balances, err
 }
 
-func (b etcdBank) swap(ctx context.Context, from, to string) error {
-	pair, err := b.Read(ctx, from, to)
+func (c etcdClient) swap(ctx context.Context, from, to string) error {
+	pair, err := c.Read(ctx, from, to)
 	for done := false; err == nil && !done; {
 		if pair[0].Value, pair[1].Value, err = moved(pair[0].Value, pair[1].Value); err == nil {
-			done, err = b.Swap(ctx, pair)
+			done, err = c.Swap(ctx, pair)
 		}
 	}
 	return err

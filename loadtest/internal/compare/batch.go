@@ -17,10 +17,8 @@ type batchClient interface {
 // otherwise as a batch or an mget. Its connections close when ctx ends.
 func connectBatchCaller(ctx context.Context, l load, depth int, s *servers, keys *keySpace) (caller, error) {
 	newCaller := batchSetCaller
-	newPipelineCaller := setCaller
 	if l.command == get {
 		newCaller = batchGetCaller
-		newPipelineCaller = getCaller
 	}
 	switch l.access {
 	case goClient:
@@ -35,7 +33,7 @@ func connectBatchCaller(ctx context.Context, l load, depth int, s *servers, keys
 		return newCaller(ctx, c, keys, depth), err
 	default:
 		c, err := s.dial(ctx, s.redisAddr)
-		return newPipelineCaller(keys, depth, func(string) *conn { return c }), err
+		return pipelineCaller(l.command, keys, depth, func(string) *conn { return c }), err
 	}
 }
 

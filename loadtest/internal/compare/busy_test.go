@@ -31,7 +31,7 @@ func TestBusyKeysAreOnTheOtherNodes(t *testing.T) {
 }
 
 func TestBusyKeysMustCountEachOperationOnce(t *testing.T) {
-	sent := bench.Result{Counts: bench.Counts{Acknowledged: 5, Failed: 1}}
+	sent := bench.Result{Totals: bench.Totals{Acknowledged: 5, Failed: 1}}
 	for _, tc := range []struct {
 		name    string
 		command command

@@ -1,15 +1,11 @@
 package compare
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // caller executes one request of a load, and checks the reply.
@@ -21,18 +17,19 @@ func connect(ctx context.Context, l load, count int, s *servers, keys *keySpace)
 	if err != nil {
 		return nil, err
 	}
-	return newCallers(count, newCaller)
+	return newCallers(ctx, count, newCaller)
 }
 
-func newCallers(count int, newCaller func() (caller, error)) ([]caller, error) {
+// concurrentDials shortens the time to connect thousands of clients over delayed links.
+const concurrentDials = 64
+
+func newCallers(ctx context.Context, count int, newCaller func() (caller, error)) ([]caller, error) {
 	callers := make([]caller, count)
-	for i := range callers {
-		var err error
-		if callers[i], err = newCaller(); err != nil {
-			return nil, err
-		}
-	}
-	return callers, nil
+	err := bench.Each(ctx, concurrentDials, count, func(_ context.Context, _, i int) (err error) {
+		callers[i], err = newCaller()
+		return err
+	})
+	return callers, err
 }
 
 // callerFactory creates what the callers of a load share, and returns a function that
@@ -58,7 +55,7 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 	if s.etcd != nil {
 		c, err := s.etcdClient(ctx)
 		context.AfterFunc(ctx, c.Close)
-		return func() (caller, error) { return etcdCaller(ctx, c, l.command, keys), nil }, err
+		return func() (caller, error) { return keyCaller(ctx, c, l.command, keys), nil }, err
 	}
 	if l.access == overHTTP {
 		return httpCallerFactory(ctx, l.command, s, keys), nil
@@ -69,7 +66,10 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 			return nil, err
 		}
 		context.AfterFunc(ctx, c.Close)
-		return func() (caller, error) { return goCaller(endless, c, l.command, keys, s.accounts), nil }, nil
+		if l.command == increments {
+			return func() (caller, error) { return transferCaller(endless, s.accounts, kvClient{c}.increment), nil }, nil
+		}
+		return func() (caller, error) { return keyCaller(endless, kvClient{c}, l.command, keys), nil }, nil
 	}
 	r := s.firstNode()
 	if l.access == clusterClient || l.access == oneClusterClient || l.access == autoPipelined {
@@ -80,7 +80,7 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 	}
 	if l.access == autoPipelined {
 		p, err := newAutoPipeliner(ctx, r, l.command)
-		return func() (caller, error) { return p.caller(endless, l.command, keys), nil }, err
+		return func() (caller, error) { return keyCaller(endless, p, l.command, keys), nil }, err
 	}
 	return func() (caller, error) {
 		conns, err := s.dialAll(ctx, r)
@@ -108,46 +108,11 @@ func (s *servers) dialAll(ctx context.Context, r routes) ([]*conn, error) {
 	return conns, nil
 }
 
-func goCaller(ctx context.Context, c *client.Client, cmd command, keys *keySpace, a accounts) caller {
-	if cmd == increments {
-		return transferCaller(ctx, a, kvBank{c}.increment)
-	}
-	if cmd == mostlyGet {
-		return goMixCaller(ctx, c, keys)
-	}
-	if cmd == set {
-		values := keys.newValueBuffer()
-		return func() (int, error) {
-			key := keys.random()
-			_, err := c.Set(ctx, key, values.of(key))
-			return 1, err
-		}
-	}
-	return func() (int, error) { return 1, goGet(ctx, c, keys, keys.random()) }
-}
-
-// goGet reads a key with the Go client, and checks its value.
-func goGet(ctx context.Context, c *client.Client, keys *keySpace, key string) error {
-	value, err := c.Get(ctx, key)
-	switch {
-	case err == nil:
-		return checkValue(keys, key, value.Data)
-	case errors.Is(err, api.ErrNotFound):
-		return errMissing
-	default:
-		return err
-	}
-}
-
 // redisCaller returns a caller that sends each command over the connection for its key.
 func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *conn) (caller, error) {
 	switch l.command {
-	case set, setOnPrimary:
-		return setCaller(keys, l.access.depth(), connOf), nil
-	case get:
-		return getCaller(keys, l.access.depth(), connOf), nil
-	case mostlyGet:
-		return mixCaller(keys, l.access.depth(), connOf), nil
+	case set, setOnPrimary, get, mostlyGet:
+		return pipelineCaller(l.command, keys, l.access.depth(), connOf), nil
 	case mset:
 		return msetCaller(keys, keysAtOnce, connOf), nil
 	case mget:
@@ -174,39 +139,6 @@ func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *co
 	}
 }
 
-// setCaller sends depth SETs at once. If depth is more than 1, all keys must have the
-// same connection.
-func setCaller(keys *keySpace, depth int, connOf func(key string) *conn) caller {
-	values := keys.newValueBuffer()
-	return func() (int, error) {
-		var c *conn
-		for range depth {
-			key := keys.random()
-			c = connOf(key)
-			c.queueSet(key, values.of(key))
-		}
-		return depth, c.commit()
-	}
-}
-
-// getCaller sends depth GETs at once. If depth is more than 1, all keys must have the
-// same connection.
-func getCaller(keys *keySpace, depth int, connOf func(key string) *conn) caller {
-	asked := make([]string, depth)
-	return func() (int, error) {
-		var c *conn
-		for i := range asked {
-			asked[i] = keys.random()
-			c = connOf(asked[i])
-			c.queue(string(get), asked[i])
-		}
-		if err := c.send(); err != nil {
-			return depth, err
-		}
-		return depth, readValues(c, keys, asked)
-	}
-}
-
 // msetCaller writes count keys with one MSET. All keys must have the same connection.
 func msetCaller(keys *keySpace, count int, connOf func(key string) *conn) caller {
 	values := keys.newValueBuffer()
@@ -217,7 +149,7 @@ func msetCaller(keys *keySpace, count int, connOf func(key string) *conn) caller
 		}
 		c := connOf(chosen[0])
 		c.queueMSet(chosen, values)
-		return count, c.commit()
+		return count, c.commit(keys)
 	}
 }
 
@@ -238,21 +170,8 @@ func mgetCaller(keys *keySpace, count int, connOf func(key string) *conn) caller
 		if length != count {
 			return count, broken(fmt.Errorf("MGET returns %d values for %d keys", length, count))
 		}
-		return count, readValues(c, keys, asked)
+		return count, c.checkReplies(keys, asked)
 	}
-}
-
-// readValues reads and checks a reply for each key that was asked for.
-func readValues(c *conn, keys *keySpace, asked []string) error {
-	var failure error
-	for _, key := range asked {
-		err := c.checkReply(keys, key)
-		if errors.Is(err, bench.ErrBroken) {
-			return err
-		}
-		failure = cmp.Or(failure, err)
-	}
-	return failure
 }
 
 func repeat(c *conn, words ...string) caller {

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
@@ -109,7 +107,7 @@ func (c command) collections() *collections {
 }
 
 // collectionTurn is like [comparison.turn] for a load on collections.
-func (c *comparison) collectionTurn(ctx context.Context, l load, all *collections, d time.Duration, begin func()) (bench.Result, error) {
+func (c *comparison) collectionTurn(ctx context.Context, l load, all *collections, d time.Duration) (bench.Result, error) {
 	s := c.servers[l.system]
 	r, err := s.primaries(ctx)
 	if err != nil {
@@ -126,14 +124,14 @@ func (c *comparison) collectionTurn(ctx context.Context, l load, all *collection
 		}
 	}
 	var requests atomic.Int64
-	t, err := c.drive(ctx, l, d, begin, func(connected context.Context) ([]caller, error) {
-		return newCallers(c.Callers, func() (caller, error) {
+	t, err := c.drive(ctx, l, d, func(connected context.Context) ([]caller, error) {
+		return newCallers(connected, c.Callers, func() (caller, error) {
 			conns, err := s.dialAll(connected, r)
 			return all.caller(&requests, c.keys.newValueBuffer(), func(key string) *conn { return conns[r.of(key)] }), err
 		})
 	})
 	if err := all.audit(ctx, s, r, t); err != nil {
-		t.Add(bench.Counts{Failed: 1, FirstError: err})
+		t.Add(bench.Totals{Failed: 1, FirstError: err})
 	}
 	if err != nil {
 		return t, err
@@ -156,17 +154,14 @@ func (c *comparison) popsPerSecond() float64 {
 func (all *collections) each(ctx context.Context, s *servers, r routes, elements int, do func(c *conn, key string) error) error {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin+time.Duration(elements)*fillPerKey)
 	defer cancel()
-	group, ctx := errgroup.WithContext(ctx)
-	for first := range min(fillWriters, len(all.keys)) {
-		group.Go(func() error {
-			conns, err := s.dialAll(ctx, r)
-			for i := first; i < len(all.keys) && err == nil; i += fillWriters {
-				err = do(conns[r.of(all.keys[i])], all.keys[i])
-			}
-			return err
-		})
-	}
-	return group.Wait()
+	share := len(all.keys)/fillWriters + 1
+	return bench.InBatches(ctx, fillWriters, len(all.keys), share, func(ctx context.Context, _, first, end int) error {
+		conns, err := s.dialAll(ctx, r)
+		for i := first; i < end && err == nil; i++ {
+			err = do(conns[r.of(all.keys[i])], all.keys[i])
+		}
+		return err
+	})
 }
 
 // fillEvenly gives the keys at least count elements together.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestCollectionsMustChangeOnceForEachOperation(t *testing.T) {
-	sent := bench.Result{Counts: bench.Counts{Acknowledged: 5, Failed: 1}}
+	sent := bench.Result{Totals: bench.Totals{Acknowledged: 5, Failed: 1}}
 	for length, holds := range map[int]bool{4: false, 5: true, 6: true, 7: false} {
 		if err := command("HSET").collections().checkLength(length, sent); (err == nil) != holds {
 			t.Errorf("%d fields: %v", length, err)

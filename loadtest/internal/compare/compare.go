@@ -76,6 +76,8 @@ type comparison struct {
 	keys    *keySpace
 	servers map[system]*servers
 	result  *Result
+	// onMeasuring, if not nil, is called when the warm-up of a turn ends.
+	onMeasuring func()
 }
 
 // Run starts new clusters, fills them with keys, and measures the selected rows.
@@ -152,7 +154,7 @@ func (c *comparison) rounds(ctx context.Context, loads []load) error {
 	}
 	turns := 0
 	for round, l := range bench.Alternate(c.Rounds, loads...) {
-		t, err := c.turn(ctx, l, c.Duration, nil)
+		t, err := c.turn(ctx, l, c.Duration)
 		if err != nil {
 			return fmt.Errorf("%s: %w", l, err)
 		}

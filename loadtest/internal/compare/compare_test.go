@@ -47,12 +47,12 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 		succeeded int
 		want      string
 	}{
-		{"a value", getCaller(keys, 1, scripted(value, false)), 1, io.EOF.Error()},
-		{"no value", getCaller(keys, 1, scripted("$-1\r\n", false)), 0, errMissing.Error()},
-		{"the value of another key", getCaller(keys, 1, scripted(valueOf("other"), false)), 0, errWrongValue.Error()},
-		{"a pipeline with an error, then one without", setCaller(keys, 2, scripted("-TRYAGAIN\r\n+OK\r\n+OK\r\n+OK\r\n", false)), 2, "TRYAGAIN"},
-		{"two disks, then three", setCaller(keys, 1, scripted("+OK\r\n:1\r\n+OK\r\n:2\r\n", true)), 1, errNotOnDisks.Error()},
-		{"a pipeline with a missing key, then one without", getCaller(keys, 2, scripted("$-1\r\n"+value+value+value, false)), 2, errMissing.Error()},
+		{"a value", pipelineCaller(get, keys, 1, scripted(value, false)), 1, io.EOF.Error()},
+		{"no value", pipelineCaller(get, keys, 1, scripted("$-1\r\n", false)), 0, errMissing.Error()},
+		{"the value of another key", pipelineCaller(get, keys, 1, scripted(valueOf("other"), false)), 0, errWrongValue.Error()},
+		{"a pipeline with an error, then one without", pipelineCaller(set, keys, 2, scripted("-TRYAGAIN\r\n+OK\r\n+OK\r\n+OK\r\n", false)), 2, "TRYAGAIN"},
+		{"two disks, then three", pipelineCaller(set, keys, 1, scripted("+OK\r\n:1\r\n+OK\r\n:2\r\n", true)), 1, errNotOnDisks.Error()},
+		{"a pipeline with a missing key, then one without", pipelineCaller(get, keys, 2, scripted("$-1\r\n"+value+value+value, false)), 2, errMissing.Error()},
 		{"an MGET with a wrong value, then one without", mgetCaller(keys, 2, scripted("*2\r\n"+valueOf("other")+value+"*2\r\n"+value+value, false)), 2, errWrongValue.Error()},
 		{"an MGET with too few values", mgetCaller(keys, 2, scripted("*1\r\n"+value, false)), 0, "1 values for 2 keys"},
 		{"a refused MSET, then one that works", msetCaller(keys, 3, scripted("-TRYAGAIN\r\n+OK\r\n", false)), 3, "TRYAGAIN"},
@@ -79,7 +79,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	r := newResult(Options{Groups: []string{"pipeline", "valkey", "plain-valkey", "etcd", "counter"}, Rounds: 3}, 1)
 	record := func(l load, rates ...int) {
 		for _, rate := range rates {
-			r.turns[l] = append(r.turns[l], bench.Result{Counts: bench.Counts{Measured: rate, Acknowledged: rate}, Elapsed: time.Second, ServerCPU: 1})
+			r.turns[l] = append(r.turns[l], bench.Result{Totals: bench.Totals{Measured: rate, Acknowledged: rate}, Elapsed: time.Second, ServerCPU: 1})
 		}
 	}
 	record(load{kvstore, pipelined, set}, 9000, 1000, 5000)
@@ -88,7 +88,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	record(load{kvstore, oneConnection, get}, 1, 1, 1)
 	record(load{kvstore, clusterClient, incr}, 100, 100, 100)
 	record(load{kvstore, clusterClient, incrByFloat}, 100, 100, 100)
-	r.turns[load{kvstore, clusterClient, incrByFloat}][2].Add(bench.Counts{Failed: 7, FirstError: errors.New("TRYAGAIN")})
+	r.turns[load{kvstore, clusterClient, incrByFloat}][2].Add(bench.Totals{Failed: 7, FirstError: errors.New("TRYAGAIN")})
 	if !r.Failed() {
 		t.Error("the result has not failed")
 	}

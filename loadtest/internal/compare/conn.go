@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
@@ -34,9 +35,10 @@ type conn struct {
 	in     *bufio.Reader
 	// out has the commands that have not been sent yet.
 	out []byte
-	// sets is the number of SETs and MSETs whose replies have not been read.
-	sets int
-	// needsWait makes a commit end with [waitForReplicas].
+	// awaited has an entry for each reply that the next commit reads: the key of a GET, or "" for
+	// a SET or an MSET.
+	awaited []string
+	// needsWait makes a commit of writes end with [waitForReplicas].
 	needsWait bool
 }
 
@@ -90,7 +92,13 @@ func (c *conn) loadScript(source string) (string, error) {
 // queueSet adds a SET to those that [conn.commit] executes.
 func (c *conn) queueSet(key string, value []byte) {
 	c.out = appendWord(appendWord(append(c.out, "*3\r\n$3\r\nSET\r\n"...), key), value)
-	c.sets++
+	c.awaited = append(c.awaited, "")
+}
+
+// queueGet is like [conn.queueSet] for a GET.
+func (c *conn) queueGet(key string) {
+	c.queue(string(get), key)
+	c.awaited = append(c.awaited, key)
 }
 
 // queueMSet is like [conn.queueSet] for an MSET.
@@ -101,7 +109,7 @@ func (c *conn) queueMSet(keys []string, values valueBuffer) {
 		c.out = appendWord(c.out, key)
 		c.out = appendWord(c.out, values.of(key))
 	}
-	c.sets++
+	c.awaited = append(c.awaited, "")
 }
 
 // waitForReplicas makes Valkey respond when the earlier writes of a connection are on three
@@ -112,25 +120,48 @@ func (c *conn) queueMSet(keys []string, values valueBuffer) {
 // one follows when another client asks, or else up to a second later.
 var waitForReplicas = []string{"WAIT", strconv.Itoa(localcluster.ValkeyReplicas), strconv.Itoa(waitMillis)}
 
-// commit sends the queued SETs at once. It returns nil if all are acknowledged.
-func (c *conn) commit() error {
-	if c.needsWait {
+// commit sends the queued commands at once. It returns nil if all writes are acknowledged, and all
+// reads have the right value.
+func (c *conn) commit(keys *keySpace) error {
+	awaited := c.awaited
+	c.awaited = c.awaited[:0]
+	waits := c.needsWait && slices.Contains(awaited, "")
+	if waits {
 		c.queue(waitForReplicas...)
 	}
-	failure := c.send()
-	for ; c.sets > 0 && !errors.Is(failure, bench.ErrBroken); c.sets-- {
-		if reply, err := c.reply(); err != nil {
-			failure = err
-		} else if string(reply) != "OK" {
-			failure = fmt.Errorf("the reply to SET is %.40q", reply)
-		}
+	if err := c.send(); err != nil {
+		return err
 	}
-	if c.needsWait && !errors.Is(failure, bench.ErrBroken) {
-		if err := c.readWait(); err != nil {
-			return err
-		}
+	failure := c.checkReplies(keys, awaited)
+	if waits && !errors.Is(failure, bench.ErrBroken) {
+		return cmp.Or(c.readWait(), failure)
 	}
 	return failure
+}
+
+// checkReplies reads a reply for each entry of a list like [conn].awaited.
+func (c *conn) checkReplies(keys *keySpace, awaited []string) (failure error) {
+	for _, key := range awaited {
+		var err error
+		if key == "" {
+			err = c.checkAcknowledgement()
+		} else {
+			err = c.checkReply(keys, key)
+		}
+		if errors.Is(err, bench.ErrBroken) {
+			return err
+		}
+		failure = cmp.Or(failure, err)
+	}
+	return failure
+}
+
+func (c *conn) checkAcknowledgement() error {
+	reply, err := c.reply()
+	if err == nil && string(reply) != "OK" {
+		return fmt.Errorf("the reply to SET is %.40q", reply)
+	}
+	return err
 }
 
 // exec sends a queued MULTI with n commands and its EXEC. It returns nil if all were executed.

@@ -43,7 +43,7 @@ func (c *comparison) measureCurves(ctx context.Context) error {
 	for round := range c.Rounds {
 		for i, callers := range curveCallers {
 			for _, cv := range c.result.curves {
-				t, err := c.drive(ctx, cv.load, c.Duration/2, nil, func(connected context.Context) ([]caller, error) {
+				t, err := c.drive(ctx, cv.load, c.Duration/2, func(connected context.Context) ([]caller, error) {
 					return connect(connected, cv.load, callers, c.servers[cv.load.system], c.keys)
 				})
 				name := fmt.Sprintf("%s × %d", cv.load, callers)

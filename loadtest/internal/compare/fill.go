@@ -2,11 +2,10 @@ package compare
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -31,13 +30,10 @@ func fill(ctx context.Context, s *servers, keys *keySpace) error {
 	if err != nil {
 		return err
 	}
-	writers, writing := errgroup.WithContext(ctx)
-	for w := range fillWriters {
-		writers.Go(func() error {
-			return fillRange(writing, s, r, keys, w*keys.count()/fillWriters, (w+1)*keys.count()/fillWriters)
-		})
-	}
-	return errors.Join(writers.Wait(), context.Cause(ctx))
+	share := keys.count()/fillWriters + 1
+	return bench.InBatches(ctx, fillWriters, keys.count(), share, func(ctx context.Context, _, first, end int) error {
+		return fillRange(ctx, s, r, keys, first, end)
+	})
 }
 
 // fillRange writes the keys from first up to, but not including, end.
@@ -50,15 +46,15 @@ func fillRange(ctx context.Context, s *servers, r routes, keys *keySpace, first,
 	for i := first; i < end; i++ {
 		key := keys.at(i)
 		c := conns[r.of(key)]
-		if c.queueSet(key, values.of(key)); c.sets < keysAtOnce && len(c.out) < fillBytesAtOnce {
+		if c.queueSet(key, values.of(key)); len(c.awaited) < keysAtOnce && len(c.out) < fillBytesAtOnce {
 			continue
 		}
-		if err := c.commit(); err != nil {
+		if err := c.commit(keys); err != nil {
 			return err
 		}
 	}
 	for _, c := range conns {
-		if err := c.commit(); err != nil {
+		if err := c.commit(keys); err != nil {
 			return err
 		}
 	}

@@ -41,24 +41,16 @@ func httpCallerFactory(ctx context.Context, cmd command, s *servers, keys *keySp
 	return func() (caller, error) {
 		node := int(dialed.Add(1)) % len(s.endpoints)
 		c, err := dialHTTP(ctx, s.endpoints[node])
-		return httpCaller(c, cmd, keys), err
+		return keyCaller(ctx, c, cmd, keys), err
 	}
 }
 
-func httpCaller(c *httpConn, cmd command, keys *keySpace) caller {
-	if cmd == set {
-		values := keys.newValueBuffer()
-		return func() (int, error) {
-			key := keys.random()
-			_, err := c.do(http.MethodPut, api.PathKV+key, values.of(key))
-			return 1, err
-		}
-	}
-	return func() (int, error) { return 1, c.checkGet(keys, keys.random()) }
+func (c *httpConn) set(_ context.Context, key string, value []byte) error {
+	_, err := c.do(http.MethodPut, api.PathKV+key, value)
+	return err
 }
 
-// checkGet reads a key, and checks its value.
-func (c *httpConn) checkGet(keys *keySpace, key string) error {
+func (c *httpConn) checkGet(_ context.Context, keys *keySpace, key string) error {
 	resp, err := c.send(http.MethodGet, api.PathKV+key, nil)
 	if err != nil {
 		return err

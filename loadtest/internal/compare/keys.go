@@ -5,6 +5,7 @@ import (
 	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 )
@@ -51,6 +52,13 @@ func (k *keySpace) count() int { return len(k.names) / keyBytes }
 func (k *keySpace) at(i int) string { return k.names[i*keyBytes : (i+1)*keyBytes] }
 
 func (k *keySpace) random() string { return k.at(rand.IntN(k.count())) }
+
+// skewed returns a key by Zipf's law: the nth key is chosen about 1/n as often as the first. Of 100,000
+// keys, the first ten then get a fifth of all requests.
+func (k *keySpace) skewed() string {
+	rank := int(math.Pow(float64(k.count()+1), rand.Float64()))
+	return k.at(min(rank, k.count()) - 1)
+}
 
 // valueBuffer is the memory for the values that one caller writes.
 type valueBuffer struct{ value, noise []byte }

@@ -42,7 +42,7 @@ type foundLibrary struct {
 
 // libraryTurn is like [comparison.turn] for the jobs of a library. Each caller has the producer
 // enqueue an empty job, and waits until the worker has run it.
-func (c *comparison) libraryTurn(ctx context.Context, l load, d time.Duration, begin func()) (bench.Result, error) {
+func (c *comparison) libraryTurn(ctx context.Context, l load, d time.Duration) (bench.Result, error) {
 	dir, err := os.MkdirTemp(c.dir, l.String()+"-")
 	if err != nil {
 		return bench.Result{}, err
@@ -55,11 +55,11 @@ func (c *comparison) libraryTurn(ctx context.Context, l load, d time.Duration, b
 		return bench.Result{}, err
 	}
 	defer queue.Close()
-	t, err := c.drive(ctx, l, d, begin, func(connected context.Context) ([]caller, error) {
+	t, err := c.drive(ctx, l, d, func(connected context.Context) ([]caller, error) {
 		return slices.Repeat([]caller{jobCaller(connected, queue)}, c.Callers), nil
 	})
 	if repeated := queue.Tally().Repeated; repeated > 0 {
-		t.Add(bench.Counts{Failed: repeated, FirstError: fmt.Errorf("%d jobs have run twice", repeated)})
+		t.Add(bench.Totals{Failed: repeated, FirstError: fmt.Errorf("%d jobs have run twice", repeated)})
 	}
 	return t, err
 }

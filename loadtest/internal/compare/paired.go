@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
@@ -72,22 +71,12 @@ func RunPaired(ctx context.Context, o PairedOptions) (*PairedResult, error) {
 }
 
 // runOnce measures a new cluster of one program.
-func (o PairedOptions) runOnce(ctx context.Context, binary string) (runCosts, error) {
-	dir, err := os.MkdirTemp(o.Dir, "run-")
-	if err != nil {
-		return runCosts{}, err
-	}
-	s, err := start(ctx, kvstore, Options{Binary: binary}, dir)
-	if err != nil {
-		return runCosts{}, err
-	}
-	s.valueBytes = pairedValueBytes
-	costs, err := o.measureCluster(ctx, s)
-	s.close()
-	if err != nil {
-		return runCosts{}, err
-	}
-	return costs, os.RemoveAll(dir)
+func (o PairedOptions) runOnce(ctx context.Context, binary string) (costs runCosts, err error) {
+	err = withCluster(ctx, Options{Binary: binary, Dir: o.Dir, ValueBytes: pairedValueBytes}, 0, func(s *servers) (err error) {
+		costs, err = o.measureCluster(ctx, s)
+		return err
+	})
+	return costs, err
 }
 
 // measureCluster measures SET, the storage work that the SETs have deferred, and then GET.
@@ -124,7 +113,7 @@ func (o PairedOptions) measureLoad(ctx context.Context, s *servers, cmd command,
 		keys:    keys,
 		servers: map[system]*servers{kvstore: s},
 	}
-	t, err := c.turn(ctx, load{system: kvstore, access: clusterClient, command: cmd}, o.Duration, nil)
+	t, err := c.turn(ctx, load{system: kvstore, access: clusterClient, command: cmd}, o.Duration)
 	switch {
 	case err != nil:
 		return t, fmt.Errorf("%s: %w", cmd, err)

@@ -12,7 +12,7 @@ func TestPlotHasLinearThroughputAndLogarithmicLatency(t *testing.T) {
 	r := newResult(Options{Plot: "plot.svg"}, 1)
 	for i := range curveCallers {
 		times := bench.Summary{P50: 10 * time.Millisecond, P99: 100 * time.Millisecond}
-		r.curves[0].turns[i] = []bench.Result{{Counts: bench.Counts{Measured: 1000 * (i + 1)}, Latency: times, Elapsed: time.Second}}
+		r.curves[0].turns[i] = []bench.Result{{Totals: bench.Totals{Measured: 1000 * (i + 1)}, Latency: times, Elapsed: time.Second}}
 	}
 	var svg struct {
 		Lines []struct {

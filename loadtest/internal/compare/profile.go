@@ -37,12 +37,14 @@ func (c *comparison) profileAll(ctx context.Context, loads []load) error {
 func (c *comparison) profile(ctx context.Context, l load, prefix string) error {
 	d := max(time.Second, c.Duration.Round(time.Second)) // the nodes accept only whole seconds
 	var profiles errgroup.Group
-	_, err := c.turn(ctx, l, d, func() {
+	profiled := *c
+	profiled.onMeasuring = func() {
 		profiles.Go(func() error { return profileSelf(ctx, d, prefix+"loadtest.pprof") })
 		for _, n := range c.servers[l.system].nodes {
 			profiles.Go(func() error { return profileNode(ctx, n.PprofAddr, d, prefix+n.ID+".pprof") })
 		}
-	})
+	}
+	_, err := profiled.turn(ctx, l, d)
 	return errors.Join(err, profiles.Wait())
 }
 

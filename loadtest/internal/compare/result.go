@@ -89,10 +89,10 @@ func (r *Result) failures() []string {
 }
 
 // total returns the operations of a load in all rounds.
-func (r *Result) total(l load) bench.Counts {
-	var sum bench.Counts
+func (r *Result) total(l load) bench.Totals {
+	var sum bench.Totals
 	for _, t := range r.turns[l] {
-		sum.Add(t.Counts)
+		sum.Add(t.Totals)
 	}
 	return sum
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -21,8 +20,6 @@ const (
 	// maxInFlight limits the requests of an open loop, because each needs its own connections.
 	// A node accepts that many if it may open 16,384 files.
 	maxInFlight = 2000
-	// concurrentDials shortens the time to connect thousands of clients over delayed links.
-	concurrentDials = 64
 )
 
 // point is one load of a sweep.
@@ -56,25 +53,17 @@ func (p point) overloaded(peak float64) point {
 }
 
 // measure runs a point on a new cluster, so that it inherits no deferred storage work.
-func (o SweepOptions) measure(ctx context.Context, p point) (sample, error) {
-	dir, err := os.MkdirTemp(o.Dir, "point-")
-	if err != nil {
-		return sample{}, err
-	}
-	var m sample
-	err = withCluster(ctx, Options{Binary: o.Binary, Env: o.Env}, dir, p.rtt, func(s *servers) (err error) {
+func (o SweepOptions) measure(ctx context.Context, p point) (m sample, err error) {
+	options := Options{Binary: o.Binary, Env: o.Env, Dir: o.Dir, ValueBytes: p.valueBytes}
+	err = withCluster(ctx, options, p.rtt, func(s *servers) (err error) {
 		m, err = p.run(ctx, s)
 		return err
 	})
-	if err != nil {
-		return sample{}, err
-	}
-	return m, os.RemoveAll(dir)
+	return m, err
 }
 
 // run connects the clients of the point, warms them up, and measures them.
 func (p point) run(ctx context.Context, s *servers) (sample, error) {
-	s.valueBytes = p.valueBytes
 	keys, err := p.prepareKeys(ctx, s)
 	if err != nil {
 		return sample{}, fmt.Errorf("write the keys: %w", err)
@@ -97,11 +86,11 @@ func (p point) run(ctx context.Context, s *servers) (sample, error) {
 
 // warmUp runs the load for a quarter of its duration. Slow reads need up to four such periods, until the heaps
 // and socket buffers have grown to their size.
-func (p point) warmUp(ctx context.Context, s *servers, callers []caller) (counts bench.Counts, err error) {
+func (p point) warmUp(ctx context.Context, s *servers, callers []caller) (counts bench.Totals, err error) {
 	const periods, readsPerCaller = 4, 8
 	for range periods {
 		m, err := runToCompletion(ctx, s, bench.Load{Clients: callers}, p.duration/4)
-		counts.Add(m.Counts)
+		counts.Add(m.Totals)
 		if err != nil || p.command == set || counts.Measured >= readsPerCaller*len(callers)*p.depth {
 			return counts, err
 		}
@@ -128,20 +117,7 @@ func (p point) connect(ctx context.Context, s *servers, keys *keySpace) ([]calle
 		call, err := connectBatchCaller(ctx, l, p.depth, s, keys)
 		return []caller{call}, err
 	}
-	newCaller, err := callerFactory(ctx, l, s, keys)
-	if err != nil {
-		return nil, err
-	}
-	callers := make([]caller, p.clients)
-	var dials errgroup.Group
-	dials.SetLimit(concurrentDials)
-	for i := range callers {
-		dials.Go(func() (err error) {
-			callers[i], err = newCaller()
-			return err
-		})
-	}
-	return callers, dials.Wait()
+	return connect(ctx, l, p.clients, s, keys)
 }
 
 // runToCompletion starts requests for d, and measures until the last one has completed. A fixed

@@ -33,10 +33,10 @@ func TestSweepReportsOnlyConfirmedCliffs(t *testing.T) {
 	} {
 		runs := 0
 		w := sweep{out: io.Discard, measure: func(context.Context, point) (sample, error) {
-			result := bench.Result{Counts: bench.Counts{Measured: tc.rates[runs], Acknowledged: tc.rates[runs]}, Elapsed: time.Second}
+			result := bench.Result{Totals: bench.Totals{Measured: tc.rates[runs], Acknowledged: tc.rates[runs]}, Elapsed: time.Second}
 			runs++
 			if runs == tc.failedRun {
-				result.Add(bench.Counts{Failed: 1, FirstError: errors.New("rejected")})
+				result.Add(bench.Totals{Failed: 1, FirstError: errors.New("rejected")})
 			}
 			return sample{Result: result}, nil
 		}}

@@ -28,30 +28,29 @@ func describe(t bench.Result) string {
 }
 
 // turn connects the callers of a load, measures them for d, and checks what they wrote.
-// It calls begin, unless that is nil, when the measurement begins.
-func (c *comparison) turn(ctx context.Context, l load, d time.Duration, begin func()) (bench.Result, error) {
+func (c *comparison) turn(ctx context.Context, l load, d time.Duration) (bench.Result, error) {
 	if all := l.command.collections(); all != nil {
-		return c.collectionTurn(ctx, l, all, d, begin)
+		return c.collectionTurn(ctx, l, all, d)
 	}
 	if l.command.library() != nil {
-		return c.libraryTurn(ctx, l, d, begin)
+		return c.libraryTurn(ctx, l, d)
 	}
 	s := c.servers[l.system]
-	t, err := c.drive(ctx, l, d, begin, func(connected context.Context) ([]caller, error) {
+	t, err := c.drive(ctx, l, d, func(connected context.Context) ([]caller, error) {
 		return connect(connected, l, l.callers(c.Callers), s, c.keys)
 	})
 	if err != nil {
 		return t, err
 	}
 	if err := audit(ctx, l, s, t); err != nil {
-		t.Add(bench.Counts{Failed: 1, FirstError: err})
+		t.Add(bench.Totals{Failed: 1, FirstError: err})
 	}
 	return t, context.Cause(ctx)
 }
 
 // drive waits for idle servers, and measures the callers that connect returns. Their connections
 // must close when its context ends.
-func (c *comparison) drive(ctx context.Context, l load, d time.Duration, begin func(), connect func(context.Context) ([]caller, error)) (bench.Result, error) {
+func (c *comparison) drive(ctx context.Context, l load, d time.Duration, connect func(context.Context) ([]caller, error)) (bench.Result, error) {
 	if err := c.settle(ctx); err != nil {
 		return bench.Result{}, err
 	}
@@ -61,23 +60,13 @@ func (c *comparison) drive(ctx context.Context, l load, d time.Duration, begin f
 	if err != nil {
 		return bench.Result{}, err
 	}
-	return c.measure(ctx, l, callers, d, begin)
-}
-
-// measure warms the callers up, and then measures them for d.
-func (c *comparison) measure(ctx context.Context, l load, callers []caller, d time.Duration, begin func()) (bench.Result, error) {
-	// One DBSIZE can take longer than the turn. So all of them count, with all their time.
-	toCompletion := l.command == dbSize
-	run := bench.Load{Clients: callers, ToCompletion: toCompletion, Servers: c.servers[l.system].pids}.Start(ctx)
-	if !toCompletion {
-		_ = sleep.For(ctx, c.WarmUp) // Stop reports the cause
-	}
-	if begin != nil {
-		begin()
-	}
-	run.BeginMeasuring()
-	_ = sleep.For(ctx, d)
-	return run.Stop()
+	return bench.Load{
+		Clients: callers,
+		// One DBSIZE can take longer than the turn. So all of them count, with all their time.
+		ToCompletion: l.command == dbSize,
+		Servers:      c.servers[l.system].pids,
+		OnMeasuring:  c.onMeasuring,
+	}.For(ctx, c.WarmUp, d)
 }
 
 // audit returns an error if the accounts or the busy keys are wrong after a turn.

@@ -7,13 +7,11 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strconv"
-	"sync/atomic"
 	"syscall"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 )
 
 const (
@@ -45,13 +43,11 @@ func (c *comparison) passJobs(ctx context.Context, s *servers) (err error) {
 		return err
 	}
 	began := time.Now()
-	var left atomic.Int64
-	left.Store(int64(c.Jobs))
-	callers, passing := errgroup.WithContext(ctx)
-	for range turnoverCallers {
-		callers.Go(func() error { return passBatches(passing, s, &left, c.keys.newValueBuffer()) })
-	}
-	if err := errors.Join(callers.Wait(), context.Cause(ctx)); err != nil {
+	share := c.Jobs/turnoverCallers + 1
+	err = bench.InBatches(ctx, turnoverCallers, c.Jobs, share, func(ctx context.Context, _, first, end int) error {
+		return passBatches(ctx, s, end-first, c.keys.newValueBuffer())
+	})
+	if err != nil {
 		return err
 	}
 	fmt.Fprintf(c.Progress, "%s: %d jobs processed in %.1f s\n", queueStore, c.Jobs, time.Since(began).Seconds())
@@ -59,19 +55,16 @@ func (c *comparison) passJobs(ctx context.Context, s *servers) (err error) {
 	return err
 }
 
-// passBatches pushes and pops many jobs at once, until none is left.
-func passBatches(ctx context.Context, s *servers, left *atomic.Int64, values valueBuffer) error {
+// passBatches pushes and pops some jobs, many at once.
+func passBatches(ctx context.Context, s *servers, jobs int, values valueBuffer) error {
 	key := usedQueue.queueKey()
 	c, err := s.dialPrimary(ctx, key)
 	if err != nil {
 		return err
 	}
 	batch := elementsAtOnce(values)
-	for {
-		count := min(batch, int(left.Add(-int64(batch)))+batch)
-		if count <= 0 {
-			return nil
-		}
+	for ; jobs > 0; jobs -= batch {
+		count := min(batch, jobs)
 		if err := listType.fill(c, key, count, values); err != nil {
 			return err
 		}
@@ -88,6 +81,7 @@ func passBatches(ctx context.Context, s *servers, left *atomic.Int64, values val
 			}
 		}
 	}
+	return nil
 }
 
 // queueCaller pushes a job, and pops one.

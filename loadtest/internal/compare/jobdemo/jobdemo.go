@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
 )
 
@@ -146,20 +146,14 @@ func (r *run) produceThroughFault(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	half := make(chan struct{})
 	pace := rate.NewLimiter(JobsPerSecond, enqueuers)
-	var begun atomic.Int64
-	for range enqueuers {
-		group.Go(func() error {
-			for number := int(begun.Add(1)); number <= r.Jobs; number = int(begun.Add(1)) {
-				if number == (r.Jobs+1)/2 {
-					close(half)
-				}
-				if err := r.enqueueOne(ctx, pace); err != nil {
-					return err
-				}
+	group.Go(func() error {
+		return bench.Each(ctx, enqueuers, r.Jobs, func(ctx context.Context, _, number int) error {
+			if number == r.Jobs/2 {
+				close(half)
 			}
-			return nil
+			return r.enqueueOne(ctx, pace)
 		})
-	}
+	})
 	group.Go(func() error {
 		select {
 		case <-half:

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -11,12 +12,10 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects"
 )
@@ -48,29 +47,24 @@ func main() {
 	store.HandleFunc("GET /write/{kind}", func(w http.ResponseWriter, r *http.Request) {
 		number := func(name string) int64 { n, _ := strconv.ParseInt(r.FormValue(name), 10, 64); return n }
 		from, count, duration := number("from"), number("count"), time.Duration(number("duration"))
-		var written atomic.Int64
-		var callers errgroup.Group
-		end, calls := time.Now().Add(duration), r.PathValue("kind") == "objects"
-		for range number("callers") {
-			callers.Go(func() (err error) {
-				for err == nil && (duration == 0 || time.Now().Before(end)) {
-					i := written.Add(1) - 1
-					if duration > 0 {
-						i = rand.N(count)
-					} else if i >= count {
-						break
-					}
-					if id := fmt.Sprintf("%08d", from+i); calls {
-						_, err = visit.Call(context.Background(), id, 1)
-					} else {
-						_, err = store.Client().Set(context.Background(), "simple/profile/"+id, value)
-					}
-				}
-				return err
-			})
+		calls := r.PathValue("kind") == "objects"
+		write := func(i int64) (err error) {
+			if id := fmt.Sprintf("%08d", from+i); calls {
+				_, err = visit.Call(context.Background(), id, 1)
+			} else {
+				_, err = store.Client().Set(context.Background(), "simple/profile/"+id, value)
+			}
+			return err
 		}
-		err := callers.Wait()
-		objects.WriteHTTP(w, written.Load(), err)
+		callers := int(number("callers"))
+		if duration == 0 {
+			err := bench.Each(r.Context(), callers, int(count), func(_ context.Context, _, i int) error { return write(int64(i)) })
+			objects.WriteHTTP(w, count, err)
+			return
+		}
+		load := bench.Load{Clients: bench.Clients(callers, func() error { return write(rand.N(count)) })}
+		result, err := load.For(r.Context(), 0, duration)
+		objects.WriteHTTP(w, result.Measured, cmp.Or(err, result.FirstError))
 	})
 	if err = store.Start(context.Background()); err == nil {
 		err = store.Wait(context.Background())

@@ -3,15 +3,26 @@ package compare
 import (
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 )
 
-// withCluster calls use with a new cluster, and then stops the cluster. If rtt is not 0, the nodes run
-// in network namespaces, with that round-trip time between them and to this process.
-func withCluster(ctx context.Context, o Options, dir string, rtt time.Duration, use func(*servers) error) (err error) {
+// withCluster calls use with a new cluster, and then stops the cluster. It keeps the data and logs in
+// o.Dir only after an error. If rtt is not 0, the nodes run in network namespaces, with that round-trip
+// time between them and to this process.
+func withCluster(ctx context.Context, o Options, rtt time.Duration, use func(*servers) error) (err error) {
+	dir, err := os.MkdirTemp(o.Dir, "cluster-")
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err == nil {
+			err = os.RemoveAll(dir)
+		}
+	}()
 	var network *wire.Network
 	if rtt > 0 {
 		if network, err = wire.New(ctx, 0); err != nil {
@@ -28,6 +39,7 @@ func withCluster(ctx context.Context, o Options, dir string, rtt time.Duration, 
 		return err
 	}
 	defer s.close()
+	s.valueBytes = o.ValueBytes
 	if rtt > 0 {
 		if err := delayLinks(network, s.nodes, rtt); err != nil {
 			return err

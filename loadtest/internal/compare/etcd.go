@@ -1,0 +1,48 @@
+package compare
+
+import (
+	"context"
+
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	etcdclient "github.com/skshohagmiah/clusterkit/internal/measure/etcd"
+)
+
+// etcdClient is a client of etcd as a [keyClient] and as a [bank]. Its gets are linearizable.
+type etcdClient struct{ *etcdclient.Client }
+
+// etcdClient returns a client of the leader, because the other members would forward each write.
+func (s *servers) etcdClient(ctx context.Context) (etcdClient, error) {
+	leader, err := s.etcd.Leader(ctx)
+	return etcdClient{etcdclient.New(leader)}, err
+}
+
+func (c etcdClient) set(ctx context.Context, key string, value []byte) error {
+	return c.Put(ctx, key, value)
+}
+
+func (c etcdClient) checkGet(ctx context.Context, keys *keySpace, key string) error {
+	value, err := c.Get(ctx, key)
+	if err != nil {
+		return err
+	}
+	return checkValue(keys, key, value)
+}
+
+// fillEtcd creates every key, with several in each transaction.
+func fillEtcd(ctx context.Context, s *servers, keys *keySpace) error {
+	c, err := s.etcdClient(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	batchSize := min(keysAtOnce, 1+fillBytesAtOnce/keys.valueBytes)
+	return bench.InBatches(ctx, fillWriters, keys.count(), batchSize, func(ctx context.Context, _, first, end int) error {
+		var entries []etcdclient.Entry
+		for i := first; i < end; i++ {
+			key := keys.at(i)
+			entries = append(entries, etcdclient.Entry{Key: key, Value: keys.newValueBuffer().of(key)})
+		}
+		_, err := c.Swap(ctx, entries)
+		return err
+	})
+}
