@@ -225,20 +225,6 @@ func TestUndecided(t *testing.T) {
 	}
 }
 
-func TestMultiKeyReadsAreNotAtomic(t *testing.T) {
-	many := func(a, b string) history.Operation {
-		o := history.Operation{Client: 2, Call: 4, Return: 5, Op: target.Op{Kind: target.MGet, Ops: []target.Op{{Kind: target.Get, Key: "k"}, {Kind: target.Get, Key: "other"}}}}
-		o.Result.Results = []target.Result{{Found: a != "", Value: []byte(a)}, {Found: b != "", Value: []byte(b)}}
-		return o
-	}
-	for want, o := range map[Outcome]history.Operation{Passed: many("a", ""), Violated: many("", "")} {
-		v, err := History([]history.Operation{set(1, 0, 1, "a"), o}, Options{})
-		if err != nil || v.Outcome() != want || v.Units != 2 {
-			t.Errorf("%+v, %v, want %v", v, err, want)
-		}
-	}
-}
-
 func TestInvalidHistories(t *testing.T) {
 	scan := op(1, 0, 1, target.Op{Kind: target.Scan, Key: "k"}, target.Result{})
 	torn := both(1, 0, 1, target.Set, "1", "1")

@@ -33,10 +33,7 @@ type access struct {
 
 // split divides a history into units, sorted by name.
 func split(ops []history.Operation) ([]*unit, error) {
-	var all []history.Operation
-	for _, o := range ops {
-		all = append(all, singles(o)...)
-	}
+	all := slices.Clone(ops)
 	slices.SortStableFunc(all, func(a, b history.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	units := map[string]*unit{}
 	for i := range all {
@@ -49,28 +46,6 @@ func split(ops []history.Operation) ([]*unit, error) {
 		}
 	}
 	return slices.SortedFunc(maps.Values(units), func(a, b *unit) int { return cmp.Compare(a.name, b.name) }), nil
-}
-
-// singles splits a read of many keys into reads of one key each, because it is
-// not atomic. It drops an empty batch.
-func singles(o history.Operation) []history.Operation {
-	switch {
-	case o.Op.Kind.IsAtomic() && len(o.Op.Ops) == 0:
-		return nil
-	case o.Op.Kind != target.MGet:
-		return []history.Operation{o}
-	}
-	var reads []history.Operation
-	for i, op := range o.Op.Ops {
-		read := o
-		read.Op = op
-		read.Result = target.Result{}
-		if i < len(o.Result.Results) {
-			read.Result = o.Result.Results[i]
-		}
-		reads = append(reads, read)
-	}
-	return reads
 }
 
 func (u *unit) add(o *history.Operation) error {
