@@ -103,6 +103,10 @@ type (
 	Changes = clusterkit.Changes
 	// Plan lists the moves that would follow from Changes.
 	Plan = clusterkit.Plan
+	// Step is one change on the way to a Plan.
+	Step = clusterkit.Step
+	// StepKind says what a Step does.
+	StepKind = clusterkit.StepKind
 
 	// InSyncChange requests a change of a partition's in-sync set.
 	InSyncChange = clusterkit.InSyncChange
@@ -128,6 +132,13 @@ const (
 	RebalanceStarted  = clusterkit.RebalanceStarted
 	RebalanceFinished = clusterkit.RebalanceFinished
 	HealthChanged     = clusterkit.HealthChanged
+)
+
+// The values of [StepKind].
+const (
+	StepCopy     = clusterkit.StepCopy
+	StepHandOver = clusterkit.StepHandOver
+	StepRelease  = clusterkit.StepRelease
 )
 
 // The values of [HealthStatus].

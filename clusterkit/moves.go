@@ -64,13 +64,26 @@ type Changes struct {
 // Plan lists the moves that the cluster would make.
 type Plan struct {
 	// Rounds are the steps in order. The steps of one round run in parallel.
-	Rounds [][]placement.Step `json:"rounds"`
+	Rounds [][]Step `json:"rounds"`
 	// Copies is the number of copies that have to be made. No plan with the same
 	// balance needs fewer.
 	Copies int `json:"copies"`
 	// Nodes lists what each node holds afterwards.
 	Nodes []NodeLoad `json:"nodes"`
 }
+
+// Step is one change on the way to a [Plan]. Its fields are Partition, Kind and Node.
+type Step = placement.Step
+
+// StepKind says what a [Step] does.
+type StepKind = placement.StepKind
+
+// The kinds of steps, in the order in which a partition takes them.
+const (
+	StepCopy     = placement.StepCopy     // the node receives a replica
+	StepHandOver = placement.StepHandOver // the node becomes the primary
+	StepRelease  = placement.StepRelease  // the node drops its replica
+)
 
 // NodeLoad is the number of partitions on a node.
 type NodeLoad struct {
