@@ -6,7 +6,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
@@ -19,7 +18,7 @@ type InSyncChange struct {
 	Epoch     uint64   `json:"epoch"`
 	Version   uint64   `json:"version"`
 	InSync    []Member `json:"in_sync"`
-	// Branch, if the primary sets it, is added to Partition.Branches. It is ignored before protocol 6.
+	// Branch, if the primary sets it, is added to Partition.Branches.
 	Branch *Branch `json:"branch,omitempty"`
 }
 
@@ -105,12 +104,9 @@ func (ck *ClusterKit) RebuildReplica(ctx context.Context, req RebuildReplicaRequ
 // map. So if primaries acknowledge no write without both, the copy has every acknowledged write.
 //
 // To serve a read, get the value first and then call LeasedMap. It takes no lock and costs one
-// reading of the clock. It returns nil until the cluster uses protocol 4.
+// reading of the clock.
 func (ck *ClusterKit) LeasedMap() *Map {
 	m := ck.Map()
-	if m == nil || m.Protocol < protocol.FollowerReads {
-		return nil
-	}
 	if !ck.life.IsActive() || !ck.node.Session.CoversReadsIn(m) {
 		return nil
 	}

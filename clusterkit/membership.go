@@ -83,7 +83,7 @@ func (ck *ClusterKit) SetReplicationFactor(ctx context.Context, factor int) erro
 // SetMinInSync changes how many in-sync copies a partition needs to accept writes, from 1
 // to the replication factor. With 1, an acknowledged write may be on one disk only. A higher
 // number applies when every partition has that many copies, and is Config.PendingMinInSync
-// until then. The call is refused if the nodes are too few, or one runs release 0.1.0.
+// until then. The call is refused if the nodes are too few.
 func (ck *ClusterKit) SetMinInSync(ctx context.Context, copies int) error {
 	return ck.proposer.Change(ctx, "set min-in-sync", state.SetMinInSync{MinInSync: copies})
 }

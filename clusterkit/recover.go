@@ -24,7 +24,7 @@ func PlanRecovery(dataDir string, survivors ...string) (*Recovery, error) {
 // The cluster gets a new UUID, so it refuses the lost nodes. These must never start with their
 // old directories, because they could form the old cluster again. All epochs rise by at least
 // [EpochMargin]. A partition with fewer than MinInSync copies is [Partition.Recovered]:
-// packages kvstore and replicated serve its reads, and refuse its writes.
+// package kvstore serves its reads, and rejects its writes.
 //
 // If Recover is interrupted, the node refuses to start until the call is repeated. A repetition
 // after a success changes nothing, until the node has run again. The errors match [ErrOptions]

@@ -58,7 +58,7 @@ func (ck *ClusterKit) CheckMajority() error { return ck.membership.CheckMajority
 
 // HandleWarnings sets the source of this node's warnings in GET /health/detailed. The default is
 // [ClusterKit.Warnings], and [ClusterKit.ClusterWarnings] always follow. The source is called
-// concurrently, and must not block. Package replicated calls HandleWarnings for its applications.
+// concurrently, and must not block. Package kvstore calls HandleWarnings to add those of the store.
 func (ck *ClusterKit) HandleWarnings(source func() []string) { ck.warningSource.Store(&source) }
 
 func (ck *ClusterKit) healthWarnings() []string {

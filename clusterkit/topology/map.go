@@ -94,7 +94,7 @@ type Node struct {
 	// The cluster has then probably forgotten the node, because the others were restored from older disks.
 	RejoinedIn uint64 `json:"rejoined_in,omitempty"`
 	// LostSessions counts the sessions that the node has not ended itself, because it crashed, hung or was
-	// cut off. It is 0 before protocol 6.
+	// cut off.
 	LostSessions uint64 `json:"lost_sessions,omitempty"`
 	// ReReplicationDelay is the node's option of that name. It is 0 if the node has registered
 	// before the cluster used protocol 6.
@@ -205,7 +205,7 @@ type Map struct {
 	Config   Config `json:"config"`
 	// MinInSyncOrigin says where Config.MinInSync comes from. It is "" until that is known.
 	MinInSyncOrigin Origin `json:"min_in_sync_origin,omitempty"`
-	// RaftTerm is the term of the Raft entry that has made this map, or 0 before protocol 6.
+	// RaftTerm is the term of the Raft entry that has made this map.
 	RaftTerm uint64 `json:"raft_term,omitempty"`
 	// Nodes are sorted by ID.
 	Nodes []Node `json:"nodes"`

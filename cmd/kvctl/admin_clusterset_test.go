@@ -12,10 +12,9 @@ import (
 
 func TestClusterSet(t *testing.T) {
 	const (
-		usual   = `"protocol":2,"config":{"replication_factor":3,"min_in_sync":2}`
-		single  = `"protocol":2,"config":{"replication_factor":1,"min_in_sync":1}`
-		growing = `"protocol":2,"config":{"replication_factor":3,"min_in_sync":1,"pending_min_in_sync":2}`
-		old     = `"protocol":1,"config":{"replication_factor":3,"min_in_sync":2}`
+		usual   = `"config":{"replication_factor":3,"min_in_sync":2}`
+		single  = `"config":{"replication_factor":1,"min_in_sync":1}`
+		growing = `"config":{"replication_factor":3,"min_in_sync":1,"pending_min_in_sync":2}`
 	)
 	for _, test := range []struct {
 		cluster, args string
@@ -36,8 +35,7 @@ func TestClusterSet(t *testing.T) {
 		{single, "--replication-factor 2", session.ExitOK, "kvctl migration resume", `{"replication_factor":2}`},
 		{growing, "--min-in-sync 1", session.ExitUsage, "add --yes", ""},
 		{growing, "--replication-factor 1 --yes", session.ExitOK, "only one copy", `{"replication_factor":1}`},
-		{old, "--replication-factor 2 --min-in-sync 1 --yes", session.ExitError, "upgrade", ""},
-		{old, "--replication-factor 2 --min-in-sync 2 --yes", session.ExitOK, "copies are deleted", `{"replication_factor":2}`},
+		{usual, "--replication-factor 2 --yes", session.ExitOK, "copies are deleted", `{"replication_factor":2}`},
 	} {
 		t.Run(test.args, func(t *testing.T) {
 			bodies := make(chan []byte, 2)

@@ -254,14 +254,23 @@ func TestBundleOfALibraryApplication(t *testing.T) {
 	})
 }
 
-// The endpoint is of release 0.5.0, and so forwards no reports.
-func TestBundleOfEarlierAndBrokenNodes(t *testing.T) {
+// The endpoint reaches no other node, so kvctl asks them at their advertised addresses.
+func TestBundleOfBrokenNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 		fakeNode := func(id string, handlers map[string]http.HandlerFunc) string {
 			mux := http.NewServeMux()
 			mux.Handle("/health", reply(fmt.Sprintf(`{"node_id":%q}`, id)))
-			mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrNotFound) })
+			mux.HandleFunc("/clusterkit/debug/ping", func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Query().Get(api.QueryNode) != id {
+					refuse(w, api.Errorf(api.CodeUnavailable, "%s cannot reach that node", id))
+					return
+				}
+				fmt.Fprintf(w, `{"node_id":%q}`, id)
+			})
+			mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+				refuse(w, api.Errorf(api.CodeNotFound, "no such endpoint"))
+			})
 			for pattern, h := range handlers {
 				mux.Handle(pattern, h)
 			}
@@ -269,9 +278,9 @@ func TestBundleOfEarlierAndBrokenNodes(t *testing.T) {
 		}
 		silent := serve(t, hang)
 		broken := fakeNode("..", map[string]http.HandlerFunc{
-			"/metrics":         hang,
-			"/health/detailed": reply(`{"warnings":["cannot reach s3://ann:planted@bucket"]}`),
-			"/consensus/stats": reply("<html>"),
+			"/clusterkit/debug/metrics": hang,
+			"/clusterkit/debug/health":  reply(`{"warnings":["cannot reach s3://ann:planted@bucket"]}`),
+			"/clusterkit/debug/raft":    reply("<html>"),
 			"/v1/migrations": func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Content-Length", "100")
 				w.Write([]byte("{}"))
@@ -279,9 +288,9 @@ func TestBundleOfEarlierAndBrokenNodes(t *testing.T) {
 		})
 		nodes := fmt.Sprintf(`{"leader":"n1","nodes":[{"id":"n1"},{"id":"..","ip":%q},{"id":"../a\nb","ip":%q,"alive":true},{"id":"replaced","ip":%[1]q}]}`, broken, silent)
 		endpoint := fakeNode("n1", map[string]http.HandlerFunc{
-			"/cluster": reply(nodes),
-			"/metrics": reply("up 1\n"),
-			"/v1/busy": reply(`{"clients":[],"missing":[{"node":"replaced"}]}`),
+			"/cluster":                  reply(nodes),
+			"/clusterkit/debug/metrics": reply("up 1\n"),
+			"/v1/busy":                  reply(`{"clients":[],"missing":[{"node":"replaced"}]}`),
 		})
 
 		u := unzip(t, func(args ...string) result { return kvctlRun(t, "", append(args, "--endpoints", endpoint)...) })
@@ -289,13 +298,13 @@ func TestBundleOfEarlierAndBrokenNodes(t *testing.T) {
 		u.has("nodes/%2E%2E/health.json", "s3://(secret)@bucket")
 		u.has("cluster/busy.json", `"clients"`)
 		u.lacks("cluster/busy.json", "no data from replaced")
-		u.lacks("cluster/slow.json", "earlier release")
-		u.lacks("nodes/n1/goroutines.txt", "earlier release")
+		u.lacks("cluster/slow.json", "no such endpoint")
+		u.lacks("nodes/n1/goroutines.txt", "no such endpoint")
 		u.lacks("nodes/%2E%2E/metrics.txt", "no response within 10s")
 		u.lacks("nodes/%2E%2E/raft.json", "not JSON")
 		u.lacks("nodes/%2E%2E/migrations.json", "incomplete")
-		u.lacks("nodes/%2E%2E%2Fa%0Ab/", "no response within 2.5s")
-		u.lacks("nodes/replaced/", ".. responds in its place")
+		u.lacks("nodes/%2E%2E%2Fa%0Ab/", "n1 cannot reach that node")
+		u.lacks("nodes/replaced/", "n1 cannot reach that node")
 	})
 }
 

@@ -72,7 +72,7 @@ func TestAdministration(t *testing.T) {
 		{"partition move partition-1", nil, session.ExitUsage, nil, "use --from and --to, --primary, or all three"},
 		{"partition verify partition-1", map[string]string{
 			"POST /v1/partitions/partition-1/verify": `200 {"partition":"partition-1","position":"2.9","ok":true,"copies":[{"node":"n1","primary":true,"state":"ok","items":7,"digest":"00aa"}]}`,
-		}, session.ExitOK, []string{"partition-1     2.9           n1                ok                      7  00aa              primary"}, "do not check collections"},
+		}, session.ExitOK, []string{"partition-1     2.9           n1                ok                      7  00aa              primary"}, ""},
 		{"partition verify --all", map[string]string{
 			"GET /cluster":       `200 {"leader":"n1"}`,
 			"GET /v1/partitions": `200 {"partitions":[]}`, "GET /partitions": `200 {"partitions":[{"id":"partition-0"},{"id":"partition-1"}]}`,
@@ -89,8 +89,7 @@ func TestAdministration(t *testing.T) {
 		{"migration watch", map[string]string{"GET /moves": `200 {"version":3,"moves":[]}`, "GET /nodes": `200 {"nodes":[]}`}, session.ExitOK, []string{"map 3: 0 moves pending"}, ""},
 		{"migration throttle", map[string]string{
 			"GET /nodes":                 `200 {"nodes":[{"id":"n2","ip":"SELF","alive":true}]}`,
-			"GET /v1/migrations?node=n2": `200 {"node":"n1"}`, // a release that ignores the parameter
-			"GET /v1/migrations":         `200 {"node":"n2","throttle":{"bytes_per_second":33554432,"copies":2,"override":{}}}`,
+			"GET /v1/migrations?node=n2": `200 {"node":"n2","throttle":{"bytes_per_second":33554432,"copies":2,"override":{}}}`,
 		}, session.ExitOK, []string{"n2     32.0 MiB/s   2        the cluster"}, ""},
 		{"migration throttle --bytes-per-second 8MiB", map[string]string{`PUT /v1/migrations/throttle {"bytes_per_second":8388608}`: "204"}, session.ExitOK, nil, ""},
 		{"migration throttle --bytes-per-second 0 --copies 3", map[string]string{`PUT /v1/migrations/throttle {"bytes_per_second":0,"copies":3}`: "204"}, session.ExitOK, nil, ""},

@@ -1,48 +1,37 @@
 package main
 
 import (
-	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
-// The node is of a release that has no PATCH, and whose PUT replaces all rights.
 func TestUserKeepsWhatIsNotNamed(t *testing.T) {
-	var stored api.Users
-	addr := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		switch r.Method {
-		case http.MethodGet:
-			json.NewEncoder(w).Encode(stored)
-		case http.MethodPut:
-			if stored.Users == nil {
-				json.NewEncoder(w).Encode(api.Credential{Token: "a.b"})
+	synctest.Test(t, func(t *testing.T) {
+		o := operatorOf(t, kvtest.New(t, singleNode(1)))
+		for i, step := range []struct{ flags, rights string }{
+			{"--prefix a/", `read-write for keys that begin with ["a/"]`},
+			{"--role read-only", `read-only for keys that begin with ["a/"]`},
+			{"", `read-only for keys that begin with ["a/"]`},
+			{"--prefix b/", `read-only for keys that begin with ["b/"]`},
+			{"--all-keys", "read-only for all keys"},
+			{"", "read-only for all keys"},
+		} {
+			got := o.try(t.Context(), "", strings.Fields("user create app "+step.flags)...)
+			if got.code != session.ExitOK || !strings.Contains(got.stderr, step.rights) || !strings.Contains(got.stderr, "only to clients that send a token") {
+				t.Errorf("%+v: %+v", step, got)
 			}
-			stored.Users = make([]api.User, 1)
-			_ = json.NewDecoder(r.Body).Decode(&stored.Users[0])
-		default:
-			w.WriteHeader(http.StatusMethodNotAllowed)
-			json.NewEncoder(w).Encode(api.ErrorBody{Error: api.Errorf(api.CodeBadRequest, "not allowed")})
+			if printsToken := got.stdout != ""; printsToken != (i == 0) {
+				t.Errorf("%+v prints %q, but only a new user gets a token", step, got.stdout)
+			}
 		}
 	})
-	for _, step := range []struct{ flags, stdout, rights string }{
-		{"--prefix a/", "a.b\n", `read-write for keys that begin with ["a/"]`},
-		{"--role read-only", "", `read-only for keys that begin with ["a/"]`},
-		{"", "", `read-only for keys that begin with ["a/"]`},
-		{"--prefix b/", "", `read-only for keys that begin with ["b/"]`},
-		{"--all-keys", "", "read-only for all keys"},
-		{"", "", "read-only for all keys"},
-	} {
-		got := kvctlRun(t, "", strings.Fields("user create app --endpoints "+addr+" "+step.flags)...)
-		if got.code != session.ExitOK || got.stdout != step.stdout || !strings.Contains(got.stderr, step.rights) || !strings.Contains(got.stderr, "only to clients that send a token") {
-			t.Errorf("%+v: %+v", step, got)
-		}
-	}
 }
 
 // If the answer to a deletion is lost, a second request would say that the user does not exist.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -116,22 +115,16 @@ func TestBalancedFailsWhileOneMoreStopCostsTheMajority(t *testing.T) {
 	})
 }
 
-// A leader of release 0.3.0 leaves the votes where they are, and its survey does not mention them.
-func TestVotesAreCheckedOnAnEarlierRelease(t *testing.T) {
+func TestNodeIsNotDrainedWhileItsVoteIsNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const nodes = `"nodes":[{"id":"n1","raft_id":"n1/1","alive":true,"draining":true,"protocol":3},{"id":"n2","raft_id":"n2/1","alive":true,"protocol":4}]`
+		const nodes = `"nodes":[{"id":"n1","raft_id":"n1/1","alive":true,"draining":true},{"id":"n2","raft_id":"n2/1","alive":true}]`
 		addr := script(t, map[string]string{
-			"GET /nodes":                  `200 {` + nodes + `}`,
-			"GET /cluster":                `200 {"leader":"n1","config":{"replication_factor":1},` + nodes + `}`,
-			"GET /consensus/stats":        `200 {"servers":[{"id":"n1/1","voter":true},{"id":"n2/1","voter":true}]}`,
-			"GET /partitions/stats":       "200 {}",
-			"GET /health/detailed?survey": `200 {"holds_lease":true}`,
-			"GET /v1/partitions":          "404",
+			"GET /nodes":            `200 {` + nodes + `}`,
+			"GET /cluster":          `200 {"leader":"n1","config":{"replication_factor":1},` + nodes + `}`,
+			"GET /consensus/stats":  `200 {"servers":[{"id":"n1/1","voter":true},{"id":"n2/1","voter":true}]}`,
+			"GET /partitions/stats": "200 {}",
+			"GET /v1/partitions":    "404",
 		})
-		got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "2s", "cluster", "wait", "--for", "balanced")
-		if got.code != session.ExitUnhealthy || !strings.Contains(got.stderr, "use kvctl node decommission, or upgrade n1") {
-			t.Errorf("the wait: %+v", got)
-		}
 		if got := kvctlRun(t, "", "--endpoints", addr, "node", "ls"); !strings.Contains(got.stdout, "draining") {
 			t.Errorf("n1 is empty, but must not count as drained: %+v", got)
 		}

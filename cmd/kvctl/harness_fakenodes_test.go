@@ -110,7 +110,7 @@ func containers(t *testing.T) http.HandlerFunc {
 		w.Header().Set(api.HeaderVersion, "1.1")
 		switch path := r.URL.Path; {
 		case path == "/cluster", path == "/nodes":
-			fmt.Fprintf(w, `{"leader":"n1","config":{"partition_count":3},"nodes":[{"id":"n1","ip":%q,"alive":true},{"id":"n2","ip":%[1]q,"alive":true}]}`, advertised)
+			fmt.Fprintf(w, `{"leader":"n1","protocol":6,"config":{"partition_count":3},"nodes":[{"id":"n1","ip":%q,"alive":true},{"id":"n2","ip":%[1]q,"alive":true}]}`, advertised)
 		case path == "/health/detailed":
 			_, _ = io.WriteString(w, `{"holds_lease":true}`)
 		case path == "/health", path == "/clusterkit/debug/ping":

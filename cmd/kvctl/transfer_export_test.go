@@ -14,13 +14,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// valueInEachPartition answers each scan with one key, whose value cannot be compressed.
+// valueInEachPartition answers each scan of database 0 with one key, whose value cannot be compressed.
 func valueInEachPartition(size int) http.HandlerFunc {
 	value := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	return func(w http.ResponseWriter, r *http.Request) {
 		var page api.ScanAnswer
-		page.Items = []api.ScanItem{{Key: []byte("k" + r.URL.Query().Get(api.QueryPartition)), Value: value}}
+		if query := r.URL.Query(); query.Get(api.QueryDatabase) == "" || query.Get(api.QueryDatabase) == api.QueryAllDatabases {
+			page.Items = []api.ScanItem{{Key: []byte("k" + query.Get(api.QueryPartition)), Value: value}}
+		}
 		json.NewEncoder(w).Encode(page)
 	}
 }
@@ -38,9 +40,7 @@ func TestExportFailsIfItIsNotOfOneMoment(t *testing.T) {
 		reason string
 	}{
 		"a small export needs no TMPDIR": {cut: reply(orderedCut)},
-		"an old cluster":                 {cut: refusal(api.ErrNotFound), reason: "upgrade all nodes"},
-		"an unfinished upgrade":          {cut: reply(`{}`), reason: "upgrade all nodes"},
-		"missing rights in an old one":   {cut: refusal(api.ErrForbidden), reason: "a user who can read all keys"},
+		"missing rights in protocol 6":   {cut: refusal(api.ErrForbidden), reason: "a user who can read all keys"},
 		"the user accepts it":            {cut: refusal(api.ErrForbidden), flags: "--split-transactions"},
 	} {
 		t.Run(name, func(t *testing.T) { expectExport(t, tc.cut, 0, tc.flags, tc.reason) })

@@ -61,9 +61,6 @@ func TestLargeValuesOfEachTypeSurviveEachFormat(t *testing.T) {
 			}
 		}
 		o.says("import all.jsonl", "0 keys imported, 6 unchanged")
-
-		old := "--endpoints=" + serve(t, containers(t))
-		o.refused("require protocol 4: upgrade all nodes", "restore", "monday", old)
 	})
 }
 
@@ -118,16 +115,10 @@ func TestAnImportSaysWhyTheClusterRefusesALargeValue(t *testing.T) {
 	short.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := operatorOf(t, nodeForLargeRequests(t, 4))
-		old := "--endpoints=" + serve(t, containers(t))
 		row := "key,value\nphoto," + strings.Repeat("v", 10<<20) + "\n"
-		for why, args := range map[string][]string{
-			"raise its MEMORY_BUDGET":               {"import", "-"},
-			"require protocol 4: upgrade all nodes": {"import", "-", old},
-		} {
-			got := o.try(t.Context(), row, args...)
-			if got.code == session.ExitOK || !strings.Contains(got.stderr, `key "photo" (line 2)`) || !strings.Contains(got.stderr, why) {
-				t.Errorf("%+v, want the key and %q", got, why)
-			}
+		got := o.try(t.Context(), row, "import", "-")
+		if got.code == session.ExitOK || !strings.Contains(got.stderr, `key "photo" (line 2)`) || !strings.Contains(got.stderr, "raise its MEMORY_BUDGET") {
+			t.Errorf("%+v, want the key and the fix", got)
 		}
 	})
 }

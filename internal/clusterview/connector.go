@@ -87,9 +87,9 @@ func (v *View) Dial(ctx context.Context, network, addr string) (net.Conn, error)
 	return v.connector.dial(ctx, network, addr)
 }
 
-// dialVerified opens a connection for a [Transport]. Nodes up to release 0.4.0, and applications without
-// the store, execute a request that names another cluster. So they must first name theirs on the connection.
-// So must any node behind a proxy, which may have been pointed at an older release since the last check.
+// dialVerified opens a connection for a [Transport]. An application without the store executes a request
+// that names another cluster. So it must first name its own on the connection. So must any node behind a
+// proxy, which may have been pointed at such an application since the last check.
 func (v *View) dialVerified(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := v.Dial(ctx, network, addr)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// pathCluster names the cluster and its members in all releases.
+	// pathCluster names the cluster and its members.
 	pathCluster = "/cluster"
 	// pathStore is for proxies that pass only the store's API. It has no route, but the header of the
 	// error names the cluster.
@@ -38,7 +38,7 @@ type report struct {
 	version   uint64
 	hasLeader bool
 	members   []string
-	// checksHeader is set if the node knows [api.HeaderCluster]. Releases up to 0.4.0 do not.
+	// checksHeader is set if the node knows [api.HeaderCluster]. An application without the store does not.
 	checksHeader bool
 }
 

@@ -32,8 +32,6 @@ type Input struct {
 	Network Finding
 	// SuspectLinks is set if its links look worse than those of other nodes, even before there is a finding.
 	SuspectLinks bool
-	// WithoutPings is set while a node runs a release that does not exchange reports.
-	WithoutPings bool
 }
 
 // Peer is another node, as the pings show it.
@@ -173,7 +171,7 @@ func (m *Monitor) findings(in Input, reports map[string]Report) []Finding {
 	if mayBeSlow {
 		findings = append(findings, m.findSlowAcks(reports, in.SuspectLinks), m.findSlowReads(reports))
 	}
-	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Reason == "" || !isKnownToAll(f.Reason, in) })
+	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Reason == "" })
 }
 
 // mayBeSlow reports whether at most half of the nodes would be slow with this one. On an overloaded
@@ -219,7 +217,7 @@ func (m *Monitor) merge(in Input, reports map[string]Report) Set {
 	verdicts = append(verdicts, olderPeers()...)
 	merged := Set{}
 	for _, v := range verdicts {
-		if in.Map.Node(v.Node) != nil && isKnownToAll(v.Reason, in) && v.Reason.severity() > merged.severity(v.Node) {
+		if in.Map.Node(v.Node) != nil && v.Reason.severity() > merged.severity(v.Node) {
 			merged[v.Node] = v
 		}
 	}

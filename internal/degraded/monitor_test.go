@@ -148,10 +148,6 @@ func TestWhatDegradesANode(t *testing.T) {
 			c.acks(ms, 90*ms)
 			c.monitors["c"].SetDiskLatency(45 * ms)
 		}, ""},
-		"during an upgrade": {func(c *cluster) {
-			c.m.Protocol = protocol.DegradedNodes - 1
-			c.acks(ms, 90*ms)
-		}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, func(c *cluster) {

@@ -14,7 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/salvage"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/verify"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // CopyPartitions lets the copier move the partitions of a storage.
@@ -119,8 +118,7 @@ func (d *Data) newLedger(data appdata.Storage) *ledger.Ledger {
 
 // guardStorage protects a storage that may purge its tombstones from late commits.
 func (d *Data) guardStorage(data appdata.Storage, tombstones copier.Tombstones) (appdata.Storage, *latecommit.Guard) {
-	isEnabled := func() bool { return !d.Volatile && d.Map().Protocol >= protocol.StoreJournal }
-	journal := &latecommit.Journal{Context: d.Life.Running(), Dir: d.Dir.Path, Enabled: isEnabled, Log: d.Log}
+	journal := &latecommit.Journal{Context: d.Life.Running(), Dir: d.Dir.Path, Volatile: d.Volatile, Log: d.Log}
 	if tombstones == copier.KeepsTombstones || d.Volatile {
 		journal.Remove()
 	}

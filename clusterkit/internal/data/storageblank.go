@@ -2,7 +2,6 @@ package data
 
 import (
 	"context"
-	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
@@ -11,7 +10,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -43,8 +41,7 @@ func (c *storageCheck) blankReplicas(ctx context.Context) []string {
 		partitionIDs = append(partitionIDs, p.ID)
 		positions[p.ID] = appdata.Version{}
 	}
-	isBehind := len(c.behindPeers(ctx, positions)) > 0 || c.olderPeerHasItems(ctx, m, partitionIDs)
-	if !isBehind || replication.HasDeletions(c.d.Map()) {
+	if len(c.behindPeers(ctx, positions)) == 0 || replication.HasDeletions(c.d.Map()) {
 		return nil
 	}
 	return partitionIDs
@@ -74,22 +71,3 @@ func (c *storageCheck) isEmpty(ctx context.Context, partitionID string) bool {
 }
 
 var firstItem = appdata.Page{MaxItems: 1, MaxBytes: appdata.BatchBytes}
-
-// olderPeerHasItems asks the running nodes whose release serves no evidence.
-func (c *storageCheck) olderPeerHasItems(ctx context.Context, m *topology.Map, partitionIDs []string) bool {
-	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
-	defer cancel()
-	for _, p := range m.Partitions {
-		hasItems := func(member topology.Member) bool {
-			if member.Node == c.host.ID || !m.Present(member) || m.Node(member.Node).Protocol >= protocol.EligibleReplicas {
-				return false
-			}
-			listing, err := c.host.List(ctx, p.Index, member, firstItem, replica.Listing{})
-			return err == nil && listing.Extent.Items > 0
-		}
-		if slices.Contains(partitionIDs, p.ID) && slices.ContainsFunc(p.Members, hasItems) {
-			return true
-		}
-	}
-	return false
-}

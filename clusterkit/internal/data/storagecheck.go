@@ -15,7 +15,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -79,10 +78,6 @@ func (c *storageCheck) amend(ctx context.Context, r *state.Register) error {
 	}
 	suspect := append(slices.Sorted(maps.Keys(faults)), c.ledger.Unproven()...)
 	r.Storage = &state.StorageReport{TracksWrites: c.tracksWrites(), Suspect: suspect, Behind: behind}
-	hasLost := len(blank) > 0 || slices.ContainsFunc(r.Storage.Suspect, c.ledger.HasLostWrites)
-	if hasLost && c.d.Dir.Identity().Protocol < protocol.EligibleReplicas {
-		r.Known = nil // the cluster ignores the report, but rebuilds the replicas of a rolled-back disk
-	}
 	return nil
 }
 
@@ -103,7 +98,7 @@ func (c *storageCheck) keepReporting(ctx context.Context) {
 		}
 		if update.Changes(m) {
 			_, _ = c.d.Proposer.Propose(ctx, update) // the map shows the outcome
-		} else if isFinal && update.CheckProtocol(m) == nil {
+		} else if isFinal {
 			return
 		}
 	}

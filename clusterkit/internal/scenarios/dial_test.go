@@ -80,13 +80,6 @@ func TestOnlyTheIntendedNodeGetsARequest(t *testing.T) {
 	unrelated := startOnLoopback(t, clusterkit.Options{NodeID: "node-1", HTTPAddr: "127.0.0.1:0", Bootstrap: true, Config: config})
 	await.True(t, "a primary", func() bool { return caller.Map().Partitions[0].Primary == "node-1" })
 
-	// asEarlierRelease answers as programs that do not know the question.
-	asEarlierRelease := func(ck *clusterkit.ClusterKit) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			clear(r.Header)
-			ck.Handler().ServeHTTP(w, r)
-		})
-	}
 	stopping := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
 		intended.Handler().ServeHTTP(w, r)
@@ -105,10 +98,8 @@ func TestOnlyTheIntendedNodeGetsARequest(t *testing.T) {
 		refusal string
 	}{
 		{"the node", intended.Handler(), ""},
-		{"the node with an earlier release", asEarlierRelease(intended), ""},
 		{"the node while it stops", stopping, ""},
 		{"another cluster", unrelated.Handler(), "another cluster"},
-		{"another cluster with an earlier release", asEarlierRelease(unrelated), "another cluster"},
 		{"a fork", fork, "another cluster"},
 		{"another node", external.Handler(), `"node-3/`},
 		{"a web server", webServer, "not a node"},

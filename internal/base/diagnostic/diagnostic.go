@@ -24,19 +24,3 @@ const (
 	Config     Report = "settings"
 	Goroutines Report = "goroutines"
 )
-
-// PublicPath returns the route that has the same content in all releases, or "" if there is none.
-func (r Report) PublicPath() string {
-	switch r {
-	case Ping:
-		return "/health"
-	case Health:
-		return "/health/detailed"
-	case Raft:
-		return "/consensus/stats"
-	case Metrics:
-		return "/metrics"
-	default:
-		return ""
-	}
-}

@@ -3,7 +3,7 @@
 // report success. The APIs of the library and of the store share these checks.
 //
 // Input is rejected only if ignoring it gives a wrong result. Everything else passes, however needless it is,
-// because programs written against earlier releases may send it.
+// because proxies and HTTP libraries may add it.
 package httpcheck
 
 import (

@@ -220,8 +220,7 @@ func explain(err error) error {
 	}
 }
 
-// outOfDate reports whether a certificate was refused for its dates. Those of operators and of
-// earlier releases can be.
+// outOfDate reports whether a certificate was refused for its dates. That of an operator can be.
 func outOfDate(err error) bool {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	return ok && invalid.Reason == x509.Expired

@@ -1,7 +1,6 @@
 // Package majority says whether nodes can be stopped without costing Raft its majority.
 //
-// The nodes ask it for their surveys. kvctl asks it too, because it may talk to a node of
-// release 0.3.0, whose survey says nothing about votes.
+// The nodes ask it for their surveys. kvctl asks it to show which drained nodes must keep running.
 package majority
 
 import (
@@ -9,8 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // SafeVoters is the smallest number of voters that can lose one.
@@ -35,15 +32,12 @@ type Node struct {
 	// Up is true if the node has a session, and is not about to stop.
 	Up       bool
 	Draining bool
-	// Protocol is the latest protocol version that the program on the node knows.
-	Protocol int
 }
 
-func (n Node) isUp() bool             { return n.Up }
-func (n Node) isDown() bool           { return !n.Up }
-func (n Node) isDraining() bool       { return n.Draining }
-func (n Node) stays() bool            { return !n.Draining }
-func (n Node) runsOlderRelease() bool { return n.Protocol < protocol.VoteHandOver }
+func (n Node) isUp() bool       { return n.Up }
+func (n Node) isDown() bool     { return !n.Up }
+func (n Node) isDraining() bool { return n.Draining }
+func (n Node) stays() bool      { return !n.Draining }
 
 func (c Cluster) votes(n Node) bool { return slices.Contains(c.Voters, n.RaftID) }
 func (c Cluster) leads(n Node) bool { return n.ID == c.Leader }
@@ -96,24 +90,20 @@ func (c Cluster) WhyDrainedAreNeeded() string {
 
 func (c Cluster) fixForDrained() string {
 	down := c.nodes(Node.stays, Node.isDown)
-	older := c.olderPrograms()
 	switch {
 	case len(down) > 0:
 		return "start or remove " + names(down)
 	case !c.canReplaceDrained():
 		return "add nodes, or undrain some"
-	case len(older) > 0:
-		return "an earlier release hands no votes over, so use kvctl node decommission, or upgrade " + names(older)
 	default:
 		return "wait until the votes are handed over"
 	}
 }
 
 // PendingHandOver returns what the Raft leader has yet to take from a draining node that runs, or
-// "". It returns "" too if the leader may never do so: while nodes run an earlier release, or
-// too few nodes stay.
+// "". It returns "" too if the leader may never do so, because too few nodes stay.
 func (c Cluster) PendingHandOver() string {
-	if !c.canReplaceDrained() || len(c.olderPrograms()) > 0 {
+	if !c.canReplaceDrained() {
 		return ""
 	}
 	if leader := c.nodes(c.leads, Node.isDraining); len(leader) > 0 {
@@ -136,15 +126,6 @@ func (c Cluster) hasCandidate() bool {
 // canReplaceDrained reports whether enough other nodes are up to take all copies.
 func (c Cluster) canReplaceDrained() bool {
 	return len(c.nodes(Node.stays, Node.isUp)) >= c.ReplicationFactor
-}
-
-// olderPrograms returns the nodes that would hand no votes over as the leader: the leader itself,
-// or else its possible successors.
-func (c Cluster) olderPrograms() []Node {
-	if leader := c.nodes(c.leads, Node.runsOlderRelease); len(leader) > 0 {
-		return leader
-	}
-	return c.nodes(Node.stays, Node.isUp, Node.runsOlderRelease)
 }
 
 // nodes returns the nodes that meet all conditions.

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // parse reads nodes as "id word ...", separated by commas. The first one is the leader. The word
@@ -15,10 +13,7 @@ func parse(text string, replicationFactor int) Cluster {
 	for part := range strings.SplitSeq(text, ", ") {
 		words := strings.Fields(part)
 		has := func(word string) bool { return slices.Contains(words, word) }
-		n := Node{ID: words[0], RaftID: words[0] + "/1", Up: !has("down"), Draining: has("drained"), Protocol: protocol.Latest}
-		if has("old") {
-			n.Protocol = protocol.VoteHandOver - 1
-		}
+		n := Node{ID: words[0], RaftID: words[0] + "/1", Up: !has("down"), Draining: has("drained")}
 		if !has("follows") {
 			c.Voters = append(c.Voters, n.RaftID)
 		}
@@ -66,11 +61,6 @@ func TestWhyNotStop(t *testing.T) {
 		{"x, y down, a drained", 2, "a stop of a would cost the Raft majority, because only 1 of 3 voters are up and not drained: start or remove y"},
 		{"x, a drained follows, b drained follows down", 1, ""},
 		{"a drained, b drained, c drained", 3, "add nodes, or undrain some"},
-
-		{"a drained old, b drained old, c drained old, x, y, z follows", 3, "use kvctl node decommission, or upgrade a"},
-		{"a drained, x old", 1, "use kvctl node decommission, or upgrade x"},
-		{"a drained old, b old, c, d", 3, ""},
-		{"a drained, b old, c old, d old", 3, ""},
 	} {
 		got := parse(tc.nodes, tc.copies).WhyNotStop()
 		if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {

@@ -109,16 +109,12 @@ async function probe(node) {
 // send sends a request to one node. Unless it is unrepeatable, it does so again after a failed
 // connection: a browser drops requests when the network of its machine changes.
 async function send(node, path, { method, body, cache, limit, patience = defaultPatience, unrepeatable }) {
-  const version = { 'Clusterkit-Api-Version': '1' }
-  const attempts = unrepeatable ? [version] : [version, version]
-  // Nodes of release 0.1.0 do not allow that header in requests from the page of another node.
-  if (!unrepeatable && node !== location.origin) attempts.push({})
-  for (;;) {
-    const headers = { ...authorization(), ...attempts.shift() }
+  const headers = { ...authorization(), 'Clusterkit-Api-Version': '1' }
+  for (let retries = unrepeatable ? 0 : 1; ; retries--) {
     try {
       return await transfer(node + path, { method, headers, body: body && JSON.stringify(body), cache, limit, patience })
     } catch (error) {
-      if (error instanceof Silent || !attempts.length) throw error
+      if (error instanceof Silent || !retries) throw error
     }
   }
 }

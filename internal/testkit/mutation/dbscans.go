@@ -120,8 +120,4 @@ var dbScanRules = []Rule{
 		Name: "db-scan-degrades-node", Broken: "a node is degraded because its reads wait for pages",
 		Edits: []Edit{{replicationDir + "slowreads.go", "|| overlapsPage {", "|| overlapsPage && false {"}},
 	},
-	{
-		Name: "db-scan-older-primary", Broken: "a scan sends its request to a release that lacks it",
-		Edits: []Edit{{replicationDir + "scanroute.go", "primary.Protocol < protocol.DBScans", "primary.Protocol < protocol.LibraryWrites"}},
-	},
 }

@@ -20,7 +20,7 @@ type AnnounceRequest struct {
 	Log raftnode.LogEnd `json:"log,omitzero"`
 	// Relayed is true if another node forwards the announcement to the leader.
 	Relayed bool `json:"relayed,omitempty"`
-	// Claim names the process that sends the request. Older releases omit and ignore it.
+	// Claim names the process that sends the request.
 	Claim Claim `json:"claim,omitzero"`
 }
 

@@ -52,7 +52,7 @@ func fixForVotes(m *topology.Map, voterCount int) string {
 	case up.Seats(votes) < votes:
 		return restart(nodesWhere(staying, func(n topology.Node) bool { return !n.Alive }))
 	default:
-		return "wait a few seconds for the Raft leader to reassign voters. If this warning persists, upgrade all nodes"
+		return "wait a few seconds for the Raft leader to reassign voters"
 	}
 }
 

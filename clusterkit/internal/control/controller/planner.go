@@ -117,7 +117,7 @@ func (p *planner) divert(ctx context.Context, m *topology.Map, nodes []placement
 
 // attendance returns the nodes that placement cannot count on.
 func (p *planner) attendance(m *topology.Map, now time.Duration) state.Attendance {
-	set := p.Degraded.SetForLibrary(m)
+	set := p.Degraded.Set()
 	attendance := p.absences.Observe(m, set.Absent(m), now, p.ReReplicationDelay)
 	attendance.Degraded = set.Nodes()
 	return attendance

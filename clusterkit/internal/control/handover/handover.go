@@ -16,7 +16,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
@@ -122,12 +121,9 @@ func (h *Handover) Run(ctx context.Context, changes <-chan *topology.Map, verdic
 // balance hands partitions to their planned primaries.
 func (h *Handover) balance(ctx context.Context, m *topology.Map) {
 	var transfers errgroup.Group
-	transfers.SetLimit(1)
-	if m.Protocol >= protocol.Batches {
-		transfers.SetLimit(batchedTransfers)
-	}
+	transfers.SetLimit(batchedTransfers)
 	for i := range m.Partitions {
-		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, h.Degraded.SetForLibrary(m)); due && ctx.Err() == nil {
+		if req, due := DueTransfer(m, &m.Partitions[i], h.NodeID, h.Degraded.Set()); due && ctx.Err() == nil {
 			transfers.Go(func() error {
 				h.hand(ctx, req)
 				return nil
@@ -139,7 +135,7 @@ func (h *Handover) balance(ctx context.Context, m *topology.Map) {
 
 // relieve hands over the partitions that this node must not lead, because it is degraded.
 func (h *Handover) relieve(ctx context.Context, m *topology.Map) {
-	set := h.Degraded.SetForLibrary(m)
+	set := h.Degraded.Set()
 	if !set.Has(h.NodeID) {
 		return
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
 )
 
@@ -94,12 +93,6 @@ func (a *API) forwardReport(w *Responder, r *http.Request, nodeID string, report
 		return unknown.Err()
 	}
 	path := diagnostic.Path + string(report)
-	if n.Protocol < protocol.DebugReports {
-		path = report.PublicPath()
-	}
-	if path == "" {
-		return Error{Code: fault.CodeNotFound, Message: n.ID + " runs an earlier release, which lacks this report"}
-	}
 
 	ctx, cancel := context.WithTimeout(r.Context(), forwardReportTimeout)
 	defer cancel()

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// identifyPath names the node and its cluster in all releases.
+	// identifyPath names the node and its cluster.
 	identifyPath = "/health/detailed"
-	// identifyHeader asks for a [Nameplate] alone. Earlier releases send the whole answer.
+	// identifyHeader asks for a [Nameplate] alone.
 	identifyHeader = "Clusterkit-Identify"
 	// identifyTimeout limits the wait for the answer.
 	identifyTimeout = 5 * time.Second
@@ -30,7 +30,7 @@ type Nameplate struct {
 	Node struct {
 		RaftID string `json:"raft_id"`
 	} `json:"node"`
-	// ClusterUUID is "" from an earlier release while it has no map.
+	// ClusterUUID is "" until the node has joined a cluster.
 	ClusterUUID string `json:"cluster_uuid"`
 }
 

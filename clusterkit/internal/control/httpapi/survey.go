@@ -143,7 +143,7 @@ func (a *API) surveyMoves(ctx context.Context, m *topology.Map) (moves []topolog
 	return moves, reports
 }
 
-// healthOf returns the report of a node on itself. Nodes of all releases give one.
+// healthOf returns the report of a node on itself.
 func (a *API) healthOf(ctx context.Context, n *topology.Node) (healthAnswer, error) {
 	if n.ID == a.nodeID {
 		return a.ownHealth(), nil

@@ -21,9 +21,6 @@ func readLeaseDuration(lease time.Duration) time.Duration { return lease * 3 / 4
 
 // readLease returns the read lease in the answer to a renewal that was sent at asked.
 func (r RenewResponse) readLease(asked time.Duration) ReadLease {
-	if r.LeaderVersion == 0 {
-		return ReadLease{}
-	}
 	return ReadLease{MapVersion: r.LeaderVersion, Until: asked + readLeaseDuration(r.Lease)}
 }
 

@@ -156,8 +156,13 @@ func TestLocalSession(t *testing.T) {
 	register(state.Result{Incarnation: 8}, fault.ErrStaleIncarnation, false, 9)
 	register(state.Result{Incarnation: 2}, fault.ErrStaleIncarnation, false, 10)
 	register(state.Result{Incarnation: 10}, nil, true, 10)
-	local.Renewed(time.Minute, RenewResponse{Open: true, Lease: time.Second})
-	if want := (Lease{Session: state.Session{Node: "n1", Incarnation: 10}, Until: time.Minute + time.Second}); local.Lease != want || !local.Open {
+	local.Renewed(time.Minute, RenewResponse{Open: true, Lease: time.Second, LeaderVersion: 7})
+	want := Lease{
+		Session: state.Session{Node: "n1", Incarnation: 10},
+		Until:   time.Minute + time.Second,
+		Read:    ReadLease{MapVersion: 7, Until: time.Minute + 750*time.Millisecond},
+	}
+	if local.Lease != want || !local.Open {
 		t.Errorf("lease %+v, want %+v", local.Lease, want)
 	}
 	local.Renewed(2*time.Minute, RenewResponse{Lease: time.Second})

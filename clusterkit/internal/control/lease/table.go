@@ -269,6 +269,6 @@ type RenewResponse struct {
 	Again time.Duration `json:"again_ns"`
 	// Version is a map version that every node with a session has reached.
 	Version uint64 `json:"version,omitempty"`
-	// LeaderVersion is that of the leader's map: see [ReadLease]. Release 0.3.0 does not send it.
+	// LeaderVersion is that of the leader's map: see [ReadLease].
 	LeaderVersion uint64 `json:"leader_version,omitempty"`
 }

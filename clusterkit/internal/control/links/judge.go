@@ -54,10 +54,8 @@ func (j *judge) findSlowLinks(wanted, before Role) degraded.Finding {
 	if j.slowFor < asideAfter && !isRelapse {
 		return degraded.Finding{}
 	}
-	return slowLinksFinding
+	return degraded.Finding{Reason: degraded.SlowNetwork, Detail: "its links are much worse than those between the other nodes"}
 }
-
-var slowLinksFinding = degraded.Finding{Reason: degraded.SlowNetwork, Detail: "its links are much worse than those between the other nodes"}
 
 // mustSaveReplicas reports whether a long probation must end, because the cluster would soon
 // rebuild the node's replicas elsewhere. The links must still have worked for the shortest probation.

@@ -27,8 +27,6 @@ type link struct {
 	history history
 	// pingsFail and portsFail are when the first of the current failures began, or zero.
 	pingsFail, portsFail time.Time
-	// oldRelease is set if the server answers, but knows no pings.
-	oldRelease bool
 	// process is the ID of the one that has last answered a ping, at the time answered.
 	process  string
 	answered time.Time

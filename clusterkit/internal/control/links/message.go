@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
 )
 
-// Path is the control call that turns a connection into one for pings. Releases without it answer 404.
+// Path is the control call that turns a connection into one for pings.
 const Path = "/links"
 
 var pings = upgrade.Protocol{Name: "clusterkit-links", Method: http.MethodPost, Path: Path}

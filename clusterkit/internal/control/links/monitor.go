@@ -250,7 +250,6 @@ func (s *State) addLink(l *link, now time.Time) {
 	if l.isSilent(now) {
 		s.silent = append(s.silent, l.server)
 	}
-	s.mixed = s.mixed || l.oldRelease
 }
 
 // decide gives this node its role in a state that is not published yet.
@@ -258,7 +257,7 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	if m.joinedAt.IsZero() && cluster.Joined {
 		m.joinedAt = now
 	}
-	input := degraded.Input{Map: cluster.Map, Joined: cluster.Joined, Peers: s.peers(), WithoutPings: s.mixed}
+	input := degraded.Input{Map: cluster.Map, Joined: cluster.Joined, Peers: s.peers()}
 	var role Role
 	if !m.joinedAt.IsZero() && now.Sub(m.joinedAt) >= addressGrace {
 		role, input.Network = m.judgeLinks(s, cluster)

@@ -19,7 +19,7 @@ func (s *State) peers() map[string]degraded.Peer {
 			continue // it has nothing to say
 		}
 		peers[raftnode.NodeIDOf(server)] = degraded.Peer{
-			Report:     report.health(),
+			Report:     report.Health,
 			RoundTrip:  s.roundTrips[server],
 			Exempt:     s.own.Distant || report.Distant || slices.Contains(slow, server),
 			Out:        report.Role.Out,
@@ -27,13 +27,4 @@ func (s *State) peers() map[string]degraded.Peer {
 		}
 	}
 	return peers
-}
-
-// health returns Health. Releases up to 0.5.0 send only their role, which is then the verdict.
-func (r Report) health() degraded.Report {
-	node := raftnode.NodeIDOf(r.Server)
-	if !r.Role.Avoided || r.Role.Out || r.Health.IsDegraded(node) {
-		return r.Health
-	}
-	return degraded.Report{Verdicts: []degraded.Verdict{{Node: node, Finding: slowLinksFinding}}}
 }

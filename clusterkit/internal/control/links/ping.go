@@ -2,13 +2,10 @@ package links
 
 import (
 	"context"
-	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
 )
 
 const (
@@ -26,18 +23,18 @@ const (
 // keepPinging pings a server until the context ends.
 func (m *Monitor) keepPinging(ctx context.Context, l *link) {
 	for ctx.Err() == nil {
-		began, err := m.pingOverNewConn(ctx, l)
-		m.pingFailed(l, began, err)
+		began := m.pingOverNewConn(ctx, l)
+		m.pingFailed(l, began)
 		_ = sleep.For(ctx, retryPause-time.Since(began))
 	}
 }
 
 // pingOverNewConn pings until that fails. It returns when the failed attempt began.
-func (m *Monitor) pingOverNewConn(ctx context.Context, l *link) (began time.Time, err error) {
-	began = time.Now()
+func (m *Monitor) pingOverNewConn(ctx context.Context, l *link) time.Time {
+	began := time.Now()
 	conn, err := m.connect(ctx, l.server)
 	if err != nil {
-		return began, err
+		return began
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -45,18 +42,18 @@ func (m *Monitor) pingOverNewConn(ctx context.Context, l *link) (began time.Time
 		began = time.Now()
 		_ = conn.SetDeadline(began.Add(answerTimeout)) // a broken connection fails below
 		if err := conn.send(m.pingFor(l.server)); err != nil {
-			return began, err
+			return began
 		}
 		answer, err := conn.receive()
 		if err != nil {
-			return began, err
+			return began
 		}
 		period := m.pingAnswered(l, answer, began)
 		select {
 		case <-time.After(untilBeat(time.Now(), period)):
 		case <-l.news:
 		case <-ctx.Done():
-			return began, ctx.Err()
+			return began
 		}
 	}
 }
@@ -94,7 +91,6 @@ func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Du
 	m.record(answer, now)
 	l.history = l.history.add(now, now.Sub(began), stall)
 	l.pingsFail = time.Time{}
-	l.oldRelease = false
 	l.process = answer.Process
 	l.answered = now
 
@@ -109,15 +105,9 @@ func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Du
 	}
 }
 
-func (m *Monitor) pingFailed(l *link, began time.Time, err error) {
+func (m *Monitor) pingFailed(l *link, began time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	refusal, refused := errors.AsType[*upgrade.Refusal](err)
-	l.oldRelease = refused && strings.HasPrefix(refusal.Status, "404")
-	if l.oldRelease {
-		l.pingsFail = time.Time{}
-		return
-	}
 	l.pingsFail = earliest(l.pingsFail, began)
 	if time.Since(began) >= answerTimeout {
 		signal(l.suspected)

@@ -27,8 +27,6 @@ type State struct {
 	silent []string
 	// longCuts are the running servers that have been unreachable for longCut.
 	longCuts []string
-	// mixed is set if a server runs a release without pings.
-	mixed bool
 	// roundTrips has the round trip to each server whose link works.
 	roundTrips map[string]time.Duration
 }

@@ -20,7 +20,7 @@ func (s *State) Warnings() (warnings []string) {
 		warnings = append(warnings, v.describeCuts(server, others))
 	})
 	v.eachEnd(slow, func(server string, others servers) {
-		warnings = append(warnings, v.describeSlow(server, others, s.mixed))
+		warnings = append(warnings, v.describeSlow(server, others))
 	})
 	for _, server := range v.running() {
 		if v.Reports[server].Role.Avoided && len(cuts[server])+len(slow[server]) == 0 {
@@ -84,7 +84,7 @@ func (v *View) fixForCuts(server string, others servers) string {
 	return "check routes and firewalls for the Raft and HTTP ports"
 }
 
-func (v *View) describeSlow(server string, others servers, mixed bool) string {
+func (v *View) describeSlow(server string, others servers) string {
 	name := raftnode.NodeIDOf(server)
 	link, seenByOther := v.Reports[others[0]].slowLink(server)
 	if !seenByOther {
@@ -98,7 +98,7 @@ func (v *View) describeSlow(server string, others servers, mixed bool) string {
 	switch role := v.Reports[server].Role; {
 	case role.Out:
 		effect = name + staysOut
-	case role.Avoided && !mixed:
+	case role.Avoided:
 		effect = name + " hands over its roles to other nodes where possible"
 	}
 	return fmt.Sprintf("the network is slow between %s and %s: %s. %s: check the network, or drain %s", name, list(others), cause, effect, name)

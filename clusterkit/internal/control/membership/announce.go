@@ -203,8 +203,7 @@ func wasLost(m *topology.Map, cluster string, id raft.ServerID) bool {
 	return m != nil && m.RecoveredFrom != "" && m.RecoveredFrom == cluster && voters.WasRemoved(m, id)
 }
 
-// lostReason marks the refusal of a lost node. It has the code of any refusal, so that nodes of
-// earlier releases end too.
+// lostReason marks the refusal of a lost node. It has the code of any other refusal.
 const lostReason = "the survivors were recovered without"
 
 func errLost(id raft.ServerID, cluster string) error {

@@ -154,7 +154,7 @@ func (s *twinSearch) found(addr string) {
 }
 
 // askServer asks another node where this one runs, and whether it accepts the claim. The
-// request announces that node's own address, so every release answers and records nothing.
+// request announces that node's own address, so the node records nothing.
 func (s *twinSearch) askServer(ctx context.Context, server, addr string) {
 	request := admission.AnnounceRequest{ClusterUUID: s.cluster, From: addresses.Announcement{Server: server, RaftAddr: addr}, Claim: s.ms.claim(), Relayed: true}
 	var answer admission.AnnounceResponse

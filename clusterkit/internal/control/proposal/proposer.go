@@ -19,7 +19,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -86,7 +85,7 @@ func (p *Proposer) once(ctx context.Context, c state.Command) (state.Result, err
 	if p.Raft().State() == raft.Leader {
 		return p.Accept(ctx, c)
 	}
-	if single, ok := c.(state.PartitionCommand); ok && p.mayBatch() {
+	if single, ok := c.(state.PartitionCommand); ok {
 		return proposeInBatch(ctx, &p.requests, single)
 	}
 	return p.send(ctx, c)
@@ -155,9 +154,7 @@ func (p *Proposer) Accept(ctx context.Context, c state.Command) (state.Result, e
 	case state.Batch:
 		return p.entries.Propose(ctx, c)
 	case state.PartitionCommand:
-		if p.mayBatch() {
-			return proposeInBatch(ctx, &p.entries, c)
-		}
+		return proposeInBatch(ctx, &p.entries, c)
 	case state.Register:
 		amended, err := p.Amend(c)
 		if err != nil {
@@ -166,11 +163,6 @@ func (p *Proposer) Accept(ctx context.Context, c state.Command) (state.Result, e
 		return p.commit(ctx, amended)
 	}
 	return p.commit(ctx, c)
-}
-
-func (p *Proposer) mayBatch() bool {
-	m := p.Map()
-	return m != nil && m.Protocol >= protocol.Batches
 }
 
 // LeaderAddr returns the address of the Raft leader, if it is another node.

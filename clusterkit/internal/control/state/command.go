@@ -22,9 +22,11 @@ type Command interface {
 // exists, and term is the Raft term of the entry.
 func Apply(c Command, m *topology.Map, term uint64) (*topology.Map, Result) { return c.apply(m, term) }
 
-// Versioned is a command that not all protocol versions have.
+// Versioned is a command that is newer than protocol.OldestPeer.
 type Versioned interface {
 	Command
+	// CheckProtocol returns an error while the command must stay out of the Raft log, because it
+	// would stop a node with an older program. The map is not nil.
 	CheckProtocol(m *topology.Map) error
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // PartitionCommand changes one partition, on the condition that it is still in the state that the proposer
@@ -25,11 +24,6 @@ type Batch struct {
 }
 
 func (Batch) kind() commandKind { return kindBatch }
-
-// CheckProtocol implements [Versioned].
-func (Batch) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.Batches, "each command needs an entry of its own")
-}
 
 func (b Batch) apply(m *topology.Map, term uint64) (*topology.Map, Result) {
 	if m == nil {

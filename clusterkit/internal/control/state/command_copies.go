@@ -1,7 +1,6 @@
 package state
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -46,23 +45,6 @@ type SetMinInSync struct {
 }
 
 func (SetMinInSync) kind() commandKind { return kindMinInSync }
-
-// CheckProtocol returns an error while the command must stay out of the Raft log, because
-// it would stop a node with an older program.
-func (SetMinInSync) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.MinInSyncChanges, "min-in-sync cannot change")
-}
-
-func needProtocol(m *topology.Map, version int, otherwise string) error {
-	switch {
-	case m == nil:
-		return fmt.Errorf("%w: this node has no map yet", fault.ErrNoLeader)
-	case m.Protocol < version:
-		return fmt.Errorf("%w: the cluster uses protocol version %d, in which %s: upgrade and start all nodes first", fault.ErrRefused, m.Protocol, otherwise)
-	default:
-		return nil
-	}
-}
 
 func (c SetMinInSync) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	if m == nil {

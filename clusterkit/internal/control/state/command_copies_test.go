@@ -67,8 +67,4 @@ func TestMinInSyncIsRefused(t *testing.T) {
 			t.Errorf("%d: %v, want %v", copies, verdict.Err(), want)
 		}
 	}
-	m.Protocol = 1
-	if err := (state.SetMinInSync{}).CheckProtocol(m); !errors.Is(err, fault.ErrRefused) {
-		t.Errorf("in protocol 1: %v", err)
-	}
 }

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"fmt"
+
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -23,7 +25,10 @@ func (ResolveMinInSync) kind() commandKind { return kindResolveMinInSync }
 
 // CheckProtocol implements [Versioned].
 func (ResolveMinInSync) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.DefaultMinInSync, "min-in-sync has no default")
+	if m.Protocol < protocol.DefaultMinInSync {
+		return fmt.Errorf("%w: the cluster uses protocol version %d, in which min-in-sync has no default: upgrade and start all nodes first", fault.ErrRefused, m.Protocol)
+	}
+	return nil
 }
 
 // IsDue reports whether the command can be proposed, and would change the map.

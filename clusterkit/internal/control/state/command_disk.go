@@ -6,7 +6,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // maxDiskBytes limits the sizes in a report, so that the sum over all partitions cannot overflow.
@@ -19,11 +18,6 @@ type ReportDisk struct {
 }
 
 func (ReportDisk) kind() commandKind { return kindReportDisk }
-
-// CheckProtocol implements [Versioned].
-func (ReportDisk) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.DiskUsage, "the placement ignores disk space")
-}
 
 func (c ReportDisk) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	switch {

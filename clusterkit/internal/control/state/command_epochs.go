@@ -5,7 +5,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // RaiseEpochs begins the epoch Min in every partition whose epoch is lower. The primaries stay,
@@ -15,11 +14,6 @@ type RaiseEpochs struct {
 }
 
 func (RaiseEpochs) kind() commandKind { return kindRaiseEpochs }
-
-// CheckProtocol implements [Versioned].
-func (RaiseEpochs) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.EpochRaises, "epochs cannot be raised")
-}
 
 func (c RaiseEpochs) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	if m == nil {

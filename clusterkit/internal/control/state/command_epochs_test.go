@@ -1,12 +1,10 @@
 package state_test
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 )
 
 func TestRaisedEpochsKeepTheirPrimariesAndNeverFall(t *testing.T) {
@@ -21,10 +19,6 @@ func TestRaisedEpochsKeepTheirPrimariesAndNeverFall(t *testing.T) {
 		if next := statetest.Apply(t, m, state.RaiseEpochs{Min: again}); next != m {
 			t.Errorf("epoch %d has changed the map", again)
 		}
-	}
-	m.Protocol = 1
-	if err := (state.RaiseEpochs{}).CheckProtocol(m); !errors.Is(err, fault.ErrRefused) {
-		t.Errorf("in protocol %d: %v", m.Protocol, err)
 	}
 }
 

@@ -61,7 +61,7 @@ type RebuildReplicaRequest struct {
 // other in-sync copy is up, because the damaged copy may then have the only data.
 type RebuildReplica struct {
 	RebuildReplicaRequest
-	// Degraded is set if the replica is intact, and its node is degraded. It needs protocol.DegradedNodes.
+	// Degraded is set if the replica is intact, and its node is degraded.
 	Degraded bool `json:"degraded,omitempty"`
 }
 

@@ -74,11 +74,6 @@ type ConfirmDepartures struct {
 
 func (ConfirmDepartures) kind() commandKind { return kindConfirmDepartures }
 
-// CheckProtocol implements [Versioned].
-func (ConfirmDepartures) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.FollowerReads, "the map has no departures")
-}
-
 func (c ConfirmDepartures) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 	if m == nil {
 		return m, refuse(fault.CodeNoCluster, "")

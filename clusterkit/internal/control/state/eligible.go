@@ -5,7 +5,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // A replica leaves the in-sync set when its session ends, but it is complete until the next write.
@@ -99,11 +98,6 @@ type RevokeEligible struct {
 }
 
 func (RevokeEligible) kind() commandKind { return kindRevokeEligible }
-
-// CheckProtocol implements [Versioned].
-func (RevokeEligible) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.EligibleReplicas, "the map has no eligible replicas")
-}
 
 func (c RevokeEligible) apply(m *topology.Map, term uint64) (*topology.Map, Result) {
 	return applyAlone(c, m, term)

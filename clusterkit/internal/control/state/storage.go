@@ -6,7 +6,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // StorageReport is what a node with a DB has found out about the application's storage since its
@@ -92,15 +91,10 @@ type ReportStorage struct {
 
 func (ReportStorage) kind() commandKind { return kindReportStorage }
 
-// CheckProtocol implements [Versioned].
-func (ReportStorage) CheckProtocol(m *topology.Map) error {
-	return needProtocol(m, protocol.EligibleReplicas, "the map has no eligible replicas")
-}
-
 // Changes reports whether the command would change the map.
 func (c ReportStorage) Changes(m *topology.Map) bool {
 	next, _ := c.apply(m, 0)
-	return c.CheckProtocol(m) == nil && next != m
+	return next != m
 }
 
 func (c ReportStorage) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {

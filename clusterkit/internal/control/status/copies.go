@@ -19,9 +19,8 @@ type CopyStats struct {
 	// Error is why the last call failed.
 	Error string `json:"error,omitempty"`
 	// Waiting is as in clusterkit.ClusterKit.Moves.
-	Waiting string `json:"waiting,omitempty"`
-	// Report is missing in the answers of release 0.3.0 and earlier ones.
-	Report migration.Report `json:"report,omitzero"`
+	Waiting string           `json:"waiting,omitempty"`
+	Report  migration.Report `json:"report,omitzero"`
 }
 
 // Complete adds to the move of this copy what only its node knows.

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // While a voter is down, the quorum survives one failure fewer. So the leader replaces it after
@@ -54,8 +53,7 @@ func (w *Watch) isSpared(absent Server, servers []Server, m *topology.Map) bool 
 	if tally(servers).voters%2 == 0 {
 		return false
 	}
-	// An older map cannot tell a stop from a crash, and the cluster is then probably being upgraded.
-	stopped := nodeOfServer(m, absent.id).Stopped || m.Protocol < protocol.PlannedAbsences
+	stopped := nodeOfServer(m, absent.id).Stopped
 	isAlsoDown := func(s Server) bool { return s.id != absent.id && !s.live && (s.voter || !s.lost) }
 	hasJoinedSince := func(s Server) bool { return w.standing[s.id].joinedAt >= w.standing[absent.id].since }
 	return stopped && !slices.ContainsFunc(servers, isAlsoDown) && !slices.ContainsFunc(servers, hasJoinedSince)

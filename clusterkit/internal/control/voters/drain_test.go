@@ -12,7 +12,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/majority"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 func TestDrainingNodesHandTheirVotesOver(t *testing.T) {
@@ -28,7 +27,7 @@ func TestDrainingNodesHandTheirVotesOver(t *testing.T) {
 		{"the new nodes are on probation", drained + ", x: caught-up, y: caught-up", ""},
 		{"a new node restarts", drained + ", x: voter proven, y: voter proven, z: down", "resignation of a"},
 		{"a new voter restarts", drained + ", x: voter proven, y: voter", "resignation of a"},
-		{"the successors run an earlier release", drained + ", x: voter proven old", "demotion of b, demotion of c"},
+		{"the successors are about to stop", drained + ", x: voter proven stopping", "demotion of b, demotion of c"},
 		{"one of three", two + ", c: voter proven draining", ""},
 		{"one of four", two + ", c: voter proven, d: voter proven draining", "demotion of d"},
 		{"the stopped one goes first", two + ", c: voter proven, d: voter proven draining, e: voter draining", "demotion of e, demotion of d"},
@@ -94,7 +93,7 @@ func clusterOf(servers []Server) majority.Cluster {
 	c := majority.Cluster{ReplicationFactor: 1}
 	for _, s := range servers {
 		id := string(s.id)
-		c.Nodes = append(c.Nodes, majority.Node{ID: id, RaftID: id, Up: s.live, Draining: s.draining, Protocol: protocol.Latest})
+		c.Nodes = append(c.Nodes, majority.Node{ID: id, RaftID: id, Up: s.live, Draining: s.draining})
 		if s.voter {
 			c.Voters = append(c.Voters, id)
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/majority"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 const (
@@ -77,8 +76,7 @@ type Server struct {
 	draining bool
 	// justDrained is true if this leader has seen its node draining for less than [drainSettleTime].
 	justDrained bool
-	// mayLead is true if its node is not about to stop, and would go on handing votes over as
-	// the leader. A leader of release 0.3.0 would give them back to the draining nodes.
+	// mayLead is true if its node is not about to stop.
 	mayLead bool
 	// address is the one in Raft's configuration, which may be old; see File.
 	address raft.ServerAddress
@@ -376,7 +374,7 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 		out.zone = n.Zone
 		out.draining = n.Draining
 		out.justDrained = n.Draining && now-is.drainingSince < drainSettleTime
-		out.mayLead = !n.Stopping && n.Protocol >= protocol.VoteHandOver
+		out.mayLead = !n.Stopping
 	}
 	out.live = registered && n.Alive
 	out.unconfirmed = is.condition == behind
@@ -407,7 +405,7 @@ func Majority(m *topology.Map, voting []raft.ServerID, leader string) majority.C
 		c.Voters = append(c.Voters, string(id))
 	}
 	for _, n := range m.Nodes {
-		c.Nodes = append(c.Nodes, majority.Node{ID: n.ID, RaftID: n.RaftID, Up: n.Alive && !n.Stopping, Draining: n.Draining, Protocol: n.Protocol})
+		c.Nodes = append(c.Nodes, majority.Node{ID: n.ID, RaftID: n.RaftID, Up: n.Alive && !n.Stopping, Draining: n.Draining})
 	}
 	return c
 }

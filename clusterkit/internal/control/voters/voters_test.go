@@ -31,7 +31,7 @@ func parseServers(text string) []Server {
 			member: !has("useless") && !has("removed"), zone: zone,
 			id: raft.ServerID(id), voter: has("voter"), self: has("self"), live: has("live") || has("caught-up") || has("proven"),
 			caughtUp: has("caught-up") || has("proven"), proven: has("proven"), lost: has("lost"), dead: has("dead"), useless: has("useless"), removed: has("removed"),
-			draining: has("draining"), mayLead: !has("old"),
+			draining: has("draining"), mayLead: !has("stopping"),
 		})
 	}
 	return out

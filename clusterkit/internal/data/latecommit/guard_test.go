@@ -37,7 +37,7 @@ func newNode(t *testing.T) *node {
 }
 
 func (n *node) restart() {
-	journal := &Journal{Context: n.t.Context(), Dir: n.dir, Enabled: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
+	journal := &Journal{Context: n.t.Context(), Dir: n.dir, Log: slog.New(slog.DiscardHandler)}
 	n.Guard = NewGuard(appdata.Storage{ReadFunc: n.readSnapshot}, journal)
 	n.t.Cleanup(n.Close)
 }

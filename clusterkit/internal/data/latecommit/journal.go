@@ -28,9 +28,9 @@ type Journal struct {
 	// Context ends when the node stops, and with it all writes to Dir.
 	Context context.Context
 	Dir     string
-	// Enabled reports whether the node may create the file.
-	Enabled func() bool
-	Log     *slog.Logger
+	// Volatile is set if the storage does not outlive the process. No file is written then.
+	Volatile bool
+	Log      *slog.Logger
 
 	// file is nil before the first record, and after a failure.
 	file     *journal.File
@@ -149,7 +149,7 @@ func (j *Journal) load() []record {
 
 // append adds a record. It may instead write a snapshot, which must include the record's effect.
 func (j *Journal) append(r record, snapshot func() []journal.Record) {
-	if j.Context.Err() != nil || !j.Enabled() || time.Since(j.failedAt) < retryInterval {
+	if j.Context.Err() != nil || j.Volatile || time.Since(j.failedAt) < retryInterval {
 		return
 	}
 	if j.file == nil {

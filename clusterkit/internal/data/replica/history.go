@@ -5,7 +5,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // DeletionsKey is the metadata entry that records the first deletion of a DB.
@@ -26,7 +25,7 @@ func (h *Host) History(ctx context.Context, partition int, member topology.Membe
 		return h.history(ctx, req)
 	}
 	address, err := h.Address(member.Node)
-	if err != nil || h.PredatesHistory(member.Node) {
+	if err != nil {
 		return ledger.History{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -43,12 +42,6 @@ func (h *Host) inSyncHistory(ctx context.Context, p *topology.Partition) (histor
 		}
 	}
 	return history, err
-}
-
-// PredatesHistory reports whether the program of a node knows neither histories nor [Request.Replacing].
-func (h *Host) PredatesHistory(nodeID string) bool {
-	n := h.Map().Node(nodeID)
-	return n != nil && n.Protocol < protocol.EligibleReplicas
 }
 
 func (h *Host) history(_ context.Context, req historyRequest) (ledger.History, error) {

@@ -34,7 +34,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/degraded"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
@@ -252,19 +251,15 @@ func (h *Host) discardLeftovers(ctx context.Context, r *replica, p *topology.Par
 }
 
 // ErrUnsupported is returned for a node whose program does not serve the request.
-var ErrUnsupported = errors.New("the nodes run different programs: upgrade clusterkit on all of them, and call NewDB on all or on none")
+var ErrUnsupported = errors.New("the nodes run different programs: call NewDB on all of them or on none")
 
-// Address returns the HTTP address of a node that may have the routes of a host.
+// Address returns the HTTP address of a node that is up.
 func (h *Host) Address(nodeID string) (string, error) {
 	n := h.Map().Node(nodeID)
-	switch {
-	case n == nil || !n.Alive:
+	if n == nil || !n.Alive {
 		return "", peer.ErrDown
-	case n.Protocol < protocol.LibraryWrites:
-		return "", ErrUnsupported
-	default:
-		return n.IP, nil
 	}
+	return n.IP, nil
 }
 
 // Detached calls a function that uses the storage, and returns when the context ends at the latest.

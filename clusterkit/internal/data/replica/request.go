@@ -46,8 +46,7 @@ type Request struct {
 
 	Items []appdata.Item
 	Keys  []string
-	// Replacing, if not nil, has items that the replica saves first. It is no operation of its own,
-	// because an older program would reject that.
+	// Replacing, if not nil, has items that the replica saves first.
 	Replacing *Replacing
 	// Rewrites describes the Items of a repair, for the history.
 	Rewrites []ledger.Rewrite

@@ -109,9 +109,9 @@ func (h *Host) saveHeld(ctx context.Context, partitionID string, summaries []app
 	return nil
 }
 
-// SaveLastCopies saves the items of a local page that no in-sync replica has or has superseded. One
+// saveLastCopies saves the items of a local page that no in-sync replica has or has superseded. One
 // response is normally enough to show that there are none.
-func (h *Host) SaveLastCopies(ctx context.Context, partition int, page appdata.Page, local Listing) error {
+func (h *Host) saveLastCopies(ctx context.Context, partition int, page appdata.Page, local Listing) error {
 	var last Replacing
 	var errs []error
 	for _, member := range h.Partition(partition).InSync {
@@ -198,7 +198,7 @@ func (h *Host) saveBeforeRelease(ctx context.Context, r *replica, p *topology.Pa
 
 func (h *Host) saveAllLastCopies(ctx context.Context, p *topology.Partition) error {
 	return h.forEachPage(ctx, p.ID, func(page appdata.Page, local Listing) error {
-		return h.SaveLastCopies(ctx, p.Index, page, local)
+		return h.saveLastCopies(ctx, p.Index, page, local)
 	})
 }
 

@@ -177,13 +177,7 @@ func (l *learner) compareNextPage(ctx context.Context, p *topology.Partition) er
 	if err != nil {
 		return err
 	}
-	differing := compared.differing()
-	if len(differing) > 0 && l.host.PredatesHistory(p.Primary) { // its repair would save nothing
-		if err := l.host.SaveLastCopies(ctx, p.Index, page, compared.local); err != nil {
-			return err
-		}
-	}
-	if err := l.syncKeys(ctx, p, differing); err != nil {
+	if err := l.syncKeys(ctx, p, compared.differing()); err != nil {
 		return err
 	}
 	if err := checkVersions(compared.local.Summaries, l.synced.Latest); err != nil {

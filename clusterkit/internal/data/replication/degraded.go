@@ -61,7 +61,7 @@ func (r *round) recordAck(a ack) {
 // spared returns the degraded nodes that the partition does without. It has none while its rounds fail,
 // because the replicas that count as healthy may be the cause.
 func (t *term) spared(m *topology.Map, p *topology.Partition) []string {
-	spared := t.cluster.Degraded.SetForLibrary(m).SparedByDB(m, p)
+	spared := t.cluster.Degraded.Set().SparedByDB(m, p)
 	if len(spared) == 0 || time.Since(t.failedAt) < troubleLasts {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // An eligible replica has left the in-sync set, and can still be elected. So it must have each write
@@ -71,7 +70,7 @@ func (t *term) settle() {
 	sequence := t.nextVersion()
 	var calls wait.Group
 	for _, member := range p.Members {
-		if m.Present(member) && m.Node(member.Node).Protocol >= protocol.EligibleReplicas {
+		if m.Present(member) {
 			calls.Go(func() { t.sendSettle(member, sequence) })
 		}
 	}

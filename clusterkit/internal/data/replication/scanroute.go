@@ -2,7 +2,6 @@ package replication
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -10,11 +9,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
-
-var errNoScans = errors.New("the node runs a release without DB.Scan: upgrade clusterkit on all nodes")
 
 // pageRequest asks the primary of a partition for the first page of a span. The primary keeps no state
 // between two requests.
@@ -67,9 +63,6 @@ func (db *DB) requestPageOnce(ctx context.Context, req pageRequest) (appdata.Sca
 }
 
 func (db *DB) forwardPage(ctx context.Context, primary *topology.Node, req pageRequest) (appdata.ScanPage, error) {
-	if primary.Protocol < protocol.DBScans {
-		return appdata.ScanPage{}, errNoScans
-	}
 	ctx, cancel := db.untilSilent(ctx, primary.ID, req.Wait+roundTimeout)
 	defer cancel()
 	return pageRoute.Call(ctx, db.host.Peers, primary.IP, req)

@@ -80,7 +80,7 @@ func (l *learner) isHeldBack() bool {
 	if l.cluster.IsStarting() && l.ownReason() != degraded.FailingStorage {
 		return false
 	}
-	return slices.Contains(l.cluster.Degraded.SetForLibrary(m).SparedByDB(m, &m.Partitions[l.partition]), l.host.ID)
+	return slices.Contains(l.cluster.Degraded.Set().SparedByDB(m, &m.Partitions[l.partition]), l.host.ID)
 }
 
 // waitHeldBack waits until the learner should ask its primary again, and tests the storage meanwhile.

@@ -51,19 +51,12 @@ func printBusyNotes(w io.Writer, busy api.Busy) {
 	for _, missing := range busy.ClientsMissing {
 		fmt.Fprintf(w, "The clients of %s are not listed: %s.\n", missing.Node, missing.Reason)
 	}
-	if busy.Clients == nil {
-		fmt.Fprintln(w, "No clients are listed, because the endpoint runs an earlier release.")
-	}
 	if busy.Restricted {
 		fmt.Fprintln(w, "Only an admin sees the clients of other users.")
 	}
 }
 
 func printBusy(w io.Writer, busy api.Busy, limit int) error {
-	if len(busy.Partitions) == 0 {
-		_, err := fmt.Fprintln(w, "There are no figures: use --endpoints with a node that is upgraded.")
-		return err
-	}
 	var all api.Rates
 	for _, p := range busy.Partitions {
 		all = all.Plus(p.Rates)

@@ -39,7 +39,8 @@ its user with kvctl user delete.`,
 		}
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 			var closed api.ClosedClients
-			if err := a.callUpgraded(ctx, http.MethodDelete, api.PathClients+"?"+filter.Encode(), &closed); err != nil {
+			a.SkipSilent(ctx)
+			if _, err := a.Call(ctx, http.MethodDelete, api.PathClients+"?"+filter.Encode(), nil, &closed); err != nil {
 				return err
 			}
 			err := k.Print(o, closed, func() error {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // copyRules say how many copies a partition has, and how many of them a write needs.
@@ -30,10 +29,9 @@ func (r copyRules) goal() int { return cmp.Or(r.Pending, r.MinInSync) }
 
 // placementState has parts of the responses to GET /cluster and GET /moves.
 type placementState struct {
-	Rules    copyRules `json:"config"`
-	Protocol int       `json:"protocol"`
-	Nodes    []node    `json:"nodes"`
-	Paused   bool      `json:"paused"`
+	Rules  copyRules `json:"config"`
+	Nodes  []node    `json:"nodes"`
+	Paused bool      `json:"paused"`
 }
 
 func (s *placementState) read(ctx context.Context, a *admin) error {
@@ -142,8 +140,6 @@ func (c *copyChange) plan(ctx context.Context, a *admin) error {
 		return fmt.Errorf(tooFew, "replication-factor", to.Factor, usable)
 	case to.MinInSync > max(from.goal(), usable):
 		return fmt.Errorf(tooFew, "min-in-sync", to.MinInSync, usable)
-	case to.MinInSync != from.goal() && c.Protocol < protocol.MinInSyncChanges:
-		return fmt.Errorf("--min-in-sync cannot change in protocol version %d: upgrade and start all nodes first", c.Protocol)
 	default:
 		return nil
 	}
@@ -190,7 +186,7 @@ func (c *copyChange) apply(ctx context.Context, a *admin) error {
 	if c.wanted.Factor > 0 {
 		requests = append(requests, request{"replication-factor", copyRules{Factor: c.to.Factor}})
 	}
-	if c.wanted.MinInSync > 0 && c.Protocol >= protocol.MinInSyncChanges {
+	if c.wanted.MinInSync > 0 {
 		requests = append(requests, request{"min-in-sync", copyRules{MinInSync: c.to.MinInSync}})
 	}
 	if c.to.Factor < c.Rules.Factor {

@@ -133,16 +133,9 @@ func (a *admin) copiesOn(ctx context.Context, n node) (api.Migrations, error) {
 }
 
 func (a *admin) copiesThrough(ctx context.Context, endpoint string, n node) (api.Migrations, error) {
-	var forwarded, direct api.Migrations
-	_, err := a.Ask(ctx, endpoint, http.MethodGet, api.PathMigrations+"?"+url.Values{api.QueryNode: {n.ID}}.Encode(), nil, &forwarded)
-	// Earlier releases ignore or refuse the parameter, and only report on themselves.
-	if earlier := err == nil && forwarded.Node != n.ID || errors.Is(err, api.ErrBadRequest); !earlier {
-		return forwarded, err
-	}
-	if _, err := a.Ask(ctx, n.IP, http.MethodGet, api.PathMigrations, nil, &direct); err != nil {
-		return direct, fmt.Errorf("upgrade the node at %s, so that it forwards the request: %w", endpoint, err)
-	}
-	return direct, nil
+	var of api.Migrations
+	_, err := a.Ask(ctx, endpoint, http.MethodGet, api.PathMigrations+"?"+url.Values{api.QueryNode: {n.ID}}.Encode(), nil, &of)
+	return of, err
 }
 
 // incomplete returns an error that names the nodes that did not answer, or nil.

@@ -116,7 +116,7 @@ func (a *admin) nodes(ctx context.Context) ([]node, map[string]load, error) {
 }
 
 // states returns the states of the partitions and nodes. They are empty if the node cannot give
-// them, as in release d6d9e75. An earlier request must have shown whether there is a store.
+// them. An earlier request must have shown whether there is a store.
 func (a *admin) states(ctx context.Context) (states api.PartitionStates) {
 	if a.LibraryOnly() {
 		var survey api.Survey

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -84,7 +83,8 @@ func (a *admin) slowRequests(ctx context.Context, options slowOptions) (api.Slow
 		query.Set(api.QueryNode, options.node)
 	}
 	var list api.SlowRequests
-	if err := a.callUpgraded(ctx, http.MethodGet, api.PathSlow+"?"+query.Encode(), &list); err != nil {
+	a.SkipSilent(ctx)
+	if _, err := a.Call(ctx, http.MethodGet, api.PathSlow+"?"+query.Encode(), nil, &list); err != nil {
 		return list, err
 	}
 	if options.since > 0 {
@@ -93,20 +93,6 @@ func (a *admin) slowRequests(ctx context.Context, options slowOptions) (api.Slow
 		list.BelowThreshold = slices.DeleteFunc(list.BelowThreshold, isOld)
 	}
 	return list, nil
-}
-
-// callUpgraded sends a request to the first endpoint that responds and has its route.
-func (a *admin) callUpgraded(ctx context.Context, method, path string, to any) error {
-	for range a.Endpoints() {
-		a.SkipSilent(ctx)
-		_, err := a.Call(ctx, method, path, nil, to)
-		lacksRoute := errors.Is(err, api.ErrNotFound) && strings.Contains(err.Error(), "no such endpoint")
-		if !lacksRoute {
-			return err
-		}
-		a.NextEndpoint()
-	}
-	return errors.New("all endpoints run an earlier release, which lacks this command: use --endpoints with a node that is upgraded")
 }
 
 func printSlow(w io.Writer, list api.SlowRequests, options slowOptions) error {

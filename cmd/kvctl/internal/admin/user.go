@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -157,26 +156,11 @@ any permissions that you do not specify. The resulting permissions are printed t
 // putUser changes a user, or creates it and prints its token. It returns the resulting rights.
 func (k *kvctl) putUser(ctx context.Context, a *admin, change api.User) (user api.User, err error) {
 	err = a.Once(ctx, http.MethodPatch, userPath(change.Name), change, &user)
-	if !errors.Is(err, api.ErrNotFound) && !errors.Is(err, api.ErrBadRequest) {
+	if !errors.Is(err, api.ErrNotFound) {
 		return user, err
 	}
-	// The user is new, or the node is of a release without PATCH. Such a node resets the rights
-	// that PUT leaves out.
-	var list api.Users
-	if _, err := a.Call(ctx, http.MethodGet, api.PathUsers, nil, &list); err != nil {
-		return user, err
-	}
-	user = api.User{Name: change.Name, Role: api.RoleReadWrite}
-	if i := slices.IndexFunc(list.Users, func(u api.User) bool { return u.Name == change.Name }); i >= 0 {
-		user = list.Users[i]
-	}
-	user.Role = cmp.Or(change.Role, user.Role)
-	if change.Prefixes != nil {
-		user.Prefixes = change.Prefixes
-	}
-	if change.Databases != nil {
-		user.Databases = change.Databases
-	}
+	user = change
+	user.Role = cmp.Or(change.Role, api.RoleReadWrite)
 	return user, k.printToken(ctx, a, http.MethodPut, userPath(user.Name), user)
 }
 

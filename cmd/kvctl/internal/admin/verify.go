@@ -88,7 +88,7 @@ and repairs each inconsistent key using its highest version. Verify again to con
 			}
 			v := verifier{k: k, client: c, once: c.Verify, down: map[string]bool{}, outages: map[string]error{}}
 			if k.LacksStore(cmd.Context()) {
-				if v.once, err = k.libraryVerifier(cmd.Context(), c, each); err != nil {
+				if v.once, err = k.libraryVerifier(cmd.Context(), each); err != nil {
 					return err
 				}
 			}
@@ -115,9 +115,6 @@ func (k *kvctl) acceptDataLoss(ctx context.Context, id string, timeout time.Dura
 	_, err = fmt.Fprintf(k.Stdout, "%s continues with the data that its replicas can read\n", id)
 	return err
 }
-
-// uncheckedWarning is for a partition whose primary has compared the copies and nothing more.
-const uncheckedWarning = "nodes of release 0.3.0 and earlier do not check collections, which may be corrupted even if all replicas are ok: verify again after upgrading all nodes, or take a backup, which reports corrupted keys"
 
 // errNodeDown ends a request that may be waiting for a node that hangs.
 var errNodeDown = errors.New("a node went down")
@@ -203,7 +200,6 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		heading()
 		fmt.Fprintf(w, verifyRow, cells...)
 	}
-	warnOfUnchecked := sync.OnceFunc(func() { v.k.Environment().Warn(uncheckedWarning) })
 	var failures []error
 	for _, id := range partitions {
 		result, err := v.verify(ctx, id)
@@ -215,9 +211,6 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		}
 		for _, copied := range result.Copies {
 			row(id, orDash(result.Position), copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
-		}
-		if result.OK && !result.CollectionsChecked {
-			warnOfUnchecked()
 		}
 		printDamaged(w, result)
 		if err == nil && result.DamagedCount > 0 {

@@ -3,15 +3,12 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // verifyFunc verifies one partition.
@@ -19,7 +16,7 @@ type verifyFunc func(ctx context.Context, partitionID string) (api.Verification,
 
 // libraryVerifier returns the function for an application on the library alone. It first checks that
 // the nodes have the route, because the request would otherwise reach the application.
-func (k *kvctl) libraryVerifier(ctx context.Context, c *client.Client, timeout time.Duration) (verifyFunc, error) {
+func (k *kvctl) libraryVerifier(ctx context.Context, timeout time.Duration) (verifyFunc, error) {
 	var pending moves
 	err := k.WithAdmin(ctx, func(ctx context.Context, a *session.Admin) error {
 		_, err := a.Call(ctx, http.MethodGet, "/moves", nil, &pending)
@@ -31,20 +28,12 @@ func (k *kvctl) libraryVerifier(ctx context.Context, c *client.Client, timeout t
 	if pending.Throttle == nil {
 		return nil, errors.New("this cluster runs a library-only application whose data the library cannot read: use NewDB or CopyPartitions in the application")
 	}
-	status, err := c.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if status.Protocol < protocol.LibraryWrites {
-		return nil, fmt.Errorf("the cluster uses protocol version %d, in which the library cannot verify replicas: upgrade and start all nodes first", status.Protocol)
-	}
 	return func(ctx context.Context, partitionID string) (result api.Verification, err error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		err = k.AsAdmin(ctx, func(ctx context.Context, a *session.Admin) error {
 			return a.CallSlow(ctx, http.MethodPost, "/clusterkit/verify?partition="+url.QueryEscape(partitionID), &result)
 		})
-		result.CollectionsChecked = true // an application has none
 		return result, err
 	}, nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/majority"
 )
 
-// votes returns the nodes and their votes in Raft. Nodes of all releases answer its requests.
+// votes returns the nodes and their votes in Raft.
 func (a *admin) votes(ctx context.Context) (majority.Cluster, error) {
 	var cluster struct {
 		Config topology.Config `json:"config"`
@@ -31,7 +31,7 @@ func (a *admin) votes(ctx context.Context) (majority.Cluster, error) {
 	}
 	votes := majority.Cluster{Leader: cluster.Leader, ReplicationFactor: cluster.Config.ReplicationFactor}
 	for _, n := range cluster.Nodes {
-		votes.Nodes = append(votes.Nodes, majority.Node{ID: n.ID, RaftID: n.RaftID, Up: n.Alive && !n.Stopping, Draining: n.Draining, Protocol: n.Protocol})
+		votes.Nodes = append(votes.Nodes, majority.Node{ID: n.ID, RaftID: n.RaftID, Up: n.Alive && !n.Stopping, Draining: n.Draining})
 	}
 	for _, server := range raft.Servers {
 		if server.Voter {

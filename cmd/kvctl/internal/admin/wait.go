@@ -153,15 +153,7 @@ func (a *admin) balanced(ctx context.Context, waited time.Duration) error {
 	if survey.Unready != "" {
 		return fmt.Errorf("%w: %s", session.ErrUnhealthy, survey.Unready)
 	}
-	if survey.Unsettled != "" {
-		return notReadyIf(survey.Unsettled)
-	}
-	// The survey of a node of release 0.3.0 ignores the votes.
-	votes, err := a.votes(ctx)
-	if err != nil {
-		return err
-	}
-	return notReadyIf(votes.WhyNotStop())
+	return notReadyIf(survey.Unsettled)
 }
 
 // nameObstacle adds what holds up the moves to the reason for a wait, if anything is known.
@@ -183,7 +175,7 @@ func (a *admin) nameObstacle(ctx context.Context, reason error) error {
 	return reason
 }
 
-// surveyReasons are the reasons to wait that the map does not show. Nodes up to release 0.2.0 give none.
+// surveyReasons are the reasons to wait that the map does not show.
 type surveyReasons struct {
 	// Unready names a node that counts as up, but is silent or holds no lease.
 	Unready string `json:"unready"`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -16,12 +17,6 @@ import (
 type Cluster struct {
 	UUID       string
 	Partitions int
-	// HasDatabases is false if the cluster's protocol has only database 0.
-	HasDatabases bool
-	// HasCollections is false if the cluster's protocol has only strings.
-	HasCollections bool
-	// HasLargeValues is false if it has only small ones: see [Record.HasLargeValue].
-	HasLargeValues bool
 	// HasOrderedCuts is false if a node may know neither [api.Cut.Ordered] nor a selection of changes.
 	HasOrderedCuts bool
 	// OutlastLarge calls read, and may repeat it if the large request of another client has made it fail.
@@ -33,7 +28,8 @@ type Cluster struct {
 	remote, local time.Time
 }
 
-// Connect asks the cluster for its partitions and its time.
+// Connect asks the cluster for its partitions and its time. It rejects a cluster whose protocol version is
+// too old, because its nodes could ignore parts of a request, and so leave out or misplace data.
 func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 	status, err := c.Status(ctx)
 	if err != nil {
@@ -42,14 +38,19 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 	if status.PartitionCount < 1 {
 		return nil, api.Errorf(api.CodeUnavailable, "the node has not joined a cluster yet: see kvctl cluster wait")
 	}
+	if status.Protocol < protocol.OldestPeer {
+		return nil, fmt.Errorf("the cluster uses protocol version %d, and this kvctl needs at least version %d: "+
+			"use the kvctl of the cluster's release, or upgrade the cluster first (see docs/operate/upgrade.md)", status.Protocol, protocol.OldestPeer)
+	}
 	now := time.Now()
 	return &Cluster{
-		UUID: status.ClusterUUID, Partitions: status.PartitionCount, HasDatabases: status.Protocol >= protocol.Databases,
-		HasCollections: status.Protocol >= protocol.Collections,
-		HasLargeValues: status.Protocol >= protocol.LargeRequests,
+		UUID:           status.ClusterUUID,
+		Partitions:     status.PartitionCount,
 		HasOrderedCuts: status.Protocol >= protocol.OrderedCuts,
 		OutlastLarge:   readOnce,
-		client:         c.Database(0), remote: cmp.Or(status.Time, now), local: now,
+		client:         c.Database(0),
+		remote:         cmp.Or(status.Time, now),
+		local:          now,
 	}, nil
 }
 
@@ -78,7 +79,7 @@ func (c *Cluster) Snapshot(ctx context.Context, partition int, keys Selection, t
 	o := client.ScanOptions{Partition: &partition, Pieces: true, PageItems: api.MaxScanItems}
 	if keys.Database == api.AllDatabases {
 		keys.Database = 0
-		o.AllDatabases = c.HasDatabases
+		o.AllDatabases = true
 	}
 	return withSmallCollections(Prefetch(ctx, func(ctx context.Context) Records {
 		if throttle == nil {
@@ -186,9 +187,6 @@ func (p *progress) remaining(snapshot Records) Records {
 
 // AnyCollection reports whether a key of a database with the prefix is a collection.
 func (c *Cluster) AnyCollection(ctx context.Context, database int, prefix string) (bool, error) {
-	if !c.HasCollections {
-		return false, nil
-	}
 	o := client.ScanOptions{KeysOnly: true, Newer: true, PageItems: api.MaxScanItems}
 	isCollection := func(item client.Item) bool { return item.Type != "" }
 	_, found, err := c.find(ctx, database, prefix, o, isCollection)
@@ -219,7 +217,7 @@ func (c *Cluster) find(
 func (c *Cluster) CheckRights(ctx context.Context, records Records) error {
 	const outsideAllPrefixes = "\xff" // prefixes are UTF-8
 	_, err := c.client.MGet(ctx, outsideAllPrefixes)
-	for database := 1; err == nil && c.HasDatabases && database < api.Databases; database++ {
+	for database := 1; err == nil && database < api.Databases; database++ {
 		_, err = c.client.Database(database).MGet(ctx, outsideAllPrefixes)
 	}
 	if errors.Is(err, api.ErrForbidden) {

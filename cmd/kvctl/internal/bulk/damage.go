@@ -15,7 +15,7 @@ var ErrDamagedKeys = errors.New("the cluster has corrupted data")
 var ErrPartial = errors.New("the data is incomplete")
 
 // DamageAdvice tells the operator what to do about damaged keys.
-const DamageAdvice = "start the nodes that are down and finish any upgrade, which may repair them; " +
+const DamageAdvice = "start the nodes that are down, which may repair them; " +
 	"then overwrite or delete the keys that stay corrupted"
 
 // Note returns the text of a note, or "" if the record is none.

@@ -35,18 +35,15 @@ func (c *Cluster) Databases(ctx context.Context, keys Selection) (databases []in
 // FirstKeys returns one key with the prefix from each database that has some. It leaves out the
 // databases that the user may not read, and returns [api.ErrForbidden] if these are all.
 func (c *Cluster) FirstKeys(ctx context.Context, prefix string) (first []Record, err error) {
-	databases, forbidden := 1, 0
-	if c.HasDatabases {
-		databases = api.Databases
-	}
-	for database := range databases {
-		// A sorted scan takes one request for each node, but earlier releases have none.
-		o := client.ScanOptions{Limit: 1, Sorted: c.HasDatabases, KeysOnly: c.HasDatabases}
+	forbidden := 0
+	for database := range api.Databases {
+		// A sorted scan takes one request for each node, and any other one for each partition.
+		o := client.ScanOptions{Limit: 1, Sorted: true, KeysOnly: true}
 		key, found, err := c.find(ctx, database, prefix, o, func(client.Item) bool { return true })
 		switch {
 		case found:
 			first = append(first, Record{Database: database, Key: key})
-		case errors.Is(err, api.ErrForbidden) && forbidden+1 < databases:
+		case errors.Is(err, api.ErrForbidden) && forbidden+1 < api.Databases:
 			forbidden++
 		case err != nil:
 			return nil, err

@@ -1,27 +1,19 @@
 package bulk
 
 import (
-	"fmt"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 )
 
-// These are the largest string and the largest element before [protocol.LargeRequests]. They are also the
-// largest that the kvctl of release 0.3.0 can write.
+// These are the largest string and the largest element that fit into one WAL entry.
 const (
 	maxSmallValue   = 1<<20 - 1
 	maxSmallElement = 1_000_000
 )
 
-// ErrBeforeLarge says why a cluster without [Cluster.HasLargeValues] cannot take a large value.
-var ErrBeforeLarge = fmt.Errorf("values over %d bytes and elements over %d bytes require protocol %d: upgrade all nodes first",
-	maxSmallValue, maxSmallElement, protocol.LargeRequests)
-
-// HasLargeValue reports whether the record has a string or an element that only a cluster with
-// [Cluster.HasLargeValues] can store.
+// HasLargeValue reports whether the record has a string or an element that does not fit into one WAL entry.
 func (r Record) HasLargeValue() bool {
 	if r.Part == nil {
 		return len(r.Value) > maxSmallValue

@@ -147,9 +147,8 @@ type writer struct {
 
 // write stores one batch. A batch is atomic, so one key can fail it. write then halves it, until that key is alone.
 //
-// Halving also helps in two other cases. The pages of collections may take much more space than their
-// elements. And if a program embeds the store with another hash, the keys of a batch are not in one
-// partition, which a cluster with a node of release 0.1.0 rejects.
+// Halving also helps if a batch is too large. The pages of collections may take much more space than
+// their elements.
 func (w *writer) write(ctx context.Context, records []Record) error {
 	plan, err := w.tryBatch(ctx, records)
 	half := len(records) / 2

@@ -60,9 +60,6 @@ var storeFiles = map[string]string{
 	"slow.json":       api.PathSlow,
 }
 
-// errEarlierRelease is the reason for a file whose route a node lacks.
-var errEarlierRelease = errors.New("the node does not serve this, probably because it runs an earlier release")
-
 // Config has what [Write] needs.
 type Config struct {
 	Admin *session.Admin
@@ -136,7 +133,7 @@ func (c *collector) collectStatus(ctx context.Context) {
 
 func (c *collector) collectNode(ctx context.Context, n node) {
 	folder := nodeFolder(n.ID)
-	route, err := c.findRoute(ctx, n)
+	addr, err := c.findRoute(ctx, n)
 	if err != nil {
 		c.archive.addGap(folder, err)
 		return
@@ -144,18 +141,14 @@ func (c *collector) collectNode(ctx context.Context, n node) {
 	var collecting sync.WaitGroup
 	defer collecting.Wait()
 	for name, report := range reportFiles {
-		if report.PublicPath() == "" && !c.mayAskForReports(n) {
-			c.archive.addGap(folder+name, errEarlierRelease)
-			continue
-		}
-		collecting.Go(func() { c.collect(ctx, folder+name, route.path(n, report), route.addr) })
+		collecting.Go(func() { c.collect(ctx, folder+name, reportPath(n, report), addr) })
 	}
 	if c.Admin.LibraryOnly() {
 		return
 	}
 	ofNode := "?" + url.Values{api.QueryNode: {n.ID}}.Encode()
 	for name, path := range storeFiles {
-		collecting.Go(func() { c.collect(ctx, folder+name, path+ofNode, route.addr) })
+		collecting.Go(func() { c.collect(ctx, folder+name, path+ofNode, addr) })
 	}
 }
 
@@ -172,9 +165,6 @@ func (c *collector) collect(ctx context.Context, name, path string, addrs ...str
 		if failure == nil {
 			failure = err
 		}
-	}
-	if errors.Is(failure, api.ErrNotFound) {
-		failure = errEarlierRelease
 	}
 	c.archive.addGap(name, explainTimeout(failure, c.Timeout))
 }

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -20,6 +18,9 @@ import (
 
 // codeNoMap is the error code of a node that has no cluster map. The node has admitted the request.
 const codeNoMap api.Code = "no_cluster"
+
+// pathHealth names the node that responds, also to a user who is no administrator.
+const pathHealth = "/health"
 
 // node is a member of the cluster.
 type node = client.Node
@@ -59,12 +60,12 @@ func (c *cluster) addrs() (addrs []string) {
 	return addrs
 }
 
-// node returns the member with this ID. If the map lacks it, kvctl assumes the current release.
+// node returns the member with this ID. If the map lacks it, only its ID is set.
 func (c *cluster) node(id string) (n node, known bool) {
 	if i := slices.IndexFunc(c.nodes, func(n node) bool { return n.ID == id }); i >= 0 {
 		return c.nodes[i], true
 	}
-	return node{ID: id, Protocol: protocol.Latest}, false
+	return node{ID: id}, false
 }
 
 // probeTimeout is how long a node may take to show that it responds.
@@ -111,7 +112,7 @@ func (c *collector) awaitAnyNode(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	c.Admin.SkipSilent(ctx)
-	_, err := c.Admin.Call(ctx, http.MethodGet, diagnostic.Ping.PublicPath(), nil, nil)
+	_, err := c.Admin.Call(ctx, http.MethodGet, pathHealth, nil, nil)
 	return err
 }
 
@@ -121,10 +122,10 @@ func (c *collector) inspect(ctx context.Context, addr string) (endpoint, error) 
 	defer cancel()
 	e := endpoint{addr: addr}
 	var err error
-	if e.nodeID, err = c.ping(ctx, addr, diagnostic.Ping.PublicPath()); err != nil {
+	if e.nodeID, err = c.ping(ctx, addr, pathHealth); err != nil {
 		return e, explainTimeout(err, c.probeTimeout())
 	}
-	// In all releases, only an administrator may read the metadata.
+	// Only an administrator may read the metadata.
 	_, err = c.metadata(ctx, addr, migration.OverrideKey)
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Code == codeNoMap {
 		err = nil

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,97 +11,68 @@ import (
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// route is a way to get the reports of a node.
-type route struct {
-	addr string
-	// direct is set if addr is the node itself. Otherwise each request names the node, and the node at addr
-	// forwards it if necessary. That also works behind a load balancer, and for nodes in containers.
-	direct bool
-}
-
-// path returns the path and the query for a report.
-func (r route) path(n node, report diagnostic.Report) string {
-	if public := report.PublicPath(); r.direct && public != "" {
-		return public
-	}
+// reportPath returns the path and the query for a report of a node. Any other node forwards the request.
+// That also works behind a load balancer, and for nodes in containers.
+func reportPath(n node, report diagnostic.Report) string {
 	return diagnostic.Path + string(report) + "?" + url.Values{diagnostic.QueryNode: {n.ID}}.Encode()
 }
 
-// mayAskForReports is false for an earlier release of a library application. It would pass the unknown
-// path to the application's own routes.
-func (c *collector) mayAskForReports(n node) bool {
-	return n.Protocol >= protocol.DebugReports || !c.Admin.LibraryOnly()
-}
-
-// routesTo returns groups of routes to a node, the preferred group first. The direct routes are for
-// endpoints of an earlier release, and for a node that only kvctl can reach.
-func (c *collector) routesTo(n node) [][]route {
-	var own, others, advertised, ownDirect []route
+// routesTo returns groups of addresses that may lead to a node, the preferred group first. The advertised
+// address is for a node that only kvctl can reach.
+func (c *collector) routesTo(n node) [][]string {
+	var own, others, advertised []string
 	for _, e := range c.cluster.endpoints {
-		isOwn := e.nodeID == n.ID
-		if isOwn {
-			ownDirect = append(ownDirect, route{addr: e.addr, direct: true})
-		}
-		if atEndpoint, _ := c.cluster.node(e.nodeID); !c.mayAskForReports(atEndpoint) {
-			continue
-		}
-		if isOwn {
-			own = append(own, route{addr: e.addr})
+		if e.nodeID == n.ID {
+			own = append(own, e.addr)
 		} else {
-			others = append(others, route{addr: e.addr})
+			others = append(others, e.addr)
 		}
 	}
 	if n.IP != "" && c.cluster.failed[n.IP] == nil {
-		advertised = []route{{addr: n.IP, direct: true}}
+		advertised = []string{n.IP}
 	}
-	return [][]route{own, others, advertised, ownDirect}
+	return [][]string{own, others, advertised}
 }
 
-// findRoute returns a route on which the node responds, or the first reason why it does not.
-func (c *collector) findRoute(ctx context.Context, n node) (route, error) {
+// findRoute returns an address through which the node responds, or the first reason why it does not.
+func (c *collector) findRoute(ctx context.Context, n node) (string, error) {
 	failure := c.cluster.failed[n.IP]
 	for _, group := range c.routesTo(n) {
 		found, errs := c.race(ctx, n, group)
-		if found != nil {
-			return *found, nil
+		if found != "" {
+			return found, nil
 		}
-		for _, err := range errs {
-			if failure == nil || errors.Is(failure, api.ErrNotFound) { // an earlier release says nothing about the node
-				failure = err
-			}
-		}
+		failure = cmp.Or(failure, cmp.Or(errs...))
 	}
 	if failure == nil {
 		failure = errors.New("it has no address")
 	}
 	if !n.Alive {
-		return route{}, fmt.Errorf("the node is down: %w", failure)
+		return "", fmt.Errorf("the node is down: %w", failure)
 	}
-	return route{}, fmt.Errorf("the node is unreachable: %w", failure)
+	return "", fmt.Errorf("the node is unreachable: %w", failure)
 }
 
-// race pings a node on all routes concurrently. It returns the first route that works, or else nil and all errors.
-func (c *collector) race(ctx context.Context, n node, routes []route) (*route, []error) {
+// race pings a node through all addresses concurrently. It returns the first that works, or else "" and all errors.
+func (c *collector) race(ctx context.Context, n node, addrs []string) (string, []error) {
 	ctx, cancel := context.WithTimeout(ctx, c.probeTimeout())
 	defer cancel()
-	var found *route
+	var found string
 	var first sync.Once
 	var pinging sync.WaitGroup
-	errs := make([]error, len(routes))
-	for i, r := range routes {
+	errs := make([]error, len(addrs))
+	for i, addr := range addrs {
 		pinging.Go(func() {
-			id, err := c.ping(ctx, r.addr, r.path(n, diagnostic.Ping))
+			id, err := c.ping(ctx, addr, reportPath(n, diagnostic.Ping))
 			switch {
 			case err != nil:
 				errs[i] = explainTimeout(err, c.probeTimeout())
 			case id != n.ID:
-				errs[i] = fmt.Errorf("%s responds in its place at %s", id, r.addr)
+				errs[i] = fmt.Errorf("%s responds in its place at %s", id, addr)
 			default:
-				first.Do(func() { found = &r })
+				first.Do(func() { found = addr })
 				cancel()
 			}
 		})

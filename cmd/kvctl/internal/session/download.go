@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // Download makes one attempt of a GET request at the node at addr, and returns the body of a successful
-// response. The caller must close it. The error of any status 404 matches [api.ErrNotFound].
+// response. The caller must close it.
 func (a *Admin) Download(ctx context.Context, addr, path string) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, http.NoBody)
 	if err != nil {
@@ -26,8 +24,5 @@ func (a *Admin) Download(ctx context.Context, addr, path string) (io.ReadCloser,
 	defer resp.Body.Close()
 	const maxErrorBytes = 64 << 10
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // without it, the status is the error
-	if resp.StatusCode == http.StatusNotFound {
-		return nil, api.Errorf(api.CodeNotFound, "%v", refusal(addr, resp, body))
-	}
 	return nil, refusal(addr, resp, body)
 }

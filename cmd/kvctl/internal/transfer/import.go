@@ -105,8 +105,8 @@ type importer struct {
 	hasLockKeys bool
 	// toWrite is the number of rows, in which all those of one collection count once.
 	toWrite int
-	// firstLarge names the first record with [bulk.Record.HasLargeValue], if there is one.
-	firstLarge string
+	// hasLargeValues is set after the first record with [bulk.Record.HasLargeValue].
+	hasLargeValues bool
 }
 
 func (im *importer) run(ctx context.Context, source string) error {
@@ -167,12 +167,6 @@ func (im *importer) prepare(ctx context.Context, source string) (*bulk.Cluster, 
 	}
 	im.report.say("checked " + session.CountOf(im.rows+im.skipped, "row"))
 	cluster, err := im.connect()
-	if err == nil && im.spool.HasCollections() && !cluster.HasCollections {
-		err = errors.New("the input has hashes, lists, sets, sorted sets or streams, and the cluster has only strings: upgrade all nodes first")
-	}
-	if err == nil && im.firstLarge != "" && !cluster.HasLargeValues {
-		err = fmt.Errorf("key %s: %w", im.firstLarge, bulk.ErrBeforeLarge)
-	}
 	if err == nil {
 		err = im.checkComplete(ctx, cluster)
 	}
@@ -299,7 +293,6 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	server.OnlyStrings = !cluster.HasCollections
 	if err := server.Read(ctx, cluster.Now, im); err != nil {
 		return fmt.Errorf("%v: %w", server, err)
 	}
@@ -321,8 +314,8 @@ func (im *importer) Add(r bulk.Record) error {
 		im.Skip(r, fmt.Sprintf("the cluster has no database %d: end the URL with /%[1]d, and choose another with --db", r.Database))
 		return nil
 	}
-	if im.firstLarge == "" && r.HasLargeValue() {
-		im.firstLarge = r.String()
+	if !im.hasLargeValues && r.HasLargeValue() {
+		im.hasLargeValues = true
 		im.limitMemory(largeImportMemory)
 	}
 	im.hasLockKeys = im.hasLockKeys || r.HasKeyOfLock()

@@ -141,9 +141,6 @@ func (k *kvctl) dismiss(ctx context.Context, c backup.Cluster, ids []string) err
 func fetchQuarantine(ctx context.Context, c backup.Cluster) (api.Quarantine, error) {
 	var all api.Quarantine
 	err := c.Call(ctx, http.MethodGet, api.PathQuarantine, nil, &all)
-	if errors.Is(err, api.ErrNotFound) {
-		return all, fmt.Errorf("%w: this node runs release 0.5.0 or earlier: pass an upgraded node in --endpoints", err)
-	}
 	return all, err
 }
 

@@ -12,14 +12,14 @@ const rateTitles = ['Reads/s', 'Writes/s', 'Share']
 
 const total = (rates) => rates.reads_per_second + rates.writes_per_second
 
-// updateBusy asks for the rates and draws them. A node of an earlier release refuses the request.
+// updateBusy asks for the rates and draws them.
 export async function updateBusy() {
   try {
     drawBusy(await ask('/v1/busy'))
   } catch (error) {
     if (error instanceof Refused) {
       drawBusy({ partitions: [], keys: [] })
-      say('#busy-missing', `This node did not return hot key statistics. If it runs an older release, open the console on an upgraded node. Error: ${error.message}`)
+      say('#busy-missing', `This node did not return hot key statistics. Error: ${error.message}`)
     } else {
       say('#busy-missing', `Unable to refresh hot keys. ${error.message}.`)
     }

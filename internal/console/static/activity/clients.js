@@ -6,7 +6,7 @@ import { milliseconds, senderCells, senderTitles } from './sender.js'
 
 const titles = [...senderTitles, 'Connections', 'Main operation', 'Requests/s', 'Scanned keys/s', 'In/s', 'Out/s', 'Work/s', 'Share']
 
-// drawClients draws the clients in a response of /v1/busy. That of an earlier release has none.
+// drawClients draws the clients in a response of /v1/busy. They are missing after a failed request.
 export function drawClients({ clients, restricted, clients_missing: missing = [] }) {
   const rows = (clients ?? []).map((client) => [
     ...senderCells(client),

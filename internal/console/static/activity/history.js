@@ -1,15 +1,13 @@
 // The requests and events of the last hour. Each node knows only what it has seen since its start, so
 // the page adds every answer to what it already has. The past then stays when a node dies.
 
-import { ask, Refused } from '../api.js'
+import { ask } from '../api.js'
 import { poll } from '../poll.js'
 
 const every = 10e3
 const kept = 3600e3
 // Two nodes record the same event at most this far apart.
 const eventSpread = 5000
-// Nodes of earlier releases refuse the parameters that they do not know.
-const queries = ['?cluster=true&by_node=true', '?cluster=true', '']
 
 // hour is what the page knows. total, and each series in nodes, has samples by their time. All
 // times are in milliseconds. last is the latest answer, and error is set if the latest request has failed.
@@ -25,23 +23,13 @@ export let refreshHistory = () => {}
 export function watchHistory(onChange) {
   refreshHistory = poll(every, async () => {
     try {
-      add(await askHistory())
+      add(await ask('/v1/history?cluster=true&by_node=true'))
       hour.error = undefined
     } catch (error) {
       hour.error = error
     }
     onChange()
   })
-}
-
-async function askHistory() {
-  for (const query of queries) {
-    try {
-      return await ask(`/v1/history${query}`)
-    } catch (error) {
-      if (!(error instanceof Refused) || query === queries.at(-1)) throw error
-    }
-  }
 }
 
 function add(answer) {

@@ -12,7 +12,7 @@ const titles = ['Time', 'Duration', 'Waited for', 'Node', ...senderTitles, 'Oper
 const negligible = 50
 const minShare = 0.03
 
-// updateSlow asks for the slow requests and draws them. A node of an earlier release rejects the request.
+// updateSlow asks for the slow requests and draws them.
 export async function updateSlow() {
   try {
     drawSlow(await ask('/v1/slow'))
@@ -20,7 +20,7 @@ export async function updateSlow() {
     if (error instanceof Refused) {
       update(find('#slow'), note('No data available.'))
       say('#slow-causes', '')
-      say('#slow-missing', `This node did not return slow requests. If it runs an older release, open the console on an upgraded node. Error: ${error.message}`)
+      say('#slow-missing', `This node did not return slow requests. Error: ${error.message}`)
     } else {
       say('#slow-missing', `Unable to refresh slow requests. ${error.message}.`)
     }

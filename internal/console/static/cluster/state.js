@@ -39,7 +39,7 @@ export function understand({ cluster, partitions, states, copies }) {
 }
 
 // presence says whether a node is up. Without a leader the map is outdated, and only an answer
-// shows that. A node of release 1001d72 gives no report on the others.
+// shows that. The report is missing if the survey has failed.
 function presence(node, report, leader) {
   const alive = leader || !report ? node.alive : report.answers
   const silent = report?.answers === false && (alive || !leader)

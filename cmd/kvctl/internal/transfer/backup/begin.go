@@ -38,7 +38,7 @@ func (r *run) begin(ctx context.Context) error {
 	case !r.Continue:
 		r.Warn(fmt.Sprintf("%s has an interrupted backup from %s, which this one replaces. Use --continue to finish such a backup instead", r.to, LocalTime(r.manifest.Taken())))
 		r.startOver()
-	case r.source.HasDatabases && slices.ContainsFunc(r.manifest.Files, File.hasOnlyDatabase0):
+	case slices.ContainsFunc(r.manifest.Files, File.hasOnlyDatabase0):
 		r.Warn(fmt.Sprintf("the kvctl of release 0.1.0 has copied only database 0 to %s, so the backup begins again", r.to))
 		r.startOver()
 	case r.unfinished.AtCut && r.manifest.Moment.IsZero() && !r.SplitTransactions:

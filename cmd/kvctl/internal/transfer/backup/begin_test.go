@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -168,7 +167,6 @@ func TestRepeatedBackupHasEveryEarlierWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newModel(t, 1)
-				m.protocol = protocol.Databases
 				m.resume = false
 				story(m)
 			})

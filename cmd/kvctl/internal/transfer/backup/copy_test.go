@@ -60,7 +60,6 @@ func TestCopyHasTheSelectedKeysOfOneCut(t *testing.T) {
 
 func TestCopyNeedsACut(t *testing.T) {
 	for refusal, want := range map[error]string{
-		api.ErrNotFound:    "upgrade all nodes",
 		api.ErrForbidden:   "a user who can read all keys",
 		api.ErrUnavailable: "cannot provide a snapshot of one moment",
 	} {

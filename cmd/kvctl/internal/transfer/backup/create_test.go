@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -36,17 +37,15 @@ type model struct {
 	conns chan net.Conn
 	// closed ends Accept, and any dial that net/http continues after its request has ended.
 	closed chan struct{}
-	// protocol is what the status reports.
-	protocol int
 
 	mu     sync.Mutex
 	random *rand.Rand
 	// logs have one change in each entry. dropped is how many entries each has lost.
 	logs    [modelPartitions][]api.Change
 	dropped [modelPartitions]int
-	// old is set for release 0.1.0, which has no cuts, and unordered for 0.6.0. busy lets each request commit.
-	old, unordered, busy bool
-	transactions         int
+	// unordered is set for release 0.6.0. busy lets each request commit.
+	unordered, busy bool
+	transactions    int
 	// atCut is the state at the last cut, and scans counts the copies of partitions.
 	atCut map[string]string
 	scans int
@@ -106,7 +105,7 @@ func (m *model) state(partitions ...[]api.Change) map[string]string {
 func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/cluster":
-		fmt.Fprintf(w, `{"leader":"n1","protocol":%d,"config":{"partition_count":%d}}`, m.protocol, modelPartitions)
+		fmt.Fprintf(w, `{"leader":"n1","protocol":%d,"config":{"partition_count":%d}}`, protocol.OldestPeer, modelPartitions)
 	case api.PathScan:
 		m.mu.Lock()
 		if m.scans++; m.busy {
@@ -144,9 +143,6 @@ func (m *model) call(ctx context.Context, _, path string, body, answer any) erro
 	defer m.mu.Unlock()
 	if err := errors.Join(ctx.Err(), m.fault(path)); err != nil {
 		return err
-	}
-	if m.old {
-		return api.ErrNotFound
 	}
 	if m.busy {
 		m.commit()
@@ -283,10 +279,6 @@ func TestContinuedBackupKeepsTheFilesThatFit(t *testing.T) {
 			m.commit()
 			m.dropped[1] = m.transactions
 			m.finish(1)
-		},
-		"release 0.1.0 has no cuts": func(_ *testing.T, m *model) {
-			m.old = true
-			m.refuses("upgrade all nodes")
 		},
 		"release 0.6.0 has one moment while no client writes": func(_ *testing.T, m *model) {
 			m.unordered = true

@@ -18,7 +18,7 @@ const idleTimeout = 5 * time.Second
 // ErrNoCut is returned if the cluster cannot say which writes it had at one moment.
 var ErrNoCut = errors.New("the cluster cannot provide a snapshot of one moment")
 
-// errBeforeOrderedCuts returns an [ErrNoCut] for a cluster with nodes of an earlier release.
+// errBeforeOrderedCuts returns an [ErrNoCut] for a cluster with nodes of protocol 6.
 func errBeforeOrderedCuts(fix string) error {
 	return fmt.Errorf("%w, because it has nodes of a release before 0.7.0: %s, or use the kvctl of that release", ErrNoCut, fix)
 }
@@ -60,8 +60,6 @@ func (r *run) askCut(ctx context.Context) (cut api.Cut, err error) {
 	switch {
 	case errors.Is(err, api.ErrUnavailable) && ctx.Err() == nil:
 		return cut, fmt.Errorf("%w: %w", ErrNoCut, err)
-	case errors.Is(err, api.ErrNotFound), err == nil && len(cut.Positions) == 0:
-		return cut, errBeforeOrderedCuts("upgrade all nodes")
 	case err == nil && len(cut.Positions) != r.manifest.Partitions:
 		return cut, fmt.Errorf("the response to %s has %d partitions, and the cluster has %d: is the endpoint a node?", api.PathCut, len(cut.Positions), r.manifest.Partitions)
 	default:

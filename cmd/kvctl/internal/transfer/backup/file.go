@@ -32,7 +32,7 @@ type File struct {
 	// Collections is set if some keys are collections. Pieces is set while some are not assembled.
 	Collections bool `json:"collections,omitempty"`
 	Pieces      bool `json:"pieces,omitempty"`
-	// LargeValues is set if some strings or elements need protocol 4: see [bulk.Record.HasLargeValue].
+	// LargeValues is set if some strings or elements are large: see [bulk.Record.HasLargeValue].
 	LargeValues bool `json:"large_values,omitempty"`
 	// Damage is what the file lacks.
 	Damage Damage `json:"damage,omitzero"`

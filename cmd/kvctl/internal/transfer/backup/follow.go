@@ -132,7 +132,7 @@ func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
 // askChanges returns the changes of at least one of the partitions.
 func (r *run) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.LogChanges, error) {
 	var answer api.ChangesAnswer
-	request := api.ChangesRequest{Logs: ranges, Pieces: r.source.HasCollections}
+	request := api.ChangesRequest{Logs: ranges, Pieces: true}
 	if r.source.HasOrderedCuts {
 		request.Prefix = []byte(r.prefix)
 		request.Databases = r.databases

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -56,7 +55,7 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if err != nil {
 		return done, err
 	}
-	if err := checkTarget(ctx, cluster, m, o); err != nil {
+	if err := checkTarget(ctx, cluster, o); err != nil {
 		return done, err
 	}
 	records := readRecords(ctx, from, m.Files...)
@@ -115,17 +114,8 @@ func verifyFor(ctx context.Context, from Place, o RestoreOptions) (Manifest, err
 	return m, nil
 }
 
-// checkTarget returns an error if the cluster cannot take the backup.
-func checkTarget(ctx context.Context, cluster *bulk.Cluster, m Manifest, o RestoreOptions) error {
-	if m.Format >= formatWithLargeValues && !cluster.HasLargeValues {
-		return fmt.Errorf("the backup has large values, and %w", bulk.ErrBeforeLarge)
-	}
-	if m.Format >= formatWithCollections && !cluster.HasCollections {
-		return errors.New("the backup has hashes, lists, sets, sorted sets or streams, and the cluster has only strings: upgrade all nodes first")
-	}
-	if m.Format >= formatWithDatabases && !cluster.HasDatabases {
-		return errors.New("the backup has keys or users in databases other than 0, which the cluster does not support yet: upgrade all nodes first")
-	}
+// checkTarget returns an error if the cluster must be empty, and is not.
+func checkTarget(ctx context.Context, cluster *bulk.Cluster, o RestoreOptions) error {
 	if o.Continue || o.Keys.Prefix != "" {
 		return nil
 	}

@@ -2,12 +2,10 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -31,18 +29,6 @@ func highestEpoch(ctx context.Context, c Cluster) (epoch uint64, err error) {
 // continueTokens raises the epochs of all partitions above those of the old cluster. A lock may
 // be in another partition than before, so the highest epoch counts for all.
 func continueTokens(ctx context.Context, c Cluster, m Manifest, o RestoreOptions) error {
-	status, err := c.Client.Status(ctx)
-	if err != nil {
-		return err
-	}
-	if status.Protocol < protocol.EpochRaises {
-		const why = "the cluster has nodes of an earlier release, so its locks may get lower fencing tokens than before: upgrade all nodes, and rerun the command with --continue"
-		if o.TokensAbove > 0 {
-			return errors.New(why)
-		}
-		o.Warn(why)
-		return nil
-	}
 	if m.Epoch == 0 && o.TokensAbove == 0 {
 		o.Warn(NoTokensWarning)
 	}

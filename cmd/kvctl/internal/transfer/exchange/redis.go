@@ -36,9 +36,7 @@ type Redis struct {
 	// namesDatabase is set if the URL selects a database. The user then expects no other one.
 	namesDatabase bool
 	// OneDatabase limits [Redis.Read] to database 0 if the URL names none.
-	OneDatabase bool
-	// OnlyStrings skips collections, for a cluster that has none yet.
-	OnlyStrings    bool
+	OneDatabase    bool
 	ExpiringFields ExpiringFields
 }
 
@@ -120,7 +118,6 @@ var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
 
 // readServer reads the databases of one server.
 func (r *Redis) readServer(ctx context.Context, s *redisServer) error {
-	s.onlyStrings = r.OnlyStrings
 	s.expiringFields = r.ExpiringFields
 	info, err := s.pinIdentity(ctx)
 	if err != nil {
@@ -225,8 +222,6 @@ func (s *redisServer) readKeys(ctx context.Context, keys []string) error {
 		known, _ := valuetype.Parse(types[i].Val())
 		switch kind, size := types[i].Val(), sizes[i].Val(); {
 		case kind == "none": // deleted since the scan
-		case known.IsCollection() && s.onlyStrings:
-			s.sink.Skip(s.record(key, nil), "the type is "+bulk.Quote(kind)+", and the cluster has only strings until all its nodes are upgraded")
 		case known.IsCollection():
 			collections = append(collections, redisCollection{key: key, kind: known})
 		case kind != "string":

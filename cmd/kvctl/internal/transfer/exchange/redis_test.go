@@ -67,10 +67,6 @@ func TestRedisGivesItsKeysAndNamesTheRest(t *testing.T) {
 	if want := map[string]int{"elsewhere": 0, "empty": 2, "queue\x1b": 2, "session": 2, "\xff": 2}; err != nil || !maps.Equal(in, want) {
 		t.Errorf("without a database in the URL: %v, %v", in, err)
 	}
-	whole.OnlyStrings = true
-	if err := whole.Read(t.Context(), time.Now, got); err != nil || !strings.Contains(got.said, `"queue\x1b" in database 2: the type is "list"`) {
-		t.Errorf("for a cluster without collections: %q, %v", got.said, err)
-	}
 	for _, wrong := range []string{"", "wrong"} {
 		if _, err := readWith(wrong); err == nil || !strings.Contains(err.Error(), "rejected the login") {
 			t.Errorf("password %q: %v", wrong, err)

@@ -33,8 +33,7 @@ type redisServer struct {
 	// info is the latest answer to INFO, or "" if the server refuses that command.
 	info string
 
-	// onlyStrings and expiringFields are those of [Redis].
-	onlyStrings    bool
+	// expiringFields is that of [Redis].
 	expiringFields ExpiringFields
 	probe          fieldProbe
 	// mustChoose is set if a hash has fields that expire, and expiringFields does not say what to do.
