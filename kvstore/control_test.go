@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -71,7 +70,7 @@ func TestNodeWithoutMapDoesNotGuess(t *testing.T) {
 	})
 	must(t, err)
 	defer func() { must(t, ck.Stop()) }()
-	if _, err := (&Node{ck: ck}).assumeLegacy(httptest.NewRequest(http.MethodPost, api.PathBatch, nil)); !errors.Is(err, api.ErrUnavailable) {
+	if err := (&Node{ck: ck}).checkUnversioned(); !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("got %v, want an error after which clients retry", err)
 	}
 }

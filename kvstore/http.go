@@ -95,7 +95,7 @@ func leaveRoom(conns *connlimit.Limit, fromNode func(*http.Request) bool, next h
 // request goes through them from the bottom to the top.
 func (n *Node) handler(conns *connlimit.Limit) http.Handler {
 	h := n.router()
-	h = httpapi.ResolveVersion(n.routes, n.assumeLegacy, h)
+	h = httpapi.CheckVersion(n.checkUnversioned, h)
 	h = resetIfCut(n.routes, h)
 	h = binaryapi.Offer(h)
 	h = n.admit(h)

@@ -57,10 +57,8 @@ func TestEveryWriteRejectsWhatItMustNotIgnore(t *testing.T) {
 			if !onKey && request != "POST "+api.PathLocks+"x" {
 				rejects("If-None-Match", "*")
 			}
-			for _, version := range []string{"0", api.Version} {
-				expectHTTP(w, request+"?dryrun=true", "", 400, "dryrun", api.HeaderAPIVersion, version)
-				expectHTTP(w, request+"?db=%zz", "", 400, "query", api.HeaderAPIVersion, version)
-			}
+			expectHTTP(w, request+"?dryrun=true", "", 400, "dryrun")
+			expectHTTP(w, request+"?db=%zz", "", 400, "query")
 			if operation.RequestBody == nil {
 				expectHTTP(w, request, `{"dry_run":true}`, 400, "body")
 			}
@@ -92,7 +90,7 @@ func TestRequestsThatWouldGiveAWrongResultAreRejected(t *testing.T) {
 	})
 }
 
-func TestRequestsThatWorkedInRelease040StillDo(t *testing.T) {
+func TestHeadersThatChangeNoResultAreAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		for _, header := range [][]string{
@@ -108,7 +106,6 @@ func TestRequestsThatWorkedInRelease040StillDo(t *testing.T) {
 			expectHTTP(w, "GET /v1/kv/k", "", 200, "\x1f\x8b", "If-Match", "")
 		}
 		expectHTTP(w, "POST /v1/kv/k?op=append", "c", 200, "", "Content-Range", "bytes 2-2/3")
-		expectHTTP(w, "PUT /v1/kv/k?tenant=shop", "v", 204, "", api.HeaderAPIVersion, "0")
 		expectHTTP(w, "GET /v1/count", "", 200, "", "If-Match", `"1.1"`)
 		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, "", "X-Http-Method-Override", "GET")
 		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"get","key":"k"}]}`, 200, "", api.HeaderTTL, "5000", "If-Match", "")

@@ -115,10 +115,9 @@ type Options struct {
 	// Registerer receives the metrics, which begin with "kvstore_". Default: a registry of
 	// this node, and for a [Store] that of its ClusterKit, so that GET /metrics returns them.
 	Registerer prometheus.Registerer
-	// LegacyJSON is the encoding of keys and values in the JSON of clients that send no
-	// [api.HeaderAPIVersion]: base64 as in release 0.0.1 if true, and text if false. With
-	// nil it is text, but a cluster that was converted from 0.0.1 refuses such requests.
-	LegacyJSON *bool
+	// AssumeText matters only in a cluster that was converted from release 0.0.1, whose clients send keys
+	// and values as base64. Such a cluster rejects JSON without [api.HeaderAPIVersion] until this is set.
+	AssumeText bool
 }
 
 // Migration limits the copies of partitions that a node receives, and those that it
@@ -168,8 +167,8 @@ type Node struct {
 	served    chan error
 	// application has routes only in a [Store].
 	application *application
-	// legacyJSON is the current value of [Options.LegacyJSON].
-	legacyJSON atomic.Pointer[bool]
+	// assumeText is [Options.AssumeText].
+	assumeText bool
 	// metrics are those that the node has registered.
 	metrics *registration.Set
 }
@@ -230,6 +229,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *re
 		features:    new(features),
 		users:       access.New(ck, ck.Authority),
 		anonymous:   o.Anonymous,
+		assumeText:  o.AssumeText,
 		hostNames:   &hostNames,
 		served:      make(chan error, 3),
 		application: &application{origins: trusted},
@@ -246,8 +246,6 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *re
 	n.recordOptions(o)
 	n.prepareHTTP()
 	n.prepareRedis(o)
-	n.SetLegacyJSON(o.LegacyJSON)
-	n.warnIfConverted()
 	n.warnOfSetup(warnings)
 	return n, nil
 }

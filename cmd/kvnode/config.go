@@ -37,6 +37,9 @@ type config struct {
 	LogFormat               logFormat
 	Standby                 standbyMode
 
+	// legacyJSON is the text of LEGACY_JSON, which is empty or means false in a valid config.
+	legacyJSON string
+
 	createsToken bool
 	// needsID says why a node without a NODE_ID has no default for it.
 	needsID string
@@ -84,7 +87,6 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", kvstore.DefaultMigration().BytesPerSecond, "rate limit for rebalancing and re-replication on this node, in each direction; 0: unlimited. kvctl migration throttle overrides it on all nodes")
 	f.IntVar(&c.store.Migration.Copies, "migration-copies", kvstore.DefaultMigration().Copies, "maximum concurrent replica migrations on this node, in each direction")
 	f.DurationVar(&c.control.ReReplicationDelay, "re-replication-delay", 0, "how long the cluster waits for a node that is down before it rebuilds the node's replicas elsewhere; the longest delay among the nodes applies (default 5m)")
-	f.Float64("migration-p99-multiple", 0, "deprecated: it has no effect")
 	f.IntVar(&c.store.CleanupKeysPerSecond, "cleanup-keys-per-second", 200_000, "rate limit for deleting replicas that have moved to other nodes")
 	f.Int64Var(&c.store.LogRetainBytes, "log-retain-bytes", 256<<20, "write-ahead log (WAL) to retain so that replicas can catch up; a replica that is further behind receives a snapshot")
 	f.StringVar(&c.control.AdvertiseAddr, "advertise-addr", "", "host that other nodes use to reach this node (default: the hosts of the listen addresses)")
@@ -102,8 +104,8 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")
 	f.TextVar(&c.LogFormat, "log-format", logText, "`format` of the log: text or json")
 	notation.Apply(f, "log-retain-bytes", "memory-budget", "migration-bytes-per-second", "scrub-bytes-per-second")
-	// This flag reads its own text, which can be empty.
-	f.VarPF(optionalBool{&c.store.LegacyJSON}, "legacy-json", "", "encoding of keys and values in JSON requests without an API version: true is base64 as in release 0.0.1, false is text. If unset, it is text, but a cluster converted from 0.0.1 rejects such requests").NoOptDefVal = "true"
+	f.StringVar(&c.legacyJSON, "legacy-json", "", "only for a cluster converted from release 0.0.1: `false` confirms that no client sends base64 any more, so that JSON requests need no API version")
+	f.Lookup("legacy-json").NoOptDefVal = "true"
 }
 
 // cleanAddresses removes the schemes, slashes and blanks that come with pasting.
@@ -136,6 +138,9 @@ func (c *config) validate(set func(flag string) bool) error {
 	}
 	if c.store.SlowRequest < 0 {
 		return fmt.Errorf("SLOW_REQUEST: %v is negative: use 0 to log no slow requests", c.store.SlowRequest)
+	}
+	if err := c.validateLegacyJSON(); err != nil {
+		return err
 	}
 	if err := c.validateMemory(); err != nil {
 		return err
@@ -179,7 +184,7 @@ func (c *config) validate(set func(flag string) bool) error {
 	if c.control.Insecure && set("anonymous") && !c.store.Anonymous {
 		return errors.New("INSECURE: it disables the authentication that ANONYMOUS=false asks for: remove one of them")
 	}
-	c.ineffective = append(c.ineffective, c.overridden(set)...)
+	c.ineffective = append(c.ineffective, c.overridden()...)
 	// Without ANONYMOUS=false, clients on loopback need no credentials.
 	if exposed = exposed || set("anonymous") && !c.store.Anonymous; !exposed || c.control.Insecure {
 		c.store.Anonymous = true
@@ -201,6 +206,24 @@ func (c *config) validate(set func(flag string) bool) error {
 		return err
 	}
 	return c.options(nil).Validate()
+}
+
+// validateLegacyJSON rejects LEGACY_JSON=true. Without an error, the node would store the base64 of old
+// clients as text.
+func (c *config) validateLegacyJSON() error {
+	if c.legacyJSON == "" {
+		return nil
+	}
+	base64, err := notation.Bool(c.legacyJSON)
+	if err != nil {
+		return fmt.Errorf("LEGACY_JSON: %q is not valid: use false, or remove the setting", c.legacyJSON)
+	}
+	if base64 {
+		return errors.New("LEGACY_JSON: true is no longer supported, and this node would store base64 as text: " +
+			"first upgrade the clients of release 0.0.1, or let them send the fields key_base64 and value_base64. Then set LEGACY_JSON=false")
+	}
+	c.store.AssumeText = true
+	return nil
 }
 
 // validatePprof requires a loopback address even with INSECURE, because profiles

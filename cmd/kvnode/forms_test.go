@@ -34,7 +34,6 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 		{"MIGRATION_BYTES_PER_SECOND", "32MiB", "33554432"},
 		{"SCRUB_BYTES_PER_SECOND", "32 MB", "32000000"},
 		{"ALLOW_FLUSH", "Yes", "true"},
-		{"LEGACY_JSON", "OFF", "false"},
 		{"SLOW_REQUEST", "500 ms", "500ms"},
 		{"JOIN_ADDR", "http://a:1/, HTTPS://b:2 c:3", "a:1,b:2,c:3"},
 		{"HTTP_ADDR", " http://127.0.0.1:8080/", "127.0.0.1:8080"},

@@ -16,7 +16,7 @@ import (
 
 // reloadable are the settings that can change while the node runs. The limits of copies are not
 // among them, because kvctl migration throttle changes these for all nodes at once.
-var reloadable = []string{"LOG_LEVEL", "SLOW_REQUEST", "LEGACY_JSON", "CLEANUP_KEYS_PER_SECOND"}
+var reloadable = []string{"LOG_LEVEL", "SLOW_REQUEST", "CLEANUP_KEYS_PER_SECOND"}
 
 // reloader applies changes of the file CONFIG_FILE to a running node.
 type reloader struct {
@@ -84,7 +84,6 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 	r.level.Set(r.cfg.LogLevel)
 	r.report()
 	node.SetSlowRequest(r.cfg.store.SlowRequest)
-	node.SetLegacyJSON(r.cfg.store.LegacyJSON)
 	node.SetCleanupRate(r.cfg.store.CleanupKeysPerSecond)
 	return nil
 }

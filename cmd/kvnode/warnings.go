@@ -13,12 +13,9 @@ import (
 
 // overridden returns warnings about settings that have no effect. The caller has not
 // yet derived the token.
-func (c *config) overridden(set func(flag string) bool) (warnings []string) {
+func (c *config) overridden() (warnings []string) {
 	if c.control.Token != "" && c.JoinTokenFile != "" {
 		warnings = append(warnings, "JOIN_TOKEN_FILE is ignored, because JOIN_TOKEN is set: remove one of them")
-	}
-	if set("migration-p99-multiple") {
-		warnings = append(warnings, "MIGRATION_P99_MULTIPLE has no effect: remove it, and throttle migrations with MIGRATION_BYTES_PER_SECOND")
 	}
 	return warnings
 }

@@ -22,22 +22,38 @@ func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 		"INSECURE: every machine":            {control: insecure, store: anonymous},
 		"JOIN_TOKEN_FILE is ignored":         {control: withToken, JoinTokenFile: "a"},
 	} {
-		c.ineffective = c.overridden(func(flag string) bool { return flag == "anonymous" })
+		c.ineffective = c.overridden()
 		if got := strings.Join(c.warnings(false), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("warns %q, want %q", got, want)
 		}
 	}
 }
 
-func TestSettingsForOldClients(t *testing.T) {
-	t.Parallel()
-	env := valid(t).with("MIGRATION_P99_MULTIPLE", "2.5", "LEGACY_JSON", "true")
-	wantRefusal(t, env.with("LEGACY_JSON", "base64"), nil, exitUsage, "LEGACY_JSON", "use true or false")
-	log, stop := start(t, env)
-	defer stop()
-	awaitLog(t, log, "MIGRATION_P99_MULTIPLE has no effect", 1)
-	if got, err := ask(t, env, "", http.MethodPost, api.PathMGet, `{"keys":["a"]}`); err != nil || !strings.Contains(got, "not valid base64") {
-		t.Errorf("a key as text: %s, %v", got, err)
+func TestLegacyJSONStopsTheStartUnlessItIsFalse(t *testing.T) {
+	env := valid(t)
+	for text, want := range map[string]string{"true": "would store base64 as text", "base64": "use false"} {
+		eachSource(t, env, "LEGACY_JSON", text, func(env environment, args ...string) {
+			wantRefusal(t, env, args, exitUsage, "LEGACY_JSON", want)
+		})
+	}
+	wantRefusal(t, env, []string{"--legacy-json"}, exitUsage, "LEGACY_JSON", "would store base64 as text")
+
+	eachSource(t, env, "LEGACY_JSON", "OFF", func(env environment, args ...string) {
+		c, flags, err := readConfig(args, env)
+		if err == nil {
+			err = c.validate(flags.Changed)
+		}
+		if err != nil || !c.store.AssumeText {
+			t.Errorf("AssumeText is %t, and the error %v", c.store.AssumeText, err)
+		}
+	})
+}
+
+func TestReloadRejectsLegacyJSON(t *testing.T) {
+	file := settingsFile(t, "LEGACY_JSON=true")
+	r := &reloader{env: valid(t).with("CONFIG_FILE", file), cfg: &config{ConfigFile: file}}
+	if err := r.reload(nil, nil); err == nil || !strings.Contains(err.Error(), "would store base64 as text") {
+		t.Errorf("got %v", err)
 	}
 }
 

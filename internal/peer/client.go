@@ -34,7 +34,7 @@ const (
 	Stream
 	// Shared is for calls that wait on behalf of one client, and for those that must keep up with them.
 	// Any number of them share one connection, see package multiplex. The endpoint is a POST with a
-	// Question, and without URL and Header. A node of release 0.3.0 or earlier gets them as in Long.
+	// Question, and without URL and Header.
 	Shared
 
 	// httpLanes is the number of lanes before Shared.

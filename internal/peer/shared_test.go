@@ -1,9 +1,7 @@
 package peer_test
 
 import (
-	"context"
 	"net/http"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,34 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 )
-
-func TestSharedLaneFollowsTheUpgradeOfANode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		endpoint := newEndpoint()
-		endpoint.Lane = peer.Shared
-		routesOf := func(release string) *http.ServeMux {
-			mux := http.NewServeMux()
-			mux.Handle(endpoint.Pattern(), endpoint.Serve(func(context.Context, string) (string, error) { return release, nil }))
-			return mux
-		}
-		var upgraded atomic.Bool
-		old, shared := routesOf("HTTP"), multiplex.NewServer(routesOf("shared"))
-		client, addr := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if upgraded.Load() && r.URL.Path == multiplex.Path {
-				shared.ServeHTTP(w, r)
-				return
-			}
-			old.ServeHTTP(w, r)
-		}))
-		for _, want := range []string{"HTTP", "shared"} {
-			if got, err := endpoint.Call(t.Context(), client, addr, ""); got != want || err != nil {
-				t.Errorf("got %q, %v, want %q", got, err, want)
-			}
-			upgraded.Store(true)
-			<-time.After(3 * time.Second)
-		}
-	})
-}
 
 func TestSharedCallWithoutAnswerIsUnknownUnlessItOnlyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

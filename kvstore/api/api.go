@@ -65,9 +65,7 @@ const (
 // quoted version or *, and "If-None-Match: *". Responses also carry the quoted
 // version as "ETag".
 const (
-	// HeaderAPIVersion names the API version of a request and its response: [Version], or
-	// "0" for base64 in all JSON fields with keys and values. Without it, the node's
-	// setting LEGACY_JSON decides.
+	// HeaderAPIVersion names the API version of a request and its response. Nodes know only [Version].
 	HeaderAPIVersion = "Clusterkit-Api-Version"
 	// HeaderVersion is the version of the value as "epoch.lsn", in responses to GET
 	// and PUT.

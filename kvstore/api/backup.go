@@ -69,7 +69,7 @@ type LogChanges struct {
 
 // HeaderCollections says what the client of a scan knows of collections. Without it, a scan with
 // [QueryPartition] and values fails with [CodeConflict] at a collection, unless [QueryStream] is
-// set. So a backup by an earlier release loses none.
+// set. So a backup by a client that knows only strings loses none.
 const HeaderCollections = "Clusterkit-Collections"
 
 // The values of [HeaderCollections].

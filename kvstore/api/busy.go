@@ -15,9 +15,6 @@ const (
 	MaxBusyKeyBytes = 256
 )
 
-// ReasonEarlierRelease is the [MissingNode.Reason] of a node that lacks the report.
-const ReasonEarlierRelease = "it runs an earlier release"
-
 // ReasonDown is the [MissingNode.Reason] of a node whose lease has ended.
 const ReasonDown = "it is down"
 

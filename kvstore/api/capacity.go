@@ -40,7 +40,7 @@ type NodeState struct {
 	Answers bool `json:"answers"`
 	// Degraded is the reason why the node is degraded, such as "slow_disk", or "".
 	Degraded string `json:"degraded,omitempty"`
-	// Resources is nil if the node does not answer, or runs release 0.1.0.
+	// Resources is nil if the node does not answer.
 	Resources *Resources `json:"resources,omitempty"`
 }
 

@@ -108,8 +108,7 @@ type RequestID struct {
 }
 
 // Batch is the body of a request to [PathBatch]. Its commands are executed
-// atomically, and their keys may be in any partitions. While the cluster has a
-// node of release 0.1.0, they must be in one.
+// atomically, and their keys may be in any partitions.
 type Batch struct {
 	ID       *RequestID `json:"id,omitempty"`
 	Commands []Command  `json:"commands"`

@@ -20,8 +20,8 @@ type History struct {
 	// Samples are at equal intervals, the oldest first.
 	Samples []Sample `json:"samples"`
 	Events  []Event  `json:"events"`
-	// Cluster is set if the samples cover all nodes. Missing are the nodes that did not answer,
-	// or run release 0.1.0. The samples lack some or all of the requests to them.
+	// Cluster is set if the samples cover all nodes. Missing are the nodes that did not answer.
+	// The samples lack some or all of the requests to them.
 	Cluster bool     `json:"cluster,omitempty"`
 	Missing []string `json:"missing,omitempty"`
 	// Nodes has the samples of each node, by its ID, if the request has [QueryByNode]. A node has

@@ -22,10 +22,6 @@ type Throttle struct {
 	// Copies is the maximum number of snapshots that a node receives at the same
 	// time, and separately the maximum number that it sends.
 	Copies *int `json:"copies,omitempty"`
-	// P99Multiple is accepted with a warning.
-	//
-	// Deprecated: It has no effect. Use BytesPerSecond.
-	P99Multiple *float64 `json:"p99_multiple,omitempty"`
 }
 
 // Migrations describes the copies that one node receives and sends.
@@ -49,15 +45,6 @@ type ThrottleState struct {
 	Copies         int   `json:"copies"`
 	// Override is the throttle that was set for the whole cluster, if any.
 	Override *Throttle `json:"override,omitempty"`
-
-	// Deprecated: Rate always equals BytesPerSecond.
-	Rate int64 `json:"rate"`
-	// Deprecated: P99Multiple is always 0, because latency does not slow copies down.
-	P99Multiple float64 `json:"p99_multiple"`
-	// Deprecated: P99 is always 0. Use the metric kvstore_request_duration_seconds.
-	P99 float64 `json:"p99_seconds"`
-	// Deprecated: Baseline is always 0.
-	Baseline float64 `json:"baseline_p99_seconds"`
 }
 
 // Migration is a copy of a partition that a node receives.

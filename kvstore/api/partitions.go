@@ -18,8 +18,7 @@ type Survey struct {
 // PartitionStates reports for each partition whether it accepts writes, and what it holds.
 type PartitionStates struct {
 	Partitions []PartitionState `json:"partitions"`
-	// Nodes is empty if the node that was asked runs release 0.1.0.
-	Nodes []NodeState `json:"nodes,omitempty"`
+	Nodes      []NodeState      `json:"nodes,omitempty"`
 	// Warnings are those of the cluster, and then those of all nodes that answered.
 	Warnings []Warning `json:"warnings,omitempty"`
 	// Time is the time of day of most nodes, or zero if the node does not know it.
@@ -43,7 +42,6 @@ type PartitionState struct {
 	Primary string `json:"primary"`
 	// Blocked is the reason why the partition accepts no writes, or "" if it does.
 	Blocked string `json:"blocked,omitempty"`
-	// Usage is nil if the primary does not answer, does not serve yet, runs release 0.1.0, or
-	// may have lost keys.
+	// Usage is nil if the primary does not answer, does not serve yet, or may have lost keys.
 	Usage *Usage `json:"usage,omitempty"`
 }

@@ -57,7 +57,6 @@ func TestScoresSurviveJSON(t *testing.T) {
 	}
 }
 
-// The Go client of release 0.3.0 reads events of up to 32 MiB.
 func TestAChangeNeverDoublesALargeValue(t *testing.T) {
 	value := bytes.Repeat([]byte(`"`), MaxLargeValueBytes/2+1)
 	encoded, err := Marshal(Change{Key: []byte("k"), Value: value})

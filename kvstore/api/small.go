@@ -1,7 +1,7 @@
 package api
 
-// A request within these limits works on every node: also on one with little memory, and before the
-// cluster uses protocol 4. A program that divides its work into requests should use them. A single request
+// A request within these limits works on every node, also on one with little memory.
+// A program that divides its work into requests should use them. A single request
 // may be larger: see [MaxLargeValueBytes] and the other constants whose names begin with MaxLarge, which
 // also say what each limit counts.
 const (

@@ -21,7 +21,7 @@ type Verification struct {
 	OK     bool           `json:"ok"`
 	Copies []VerifiedCopy `json:"copies"`
 	// CollectionsChecked is true if the primary has read all collections. It does not if its own copy
-	// is damaged, nor in release 0.3.0 and earlier.
+	// is damaged.
 	CollectionsChecked bool `json:"collections_checked,omitempty"`
 	// DamagedCount is the number of damaged collections. Damaged has the first of them, up to about
 	// 2,000, and only those that the user may read.

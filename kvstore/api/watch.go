@@ -33,7 +33,7 @@ type Change struct {
 	// elements have changed.
 	Type    string `json:"type,omitempty"`
 	Deleted bool   `json:"deleted,omitempty"`
-	// Expired is set with Deleted if the value has expired. Before protocol 3, it never is.
+	// Expired is set with Deleted if the value has expired. Releases before 0.3.0 did not log that.
 	Expired bool `json:"expired,omitempty"`
 	// Version is that of the new value, or of the deletion. The changes of one batch in one
 	// partition have the same version, and those of a key never fall.
@@ -73,8 +73,7 @@ func (c Change) MarshalJSON() ([]byte, error) {
 }
 
 // isLongWithEscapes reports whether a text is large, and would be longer as a string in JSON than in base64.
-// The Go client of release 0.3.0 reconnects without end if an event has more than 32 MiB. The largest
-// value stays well below that in base64, but not if JSON doubles its size.
+// An event should stay below 32 MiB. The largest value does that in base64, but not if JSON doubles its size.
 func isLongWithEscapes(text []byte) bool {
 	if len(text) <= MaxLargeValueBytes/2 {
 		return false

@@ -11,7 +11,7 @@
 //
 // After its first answer, the client also connects to each primary that it can reach. All
 // goroutines share these connections and their system calls, so share one Client. Behind an HTTP
-// proxy, and with nodes of older releases, it keeps using HTTP.
+// proxy, it keeps using HTTP.
 //
 // Every in-sync copy answers reads, and none is ever stale. The client spreads the reads of a busy key
 // over all copies, and prefers those in [Config.Zone].

@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// The node is of release 0.4.0, and ignores the cluster that a request names. It loses its first write,
+// The node ignores the cluster that a request names. It loses its first write,
 // and a node of another cluster takes its address. That one names no cluster while it starts, and
 // does not know the request ID.
 func TestUncertainWriteIsNotRetriedInAnotherCluster(t *testing.T) {

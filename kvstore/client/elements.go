@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"iter"
 	"net/http"
@@ -81,9 +80,5 @@ func (c *Client) elementPage(ctx context.Context, key, cursor string, limit int)
 	op := &operation{want: wantBody, maxAnswer: api.MaxLargeReplyJSON, decode: decode}
 	op.near = c.binary.nearAddress(key)
 	_, err := c.do(ctx, c.reads, http.MethodGet, path, nil, op)
-	// All releases use these words for a path that they do not know.
-	if errors.Is(err, api.ErrNotFound) && strings.Contains(err.Error(), "no such endpoint") {
-		return page, errEarlierRelease(op.addr)
-	}
 	return page, err
 }

@@ -20,7 +20,7 @@ const (
 	// lockClaim is the time to live that a waiter asks for. It renews the lock as soon as it has it,
 	// so a suspended waiter delays the others only for this time.
 	lockClaim = 2 * time.Second
-	// lockRetry is the least time between two requests that wait, and between two polls.
+	// lockRetry is the least time between two requests that wait.
 	lockRetry = 100 * time.Millisecond
 	// lockProbe is how often a waiter checks that its node responds, unless another operation has shown
 	// that. After lockProbes failures in a row, it goes to the next node.
@@ -98,9 +98,6 @@ func (w *lockWaiter) round(ctx context.Context) (*Lock, error) {
 		ttl = w.claim
 	}
 	l, err := w.ask(ctx, ttl, 0)
-	if errors.Is(err, api.ErrBadRequest) {
-		return w.poll(ctx) // a node of release 0.1.0 knows no tickets
-	}
 	if !errors.Is(err, api.ErrConditionFailed) {
 		return l, err
 	}
@@ -191,17 +188,6 @@ func (c *Client) awaitSilence(ctx context.Context, addr string) {
 			_ = c.transport.probe(ctx, c.transport.unlimited, addr) // a response marks the node as responsive
 		}
 	}
-}
-
-// poll tries once to take the lock without the queue.
-func (w *lockWaiter) poll(ctx context.Context) (*Lock, error) {
-	// An attempt is remembered for a while, so that it can be repeated. A look is not.
-	look := &operation{want: wantBody, maxAnswer: maxErrorBytes, decode: func([]byte) error { return nil }}
-	_, err := w.client.do(ctx, w.client.reads, http.MethodGet, api.PathLocks+url.PathEscape(w.name), nil, look)
-	if errors.Is(err, api.ErrNotFound) {
-		return w.client.tryLock(ctx, w.name, w.ttl)
-	}
-	return nil, cmp.Or[error](err, api.ErrConditionFailed)
 }
 
 // withdraw leaves the queue, and releases a lock that the last request has got. If that fails, the

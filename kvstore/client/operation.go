@@ -11,6 +11,7 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -375,11 +376,17 @@ func readBody(resp *http.Response, limit int) ([]byte, error) {
 	return body, err
 }
 
+// errNoRoute replaces the error for a path that the node does not know. Callers would take that for a missing key.
+var errNoRoute = api.Errorf(api.CodeConflict, "the node does not serve this request: use nodes of the store, of release 0.6.0 or later")
+
 // decodeError returns the API error in a body, or nil if there is none.
 func decodeError(body []byte) *api.Error {
 	var b api.ErrorBody
-	if err := json.Unmarshal(body, &b); err == nil && b.Error != nil && b.Error.Code != "" {
-		return b.Error
+	if err := json.Unmarshal(body, &b); err != nil || b.Error == nil || b.Error.Code == "" {
+		return nil
 	}
-	return nil
+	if b.Error.Code == api.CodeNotFound && strings.Contains(b.Error.Message, "there is no such endpoint") {
+		return errNoRoute
+	}
+	return b.Error
 }

@@ -31,7 +31,7 @@ func (r Range) query() (url.Values, error) {
 			return nil, tooLarge(name, api.MaxKeyBytes)
 		case key == "":
 			continue
-		case name == api.QueryPrefix: // released nodes know no other form
+		case name == api.QueryPrefix:
 			query.Set(name, key)
 		default: // three percent-encoded keys could exceed the limit of a request
 			query.Set(name+api.Base64Suffix, base64.RawURLEncoding.EncodeToString([]byte(key)))
@@ -124,10 +124,7 @@ func inSteps(r Range, step func(url.Values) (cursor string, err error)) error {
 	}
 	for {
 		cursor, err := step(query)
-		switch {
-		case errors.Is(err, api.ErrNotFound):
-			return api.Errorf(api.CodeConflict, "the node runs a release that cannot count or delete ranges of keys: upgrade all nodes first")
-		case err != nil || cursor == "":
+		if err != nil || cursor == "" {
 			return err
 		}
 		query.Set(api.QueryCursor, cursor)

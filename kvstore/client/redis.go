@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -62,20 +61,7 @@ func (c *Client) sendCommands(ctx context.Context, commands [][]string) ([]api.R
 		op.near = c.binary.nearAddress(firstKey(commands))
 		_, err = c.do(ctx, c.reads, http.MethodPost, api.PathCommands, body, op)
 	}
-
-	if op.verdict == refused && errors.Is(err, api.ErrNotFound) {
-		err = errEarlierRelease(op.addr)
-	}
-	// A node that lacks the commands has not looked for the ID, which another node may have executed.
-	if op.unsure && errors.Is(err, api.ErrConflict) {
-		return nil, api.Errorf(api.CodeOutcomeUnknown, "the outcome of the write is unknown, and its repetition was refused: %v", err)
-	}
 	return *replies, err
-}
-
-// errEarlierRelease is for a node that does not know a path.
-func errEarlierRelease(addr string) error {
-	return api.Errorf(api.CodeConflict, "the node at %s has no Redis commands or collections over HTTP: upgrade all nodes first", addr)
 }
 
 // checkCommandSize refuses a request that a node might stop reading, which would leave its outcome unknown.

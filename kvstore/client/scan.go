@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/clusterview"
@@ -180,8 +179,5 @@ func (c *Client) scanPage(ctx context.Context, query url.Values, o ScanOptions, 
 		op.near = c.binary.primaryAddress(*o.Partition) // any other node would forward the whole partition
 	}
 	_, err = c.do(ctx, c.reads, http.MethodGet, api.PathScan+"?"+query.Encode(), nil, op)
-	if e, ok := errors.AsType[*api.Error](err); ok && strings.Contains(e.Message, "unknown parameter") {
-		err = fmt.Errorf("the node runs a release that lacks this option, upgrade all nodes first: %w", err)
-	}
 	return page, err
 }

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -34,8 +33,7 @@ type Status struct {
 	// node that answered knows a leader. The places of the partitions are then the
 	// last known ones, and may be outdated.
 	Leader string `json:"leader"`
-	// Voters are the IDs of the nodes that vote in Raft. A majority of them must be up. It is
-	// empty if the node that answered runs release 0.2.0 or an earlier one.
+	// Voters are the IDs of the nodes that vote in Raft. A majority of them must be up.
 	Voters     []string    `json:"voters,omitempty"`
 	Nodes      []Node      `json:"nodes"`
 	Partitions []Partition `json:"partitions"`
@@ -78,7 +76,7 @@ type Node struct {
 	// Zone is the failure domain of the node, or "".
 	Zone string `json:"zone,omitempty"`
 	// Answers reports whether the node has answered the one that gave the status. It is nil if
-	// that one runs release 0.1.0.
+	// the status has no report on the node.
 	Answers *bool `json:"answers,omitempty"`
 	// Degraded is the reason why the node is degraded, such as "slow_disk", or "".
 	Degraded string `json:"degraded,omitempty"`
@@ -149,7 +147,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	if answer.libraryOnly {
 		states, waiting, err = c.libraryStates(ctx)
 	} else {
-		states, err = c.storeStates(ctx)
+		err = c.getJSON(ctx, api.PathPartitionStates, &states)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cluster status: %w", err)
@@ -187,16 +185,6 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		LibraryOnly:       answer.libraryOnly,
 		WaitingCopies:     waiting,
 	}, nil
-}
-
-// storeStates returns what the nodes of a store report.
-func (c *Client) storeStates(ctx context.Context) (api.PartitionStates, error) {
-	var states api.PartitionStates
-	err := c.getJSON(ctx, api.PathPartitionStates, &states)
-	if isMissingRoute(err) { // release 0.0.1 lacks it, and its status is needed before an upgrade
-		return api.PartitionStates{}, nil
-	}
-	return states, err
 }
 
 // libraryStates returns what the nodes of an application without the store report.
@@ -281,9 +269,4 @@ func (s *Status) Health(p Partition) Health {
 	default:
 		return Healthy
 	}
-}
-
-func isMissingRoute(err error) bool {
-	e, ok := errors.AsType[*api.Error](err)
-	return ok && (e.Code == api.CodeNotFound || e.Code == api.CodeBadRequest)
 }

@@ -210,12 +210,6 @@ func (tx *Tx) submit(id *api.RequestID, locks []*Lock, keys []*usedKey, withWrit
 		b.Commands = append(b.Commands, k.command(withWrites))
 	}
 	_, err = tx.client.send(tx.ctx, b)
-	if errors.Is(err, api.ErrBadRequest) && IsCertain(err) {
-		replaced := replaceHeads(b.Commands)
-		if replaced {
-			_, err = tx.client.send(tx.ctx, b)
-		}
-	}
 	i, failed := failedCondition(err, len(b.Commands))
 	switch {
 	case err == nil:
@@ -247,18 +241,6 @@ func (k *usedKey) command(withWrite bool) api.Command {
 		c.If = api.IfAbsent
 	}
 	return c
-}
-
-// replaceHeads adapts commands to a node of release 0.1.0, which does not know [api.OpHead]. It
-// reports whether it has changed any.
-func replaceHeads(commands []api.Command) (replaced bool) {
-	for i := range commands {
-		if commands[i].Op == api.OpHead {
-			commands[i].Op = api.OpGet
-			replaced = true
-		}
-	}
-	return replaced
 }
 
 // failedCondition returns the index of the command whose condition has failed, if err proves that.

@@ -99,19 +99,6 @@ func TestUnknownOutcomeIsNoConflict(t *testing.T) {
 	wantSent(t, sent(), "- get", "- get", "1 head set", "1 head set")
 }
 
-func TestUpdateWorksWithANodeOfRelease1001d72(t *testing.T) {
-	c, sent := txNode(t, Config{}, func(b api.Batch) *api.Error {
-		if has(b, api.OpHead) {
-			return api.ErrBadRequest
-		}
-		return nil
-	})
-	if err := c.Update(t.Context(), readTwoWriteOne); err != nil {
-		t.Fatal(err)
-	}
-	wantSent(t, sent(), "- get", "- get", "1 head set", "1 get set")
-}
-
 func TestFailureThatCannotBeValidatedIsNotReturned(t *testing.T) {
 	c, _ := txNode(t, Config{ShouldRetry: func(Retry) bool { return false }}, func(b api.Batch) *api.Error {
 		if has(b, api.OpHead) {

@@ -117,7 +117,7 @@ func (a attempt) unlessSent() verdict {
 // Such an answer says nothing about earlier attempts with the same ID.
 func (a attempt) refusedUnseen() bool {
 	e := a.answer.apiErr
-	return e == nil || e.Code == api.CodeUnauthenticated || e.Code == api.CodeForbidden || e.Code == api.CodeTimeout
+	return e == nil || e == errNoRoute || e.Code == api.CodeUnauthenticated || e.Code == api.CodeForbidden || e.Code == api.CodeTimeout
 }
 
 // ambiguous removes the code from the error of a read, because the outcome of a

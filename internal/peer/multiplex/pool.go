@@ -2,24 +2,15 @@ package multiplex
 
 import (
 	"context"
-	"errors"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
 )
 
-const (
-	// redialAfter is how long calls get the error of a dial that has failed.
-	redialAfter = 10 * time.Millisecond
-	// recheckAfter is the same for [ErrUnsupported]. The node may be upgraded at any time.
-	recheckAfter = 2 * time.Second
-)
-
-// ErrUnsupported is returned if the other node has no [Server], as in release 0.3.0 and earlier ones.
-var ErrUnsupported = errors.New("the node accepts no calls on a shared connection")
+// redialAfter is how long calls get the error of a dial that has failed.
+const redialAfter = 10 * time.Millisecond
 
 // Pool keeps one connection to each node. Its methods may be called concurrently.
 type Pool struct {
@@ -109,9 +100,6 @@ func (a *attempt) isOutdated() bool {
 func (p *Pool) connect(addr string, a *attempt) {
 	a.conn, a.err = p.open(addr)
 	a.retryAt = time.Now().Add(redialAfter)
-	if errors.Is(a.err, ErrUnsupported) {
-		a.retryAt = time.Now().Add(recheckAfter)
-	}
 	close(a.done)
 	if a.err != nil {
 		return
@@ -131,9 +119,6 @@ func (p *Pool) open(addr string) (*conn, error) {
 	}
 	if _, err := protocol.Open(ctx, socket, addr, nil); err != nil {
 		socket.Close()
-		if refusal, ok := errors.AsType[*upgrade.Refusal](err); ok && strings.HasPrefix(refusal.Status, "404") {
-			return nil, ErrUnsupported
-		}
 		return nil, err
 	}
 	return newConn(newLink(socket)), nil

@@ -66,9 +66,9 @@ type Core struct {
 	Buffers memory.Buffers
 
 	// Waiters counts the clients that are blocked on this node, for example in BLPOP or for a lock.
-	// [Core.MaxWaiters] is their limit.
+	// MaxWaiters is their limit.
 	Waiters    *connlimit.Waiters
-	maxWaiters int
+	MaxWaiters int
 }
 
 // Open recovers the log and the data from the disk, and starts the core. The cluster need not have
@@ -87,7 +87,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 		Metrics: prometheus.WrapRegistererWithPrefix("kvstore_", registerer),
 
 		Waiters:    new(connlimit.Waiters),
-		maxWaiters: connlimit.MaxWaiters(),
+		MaxWaiters: connlimit.MaxWaiters(),
 	}
 	opts.Engine.Cluster = cluster
 	opts.Engine.Logger = c.Log
@@ -111,7 +111,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	}
 	c.Clients = clients.New(clients.Options{Node: c.ID, Logger: c.Log, Partition: c.Router.Partition})
 	c.Buffers = opts.Buffers
-	c.Batches = batch.New(c.Router, cluster)
+	c.Batches = batch.New(c.Router)
 	return c, nil
 }
 

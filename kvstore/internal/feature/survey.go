@@ -46,12 +46,8 @@ func (s Survey[Q, A]) Run(ctx context.Context, c *core.Core, m *clusterkit.Map, 
 
 // reasonOf says why a node has not responded.
 func reasonOf(err error) string {
-	switch {
-	case errors.Is(err, peer.ErrDown):
+	if errors.Is(err, peer.ErrDown) {
 		return api.ReasonDown
-	case peer.StatusOf(err) == http.StatusNotFound:
-		return api.ReasonEarlierRelease
-	default:
-		return "it is not responding"
 	}
+	return "it is not responding"
 }

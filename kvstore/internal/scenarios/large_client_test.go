@@ -22,9 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -343,58 +341,3 @@ func TestNodesWithLittleMemoryTakeLargeBodiesInTurn(t *testing.T) {
 type waker chan struct{}
 
 func (w waker) Wake() { w <- struct{}{} }
-
-// A Go client of release 0.3.0 offers a binary connection, and lacks [api.HeaderLarge].
-func TestAnOutdatedClientGetsOnlyAnswersThatItCanRead(t *testing.T) {
-	run(t, oneCopy(0), func(t *testing.T, w *world) {
-		w.settle()
-		const key = "large"
-		node := w.otherThan(w.WaitPrimary(key))
-		_, err := w.kv.Set(t.Context(), key, make([]byte, limits.Small.Value+1))
-		must(t, "set", err)
-		for _, request := range [][3]string{
-			{http.MethodGet, api.PathKV + key},
-			{http.MethodGet, api.PathScan},
-			{http.MethodGet, api.PathScan + "?sorted=true"},
-			{http.MethodPost, api.PathKV + key + "?op=append", "more"},
-			{http.MethodPost, api.PathMGet, `{"keys":["large","large","large","large","large"]}`},
-			{http.MethodPost, api.PathCommands, `{"commands":[["MGET"` + strings.Repeat(`,"large"`, 25) + `]]}`},
-		} {
-			req, err := http.NewRequestWithContext(t.Context(), request[0], "http://"+kvtest.HTTPAddr(node)+request[1], strings.NewReader(request[2]))
-			must(t, "request", err)
-			req.Header.Set(binaryconn.HeaderOffer, binaryconn.Protocol)
-			req.Close = true
-			resp, err := w.HTTPClient().Do(req)
-			must(t, request[1], err)
-			var answer bytes.Buffer
-			_, err = answer.ReadFrom(resp.Body)
-			must(t, "read the answer", errors.Join(err, resp.Body.Close()))
-			if resp.StatusCode != http.StatusRequestEntityTooLarge || !strings.Contains(answer.String(), "upgrade kvctl") {
-				t.Errorf("%s: %s %.200s", request[1], resp.Status, &answer)
-			}
-		}
-
-		pool := binaryconn.Pool{Dial: w.Dial, Header: http.Header{}, MinPause: time.Second, MaxPause: time.Second}
-		defer pool.Close()
-		var conn *binaryconn.Conn
-		await.NoError(t, "a binary connection", func() (err error) {
-			conn, err = pool.Get(kvtest.HTTPAddr(node))
-			return err
-		})
-		get := func(times int) ([]message.Reply, error) {
-			var call binaryconn.Call
-			done := make(waker, 1)
-			gets := slices.Repeat([]api.Command{{Op: api.OpGet, Key: []byte(key)}}, times)
-			must(t, "send", conn.Send(&call, message.FromBatch(api.Batch{Commands: gets}), binaryconn.Options{Timeout: requestTimeout}, done))
-			conn.Flush()
-			<-done
-			return call.Response(times)
-		}
-		if _, err := get(21); !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), "upgrade kvctl") {
-			t.Errorf("an answer of 21 MiB: %v", err)
-		}
-		if replies, err := get(1); err != nil || len(replies[0].Result.Value) != limits.Small.Value+1 {
-			t.Errorf("the next call on the connection: %v", err)
-		}
-	})
-}

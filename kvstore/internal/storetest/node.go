@@ -62,8 +62,6 @@ type Node struct {
 
 	// NewFeature, if set, creates the node's Feature.
 	NewFeature func(*core.Core) (feature.Feature, error)
-	// Released makes the node lack the routes that release 0.1.0 lacks.
-	Released bool
 	// StoreAfter is how long a write may stay in memory.
 	StoreAfter time.Duration
 	// LazyExpiry keeps expired values until a request meets them.
@@ -150,12 +148,7 @@ func (p *Node) TryStart() error {
 	}
 	p.transport = &http.Transport{DialContext: network.DialContext, MaxIdleConnsPerHost: 100}
 	p.serve(l)
-	p.Cluster.Update(func(m *clusterkit.Map) {
-		m.Node(p.ID).Protocol = protocol.Latest
-		if p.Released {
-			m.Node(p.ID).Protocol = protocol.OldestPeer
-		}
-	})
+	p.Cluster.Update(func(m *clusterkit.Map) { m.Node(p.ID).Protocol = protocol.Latest })
 	p.Cluster.OpenSession(p.ID, p.Addr, session)
 	p.Cluster.hooks.run(p.Cluster, p.Core.Engine.Migrate)
 	return nil
@@ -233,9 +226,6 @@ func (p *Node) routes() http.Handler {
 	routes := httpapi.KeyRoutes(p.Batches)
 	peers := http.NewServeMux()
 	for _, f := range p.features {
-		if p.Released && f == p.Keyspace {
-			continue
-		}
 		routes = append(routes, f.Routes()...)
 		f.PeerRoutes(peers)
 	}
@@ -343,8 +333,8 @@ func (p *Node) Options() replica.Options {
 }
 
 // StartInMemory starts three nodes that store writes and delete expired values only when they
-// must. The node named by released lacks the routes of package keyspace.
-func StartInMemory(t *testing.T, released string) (*Control, []*Node) {
+// must.
+func StartInMemory(t *testing.T) (*Control, []*Node) {
 	t.Helper()
 	c := NewControl(t, 4, "a", "b", "c")
 	var nodes []*Node
@@ -353,7 +343,6 @@ func StartInMemory(t *testing.T, released string) (*Control, []*Node) {
 		p.StoreAfter = time.Hour
 		p.LazyExpiry = true
 		p.LargeValues = true
-		p.Released = id == released
 		p.Start()
 		nodes = append(nodes, p)
 	}

@@ -18,7 +18,6 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -312,10 +311,6 @@ func (u *Users) grant(ctx context.Context, a account, change api.User) (api.User
 	}
 	if err := check(a.User); err != nil {
 		return api.User{}, err
-	}
-	// A node of an earlier release would ignore the list, and let the user into database 0.
-	if m := u.cluster.Map(); a.Databases != nil && m != nil && m.Protocol < protocol.Databases {
-		return api.User{}, command.ErrOnlyDatabase0
 	}
 	return a.User, u.store(ctx, a)
 }

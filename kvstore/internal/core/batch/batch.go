@@ -20,13 +20,12 @@ import (
 // Runner executes batches, and commands in parts. All its methods may be called concurrently. Their
 // errors are those of package api.
 type Runner struct {
-	router  *route.Router
-	cluster route.Cluster
+	router *route.Router
 }
 
 // New returns a runner that sends its requests through a router.
-func New(router *route.Router, cluster route.Cluster) *Runner {
-	return &Runner{router: router, cluster: cluster}
+func New(router *route.Router) *Runner {
+	return &Runner{router: router}
 }
 
 // Execute executes a batch atomically, and returns one result for each of its commands.
@@ -36,7 +35,7 @@ func (r *Runner) Execute(ctx context.Context, client route.Client, b api.Batch) 
 
 // execute is [Runner.Execute] with a [route.Caller.Timeout].
 func (r *Runner) execute(ctx context.Context, client route.Client, request message.Request, timeout time.Duration) ([]api.Result, error) {
-	caller := client.NewBatchCaller(ctx)
+	caller := client.NewCaller(ctx)
 	defer caller.Task.Close()
 	caller.Timeout = timeout
 	caller.Patient = true

@@ -58,7 +58,7 @@ func (r *Runner) DeleteKeys(ctx context.Context, client route.Client, keys [][]b
 
 func (r *Runner) deletePart(ctx context.Context, client route.Client, p *part) (deleted int64, err error) {
 	defer r.router.Recover(func(panicked error) { err = panicked })
-	caller := client.NewBatchCaller(ctx)
+	caller := client.NewCaller(ctx)
 	defer caller.Task.Close()
 	for attempt := 1; ; attempt++ {
 		replies, err := r.router.Do(caller, p.command([]byte("del")))

@@ -3,13 +3,11 @@ package batch
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // MGet returns the states of 1 to [api.MaxLargeBatchCommands] keys, in the order of
@@ -34,11 +32,8 @@ func (r *Runner) MGet(ctx context.Context, client route.Client, keys [][]byte) (
 	}
 	client.Memory.Release() // the parts are dropped
 
-	// Another small attempt would read the values in vain. Only a client without large requests needs one: the
-	// parts may have failed because the quota was used up for a moment.
 	request := message.FromBatch(getAll(keys))
-	m := r.cluster.Map()
-	request.Large = m != nil && m.Protocol >= protocol.LargeRequests && !rest.TicketOf(ctx).Outdated()
+	request.Large = true // another small attempt would read the values in vain
 	return r.execute(ctx, client, request, 0)
 }
 
@@ -48,7 +43,7 @@ func (r *Runner) mgetInParts(ctx context.Context, client route.Client, keys [][]
 	if err != nil {
 		return nil, err
 	}
-	caller := client.NewBatchCaller(ctx)
+	caller := client.NewCaller(ctx)
 	defer caller.Task.Close()
 	caller.BeforeLarge = route.StaySmall
 	caller.ReportsRejections = true // the request for all keys reports them

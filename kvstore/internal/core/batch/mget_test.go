@@ -4,13 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
@@ -68,13 +64,6 @@ func TestMGet(t *testing.T) {
 		}
 		if results, err := nodes["a"].Batches.MGet(storetest.Context(t), route.Client{}, keys); err != nil || !bytes.Equal(results[5].Value, large) {
 			t.Errorf("more than a small answer holds: %v", err)
-		}
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
-		for _, keys := range [][][]byte{keys, slices.Repeat(keys[6:7], limits.Small.Batch.Commands+1)} {
-			_, err := nodes["a"].Batches.MGet(storetest.Context(t), route.Client{}, keys)
-			if !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), "upgrade all nodes") {
-				t.Errorf("%d keys before the upgrade: %v", len(keys), err)
-			}
 		}
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -40,10 +39,6 @@ func (p *part) command(name []byte) message.Request {
 
 // divide sorts keys into parts. A partition has several parts only if its keys are too many for one.
 func (r *Runner) divide(keys [][]byte) ([]*part, error) {
-	maxKeys := partKeys
-	if m := r.cluster.Map(); m != nil && m.Protocol < protocol.BinaryConns {
-		maxKeys = limits.Small.Batch.Commands
-	}
 	// [Runner.MGet] promises to read the keys of one partition at one instant. So as many keys as it
 	// accepts stay together, however long they are.
 	limitBytes := len(keys) > limits.Small.Batch.Commands
@@ -59,7 +54,7 @@ func (r *Runner) divide(keys [][]byte) ([]*part, error) {
 			return nil, err
 		}
 		p := last[partition]
-		if p == nil || len(p.keys) == maxKeys || limitBytes && p.bytes+len(key) > partBytes {
+		if p == nil || len(p.keys) == partKeys || limitBytes && p.bytes+len(key) > partBytes {
 			p = new(part)
 			last[partition] = p
 			parts = append(parts, p)

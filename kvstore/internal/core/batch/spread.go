@@ -9,8 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// IsLarge reports whether a command has so many keys that it may need [Runner.Spread]. Before protocol 4, it
-// always runs in parts.
+// IsLarge reports whether a command has so many keys that it may need [Runner.Spread].
 func IsLarge(args message.Args) bool {
 	if len(args) > limits.Small.Batch.Commands {
 		return true

@@ -16,7 +16,7 @@ import (
 // conditional on a version in the results: that write then fails if the batch was undone. Nothing of the
 // results may reach a client before that write has succeeded, or ExecuteThen has returned nil.
 func (r *Runner) ExecuteThen(ctx context.Context, client route.Client, b api.Batch, next func([]api.Result)) error {
-	caller := client.NewBatchCaller(ctx)
+	caller := client.NewCaller(ctx)
 	defer caller.Task.Close()
 
 	placed := route.PlaceOne(r.router, caller, message.FromBatch(b))

@@ -51,8 +51,7 @@ func (s *Spec) Internal() bool { return strings.Contains(s.Name, ".") }
 var table = index(slices.Concat(stringRows, typeRows))
 
 // stringRows are the rows of the command [table] that need no collections: those for strings, for keys
-// of any type and for scripts, and most internal commands. Unlike [typeRows], they are not refused
-// while an upgraded cluster still uses a protocol before [protocol.Collections].
+// of any type and for scripts, and most internal commands.
 var stringRows = []Spec{
 	operation(api.OpGet, opGet),
 	{headName, message.OperationArgs, api.OpGet, oneKey, readsMetadata, noProof, opHead},

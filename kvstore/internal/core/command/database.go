@@ -5,7 +5,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -40,10 +39,6 @@ func Database(arg []byte) (int, error) {
 		return int(n), nil
 	}
 }
-
-// ErrOnlyDatabase0 is returned for a request in another database than 0 during an upgrade from release
-// 0.1.0, until the cluster uses [protocol.Databases].
-var ErrOnlyDatabase0 = api.Errorf(api.CodeConflict, "db: the cluster has only database 0 until it uses protocol version %d: upgrade all nodes first", protocol.Databases)
 
 // Target returns the database that a command names in its arguments, and the key that it uses there.
 // For example, "MOVE k 3" gives 3 and k. [Select] names a database but no key. ok is false if the

@@ -33,7 +33,6 @@
 //	arg.go, random.go                      arguments and random numbers
 //	wording.go, unsupported.go             the errors that Redis clients get
 //	refusal.go                             how a node reports a request that exceeds a limit
-//	compat.go, release_*.go                the restrictions during a rolling upgrade
 //	idempotency.go                         idempotency records, which make retries safe
 //
 // The commands:

@@ -110,7 +110,7 @@ func (*Group) quotaUse() quotaUse { return countsReplies }
 func (g *Group) evaluate(tx *Tx, _ []reply) (Outcome, error) {
 	tx.limits = g.Limits()
 	tx.transaction = &transaction{remote: g.remote, firstRun: g.firstRun, guesses: g.Guesses}
-	if tx.host.BeforePrefetch || !g.hasRemotePages() {
+	if !g.hasRemotePages() {
 		return g.run(tx)
 	}
 	return tx.withPrefetch(g.run)

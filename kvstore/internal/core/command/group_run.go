@@ -82,7 +82,7 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 		}
 	}
 	if len(g.incomplete) > 0 || tx.transaction.guessed {
-		return Outcome{}, &Incomplete{scripts: g.incomplete, MayGuess: !tx.host.BeforeLarge, clock: tx.now.Clock}
+		return Outcome{}, &Incomplete{scripts: g.incomplete, clock: tx.now.Clock}
 	}
 
 	tx.markAbandoned()

@@ -31,8 +31,6 @@ import (
 // error to [Group.Extend], locks the added keys, and evaluates the group again.
 type Incomplete struct {
 	scripts []incompleteScript
-	// MayGuess is set if all nodes can provide [Guesses] for the next evaluation. That needs protocol 4.
-	MayGuess bool
 	// clock is the cluster's clock at the failed evaluation.
 	clock uint64
 }

@@ -50,7 +50,7 @@ type jsonRecord struct {
 	Written  []int      `json:"written,omitempty"`
 	Rejected *api.Error `json:"refused,omitempty"`
 	// Of is the [Request.fingerprint] of the request. It is 0 in responses that release 0.1.0 has
-	// stored, and that release ignores it.
+	// stored.
 	Of uint32 `json:"of,omitempty"`
 }
 

@@ -25,7 +25,7 @@ func (r *Request) LimitTo(lower *limits.Request) error {
 
 // willGrow reports whether the node of the client retries the request as a large one, if it gets err.
 func (tx *Tx) willGrow(err error) bool {
-	return Outgrown(err) && tx.request.MayGrow() && !tx.host.BeforeLarge
+	return Outgrown(err) && tx.request.MayGrow()
 }
 
 // Draft is the work that runs the commands of a large request, and appends nothing to the log. All keys

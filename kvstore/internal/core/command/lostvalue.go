@@ -18,7 +18,7 @@ func (tx *Tx) fetchItem(key []byte, withValue bool) Item {
 		return Item{}
 	}
 	item := tx.read(&entry{key: key}, withValue)
-	if tx.failure != nil && !tx.host.BeforePlaceholders && tx.ignoreLostValue() {
+	if tx.failure != nil && tx.ignoreLostValue() {
 		return tx.read(&entry{key: key}, false)
 	}
 	return item

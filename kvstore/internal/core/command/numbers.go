@@ -24,9 +24,9 @@ func sum(key []byte, item Item, delta int64, parse func([]byte) (int64, error)) 
 	return before + delta, nil
 }
 
-// Delta returns the number that INCR, DECR, INCRBY or DECRBY adds to its key. sign is 1 for the
+// deltaOf returns the number that INCR, DECR, INCRBY or DECRBY adds to its key. sign is 1 for the
 // commands that increment, and -1 for the others. So "DECRBY k 5" gives -5.
-func Delta(a args, sign int64) (int64, error) {
+func deltaOf(a args, sign int64) (int64, error) {
 	if len(a) == 2 {
 		return sign, nil
 	}
@@ -40,7 +40,7 @@ func Delta(a args, sign int64) (int64, error) {
 // incrBy implements INCR, DECR, INCRBY and DECRBY.
 func incrBy(sign int64) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) {
-		delta, err := Delta(a, sign)
+		delta, err := deltaOf(a, sign)
 		if err != nil {
 			return reply{}, err
 		}

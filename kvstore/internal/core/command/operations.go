@@ -248,9 +248,7 @@ func checkOperation(op api.Op, args message.Args, maxValue int) (api.Command, er
 
 const headName = message.OperationPrefix + string(api.OpHead)
 
-// opHead implements [api.OpHead], which is like a get without the value. Release 0.1.0 has no such
-// operation. During an upgrade, its primaries are sent the [Spec.Op] of each operation. That is
-// [api.OpGet] for this one, so they answer it as a get.
+// opHead implements [api.OpHead], which is like a get without the value.
 func opHead(tx *Tx, args message.Args) (message.Reply, error) {
 	c, err := message.Operation(args)
 	if err != nil {

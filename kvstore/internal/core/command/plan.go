@@ -57,10 +57,8 @@ type Work interface {
 	evaluate(tx *Tx, dst []reply) (Outcome, error)
 }
 
-// Host is what the commands of a [Plan] need from the node that evaluates them: the means to run
-// foreign code, and the state of an upgrade.
+// Host is what the commands of a [Plan] need from the node that evaluates them.
 type Host struct {
-	Compat
 	// Scripts runs Lua scripts, and Methods the methods of an application's objects. If one of them is
 	// nil, the commands that need it are rejected.
 	Scripts Scripts

@@ -61,7 +61,7 @@ type meteredWork interface{ quotaUse() quotaUse }
 // quotaUse returns what the evaluation of the plan counts towards [Host.Memory].
 func (p *Plan) quotaUse() quotaUse {
 	work, isMetered := p.Work.(meteredWork)
-	if !isMetered || p.Host.Memory == nil || p.Host.BeforeLarge {
+	if !isMetered || p.Host.Memory == nil {
 		return countsNothing
 	}
 	return work.quotaUse()

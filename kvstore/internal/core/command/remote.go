@@ -28,7 +28,7 @@ type Remote struct {
 	// the version before that partition has stored the value. It is zero in a read without locks.
 	Version partition.Position
 	// DayOffset is the [Time.DayOffset] of the key's primary, which converts the key's expiry to Unix
-	// time. It is nil if that primary has not sent it, as may happen during an upgrade.
+	// time. It is nil if that primary has not sent it.
 	DayOffset *int64
 	// States has the fetched state of the key in each database in which the group uses it. That is
 	// usually one. MOVE, for example, uses two.

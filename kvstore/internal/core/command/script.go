@@ -257,9 +257,6 @@ func (s *Script) Begin() {
 	s.room = scriptRoom{}
 	s.inner = s.outer.nested((*outerView)(s))
 	s.inner.random = rand.NewPCG(s.Seed, 0)
-	if s.outer.host.BeforeLarge {
-		s.inner.limits = &scriptLimitsBeforeLarge
-	}
 }
 
 // Written returns about how many bytes the script's writes and published messages take so far. The
@@ -326,7 +323,7 @@ func (s *Script) Call(a args) (reply, error) {
 	switch {
 	case spec == nil && publishes(a):
 		return s.publish(a)
-	case spec == nil && Is(a[0], "KEYS") && !s.outer.host.BeforeLarge:
+	case spec == nil && Is(a[0], "KEYS"):
 		return s.listKeys(a)
 	case spec == nil:
 		return s.callWithoutRow(a), nil
@@ -338,8 +335,6 @@ func (s *Script) Call(a args) (reply, error) {
 		return failed("ERR This Redis command is not allowed from script"), nil
 	case leavesDatabase(spec, a):
 		return failed(Unsupported + "This Redis command is not allowed from script: a script stays in its database"), nil
-	case s.outer.host.BeforeCollections && spec.needsCollections():
-		return failed(Wording(ErrBeforeCollections)), nil
 	case spec.Writes() && s.ReadOnly:
 		return failed(ReadOnlyText), nil
 	}

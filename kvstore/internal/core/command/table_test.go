@@ -84,9 +84,10 @@ func TestEachCommandKeepsToItsRow(t *testing.T) {
 	for _, spec := range redisRows() {
 		t.Run(spec.Name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
+			isForStrings := slices.ContainsFunc(stringRows, func(row Spec) bool { return row.Name == spec.Name })
 			for i := range 1400 {
 				w := worlds[i%len(worlds)]
-				if !spec.needsCollections() && i%3 > 0 {
+				if isForStrings && i%3 > 0 {
 					w = worlds[0]
 				}
 				words := slices.Concat(common, w.options)

@@ -210,7 +210,7 @@ func (tx *Tx) checkExpiry(e *entry) {
 	switch {
 	case e.Expired(tx.now.Clock):
 		e.Item = Item{}
-		deletion := effect.Effect{Kind: effect.Delete, Key: e.key, Expired: tx.host.marksExpiries()}
+		deletion := effect.Effect{Kind: effect.Delete, Key: e.key, Expired: true}
 		tx.effects = append(tx.effects, deletion)
 		tx.expired = append(tx.expired, deletion)
 		tx.written += cost(deletion)

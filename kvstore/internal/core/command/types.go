@@ -12,8 +12,7 @@ const (
 )
 
 // typeRows are the rows of the command [table] for the data types beyond plain strings, most of which
-// package datatype implements. A cluster runs them only when it uses [protocol.Collections], which
-// came with release 0.3.0.
+// package datatype implements.
 var typeRows = []Spec{
 	{Load, 3, api.OpSet, oneKey, readsValue, noProof, loadPart},
 	{Digest, 3, api.OpGet, oneKey, readsValue, noProof, digest},

@@ -198,10 +198,6 @@ func (u undeclaredKeys) addTo(r *message.Request, permissions Permissions, isFir
 			keys = append(keys, key)
 		}
 	}
-	// A primary of release 0.3.0 leaves this check to the client's node.
-	if limit := r.Limits().Undeclared; len(keys)-int(u.declared) > limit {
-		return errManyUndeclared(limit)
-	}
 	r.Commands[u.command] = repetition(a, keys, u.declared, u.seed)
 	return nil
 }

@@ -31,8 +31,7 @@ var redisCommands = setOf(
 	"client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite",
 	"cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots",
 	"cluster|forget cluster|meet cluster|replicate cluster|reset cluster|setslot",
-	// Redis clients can send these to this server, but scripts cannot call them. They can call KEYS once
-	// the cluster uses protocol 4.
+	// Redis clients can send these to this server, but scripts cannot call them.
 	"cluster command dbsize flushall flushdb info keys randomkey scan select slowlog",
 	"psubscribe pubsub punsubscribe reset ssubscribe subscribe sunsubscribe unsubscribe",
 )

@@ -20,7 +20,7 @@ const (
 )
 
 // scriptLimit matches the errors of a script that has passed a limit of the interpreter or of its
-// compiler. They arrive with the code ERR, also from primaries of earlier releases, so [Wording]
+// compiler. They arrive with the code ERR, so [Wording]
 // recognizes them by their text, and changes the code to [Limit].
 var scriptLimit = regexp.MustCompile(`^ERR (the script |the reply of the script |Error compiling script.*( at most | has more than )\d)`)
 

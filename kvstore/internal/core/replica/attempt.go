@@ -80,7 +80,6 @@ func (a *Attempt) start(r *Replica, job *Job) error {
 	if err := r.Admit(job.Plan.Needs); err != nil {
 		return err
 	}
-	job.Plan.Host.Compat = r.node.compat()
 	r.node.listeners.announceRequest(job.Plan)
 
 	a.connect(r, job)

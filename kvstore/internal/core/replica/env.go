@@ -46,7 +46,7 @@ func (e *env) Encode(effects []effect.Effect) ([]byte, error) {
 	// A small request can make a large entry, because its effects (its writes) have whole values:
 	// APPEND of one byte logs the whole new string. The size is checked before the entry is in the
 	// log, because the storage cannot reject an entry that is committed.
-	if err := e.node.checkEntry(effects); err != nil {
+	if err := e.node.storage.CheckEntry(effects); err != nil {
 		return nil, api.Errorf(api.CodeTooLarge, "commands: the batch writes too much: %v", err)
 	}
 	return effect.Own(effect.Entry{Clock: e.node.clock.Now(), Effects: effects}), nil

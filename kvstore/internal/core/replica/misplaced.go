@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -69,8 +68,8 @@ func (n *Node) recoverPages(ctx context.Context) {
 }
 
 // recoverPartition checks all collections outside database 0, and brings back the pages that
-// release 0.3.0 has written under a wrong key. If all are whole, and no node of that release is
-// left, it records that under [command.NoneMisplacedKey]. Later primaries then skip the check.
+// release 0.3.0 has written under a wrong key. If all are whole, it records that under
+// [command.NoneMisplacedKey]. Later primaries then skip the check.
 func (r *Replica) recoverPartition(ctx context.Context) error {
 	if !r.mayUseOtherDatabases() {
 		return nil
@@ -79,9 +78,8 @@ func (r *Replica) recoverPartition(ctx context.Context) error {
 	if err != nil || noneMisplaced.Found {
 		return err
 	}
-	upgraded := r.node.cluster.Map().Protocol >= protocol.ScriptPages
 	allWhole, err := r.recoverCollections(ctx, databasesFrom(1))
-	if err != nil || !allWhole || !upgraded {
+	if err != nil || !allWhole {
 		return err
 	}
 	return r.beginPlan(ctx, command.Repair{}.Plan())()

@@ -68,7 +68,7 @@ func appendEffects(t *testing.T, node *storetest.Node, effects ...effect.Effect)
 	}
 }
 
-// During an upgrade, an old node coordinates the script, and this primary stores its effects.
+// An intent of release 0.3.0 can bring the effects of such a script to a primary that already serves.
 func TestThePurgeMovesMisplacedPagesInsteadOfDeletingThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := storetest.Start(t, storetest.NewControl(t, 1, "a", "b", "c"), "a", "b", "c")

@@ -38,7 +38,6 @@ func (n *Node) NewReader(keys Partitioner, t *task.Task, deadline time.Time) *Re
 // Read evaluates a plan on this node's replicas, if all its keys are clean there: see [clean.Reader.Read].
 func (r *Reader) Read(plan *command.Plan, dst []message.Reply) (command.Outcome, error) {
 	n := r.env.node
-	plan.Host.Compat = n.compat()
 	outcome, err := r.reader.Read(plan, dst)
 	if err == nil {
 		n.listeners.announceRequest(plan)

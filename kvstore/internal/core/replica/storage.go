@@ -75,9 +75,6 @@ func (s engineStorage) Verify(ctx context.Context, partition uint32) (uint64, er
 }
 
 func (s engineStorage) Snapshot(partition uint32) (engine.Snapshot, error) {
-	if err := s.Damaged(partition); err != nil && !s.node.sendsPlaceholders() {
-		return nil, err
-	}
 	snap, err := s.Store.Snapshot(partition)
 	if err != nil {
 		return nil, forEngine(err)

@@ -47,8 +47,8 @@ type Caller struct {
 	// Forwarded is set if the caller is another node, which sends steps of transactions or the requests of
 	// its own clients. That node counts them as reads, so this one does not.
 	Forwarded bool
-	// Relayed is set with Forwarded, unless that node uses HTTP. Its router decides whether to retry with
-	// higher limits or more time, so this one only returns the error.
+	// Relayed is set if the caller decides whether to retry with higher limits or more time, as the router of
+	// another node does. This router then only returns the error.
 	Relayed bool
 	// request is the memory for [Router.Do].
 	request request

@@ -29,8 +29,7 @@ type Client struct {
 // callers has unused callers. A caller is large, because it contains the memory for its request.
 var callers = sync.Pool{New: func() any { return new(Caller) }}
 
-// NewCaller returns a caller for the client's Redis commands. Its task must be closed, and has the trace of
-// the context.
+// NewCaller returns a caller for the client's requests. Its task must be closed, and has the trace of the context.
 func (c Client) NewCaller(ctx context.Context) *Caller {
 	caller, _ := callers.Get().(*Caller)
 	*caller = Caller{Context: ctx, Task: task.New(), Permissions: c.Permissions, Database: c.Database, BeforeLarge: c.BeforeLarge, Memory: c.Memory}
@@ -38,17 +37,6 @@ func (c Client) NewCaller(ctx context.Context) *Caller {
 	if c.NoForward {
 		caller.Elsewhere = Reject
 	}
-	return caller
-}
-
-// NewBatchCaller returns a caller for the client's operations of package api. Its task must be closed.
-//
-// When a node of release 0.1.0 forwards such an operation, it uses the HTTP API like a client, and asks
-// that it not be forwarded again. So a client with NoForward is taken for another node: see
-// [Caller.Forwarded].
-func (c Client) NewBatchCaller(ctx context.Context) *Caller {
-	caller := c.NewCaller(ctx)
-	caller.Forwarded = c.NoForward
 	return caller
 }
 

@@ -34,7 +34,7 @@ func (r coordinatedRequest) forward() error {
 	r.caller.order.awaitWrites(r.plan.Writes)
 	options := r.rpcOptions()
 	options.quick = false // the coordinator waits for other nodes
-	return r.forwardWith(options)
+	return r.send(r.parsed.Request, options)
 }
 
 func (r coordinatedRequest) execute() error {
@@ -89,7 +89,7 @@ func (r coordinatedRequest) chooseCoordinator(m *clusterkit.Map, highest int) in
 	rt := r.router
 	// A write with a request ID leaves its idempotency record in the coordinator partition, where a retry must
 	// find it. So every node chooses the same partition for it, whatever the load.
-	if r.plan.Writes && (r.parsed.ID != nil || !rt.hasGroups()) {
+	if r.plan.Writes && r.parsed.ID != nil {
 		return highest
 	}
 	// staysHere says whether to prefer a partition that this node leads. For a read, that saves a round

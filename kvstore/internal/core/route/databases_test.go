@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
@@ -52,18 +50,5 @@ func TestTransfersBetweenDatabasesKeepTheTotal(t *testing.T) {
 		clients.Wait()
 		all := "MGET " + strings.Join(k, " ")
 		in(nodes["c"], 0).Want("nil nil nil OK -5 -5 -5 OK 5 5 5", all, "db.select 1", all, "db.select 2", all)
-	})
-}
-
-func TestBeforeProtocol2ThereIsOnlyDatabase0(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(t, 3, "a", "b", "c")
-		nodes := storetest.Start(t, c, "a", "b", "c")
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
-		in(nodes["a"], 1).Want("conflict", "SET k v")
-		for _, command := range []string{"MOVE k 1", "COPY k k DB 1", "db.select 1"} {
-			in(nodes["a"], 0).Want("conflict", "SET k v", command)
-		}
-		in(nodes["a"], 0).Want("nil", "GET k")
 	})
 }

@@ -14,7 +14,6 @@
 //
 //	[request.classify]      chooses the type, once: a transaction, a large request, and so on
 //	[request.recoverFrom]   handles errors after which a request runs again in another form
-//	[request.checkUpgrade]  rejects what nodes of earlier releases cannot execute
 //
 // Pipelines have two entry points of their own, [Router.Place] and [Router.ReadHere]. Package batch has
 // helpers above the router, for example to divide an MGET that exceeds the limits of one request.

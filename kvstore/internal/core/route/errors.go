@@ -8,7 +8,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
@@ -68,15 +67,6 @@ func remoteError(err error) error {
 func finalError(err error) error {
 	if errors.Is(err, engine.ErrNotServing) || errors.As(err, new(*peer.NotExecuted)) {
 		return api.Errorf(api.CodeUnavailable, "the primary changed or did not answer, and the request was not executed: %v", err)
-	}
-	return err
-}
-
-// explain returns the error that the client gets for a request whose last attempt has failed with err.
-func (r *request) explain(err error) error {
-	err = finalError(err)
-	if command.Outgrown(err) {
-		return r.suggestUpgrade(err)
 	}
 	return err
 }

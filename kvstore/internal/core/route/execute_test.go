@@ -11,13 +11,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // TestIncrementsAndSwapsFromEverywhere changes one counter through all nodes at
@@ -135,13 +134,20 @@ func TestBatchesOfOnePartition(t *testing.T) {
 	})
 }
 
+// executeSmall executes a batch that the router does not retry as a large request.
+func executeSmall(p *storetest.Node, b api.Batch) error {
+	caller := &p.Redis().Caller
+	caller.Relayed = true
+	_, err := p.Router.Do(caller, message.FromBatch(b))
+	return err
+}
+
 // A small request for many large values is refused before all of them are in
 // memory.
 func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
 		big := make([]byte, limits.Small.Value)
 		var gets []api.Command
 		for i := range 17 {
@@ -153,7 +159,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 		}
 		refusedEarly := func(b api.Batch) {
 			t.Helper()
-			_, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, b)
+			err := executeSmall(nodes["a"], b)
 			if !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), fmt.Sprint("at least ", 5*len(big))) {
 				t.Errorf("%d large values, ID %v: %v", len(gets), b.ID, err)
 			}
@@ -165,19 +171,18 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 		for i := range gets {
 			b.Commands[i].Op, b.Commands[i].If = api.OpDelete, api.IfPresent
 		}
-		if _, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, b); err != nil {
+		if err := executeSmall(nodes["a"], b); err != nil {
 			t.Errorf("conditions need no values: %v", err)
 		}
 	})
 }
 
 // The effects of a small batch can be larger than the storage accepts in one
-// transaction. Before protocol 4, the batch is refused before any replica has it in its log.
+// transaction. The small batch is refused before any replica has it in its log.
 func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
 		big := make([]byte, limits.Small.Value)
 		var expiries []api.Command
 		for i := range 3 {
@@ -187,14 +192,14 @@ func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 			}
 			expiries = append(expiries, api.Command{Op: api.OpExpire, Key: key, TTL: 1e6})
 		}
-		if _, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
+		if err := executeSmall(nodes["a"], api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
 			t.Errorf("expiries of large values: %v, want too large", err)
 		}
 		var deletes []api.Command
 		for i := range 250 {
 			deletes = append(deletes, api.Command{Op: api.OpDelete, Key: fmt.Append(bytes.Repeat([]byte("k"), api.MaxKeyBytes-3), 100+i)})
 		}
-		if _, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: deletes}); err != nil {
+		if err := executeSmall(nodes["a"], api.Batch{Commands: deletes}); err != nil {
 			t.Errorf("as many long keys as a batch may have: %v", err)
 		}
 		nodes["c"].Set("after", "all")

@@ -64,10 +64,10 @@ func (rt *Router) placeGroup(caller *Caller, p *Pipeline, dst []Placed) []Placed
 // prepare chooses the coordinator partition and the limits for a group.
 func (g *groupCall) prepare(requests *command.Group) error {
 	rt := g.router
-	if !rt.hasGroups() {
+	m := rt.cluster.Map()
+	if m == nil {
 		return ErrNoCoordinator
 	}
-	m := rt.cluster.Map()
 	coordinator := rt.localCoordinator(m, requests.Keys)
 	if coordinator == nil {
 		return ErrNoCoordinator
@@ -96,19 +96,14 @@ func (g *groupCall) prepare(requests *command.Group) error {
 
 // setLimits gives the members the limits that they would have outside a group. A large group has only one.
 func (g *groupCall) setLimits() error {
-	hasLargeRequests := g.router.hasLargeRequests()
-	switch {
-	case g.requests.Large && !hasLargeRequests:
-		return errBeforeLarge
-	case g.requests.Large:
+	if g.requests.Large {
 		if err := g.requests.Members[0].LimitTo(g.router.LargeLimits()); err != nil {
 			return err
 		}
 		return beginLarge(&g.call)
-	case hasLargeRequests:
-		for _, member := range g.requests.Members {
-			member.LimitResponseSize()
-		}
+	}
+	for _, member := range g.requests.Members {
+		member.LimitResponseSize()
 	}
 	return nil
 }

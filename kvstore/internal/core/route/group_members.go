@@ -44,10 +44,10 @@ func (rt *Router) chooseMembers(caller *Caller, p *Pipeline) (members []*command
 
 // gainsAsGroup reports whether requests are faster as a group than one by one.
 func (rt *Router) gainsAsGroup(requests []message.Request) bool {
-	if !rt.hasGroups() {
+	m := rt.cluster.Map()
+	if m == nil {
 		return false
 	}
-	m := rt.cluster.Map()
 	forwarded := 0
 	for _, request := range requests {
 		if rt.leavesNode(m, request) {

@@ -51,7 +51,7 @@ func (r largeRequest) forward() error {
 	return r.acrossHandover(func() error {
 		r.caller.order.awaitWrites(r.plan.Writes)
 		options := rpcOptions{pool: &r.router.largeConns, idempotent: !r.plan.Writes, slow: true}
-		if err := r.forwardWith(options); err != nil {
+		if err := r.send(r.parsed.Request, options); err != nil {
 			return err
 		}
 		r.await()
@@ -97,24 +97,17 @@ func (c *Caller) longDeadline(start time.Time) time.Time {
 // shouldGrow reports whether an attempt has exceeded the small limits, and this node should retry the
 // request as a large one.
 func (r *request) shouldGrow(err error) bool {
-	return command.Outgrown(err) && r.canGrow() && r.router.hasLargeRequests()
+	return command.Outgrown(err) && r.canGrow()
 }
 
 // canGrow reports whether the request has a large form, and this node is its client's node, which retries it.
 func (r *request) canGrow() bool { return !r.caller.Relayed && r.parsed.MayGrow() }
 
-// errNoMemory replaces [command.ErrOverQuota] for a client that has no large requests. It retries by itself.
-var errNoMemory = api.Errorf(api.CodeUnavailable, "%s", command.ErrOverQuota.Message)
-
 // grow prepares the request again, as a large one. It leaves any error in r.err.
 func (r *request) grow() {
-	wasOverQuota := command.IsOverQuota(r.err)
 	m := r.parsed.Request
 	m.Large = true
 	r.prepare(m)
-	if wasOverQuota && r.err == rest.ErrOutdatedClient { //nolint:errorlint // errors.Is would only compare the codes
-		r.err = errNoMemory
-	}
 }
 
 // StaySmall is the [Caller.BeforeLarge] of a caller that retries a request in another form if it exceeds the

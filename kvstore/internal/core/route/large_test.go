@@ -10,9 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -110,10 +108,6 @@ func TestARefusalSaysHowToRaiseTheLimit(t *testing.T) {
 		}
 		if got := refusal("1", "2", "3", "4", "5"); strings.Count(got, "MEMORY_BUDGET") != 1 {
 			t.Errorf("with little memory: %s", got)
-		}
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
-		if got := refusal("1", "2", "3"); strings.Count(got, "upgrade all nodes") != 1 {
-			t.Errorf("before protocol 4: %s", got)
 		}
 	})
 }

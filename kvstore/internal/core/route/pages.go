@@ -24,7 +24,7 @@ type pageTimer struct {
 
 // limitPages lets small requests fetch pages for half of their remaining time.
 func (s *stepSender) limitPages(requests *command.Group) {
-	if !requests.Large && s.router.hasLargeRequests() {
+	if !requests.Large {
 		s.pages.until = s.deadline.Add(-time.Until(s.deadline) / 2)
 	}
 }

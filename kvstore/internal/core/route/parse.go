@@ -25,9 +25,6 @@ func (r *request) parse(m message.Request) error {
 	if err := r.findPartition(clusterMap); err != nil {
 		return err
 	}
-	if err := r.checkUpgrade(clusterMap); err != nil {
-		return err
-	}
 	if r.caller.Context.Err() != nil {
 		return primary.ErrLate(r.partition)
 	}

@@ -5,9 +5,7 @@ import (
 	"crypto/rand"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
@@ -18,9 +16,6 @@ func (rt *Router) HoldLarge(ctx context.Context) error {
 	m := rt.cluster.Map()
 	if m == nil {
 		return ErrNoMap(rt.cluster)
-	}
-	if !rt.hasLargeRequests() {
-		return nil
 	}
 	caller := Client{}.NewCaller(ctx)
 	defer caller.Task.Close()
@@ -38,9 +33,6 @@ func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Contex
 	m := rt.cluster.Map()
 	if m == nil {
 		return ErrNoMap(rt.cluster)
-	}
-	if !rt.hasTransactions() {
-		return api.Errorf(api.CodeBadRequest, "the cluster does not use protocol %d yet, so it has no transactions to pause", protocol.Transactions)
 	}
 	caller := Client{}.NewCaller(ctx)
 	defer caller.Task.Close()

@@ -22,13 +22,9 @@ func (rt *Router) NewRound() message.Revocation {
 	return message.Revocation{Node: rt.id, Session: sessionOf(m, rt.id), Round: round, MapVersion: m.Version}
 }
 
-// newPermit returns the [message.Permit] for an attempt that goes to a primary now. It is nil if that
-// node cannot read permits.
+// newPermit returns the [message.Permit] for an attempt that goes to a primary now.
 func (rt *Router) newPermit(primary string) *message.Permit {
 	m := rt.cluster.Map()
-	if n := m.Node(primary); n != nil && lacksPermits(n) {
-		return nil
-	}
 	return &message.Permit{Node: rt.id, Session: sessionOf(m, rt.id), Round: rt.round.Load(), PrimarySession: sessionOf(m, primary)}
 }
 

@@ -208,34 +208,3 @@ func TestWatchSeesAKeyThatCameAndWent(t *testing.T) {
 		}
 	})
 }
-
-// During an upgrade, a new node runs the commands for a primary that only knows batches.
-func TestCommandsOnAnOldPrimary(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(t, 1, "a", "b")
-		a, b := storetest.NewNode(t, c, "a"), storetest.NewNode(t, c, "b")
-		a.Released = true
-		a.Start()
-		b.Start()
-		b.Set("k", "1")
-		r := b.Redis()
-		for _, step := range [][2]string{
-			{"INCRBY k 4", "5"}, {"DECR k", "4"}, {"APPEND k 2", "2"}, {"INCRBYFLOAT k 0.5", "42.5"}, {"INCR k", "bad_request"},
-			{"EXPIRE k 100", "1"}, {"SET k v XX KEEPTTL GET", "42.5"}, {"RENAME k l", "OK"}, {"TTL l", "100"}, {"MGET k l", "nil v"},
-			{"SETNX l w", "0"}, {"COPY l k", "1"}, {"DEL k l m", "2"},
-		} {
-			r.Want(step[1], step[0])
-		}
-		var clients sync.WaitGroup
-		for range 4 {
-			r := b.Redis()
-			clients.Go(func() {
-				for range 5 {
-					r.Do("INCRBYFLOAT n 1", "EXPIRE n 100")
-				}
-			})
-		}
-		clients.Wait()
-		r.Want("20", "GET n")
-	})
-}

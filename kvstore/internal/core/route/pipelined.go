@@ -49,7 +49,7 @@ func (r pipelinedRequest) forward() error {
 	r.caller.order.awaitWrites(r.plan.Writes)
 	options := r.rpcOptions()
 	options.pipelined = true
-	err := r.forwardWith(options)
+	err := r.send(r.parsed.Request, options)
 	if r.state == runningRemotely {
 		r.caller.order.addConn(r.remote.conn)
 	}

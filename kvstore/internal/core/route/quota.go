@@ -28,12 +28,6 @@ func (c *call) claimReceived(replies []message.Reply) ([]message.Reply, error) {
 	return replies, nil
 }
 
-// mayDropReplies reports whether this node would retry a read after [command.ErrOverQuota]. The retry is a
-// [largeRequest], because those wait for admission.
-func (r *request) mayDropReplies() bool {
-	return !r.caller.Relayed && r.parsed.MayGrow() && r.router.hasLargeRequests()
-}
-
 // congestedBytes is how many bytes of other responses must have arrived to explain the timeout of a read.
 const congestedBytes = 1 << 20
 

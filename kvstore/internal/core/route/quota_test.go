@@ -10,7 +10,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // startWithoutQuota starts nodes of which one has no quota for a value of 100 kB.
@@ -57,19 +56,6 @@ func TestARequestOverTheQuotaIsExecutedOnceAsALargeOne(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestAClientWithoutLargeRequestsMayRetryOverTheQuota(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := startWithoutQuota(t, "a")["a"]
-		r := p.Redis()
-		r.Want("100000", "SETRANGE key 99999 x")
-		r.Memory = new(p.Router.Quota().NewClaim())
-		r.BeforeLarge = func() error { return rest.ErrOutdatedClient }
-		if _, err := p.Router.Do(&r.Caller, storetest.Parse("GET key")); !errors.Is(err, api.ErrUnavailable) {
-			t.Errorf("got %v, want unavailable", err)
-		}
-	})
 }
 
 func TestOnlyALimitThatMemoryRaisesNamesTheBudget(t *testing.T) {

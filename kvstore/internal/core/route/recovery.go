@@ -23,9 +23,6 @@ func (rt *Router) recoverTransactions(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if !rt.hasTransactions() {
-			continue
-		}
 		for r := range rt.replicas.All() {
 			if !tick(r) {
 				continue

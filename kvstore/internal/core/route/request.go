@@ -46,21 +46,14 @@ func (r *request) job() replica.Job {
 }
 
 // forward sends the request to the primary, whose router executes it with [Router.Do].
-func (r *request) forward() error { return r.forwardWith(r.rpcOptions()) }
-
-func (r *request) forwardWith(options rpcOptions) error {
-	if lacksBinaryProtocol(r.route.Primary) {
-		return r.forwardOverHTTP()
-	}
-	return r.send(r.parsed.Request, options)
-}
+func (r *request) forward() error { return r.send(r.parsed.Request, r.rpcOptions()) }
 
 func (r *request) rpcOptions() rpcOptions {
 	options := rpcOptions{pool: &r.router.conns}
 	if !r.plan.Writes {
 		options.idempotent = true
 		options.quick = len(r.plan.Keys) <= replica.ManyKeys
-		options.droppable = r.mayDropReplies()
+		options.droppable = r.canGrow() // after ErrOverQuota, it is retried as a large request, which waits for admission
 	}
 	return options
 }
@@ -68,7 +61,7 @@ func (r *request) rpcOptions() rpcOptions {
 // respond returns the result of a request that has ended, and counts it in the metrics.
 func (r *request) respond() ([]message.Reply, error) {
 	if r.err != nil {
-		r.err = r.explain(r.err)
+		r.err = finalError(r.err)
 	}
 	r.record()
 	return r.replies, r.err

@@ -2,10 +2,9 @@ package route_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -17,38 +16,72 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// primary is a fake node of release 1001d72, whose answers the test determines.
+// errCut makes a [primary] close the connection instead of responding.
+var errCut = errors.New("the connection is cut")
+
+// primary is a fake node, whose answers the test determines.
 type primary struct {
-	http.Handler
-	// executed counts the requests that were read completely.
+	t *testing.T
+	// answer gets the only operation of the nth request, counted from 1.
+	answer func(n int, c api.Command) (api.Result, error)
+	// executed counts the requests that have arrived.
 	executed atomic.Int32
 }
 
-// newPrimary returns a primary that passes its nth request, counted from 1, to
-// answer. If answer returns false, the primary closes the connection.
-func newPrimary(t *testing.T, answer func(n int, w http.ResponseWriter, r *http.Request, body string) bool) *primary {
-	t.Helper()
-	p := &primary{}
-	p.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !strings.HasPrefix(r.URL.Path, api.PathKV) && r.URL.Path != api.PathBatch {
-			http.NotFound(w, r) // replication requests, which this fake does not support
-			return
-		}
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			t.Errorf("the request was cut: %v", err)
-		}
-		if !answer(int(p.executed.Add(1)), w, r, string(body)) {
-			panic(http.ErrAbortHandler)
-		}
-	})
-	return p
+func newPrimary(t *testing.T, answer func(n int, c api.Command) (api.Result, error)) *primary {
+	return &primary{t: t, answer: answer}
 }
+
+// ServeHTTP serves a binary connection.
+func (p *primary) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path != binaryconn.Path {
+		http.NotFound(w, r) // replication requests, which this fake does not support
+		return
+	}
+	conn, err := binaryconn.Accept(w, binaryconn.Identity{Node: "b"})
+	if err != nil {
+		return
+	}
+	served := binaryconn.NewServed(conn, admission.New(admission.Config{}))
+	served.TrustAsNode()
+	_ = served.Serve(primaryConn{primary: p, conn: conn}) // it ends with the error of a closed connection
+}
+
+// primaryConn is one connection of a [primary].
+type primaryConn struct {
+	*primary
+	conn net.Conn
+}
+
+func (p primaryConn) Execute(_ *task.Task, r *binaryconn.Incoming) {
+	if !r.NoForward {
+		p.t.Error("a forwarded request may be forwarded again")
+	}
+	c, err := message.Operation(r.Commands[0])
+	c.Op = command.Lookup(r.Commands[0][0]).Op
+	if err != nil || len(r.Commands) != 1 {
+		p.t.Errorf("%d commands: %v", len(r.Commands), err)
+	}
+	result, err := p.answer(int(p.executed.Add(1)), c)
+	if errors.Is(err, errCut) {
+		p.conn.Close()
+	}
+	r.Respond(message.FromResults([]api.Result{result}), err)
+}
+
+func (primaryConn) EndPipeline(*task.Task) {}
+
+func (primaryConn) Ping(uint64, bool) *binaryconn.Routes { return nil }
 
 // primaryAddr is the first address of the primary.
 const primaryAddr = "b:8080"
@@ -66,21 +99,11 @@ func (p *primary) listen(t *testing.T, c *storetest.Control, addr string) {
 	t.Cleanup(host.Kill)
 }
 
-// accept responds that a batch of one command was executed.
-func accept(w http.ResponseWriter, version string) {
-	_ = json.NewEncoder(w).Encode(api.BatchAnswer{Results: []api.Result{{Version: version}}})
-}
+// written is the result of a write.
+var written = api.Result{Version: "4.17"}
 
-// found responds to a get.
-func found(w http.ResponseWriter, value []byte) {
-	_ = json.NewEncoder(w).Encode(api.BatchAnswer{Results: []api.Result{{Found: true, Value: value, Version: "4.17"}}})
-}
-
-// refuse responds with an error of the API.
-func refuse(w http.ResponseWriter, code api.Code) {
-	w.WriteHeader(code.Status())
-	_ = json.NewEncoder(w).Encode(api.ErrorBody{Error: api.Errorf(code, "because")})
-}
+// found returns the result of a get.
+func found(value []byte) api.Result { return api.Result{Found: true, Value: value, Version: "4.17"} }
 
 // routerTo returns a router on a node whose map has p as the only primary. If p is nil, the address
 // of the primary refuses connections.
@@ -101,25 +124,14 @@ func routerTo(t *testing.T, p *primary) (*batch.Runner, *storetest.Node) {
 func TestForwardedRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const name = "a/../b?c#%2F\x00"
-		p := newPrimary(t, func(_ int, w http.ResponseWriter, r *http.Request, body string) bool {
-			if r.Header.Get(api.HeaderNoForward) == "" {
-				t.Error("a forwarded request may be forwarded again")
-			}
-			var b api.Batch
-			if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands) != 1 {
-				t.Errorf("%s with the body %q: %v", r.Method, body, err)
-				return false
-			}
-			c := b.Commands[0]
+		p := newPrimary(t, func(_ int, c api.Command) (api.Result, error) {
 			if c.Op == api.OpGet && string(c.Key) == name {
-				found(w, []byte("stored"))
-				return true
+				return found([]byte("stored")), nil
 			}
 			if set := c.Op == api.OpSet && string(c.Value) == "value"; string(c.Key) != name || !set && c.Op != api.OpDelete {
 				t.Errorf("the command is %+v", c)
 			}
-			accept(w, "4.17")
-			return true
+			return written, nil
 		})
 		router, _ := routerTo(t, p)
 		want := "4.17"
@@ -163,13 +175,12 @@ func TestWriteThatLosesItsAnswer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var cut atomic.Int32
-				p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, body string) bool {
-					if strings.Contains(body, `"warm"`) {
-						accept(w, "1.1") // the second request uses the same connection
-						return true
+				p := newPrimary(t, func(_ int, c api.Command) (api.Result, error) {
+					if string(c.Key) == "warm" {
+						return written, nil // the second request uses the same connection
 					}
 					cut.Add(1)
-					return false
+					return api.Result{}, errCut
 				})
 				router, _ := routerTo(t, p)
 				if err := write(storetest.Context(t), router); !errors.Is(err, api.ErrOutcomeUnknown) {
@@ -192,9 +203,8 @@ func TestAnswersThatAreFinal(t *testing.T) {
 	} {
 		t.Run(string(code), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
-					refuse(w, code)
-					return true
+				p := newPrimary(t, func(int, api.Command) (api.Result, error) {
+					return api.Result{}, api.Errorf(code, "because")
 				})
 				router, _ := routerTo(t, p)
 				if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), nil); !errors.Is(err, want) {
@@ -210,42 +220,9 @@ func TestAnswersThatAreFinal(t *testing.T) {
 			})
 		})
 	}
-	t.Run("no answer of the API", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
-				http.Error(w, "a proxy in between", http.StatusBadGateway)
-				return true
-			})
-			router, _ := routerTo(t, p)
-			if err := storetest.Delete(storetest.Context(t), router, []byte("k")); !errors.Is(err, api.ErrOutcomeUnknown) {
-				t.Errorf("%v, want that the outcome is unknown", err)
-			}
-			if n := p.executed.Load(); n != 1 {
-				t.Errorf("asked %d times", n)
-			}
-		})
-	})
-	t.Run("elsewhere", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			p := newPrimary(t, func(_ int, w http.ResponseWriter, r *http.Request, _ string) bool {
-				http.Redirect(w, r, "/somewhere", http.StatusTemporaryRedirect)
-				return true
-			})
-			router, _ := routerTo(t, p)
-			if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), nil); !errors.Is(err, api.ErrOutcomeUnknown) {
-				t.Errorf("%v, want that the outcome is unknown", err)
-			}
-			if n := p.executed.Load(); n != 1 {
-				t.Errorf("asked %d times", n)
-			}
-		})
-	})
 	t.Run("absent", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
-				accept(w, "")
-				return true
-			})
+			p := newPrimary(t, func(int, api.Command) (api.Result, error) { return api.Result{}, nil })
 			router, _ := routerTo(t, p)
 			if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); !errors.Is(err, api.ErrNotFound) {
 				t.Errorf("%+v, %v, want that it is absent", v, err)
@@ -259,13 +236,11 @@ func TestRefusalsAreTriedAgain(t *testing.T) {
 	for _, code := range []api.Code{api.CodeNotPrimary, api.CodeUnavailable} {
 		t.Run(string(code), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPrimary(t, func(n int, w http.ResponseWriter, _ *http.Request, _ string) bool {
+				p := newPrimary(t, func(n int, _ api.Command) (api.Result, error) {
 					if n < 3 {
-						refuse(w, code)
-					} else {
-						accept(w, "1.1")
+						return api.Result{}, api.Errorf(code, "because")
 					}
-					return true
+					return written, nil
 				})
 				router, _ := routerTo(t, p)
 				if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), []byte("v")); err != nil {
@@ -281,31 +256,18 @@ func TestRefusalsAreTriedAgain(t *testing.T) {
 
 // Reads change nothing, so the router always retries them.
 func TestReadsAreTriedAgain(t *testing.T) {
-	for name, spoil := range map[string]func(w http.ResponseWriter) bool{
-		"cut":  func(http.ResponseWriter) bool { return false },
-		"junk": func(w http.ResponseWriter) bool { w.WriteHeader(http.StatusBadGateway); return true },
-		"half": func(w http.ResponseWriter) bool {
-			w.Header().Set("Content-Length", "10")
-			_, _ = io.WriteString(w, "half")
-			return false
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				p := newPrimary(t, func(n int, w http.ResponseWriter, _ *http.Request, _ string) bool {
-					if n < 3 {
-						return spoil(w)
-					}
-					found(w, []byte("value"))
-					return true
-				})
-				router, _ := routerTo(t, p)
-				if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); err != nil || string(v.Value) != "value" {
-					t.Errorf("%q, %v", v.Value, err)
-				}
-			})
+	synctest.Test(t, func(t *testing.T) {
+		p := newPrimary(t, func(n int, _ api.Command) (api.Result, error) {
+			if n < 3 {
+				return api.Result{}, errCut
+			}
+			return found([]byte("value")), nil
 		})
-	}
+		router, _ := routerTo(t, p)
+		if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); err != nil || string(v.Value) != "value" {
+			t.Errorf("%q, %v", v.Value, err)
+		}
+	})
 }
 
 // The address of the primary refuses connections. The router retries until the
@@ -328,10 +290,7 @@ func TestRefusedConnectionIsTriedAgain(t *testing.T) {
 			t.Fatalf("ended with %v", err)
 		case <-time.After(time.Second):
 		}
-		p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
-			accept(w, "1.1")
-			return true
-		})
+		p := newPrimary(t, func(int, api.Command) (api.Result, error) { return written, nil })
 		const newAddr = "b:9090"
 		p.listen(t, a.Cluster.Control, newAddr)
 		a.Cluster.OpenSession("b", newAddr, 2)
@@ -346,9 +305,9 @@ func TestRefusedConnectionIsTriedAgain(t *testing.T) {
 
 func TestRequestsThatCannotBeServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPrimary(t, func(int, http.ResponseWriter, *http.Request, string) bool {
+		p := newPrimary(t, func(int, api.Command) (api.Result, error) {
 			t.Error("forwarded")
-			return true
+			return written, nil
 		})
 		router, a := routerTo(t, p)
 
@@ -383,17 +342,14 @@ func TestRequestsThatCannotBeServed(t *testing.T) {
 // A value of the maximum size is forwarded completely.
 func TestLargestValueIsForwarded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, body string) bool {
-			if strings.Contains(body, `"set"`) {
-				var b api.Batch
-				if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands[0].Value) != limits.Small.Value {
-					t.Errorf("%d bytes arrived", len(body))
-				}
-				accept(w, "1.1")
-			} else {
-				found(w, make([]byte, limits.Small.Value))
+		p := newPrimary(t, func(_ int, c api.Command) (api.Result, error) {
+			if c.Op == api.OpGet {
+				return found(make([]byte, limits.Small.Value)), nil
 			}
-			return true
+			if len(c.Value) != limits.Small.Value {
+				t.Errorf("%d bytes arrived", len(c.Value))
+			}
+			return written, nil
 		})
 		router, _ := routerTo(t, p)
 		if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), make([]byte, limits.Small.Value)); err != nil {

@@ -27,8 +27,7 @@ func (s *stepCall) setStep(step *txn.Step) {
 	s.step = step
 	s.partition = int(step.Partition)
 	// Admission limits the memory of a large request, so its steps do not count towards the quota.
-	mayBeLarge := step.Kind == txn.Pages && !s.router.marksLargePageSteps()
-	if step.Large || mayBeLarge {
+	if step.Large {
 		s.memory = nil
 	}
 }
@@ -41,8 +40,8 @@ func (s *stepCall) execute() error { return s.executeOn(s.replica()) }
 func (s *stepCall) executeOn(primary *replica.Replica) error {
 	// Values expire by the cluster's clock, which is not the time of day. To convert a date such as that
 	// of EXPIREAT, the coordinator needs the difference between the two on the key's primary. So the
-	// response to the step carries it, unless nodes of release 0.2.0 may remain, which cannot read it.
-	if len(s.step.Plan.Keys) > 0 && s.router.hasGroups() {
+	// response to the step carries it.
+	if len(s.step.Plan.Keys) > 0 {
 		s.step.DayOffset = new(s.router.replicas.Clock().DayOffset())
 	}
 	job := s.newJob(&s.step.Plan)
@@ -59,7 +58,7 @@ func (s *stepCall) forward() error {
 		pool:       &s.router.conns,
 		idempotent: true,
 		quick:      len(step.Plan.Keys) <= replica.ManyKeys && !step.Kind.Waits() && step.Kind != txn.Prefetch,
-		droppable:  onlyReads && s.router.hasLargeRequests(),
+		droppable:  onlyReads,
 		pipelined:  s.lazy,
 	}
 	if step.Large {

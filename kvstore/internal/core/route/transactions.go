@@ -135,7 +135,7 @@ func (t transaction) commit() ([]command.Response, error) {
 	// wait for the reservation to end, which happens only when this request has run. A large request runs
 	// alone because it may use up the limits of a transaction.
 	switch {
-	case requests.Large || table.HasReserved(requests) || !rt.hasGroups():
+	case requests.Large || table.HasReserved(requests):
 		rt.waitlist.StartAlone(submission)
 	case len(requests.Members) > 1 && !requests.Extends: // a slow script would delay the other pipelines
 		rt.waitlist.Gather(submission)

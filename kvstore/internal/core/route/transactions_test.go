@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -95,12 +94,12 @@ func TestRequestIDThatIsUsedForOtherKeysIsRefused(t *testing.T) {
 	})
 }
 
-func TestTransactionOfAThousandKeysAndOfTooMuchForProtocol3(t *testing.T) {
+func TestTransactionOfAThousandKeysAndOfTooMuchForASmallRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 3, "a", "b", "c")
 		a := storetest.StartLarge(t, c, "a", "b", "c")["a"]
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
 		mset, r := "MSET", a.Redis()
+		r.Relayed = true // the router does not retry it as a large request
 		for i := range 1000 {
 			mset += fmt.Sprintf(" many%d %d", i, i)
 		}
@@ -148,19 +147,6 @@ func TestTransfersInAllDirectionsKeepTheTotal(t *testing.T) {
 			})
 		}
 		clients.Wait()
-	})
-}
-
-func TestTransactionsAreRefusedBeforeProtocol2(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(t, 3, "a", "b", "c")
-		a := storetest.Start(t, c, "a", "b", "c")["a"]
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
-		k := keysApart(a, "old")
-		_, err := executeBatch(a, nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})
-		if !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "upgrade") {
-			t.Errorf("got %v", err)
-		}
 	})
 }
 

@@ -187,7 +187,7 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 	if !ok || c.evaluations >= maxEvaluations {
 		return locks, refusal
 	}
-	c.guesses = incomplete.MayGuess && c.evaluations >= blindEvaluations
+	c.guesses = c.evaluations >= blindEvaluations
 	extended, err := c.requests.Extend(incomplete)
 	if err != nil {
 		return locks, err

@@ -52,8 +52,7 @@ func (w *Waiter) errBusy() error {
 	return ErrBusy
 }
 
-// IsBusyWithLarge reports whether err is an [ErrBusy] for keys that a large request has locked. Nodes of release
-// 0.4.0 do not tell that.
+// IsBusyWithLarge reports whether err is an [ErrBusy] for keys that a large request has locked.
 func IsBusyWithLarge(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
 	return ok && e.Details["holder"] == errBusyWithLarge.Details["holder"]

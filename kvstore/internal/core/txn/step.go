@@ -53,7 +53,7 @@ const (
 	// Hold keeps a partition from beginning large requests as their [Home], and waits a moment for those
 	// that are running. A backup sends it before Pause: see [HoldLarge].
 	Hold
-	// Prefetch is like many Pages steps in one, with a common limit on their size. It needs protocol 5.
+	// Prefetch is like many Pages steps in one, with a common limit on their size.
 	Prefetch
 
 	// The [Home] sends the next kinds only to itself, and never repeats them: see [Kind.Local].
@@ -124,7 +124,7 @@ type Step struct {
 	Large bool
 	// DayOffset is part of the answer: the [command.Time.DayOffset] of the primary that has the keys.
 	// The [Home] needs it to convert their expiry to and from dates, as for PEXPIRETIME. It is nil if
-	// the step has no keys, or if the cluster may have nodes of release 0.2.0, which cannot read it.
+	// the step has no keys.
 	DayOffset *int64
 	// Err is the error with which the step has failed, or nil. [Cluster.Do] sets it.
 	Err error

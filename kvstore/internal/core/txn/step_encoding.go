@@ -45,8 +45,7 @@ func (s *Step) Message() message.Request {
 		b = append(b, byte(s.fetch.States[i].Depth))
 		b = message.AppendBytes(b, s.fetch.States[i].Key)
 	}
-	// Nodes of release 0.2.0 cannot read this field. It is 0 while the cluster has such nodes,
-	// because each transaction then has only one request.
+	// This field is left out if it is 0 and the last one.
 	if s.spareVersions > 0 || s.Large {
 		b = binary.AppendUvarint(b, uint64(s.spareVersions))
 	}

@@ -182,16 +182,6 @@ func (s *Store) CheckEntry(effects []effect.Effect) error {
 	return s.checkSize(bytes, len(effects))
 }
 
-// CheckSmallEntry is the stricter [Store.CheckEntry] of the releases before protocol 4, in which
-// large values count as a whole. Their replicas refuse an entry that fails it.
-func (s *Store) CheckSmallEntry(effects []effect.Effect) error {
-	bytes := int64(0)
-	for i := range effects {
-		bytes += int64(layout.ItemPrefix + len(effects[i].Key) + entryOverhead + layout.ValueHeader + len(effects[i].Value))
-	}
-	return s.checkSize(bytes, len(effects))
-}
-
 // checkSize returns ErrTooLarge if the size exceeds that of a batch.
 func (s *Store) checkSize(bytes int64, count int) error {
 	if l := s.Limits(); bytes > l.Bytes || count > l.Count {

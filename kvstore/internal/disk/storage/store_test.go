@@ -282,18 +282,6 @@ func TestGetsDuringApplies(t *testing.T) {
 	readers.Wait()
 }
 
-func TestEntryTooLargeIsRefused(t *testing.T) {
-	s := mustOpen(t, Options{Dir: t.TempDir(), MemTableBytes: 8 << 20})
-	value := string(make([]byte, 450<<10))
-	writes := []Write{set(1, "a", value), set(1, "b", value), set(1, "c", value)}
-	if err := s.CheckSmallEntry([]effect.Effect{writes[0].Effect, writes[1].Effect, writes[2].Effect}); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("CheckSmallEntry = %v, want ErrTooLarge", err)
-	}
-	if err := s.CheckSmallEntry([]effect.Effect{writes[0].Effect, writes[1].Effect}); err != nil {
-		t.Errorf("CheckSmallEntry of two = %v", err)
-	}
-}
-
 func TestOpenRefuses(t *testing.T) {
 	dir := t.TempDir()
 	mustClose(t, mustOpen(t, Options{Dir: dir, StoreID: "one"}))

@@ -56,12 +56,8 @@ func errNoPrimary(m *clusterkit.Map, partition int) error {
 func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cutTimeout)
 	defer cancel()
-	m := s.core.Cluster.Map()
-	if m == nil {
+	if s.core.Cluster.Map() == nil {
 		return c, errNoMap
-	}
-	if !hasTransactions(m) {
-		return c, s.confirmOldProtocol(ctx)
 	}
 	wait := feature.NewLargeWait(largeTimeout)
 	route := s.core.Engine.Route(ctx, 0)
@@ -86,7 +82,7 @@ func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 func (s *Service) localCut(ctx context.Context) (api.Cut, error) {
 	// Writes must not wait for a primary that is already known to be missing.
 	began := time.Now()
-	if _, _, err := s.logEnds(ctx, bulkLogs); err != nil {
+	if _, err := s.logEnds(ctx, bulkLogs); err != nil {
 		return api.Cut{}, err
 	}
 	limit := freezeLimit(time.Since(began))
@@ -115,18 +111,16 @@ func (s *Service) takeCut(ctx context.Context, limit time.Duration) (api.Cut, er
 	return api.Cut{Positions: positions, Ordered: true, Mark: rand.Text()}, nil
 }
 
-// logEnds returns the last committed position of each partition, and the newest protocol in the
-// maps of their primaries.
-func (s *Service) logEnds(ctx context.Context, endpoint *logsEndpoint) (positions []api.LogPosition, newest int, err error) {
+// logEnds returns the last committed position of each partition.
+func (s *Service) logEnds(ctx context.Context, endpoint *logsEndpoint) ([]api.LogPosition, error) {
 	m := s.core.Cluster.Map()
 	ranges := make([]api.LogRange, len(m.Partitions))
 	for i := range ranges {
 		ranges[i].Partition = i
 	}
 	answers, err := s.readShares(ctx, endpoint, byPrimary(m, ranges))
-	positions = make([]api.LogPosition, len(ranges))
+	positions := make([]api.LogPosition, len(ranges))
 	for _, a := range answers {
-		newest = max(newest, a.Protocol)
 		for _, l := range a.Logs {
 			positions[l.Partition] = l.Reached
 		}
@@ -135,5 +129,5 @@ func (s *Service) logEnds(ctx context.Context, endpoint *logsEndpoint) (position
 	if missing >= 0 && err == nil {
 		err = errNoPrimary(m, missing)
 	}
-	return positions, newest, err
+	return positions, err
 }

@@ -142,7 +142,7 @@ func (s *Service) awaitCommit(ctx context.Context, ends []api.LogPosition) ([]ap
 	began := time.Now()
 	retries := s.core.Engine.Retries(ctx)
 	for retries.Next() {
-		committed, _, err := s.logEnds(ctx, urgentLogs)
+		committed, err := s.logEnds(ctx, urgentLogs)
 		if err != nil {
 			return nil, err
 		}

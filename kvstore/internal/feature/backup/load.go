@@ -36,18 +36,10 @@ func (s *Service) load(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := message.Request{ID: access.From(r.Context()).Scope(id)}
 	for _, part := range body.Parts {
-		request.Commands = append(request.Commands, s.loadCommand(part))
+		request.Commands = append(request.Commands, message.Args{[]byte(command.Load), part.Key, load.Argument(part)})
 	}
 	_, err = s.execute(r, request)
 	return err
-}
-
-// loadCommand returns the command that writes a part, in a form that every primary of the cluster reads.
-func (s *Service) loadCommand(part api.LoadPart) message.Args {
-	if needsJSONLoads(s.core.Cluster.Map()) {
-		return commandOf(command.Load, part.Key, part)
-	}
-	return message.Args{[]byte(command.Load), part.Key, load.Argument(part)}
 }
 
 func (s *Service) postDigests(w http.ResponseWriter, r *http.Request) {
@@ -62,7 +54,8 @@ func (s *Service) digests(w http.ResponseWriter, r *http.Request) (answer api.Di
 	}
 	var request message.Request
 	for _, query := range body.Queries {
-		request.Commands = append(request.Commands, commandOf(command.Digest, query.Key, query))
+		encoded, _ := api.Marshal(query) // plain data can always be encoded
+		request.Commands = append(request.Commands, message.Args{[]byte(command.Digest), query.Key, encoded})
 	}
 	replies, err := s.execute(r, request)
 	if err != nil {
@@ -90,11 +83,6 @@ func readJSON(w http.ResponseWriter, r *http.Request, body any) error {
 		return api.Errorf(api.CodeBadRequest, "body: %v", err)
 	}
 	return nil
-}
-
-func commandOf(name string, key []byte, argument any) message.Args {
-	encoded, _ := api.Marshal(argument) // plain data can always be encoded
-	return message.Args{[]byte(name), key, encoded}
 }
 
 // execute runs commands with the rights and in the database of an HTTP request.

@@ -4,18 +4,15 @@ import (
 	"bytes"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
-func TestALargeElementIsLoadedOnlyWithProtocol4(t *testing.T) {
+func TestLargeAndSmallElementsAreLoaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(t, 1, "a", "b", "c")
 		a := storetest.StartLarge(t, c, "a", "b", "c")["a"]
@@ -25,15 +22,11 @@ func TestALargeElementIsLoadedOnlyWithProtocol4(t *testing.T) {
 			return New(a.Core).load(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, api.PathLoad, bytes.NewReader(body)))
 		}
 		if err := load("large", limits.Small.Element+1); err != nil {
-			t.Errorf("with protocol 4: %v", err)
+			t.Errorf("a large element: %v", err)
 		}
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
 		if err := load("small", 1); err != nil {
-			t.Errorf("a small element before protocol 4: %v", err)
+			t.Errorf("a small element: %v", err)
 		}
-		if err := load("refused", limits.Small.Element+1); err == nil || !strings.Contains(err.Error(), "upgrade all nodes") {
-			t.Errorf("a large element before protocol 4: %v", err)
-		}
-		a.Redis().Want("1 1 0", "LLEN large", "LLEN small", "LLEN refused")
+		a.Redis().Want("1 1", "LLEN large", "LLEN small")
 	})
 }

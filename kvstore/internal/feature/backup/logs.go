@@ -27,8 +27,6 @@ const (
 // reading is the answer of one primary. Nodes exchange it in the format of package gob.
 type reading struct {
 	Logs []api.LogChanges
-	// Protocol is that of the node's map, after it has read the logs.
-	Protocol int
 }
 
 // size returns about how many bytes the changes take. In JSON, they take up to twice as many.
@@ -68,7 +66,7 @@ func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading
 	if err := errors.Join(failures...); err != nil && len(logs) == 0 {
 		return reading{}, err
 	}
-	return reading{Logs: logs, Protocol: s.core.Cluster.Map().Protocol}, nil
+	return reading{Logs: logs}, nil
 }
 
 // logEnd returns the position of the last committed entry, or zero if the replica is not the primary. It

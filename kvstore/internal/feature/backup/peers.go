@@ -140,13 +140,10 @@ func (s *Service) readShares(ctx context.Context, endpoint *logsEndpoint, shares
 
 // nameNode adds the node to the error of a call, which may be nil.
 func nameNode(node *clusterkit.Node, err error) error {
-	status := peer.StatusOf(err)
 	switch {
 	case err == nil:
 		return nil
-	case status == http.StatusNotFound:
-		return fmt.Errorf("the node %s: %w", node.ID, errOldProgram)
-	case status != 0, errors.Is(err, peer.ErrMalformed):
+	case peer.StatusOf(err) != 0, errors.Is(err, peer.ErrMalformed):
 		return fmt.Errorf("the node %s: %w", node.ID, err)
 	default:
 		return fmt.Errorf("the node %s does not answer", node.ID)

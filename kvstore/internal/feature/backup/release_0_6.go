@@ -12,7 +12,7 @@ import (
 func (s *Service) takeUnorderedCut(ctx context.Context) (api.Cut, error) {
 	cut := api.Cut{Mark: rand.Text()}
 	err := s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
-		cut.Positions, _, err = s.logEnds(ctx, urgentLogs)
+		cut.Positions, err = s.logEnds(ctx, urgentLogs)
 		return err
 	})
 	return cut, err

@@ -29,7 +29,7 @@ func (s *Service) executeLarge(ctx context.Context, request message.Request) (me
 	caller := newCaller(ctx, request.Database)
 	caller.Relayed = false
 	caller.Patient = true
-	request.Large = s.hasLargeRequests() // otherwise the router repeats the refusal, and explains it
+	request.Large = true
 	return s.executeAs(caller, request)
 }
 

@@ -42,8 +42,7 @@ type takeQuestion struct {
 	// Request is the pop with its ID, as package message encodes it.
 	Request []byte `json:"request"`
 	// Begins is set if the command has not waited yet, and tries its keys for the first time. As in
-	// Redis, a key of another type is an error only then. Release 0.3.0 leaves Begins out, and marks
-	// these attempts with a [placeID.Cycle] of 0.
+	// Redis, a key of another type is an error only then.
 	Begins bool `json:"begins,omitempty"`
 }
 
@@ -63,8 +62,7 @@ type waitQuestion struct {
 	// Versions is set for XREAD. It has the version of each key from before the last read. The primary
 	// answers at once if a key has another version by now.
 	Versions []string `json:"versions,omitempty"`
-	// Lasts is how long the primary waits before it gives an empty answer. Release 0.3.0 leaves it
-	// out, which stands for [oldWaitCall].
+	// Lasts is how long the primary waits before it gives an empty answer.
 	Lasts time.Duration `json:"lasts,omitempty"`
 	// Untried is set if the pop has skipped its first attempt, because the same pop has just timed out
 	// (see idle.go). The primary then checks whether that attempt is needed after all, and says so
@@ -189,9 +187,6 @@ func (s *Service) sendTake(target *engine.Route, q takeQuestion) (message.Reply,
 func (s *Service) sendWait(cycle context.Context, primary *clusterkit.Node, q waitQuestion, onEmpty func()) (waitAnswer, error) {
 	if primary.ID == s.core.ID {
 		return s.awaitTurn(cycle, q, onEmpty)
-	}
-	if !acceptsSharedCalls(primary) {
-		return s.waitOnOldPrimary(cycle, primary, q)
 	}
 	hasOtherWaiter := func() bool { return s.remoteLines.hasWaiter(primary.ID, q) }
 	options := multiplex.Options{

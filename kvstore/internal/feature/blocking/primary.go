@@ -1,7 +1,6 @@
 package blocking
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -24,8 +23,7 @@ import (
 const requestTime = 2 * time.Second
 
 // The two replies of [Service.takeElement] that have no element. foundEmpty says that the key had
-// none. leftToOthers says that earlier waiters need all its elements. A primary of release 0.3.0 also
-// sends leftToOthers for an empty key.
+// none. leftToOthers says that earlier waiters need all its elements.
 var (
 	foundEmpty   = message.Reply{Kind: message.NilArray}
 	leftToOthers = message.Reply{Kind: message.Nil}
@@ -43,7 +41,7 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (_ message.Re
 	}
 	hasTurn := s.lines.useTurn(q.Place)
 	defer func() {
-		if hasTurn && command.Outgrown(err) && s.hasLargeRequests() {
+		if hasTurn && command.Outgrown(err) {
 			s.lines.leaveSoon(q.Place)
 		} else {
 			s.lines.leave(q.Place)
@@ -55,7 +53,7 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (_ message.Re
 	}
 	found := sizes[0]
 	if !found.has(q.Type) {
-		return foundEmpty, found.check(q.Key, q.Type, q.Place.Cycle == 0 || q.Begins)
+		return foundEmpty, found.check(q.Key, q.Type, q.Begins)
 	}
 	if hasTurn {
 		return s.executeSmall(ctx, request)
@@ -124,7 +122,7 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 	}
 	s.lines.recordSizes(stored, commits, sizes)
 
-	limit := time.NewTimer(cmp.Or(q.Lasts, oldWaitCall))
+	limit := time.NewTimer(q.Lasts)
 	defer limit.Stop()
 	select {
 	case <-p.woken:

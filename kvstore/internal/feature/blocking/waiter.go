@@ -64,7 +64,7 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 	if err != nil {
 		return message.Reply{}, err
 	}
-	limit := s.core.MaxWaiters()
+	limit := s.core.MaxWaiters
 	endWait, hasRoom := s.core.Waiters.Begin(client.Conn, limit)
 	if !hasRoom {
 		return w.runWithoutWaiting(limit)
@@ -74,7 +74,7 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 	defer s.blocked.Add(-1)
 	keys := hashOf(c.keys)
 	repeatsEmptyPop := client.History.emptyKeys == keys && c.kind != valuetype.Stream
-	w.untried = repeatsEmptyPop && acceptsUntriedWaits(s.core.Cluster.Map())
+	w.untried = repeatsEmptyPop
 	client.History.emptyKeys = 0
 
 	waiting, cancel := context.WithCancel(ctx)
@@ -137,9 +137,6 @@ func (s *Service) newWaiter(ctx context.Context, client route.Client, c *Command
 			return nil, err
 		}
 		w.partitions = append(w.partitions, partition)
-	}
-	if !hasCollections(s.core.Cluster.Map()) {
-		return nil, command.ErrBeforeCollections
 	}
 	w.place.Ticket = ticket{Clock: s.core.Replicas.Clock().Now(), Node: s.core.ID, Number: s.tickets.Add(1)}
 	return w, w.checkRights()

@@ -16,8 +16,8 @@ type reportedClient struct {
 	Row    clients.Row `json:"row"`
 }
 
-// reportClients returns the clients of a node whose window has some length. The result is never nil, which tells it
-// from the report of an earlier release.
+// reportClients returns the clients of a node whose window has some length. The result is never nil, because
+// release 0.6.0 would then list the node's clients as missing.
 func reportClients(tally clients.Tally, length time.Duration) []reportedClient {
 	reported := []reportedClient{}
 	for sender, row := range tally.Limit(keptClients) {

@@ -18,7 +18,7 @@ import (
 // maxReportBytes is more than the size of a report with the highest number of partitions.
 const maxReportBytes = 4 << 20
 
-// reportEndpoint returns the report of a node. Nodes up to release 0.2.0 answer with the status 404.
+// reportEndpoint returns the report of a node.
 var reportEndpoint = peer.Endpoint[peer.None, report]{
 	Method:         http.MethodGet,
 	Path:           engine.Path + "busy",
@@ -48,20 +48,14 @@ func (s *Service) survey(ctx context.Context, session *access.Session, limit int
 	}
 	reports, missing := s.reports.Run(ctx, s.core, m, peer.None{})
 	user := session.User()
-	busy := api.Busy{
+	return api.Busy{
 		Seconds:    windowSeconds,
 		Partitions: sumPartitions(m, reports),
 		Keys:       sumKeys(m, reports, session, limit),
 		Clients:    rankClients(reports, user, limit),
 		Restricted: !user.Role.Includes(api.RoleAdmin),
 		Missing:    missing,
-	}
-	for _, node := range slices.Sorted(maps.Keys(reports)) {
-		if reports[node].Clients == nil {
-			busy.ClientsMissing = append(busy.ClientsMissing, api.MissingNode{Node: node, Reason: api.ReasonEarlierRelease})
-		}
-	}
-	return busy, nil
+	}, nil
 }
 
 // sumPartitions returns all partitions, the busiest first. reports are by node.

@@ -17,10 +17,10 @@ import (
 )
 
 // start starts the nodes a, b and c, and fills their windows. Those that are named lack the feature.
-func start(t *testing.T, earlierRelease ...string) map[string]*storetest.Node {
+func start(t *testing.T, without ...string) map[string]*storetest.Node {
 	ids := []string{"a", "b", "c"}
 	nodes := storetest.StartEach(t, storetest.NewControl(t, 6, ids...), ids, func(n *storetest.Node) {
-		if !slices.Contains(earlierRelease, n.ID) {
+		if !slices.Contains(without, n.ID) {
 			n.NewFeature = func(c *core.Core) (feature.Feature, error) { return New(c), nil }
 		}
 	})
@@ -102,7 +102,7 @@ func TestNodesWithoutAReportLeaveAPartialResult(t *testing.T) {
 		nodes["c"].Kill()
 
 		busy := busyOf(t, nodes["a"])
-		want := []api.MissingNode{{Node: "b", Reason: api.ReasonEarlierRelease}, {Node: "c", Reason: "it is not responding"}}
+		want := []api.MissingNode{{Node: "b", Reason: "it is not responding"}, {Node: "c", Reason: "it is not responding"}}
 		if !slices.Equal(busy.Missing, want) || len(busy.Keys) != 2 {
 			t.Errorf("%d keys, and %v are missing, want 2 and %v", len(busy.Keys), busy.Missing, want)
 		}

@@ -34,8 +34,7 @@ type second struct {
 type report struct {
 	Partitions map[int]api.Rates `json:"partitions"`
 	Keys       []reportedKey     `json:"keys"`
-	// Clients is nil before protocol 6.
-	Clients []reportedClient `json:"clients"`
+	Clients    []reportedClient  `json:"clients"`
 }
 
 type reportedKey struct {

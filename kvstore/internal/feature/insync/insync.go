@@ -28,7 +28,7 @@ import (
 // this node's map shows.
 const askAgain = 100 * time.Millisecond
 
-// fewestEndpoint asks a node for [fewest] of its map. Nodes of release 0.3.0 answer with the status 404.
+// fewestEndpoint asks a node for [fewest] of its map.
 var fewestEndpoint = peer.Endpoint[peer.None, int]{
 	Method:  http.MethodGet,
 	Path:    engine.Path + "insync/fewest",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
 	"time"
 
@@ -73,14 +72,13 @@ func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total
 			return k.countsOf(ctx, share.Primary, v)
 		})
 		for i, result := range results {
-			lacksRoute := peer.StatusOf(result.Err) == http.StatusNotFound
 			for _, part := range shares[i].Items {
 				keys, answered := result.Answer[part]
 				switch {
 				case keys == behindLarge:
 					isBehindLarge = true
 					unanswered = append(unanswered, part)
-				case lacksRoute || keys == uncountable:
+				case keys == uncountable:
 					uncounted = append(uncounted, part)
 				case answered:
 					total += keys

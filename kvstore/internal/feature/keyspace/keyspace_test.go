@@ -56,7 +56,7 @@ func scanInTurns(t *testing.T, nodes []*storetest.Node, v keyspace.View, cursor 
 
 func TestKeyspaceListsEachKeyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, nodes := storetest.StartInMemory(t, "")
+		_, nodes := storetest.StartInMemory(t)
 		a := nodes[0]
 		if key, err := a.Keyspace.Random(storetest.Context(t), keyspace.View{}); key != nil || err != nil {
 			t.Errorf("a random key of an empty store: %q, %v", key, err)
@@ -107,7 +107,7 @@ func TestKeyspaceListsEachKeyOnce(t *testing.T) {
 
 func TestKeyspaceScanRepeatsThePartitionOfALostCursor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, nodes := storetest.StartInMemory(t, "c")
+		c, nodes := storetest.StartInMemory(t)
 		other, users := fillKeys(nodes[0], "other:", 20), fillKeys(nodes[0], "user:", 20)
 		_, cursor, err := nodes[0].Keyspace.Scan(storetest.Context(t), keyspace.View{}, 0, []byte("*"), 1)
 		if err != nil || cursor < 4 {
@@ -126,7 +126,7 @@ func TestKeyspaceScanRepeatsThePartitionOfALostCursor(t *testing.T) {
 
 func TestKeyspaceCountIsExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, nodes := storetest.StartInMemory(t, "")
+		c, nodes := storetest.StartInMemory(t)
 		a, b, every := nodes[0], nodes[1], keyspace.View{}
 		wantCount(a, every, 0)
 		fillKeys(a, "one:", 20)
@@ -172,7 +172,7 @@ func TestKeyspaceCountIsExact(t *testing.T) {
 
 func TestKeyspaceCountScansWhereAPrimaryCannotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, nodes := storetest.StartInMemory(t, "c")
+		_, nodes := storetest.StartInMemory(t)
 		a, b := nodes[0], nodes[1]
 		keys := fillKeys(a, "k", 20)
 		wantCount(a, keyspace.View{}, 20)

@@ -11,7 +11,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// Nodes of release 0.1.0 answer both routes with the status 404.
 const (
 	countsPath = engine.Path + "keyspace/counts/"
 	cursorPath = engine.Path + "keyspace/cursors/"
@@ -52,7 +51,7 @@ var cursorEndpoint = peer.Endpoint[uint64, bookmark]{
 	Timeout:        lookupTimeout,
 }
 
-var errUnknownCursor = peer.Refuse(http.StatusNotFound, "404 page not found")
+var errUnknownCursor = peer.Refuse(http.StatusNotFound, "this node has no such cursor")
 
 // PeerRoutes adds the routes on which other nodes ask for counts and cursors.
 func (k *Keyspace) PeerRoutes(mux *http.ServeMux) {

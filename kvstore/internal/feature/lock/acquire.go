@@ -54,14 +54,10 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	}
 	waiting := newWaitingClaim(l, claim)
 	lock, err := waiting.run(ctx)
-	w := waiting.bid.Question.Waiter
 	if err == nil {
-		// The client has the lock, and must leave the queue. The primary removes it when it commits the
-		// write of the lock. But if the primary is too old to keep queues, the queue is on this node,
-		// which may not see that commit.
-		l.queues.leave(claim.Name, w)
-		return lock, nil
+		return lock, nil // the primary has removed the waiter from its queue when it committed the lock
 	}
+	w := waiting.bid.Question.Waiter
 	if !claim.Returns || errors.Is(ctx.Err(), context.Canceled) {
 		l.leave(claim.Name, w)
 	}

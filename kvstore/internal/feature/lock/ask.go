@@ -75,8 +75,7 @@ func isFinal(err error) bool {
 }
 
 // askOnce sends a [question] to the primary that target has found, and gives up if the partition gets
-// another one. This node answers itself if it is that primary, or if the primary is too old to keep
-// queues.
+// another one. This node answers itself if it is that primary.
 func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (answer, error) {
 	var stopping <-chan struct{}
 	if q.Wait > 0 {
@@ -89,7 +88,7 @@ func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (
 	defer cancel(nil)
 	following.Go(func() { cancel(l.awaitEnd(ctx, target, stopping)) })
 
-	if target.Replica != nil || !keepsQueues(target.Primary) {
+	if target.Replica != nil {
 		return l.serve(ctx, target, q)
 	}
 	if q.Wait == 0 {

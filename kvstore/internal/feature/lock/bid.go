@@ -139,7 +139,7 @@ func (l *Locks) deliver(ctx context.Context, b bid) (outcome, error) {
 	var o outcome
 	err := l.withPrimary(ctx, b.name(), func(target *engine.Route) (err error) {
 		sent := time.Now()
-		if target.Replica != nil || !acceptsBids(target.Primary) {
+		if target.Replica != nil {
 			o, err = l.serveBid(ctx, target, b)
 		} else {
 			o, err = l.sendBid(ctx, target, b)
@@ -154,8 +154,7 @@ func (l *Locks) deliver(ctx context.Context, b bid) (outcome, error) {
 }
 
 // serveBid executes a [bid]: it asks the queue, and makes the writes if the client may try. It runs on
-// the primary, or on the client's node if the primary is of release 0.2.0 or earlier and accepts no
-// bids. If it returns an error, it has written nothing. An error of the writes is in the outcome.
+// the primary. If it returns an error, it has written nothing. An error of the writes is in the outcome.
 func (l *Locks) serveBid(ctx context.Context, target *engine.Route, b bid) (outcome, error) {
 	arrived := time.Now()
 	a, err := l.askOnce(ctx, target, b.Question)

@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
@@ -187,23 +185,5 @@ func TestWaiterInDoubtOutlastsALongFailover(t *testing.T) {
 		<-time.After(25 * time.Second) // a lock that the bid has got expires
 		c.Depose("a")
 		c.release(c.mustHold(<-done))
-	})
-}
-
-func TestRequestIsRepeatedAcrossAnUpgradeOfThePrimary(t *testing.T) {
-	inCluster(t, func(c *cluster) {
-		versions := []int{protocol.OldestPeer, protocol.LockQueues, protocol.LockBids}
-		for i, version := range versions {
-			claim := lock.Claim{ID: &api.RequestID{Client: "client", Seq: uint64(i)}}
-			c.Update(func(m *clusterkit.Map) { m.Node("a").Protocol = version })
-			held := c.mustAcquire("b", claim)
-			for _, later := range versions {
-				c.Update(func(m *clusterkit.Map) { m.Node("a").Protocol = later })
-				if again := c.mustAcquire("c", claim); again.Token != held.Token {
-					c.t.Errorf("protocol %d gave the token %d, and protocol %d gives %d", version, held.Token, later, again.Token)
-				}
-			}
-			c.release(held)
-		}
 	})
 }

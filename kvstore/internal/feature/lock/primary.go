@@ -16,9 +16,7 @@ import (
 
 // This file answers each [question] about a lock's waiters, on the node that keeps their queue.
 
-// serve answers a [question] from this node's queues. Usually this node is the lock's primary. If
-// target.Replica is nil, the primary is too old to keep queues, and this node orders only its own
-// clients.
+// serve answers a [question] from this node's queues. This node is the lock's primary.
 func (l *Locks) serve(ctx context.Context, target *engine.Route, q question) (answer, error) {
 	switch q.Action {
 	case actionLeave:
@@ -36,7 +34,6 @@ func (l *Locks) serve(ctx context.Context, target *engine.Route, q question) (an
 // term describes the primary of a lock's partition in its current epoch, at the moment when a [question]
 // arrives.
 type term struct {
-	// replica is this node's replica if this node is the primary, and otherwise nil.
 	replica *engine.Replica
 	epoch   uint64
 	// opens is the time from which clients may take locks in this epoch: see [openings].
@@ -47,17 +44,14 @@ type term struct {
 // the partition remembers the client's request ID, it says so at once, and does not add the client to
 // the queue.
 func (l *Locks) serveTurn(ctx context.Context, target *engine.Route, q question) (answer, error) {
-	t := term{replica: target.Replica, epoch: target.Partition.Epoch}
-	if t.replica != nil {
-		t.epoch = t.replica.Serving()
-		if t.epoch == 0 {
-			return answer{}, engine.ErrNotServing
-		}
-		t.opens = l.openings.of(t.replica.ID(), t.epoch)
-		repeated, err := l.remembers(replica.Of(t.replica), q.Waiter.ID)
-		if err != nil || repeated {
-			return answer{Repeated: repeated}, err
-		}
+	t := term{replica: target.Replica, epoch: target.Replica.Serving()}
+	if t.epoch == 0 {
+		return answer{}, engine.ErrNotServing
+	}
+	t.opens = l.openings.of(t.replica.ID(), t.epoch)
+	repeated, err := l.remembers(replica.Of(t.replica), q.Waiter.ID)
+	if err != nil || repeated {
+		return answer{Repeated: repeated}, err
 	}
 	if q.Action == actionTry {
 		return l.tryTurn(ctx, t, string(q.Name))
@@ -100,16 +94,12 @@ func (l *Locks) awaitTurn(ctx context.Context, t term, q question) (answer, erro
 		if err := t.awaitOpen(ctx); err != nil {
 			return 0, err
 		}
-		remaining, err := l.remaining(ctx, name)
-		if t.replica == nil {
-			remaining = min(remaining, pollOldPrimary)
-		}
-		return remaining, err
+		return l.remaining(ctx, name)
 	}
 	turn, err := l.queues.await(ctx, name, p, q.Wait, busy)
 
 	timedOut := err == nil && !turn
-	if timedOut && t.replica != nil && !t.replica.Leased(t.epoch) {
+	if timedOut && !t.replica.Leased(t.epoch) {
 		// Without a lease, this node may be cut off and no longer the primary, so it would never see
 		// the lock's release. Read the lock to find out. If the read fails, its error makes the
 		// waiter's node look for the new primary.

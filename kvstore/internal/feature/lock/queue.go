@@ -156,8 +156,7 @@ func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 
 // issue returns a new ticket, which no waiter for this lock has. The caller holds q.mu.
 func (q *queues) issue(name string, epoch uint64) Ticket {
-	// The numbers follow the time. So they keep rising even if several processes issue them in one
-	// epoch, as the clients' nodes do when the primary is too old to keep queues.
+	// The numbers follow the time. So they keep rising after a restart.
 	now := uint64(max(0, time.Now().UnixMicro()))
 	for {
 		q.issued = max(q.issued+1, now)

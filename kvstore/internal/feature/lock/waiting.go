@@ -57,7 +57,7 @@ func newWaitingClaim(l *Locks, claim Claim) *waitingClaim {
 // it has the lock, when the claim's time is up, or after an error that more waiting cannot cure.
 func (c *waitingClaim) run(ctx context.Context) (api.Lock, error) {
 	node := c.locks.core
-	if endWait, hasRoom := node.Waiters.Begin(connlimit.Counted(ctx), node.MaxWaiters()); hasRoom {
+	if endWait, hasRoom := node.Waiters.Begin(connlimit.Counted(ctx), node.MaxWaiters); hasRoom {
 		defer endWait()
 		c.mayWait = true
 	}
@@ -128,7 +128,7 @@ func (c *waitingClaim) awaitTurn(ctx context.Context, end time.Time) error {
 	q := c.bid.Question
 	q.Wait = max(0, min(time.Until(end), maxQuestionWait))
 	if q.Wait > 0 && !c.mayWait {
-		return errCrowded(c.locks.core.MaxWaiters())
+		return errCrowded(c.locks.core.MaxWaiters)
 	}
 	a, err := c.locks.ask(ctx, q)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -44,8 +43,7 @@ func (s *Service) list(ctx context.Context) (api.Quarantine, error) {
 	})
 	all := api.Quarantine{Replicas: []api.QuarantinedReplica{}}
 	for _, result := range results {
-		hasNoQuarantine := peer.StatusOf(result.Err) == http.StatusNotFound // release 0.5.0 and earlier
-		if result.Err != nil && !hasNoQuarantine {
+		if result.Err != nil {
 			all.Unreachable = append(all.Unreachable, result.Node.ID)
 		}
 		all.Replicas = append(all.Replicas, result.Answer...)

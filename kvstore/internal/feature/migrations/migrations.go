@@ -100,7 +100,6 @@ func (s *Service) Migrations() api.Migrations {
 			Override:       override,
 		},
 	}
-	out.Throttle.Rate = limits.BytesPerSecond //nolint:staticcheck // old clients read it
 	received, sent := s.core.Engine.Copies()
 	for _, c := range received {
 		out.Migrations = append(out.Migrations, api.Migration(c.Report(partitionName(c.Partition))))

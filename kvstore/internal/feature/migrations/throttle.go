@@ -46,12 +46,6 @@ func (s *Service) Throttle(ctx context.Context, change api.Throttle) error {
 	if err := CheckThrottle(change); err != nil {
 		return api.Errorf(api.CodeBadRequest, "%v", err)
 	}
-	if change.P99Multiple != nil { //nolint:staticcheck // old clients send it
-		s.core.Log.Warn("p99_multiple has no effect: limit copies with bytes_per_second")
-		if change.BytesPerSecond == nil && change.Copies == nil {
-			return nil
-		}
-	}
 	m := s.core.Cluster.Map()
 	if m == nil {
 		return route.ErrNoMap(s.core.Cluster)

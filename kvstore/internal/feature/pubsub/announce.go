@@ -95,11 +95,9 @@ type announcement struct {
 // ends with an unknown outcome, the prefix stays announced until the request can no longer commit.
 type announced struct {
 	number uint64
-	// lostAt is [announcement.LostAt], the value that number got at the last unknown outcome. number
-	// also rises whenever the [fence] for that outcome has finished with further partitions, and
-	// fencedAt is the value that it got the last time. Only [announced.forOldNode] needs that.
-	lostAt, fencedAt uint64
-	revoked          message.Revocation
+	// lostAt is [announcement.LostAt], the value that number got at the last unknown outcome.
+	lostAt  uint64
+	revoked message.Revocation
 
 	byPrefix map[string]*announcedPrefix
 	// ofCaller has the prefixes that each connection has announced with [Broker.Announce], until it
@@ -250,17 +248,13 @@ func (ls *links) markLost(revoked message.Revocation) prefixes {
 	return lost
 }
 
-// markFenced records that the [fence] for this node's last unknown outcome has finished with more
-// partitions. complete says that it has finished with all. The request can then no longer commit, so
-// its channels may expire from the [announcement].
-func (ls *links) markFenced(complete bool) {
+// markFenced records that the [fence] for this node's last unknown outcome is complete. The request can
+// then no longer commit, so its channels may expire from the [announcement].
+func (ls *links) markFenced() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	a := &ls.announced
-	a.number++
-	a.fencedAt = a.number
-	for _, p := range a.byPrefix {
-		if p.inDoubt && complete {
+	for _, p := range ls.announced.byPrefix {
+		if p.inDoubt {
 			p.inDoubt = false
 			p.until = time.Now().Add(announcedFor)
 		}

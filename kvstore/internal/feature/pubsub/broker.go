@@ -131,17 +131,13 @@ var errNoLease = api.Errorf(api.CodeUnavailable, "this node is not in contact wi
 
 // Available returns an error if the node accepts no messages and subscriptions now.
 func (b *Broker) Available() error {
-	m, err := b.core.Map()
-	switch {
-	case err != nil:
+	if _, err := b.core.Map(); err != nil {
 		return err
-	case !b.core.Cluster.HoldsLease():
-		return errNoLease
-	case !hasPubSub(m):
-		return errOldCluster
-	default:
-		return nil
 	}
+	if !b.core.Cluster.HoldsLease() {
+		return errNoLease
+	}
+	return nil
 }
 
 // AwaitAvailable is like [Broker.Available], but waits for a lease until the caller's timeout.

@@ -1,12 +1,10 @@
 package pubsub_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,9 +13,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -37,49 +32,13 @@ type cluster struct {
 	caller *route.Caller
 }
 
-// brokerWithLogs also has the route for backups, on which a fence calls the nodes of release 0.3.0.
-type brokerWithLogs struct {
-	*pubsub.Broker
-	core *core.Core
-}
-
-func (b brokerWithLogs) PeerRoutes(mux *http.ServeMux) {
-	b.Broker.PeerRoutes(mux)
-	mux.Handle(oldLogs.Pattern(), oldLogs.Serve(b.settledLogs))
-}
-
-type logsAnswer struct{ Logs []api.LogChanges }
-
-var oldLogs = peer.Endpoint[[]api.LogRange, logsAnswer]{
-	Method:   http.MethodPost,
-	Path:     engine.Path + "backup/logs",
-	Question: peer.Gob[[]api.LogRange](),
-	Answer:   peer.Gob[logsAnswer](),
-	Timeout:  1500 * time.Millisecond,
-}
-
-// settledLogs answers as that release does: only for the logs whose entries all commit in time.
-func (b brokerWithLogs) settledLogs(ctx context.Context, ranges []api.LogRange) (answer logsAnswer, _ error) {
-	for _, want := range ranges {
-		r := b.core.Replicas.Replica(want.Partition)
-		if r == nil {
-			continue
-		}
-		if _, err := r.Settle(ctx, nil); err == nil {
-			answer.Logs = append(answer.Logs, api.LogChanges{Partition: want.Partition, Reached: api.LogPosition(r.Head())})
-		}
-	}
-	return answer, nil
-}
-
 // startCluster returns a cluster in which each node is the primary of one partition.
 func startCluster(t *testing.T, ids ...string) *cluster {
 	c := &cluster{Control: storetest.NewControl(t, len(ids), ids...), t: t}
 	c.KeepInSync.Store(true)
 	c.nodes = storetest.StartEach(t, c.Control, ids, func(p *storetest.Node) {
 		p.NewFeature = func(c *core.Core) (feature.Feature, error) {
-			broker, err := pubsub.New(c, p.Watcher, pubsub.Events{})
-			return brokerWithLogs{broker, c}, err
+			return pubsub.New(c, p.Watcher, pubsub.Events{})
 		}
 	})
 	c.caller = &route.Caller{Context: t.Context(), Task: task.New(), Timeout: 2500 * time.Millisecond}
@@ -88,7 +47,7 @@ func startCluster(t *testing.T, ids ...string) *cluster {
 }
 
 func (c *cluster) broker(id string) *pubsub.Broker {
-	return c.nodes[id].Feature.(brokerWithLogs).Broker
+	return c.nodes[id].Feature.(*pubsub.Broker)
 }
 
 func (c *cluster) start(id, channel, payload string) *pubsub.Publication {
@@ -254,7 +213,7 @@ func TestADyingNodeConfirmsNoMessageThatItCannotPassOn(t *testing.T) {
 	})
 }
 
-func TestANodeNeedsALeaseAndTheProtocol(t *testing.T) {
+func TestANodeNeedsALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "a")
 		s := c.subscribe("a", "news")
@@ -263,12 +222,6 @@ func TestANodeNeedsALeaseAndTheProtocol(t *testing.T) {
 			t.Errorf("without a lease: %v", err)
 		}
 		await.True(t, "the end of the subscriber", s.closed.Load)
-
-		c.nodes["a"].Cluster.LeaseExpired.Store(false)
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.PubSub - 1 })
-		if _, err := c.trySubscribe("a", "news"); err == nil || !strings.Contains(err.Error(), "finish the upgrade") {
-			t.Errorf("during an upgrade: %v", err)
-		}
 	})
 }
 
@@ -423,21 +376,4 @@ func TestEventsHaveTheLettersOfRedis(t *testing.T) {
 			t.Errorf("%q is accepted", text)
 		}
 	}
-}
-
-func TestLargeMessagesBeginWithProtocol4(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := startCluster(t, "a")
-		large := make([]byte, 1<<20)
-		if err := c.broker("a").CheckMessage(nil, nil, large); err != nil {
-			t.Error(err)
-		}
-		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.LargeRequests - 1 })
-		if err := c.broker("a").CheckMessage(nil, nil, large); !errors.Is(err, api.ErrTooLarge) {
-			t.Errorf("during an upgrade: %v", err)
-		}
-		if err := c.broker("a").CheckMessage(nil, nil, large[1:]); err != nil {
-			t.Errorf("the largest message of release 0.3.0: %v", err)
-		}
-	})
 }

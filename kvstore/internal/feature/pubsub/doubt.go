@@ -95,7 +95,7 @@ func (b *Broker) beginDoubt(d *doubt) {
 // unknown outcomes, which always runs: the node must announce their channels until that fence is
 // complete. The caller holds b.mu.
 func (b *Broker) adjustFences(m *clusterkit.Map) {
-	available := m != nil && hasPubSub(m) && b.running.Err() == nil
+	available := m != nil && b.running.Err() == nil
 	for _, d := range b.doubts {
 		wanted := available && (b.listener.active || b.isOwn(d))
 		switch {
@@ -131,8 +131,8 @@ func (b *Broker) reduceDoubt(ctx context.Context, d *doubt, complete bool) {
 		return
 	}
 	b.disconnectFrom(d.channels, d.why, d.node)
-	if b.isOwn(d) {
-		b.links.markFenced(complete)
+	if complete && b.isOwn(d) {
+		b.links.markFenced()
 	}
 	if complete {
 		d.endFence()

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -37,15 +36,10 @@ func (c *cluster) beginWrite(id string, keys ...string) <-chan error {
 	for _, key := range keys {
 		request.Commands = append(request.Commands, message.Args{[]byte("set"), []byte(key), []byte("v")})
 	}
-	m, _ := c.Current()
-	if m.Node(id).Protocol < protocol.Permits {
-		caller.NeedsPermit = false
-	}
 	ended := make(chan error, 1)
 	go func() {
 		defer caller.Task.Close()
 		_, err := c.nodes[id].Router.Do(caller, request)
-		caller.NeedsPermit = true
 		if errors.Is(err, api.ErrOutcomeUnknown) {
 			c.broker(id).ReportLoss(caller)
 		}
@@ -54,14 +48,6 @@ func (c *cluster) beginWrite(id string, keys ...string) <-chan error {
 	}()
 	<-time.After(10 * time.Millisecond) // it gets as far as it can
 	return ended
-}
-
-// makeOld lets the map show a node with the program of release 0.3.0.
-func (c *cluster) makeOld(id string) {
-	c.Update(func(m *clusterkit.Map) {
-		m.Protocol = protocol.Permits - 1
-		m.Node(id).Protocol = protocol.Permits - 1
-	})
 }
 
 func (c *cluster) dropFromInSync(id string, partitions ...int) {
@@ -85,61 +71,44 @@ func (c *cluster) serveAll() {
 }
 
 func TestSubscribersEndAgainIfAPartitionHasWaitedForTheDeadNode(t *testing.T) {
-	for _, primary := range []string{"new", "old"} {
-		t.Run(primary+" primary", func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := startCluster(t, "a", "b", "c")
-				c.serveAll()
-				if primary == "old" {
-					c.makeOld("a")
-				}
-				first := c.subscribe("c", "news")
-				unrelated := c.subscribe("c", "control")
-				key := c.keyIn(0)
-				c.Network.Stall("a", "b", time.Hour)
-				c.beginWrite("b", key)
-				c.nodes["b"].Kill()
-				c.Depose("b")
-				c.dropFromInSync("b", 1, 2) // only partition 0 goes on waiting
-				await.True(t, "the end of the first subscriber", first.closed.Load)
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, "a", "b", "c")
+		c.serveAll()
+		first := c.subscribe("c", "news")
+		unrelated := c.subscribe("c", "control")
+		key := c.keyIn(0)
+		c.Network.Stall("a", "b", time.Hour)
+		c.beginWrite("b", key)
+		c.nodes["b"].Kill()
+		c.Depose("b")
+		c.dropFromInSync("b", 1, 2) // only partition 0 goes on waiting
+		await.True(t, "the end of the first subscriber", first.closed.Load)
 
-				<-time.After(5 * time.Second) // the other partitions pass the fence
-				second := c.subscribe("c", "news")
-				<-time.After(10 * time.Second)
-				if second.closed.Load() {
-					t.Fatal("the second subscriber has ended before any write could commit")
-				}
-				c.nodes["a"].WantAbsent(key)
-				c.KeepInSync.Store(false)
-				await.True(t, "the end of the second subscriber", second.closed.Load)
-				c.nodes["a"].Want(key, "v")
-				if unrelated.closed.Load() {
-					t.Error("the subscriber of another channel is disconnected")
-				}
-			})
-		})
-	}
+		<-time.After(5 * time.Second) // the other partitions pass the fence
+		second := c.subscribe("c", "news")
+		<-time.After(10 * time.Second)
+		if second.closed.Load() {
+			t.Fatal("the second subscriber has ended before any write could commit")
+		}
+		c.nodes["a"].WantAbsent(key)
+		c.KeepInSync.Store(false)
+		await.True(t, "the end of the second subscriber", second.closed.Load)
+		c.nodes["a"].Want(key, "v")
+		if unrelated.closed.Load() {
+			t.Error("the subscriber of another channel is disconnected")
+		}
+	})
 }
 
 // The subscriber is accepted, and stays connected. So the request must never commit.
 func TestTheRequestOfADeadNodeEntersNoLogAfterTheFence(t *testing.T) {
-	for name, test := range map[string]struct {
-		partitions []int
-		oldSender  bool
-	}{
-		"one partition":          {partitions: []int{0}},
-		"transaction":            {partitions: []int{0, 2}},
-		"request of an old node": {partitions: []int{0}, oldSender: true},
-	} {
+	for name, partitions := range map[string][]int{"one partition": {0}, "transaction": {0, 2}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := startCluster(t, "a", "b", "c")
 				c.serveAll()
-				if test.oldSender {
-					c.makeOld("b")
-				}
 				var keys []string
-				for _, partition := range test.partitions {
+				for _, partition := range partitions {
 					keys = append(keys, c.keyIn(partition))
 				}
 				release := c.nodes["a"].Latch(0, keys[0])

@@ -114,8 +114,7 @@ func repeat(ctx context.Context, try func() bool) {
 }
 
 // revoke makes one attempt at the first step of a [fence]: it tells all living nodes to refuse the
-// requests whose node has died or given up. It reports whether all have confirmed. It skips nodes of
-// release 0.3.0, which cannot do that.
+// requests whose node has died or given up. It reports whether all have confirmed.
 func (f *fence) revoke(ctx context.Context) bool {
 	m := f.core.Cluster.Map()
 	if m.Version < f.question.MapVersion {
@@ -125,7 +124,7 @@ func (f *fence) revoke(ctx context.Context) bool {
 	// that it knows of their death.
 	f.question.MapVersion = m.Version
 	results := peer.AskAll(ctx, m.Nodes, func(ctx context.Context, n *clusterkit.Node) (logEnds, error) {
-		if !n.Alive || isOld(n) {
+		if !n.Alive {
 			return nil, nil
 		}
 		return f.ask(ctx, n, nil)
@@ -140,14 +139,10 @@ func (f *fence) readLogEnds(ctx context.Context) {
 	partitions := slices.Sorted(maps.Keys(f.pending))
 	shares, _ := peer.ByPrimary(f.core.Cluster.Map(), partitions, func(partition int) int { return partition })
 	results := peer.AskPrimaries(ctx, shares, func(ctx context.Context, share peer.Share[int]) (logEnds, error) {
-		switch {
-		case !share.Primary.Alive:
+		if !share.Primary.Alive {
 			return nil, peer.ErrDown
-		case isOld(share.Primary):
-			return askOldPrimary(ctx, f.core, share)
-		default:
-			return f.ask(ctx, share.Primary, share.Items)
 		}
+		return f.ask(ctx, share.Primary, share.Items)
 	})
 	for _, r := range results {
 		for partition, end := range r.Answer {
@@ -222,9 +217,6 @@ func answerFence(c *core.Core, q fenceQuestion) (logEnds, error) {
 		return nil, errOldMap
 	}
 	c.Replicas.Revoke(q.Revoked)
-	if len(q.Partitions) == 0 {
-		revokeForOldNodes(c, m)
-	}
 
 	ends := logEnds{}
 	for _, partition := range q.Partitions {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/base/trace"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -28,14 +27,6 @@ const (
 func (m *Message) isLarge() bool { return len(m.Payload) > limits.Small.Value }
 
 func (b *batch) hasLarge() bool { return slices.ContainsFunc(b.messages, (*Message).isLarge) }
-
-// checkSize returns an error if a message is too large.
-func (b *Broker) checkSize(channel, payload []byte) error {
-	if err := command.CheckMessage(channel, payload, limits.MaxValue); err != nil || len(payload) <= limits.Small.Value {
-		return err
-	}
-	return b.checkLargeSupported(payload)
-}
 
 // publishLarge publishes a large message, and waits until the other nodes have it. A node publishes one
 // at a time, so a link never has two, and other messages wait for only one.

@@ -87,12 +87,8 @@ func (p *promise) isOutdated(m *clusterkit.Map) bool {
 // reportFor returns the current [report] for the node at the other end of a [link]. The caller holds
 // ls.mu.
 func (ls *links) reportFor(l *link) report {
-	cluster := ls.broker.core.Cluster
 	current := ls.announced.current(time.Now())
-	if n := cluster.Map().Node(l.node); n != nil && isOld(n) {
-		current = ls.announced.forOldNode(current)
-	}
-	self := cluster.Self()
+	self := ls.broker.core.Cluster.Self()
 	return report{Node: self.ID, Process: self.Process, Losses: l.losses, Announced: current}
 }
 

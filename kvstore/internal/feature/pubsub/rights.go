@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
 // A user can be restricted to keys with certain prefixes. The same prefixes restrict the names of its
@@ -60,7 +61,7 @@ func (b *Broker) CheckMessage(rights Permissions, channel, payload []byte) error
 	if user := userOf(rights); !covers(user, channel) {
 		return errPrefixes(user)
 	}
-	return b.checkSize(channel, payload)
+	return command.CheckMessage(channel, payload, limits.MaxValue)
 }
 
 // allChannels is the list of prefixes for a user who may publish on any channel.

@@ -50,7 +50,6 @@ func (h scanHandler) route() rest.Route {
 		Path:       api.PathScan,
 		Methods:    []rest.Method{rest.Get(h.scan, parameters...)},
 		ResetIfCut: true,
-		InLegacy:   scanInLegacy,
 	}
 }
 
@@ -83,7 +82,7 @@ func (h scanHandler) scan(w http.ResponseWriter, r *http.Request) {
 func writePage(w http.ResponseWriter, r *http.Request, page api.ScanAnswer) {
 	w.Header().Add("Vary", "Accept")
 	if r.Header.Get("Accept") != scanpage.MediaType {
-		rest.WriteJSON(w, pageInVersionOf(r, page))
+		rest.WriteJSON(w, page)
 		return
 	}
 	body := scanpage.Encode(page)
@@ -126,7 +125,7 @@ func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, query Query)
 		}
 		var lines []byte
 		for _, item := range page.Items {
-			lines = appendLine(lines, itemInVersionOf(r, item))
+			lines = appendLine(lines, item)
 		}
 		left -= len(page.Items)
 		page.Items = nil // only the lines count towards the memory of the request while its client reads

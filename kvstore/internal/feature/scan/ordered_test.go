@@ -44,7 +44,7 @@ func sortedInTurns(t *testing.T, nodes []*storetest.Node, req scan.Query) (items
 // Keys are in the storage, in the overlay or in both, and some are deleted in either.
 func TestSortedScansAgreeWithAModel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, nodes := storetest.StartInMemory(t, "")
+		_, nodes := storetest.StartInMemory(t)
 		rng, model := rand.New(rand.NewPCG(1, 2)), map[string]string{}
 		word := func(least, most int) []byte {
 			b := make([]byte, least+rng.IntN(most-least+1))
@@ -93,7 +93,7 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 
 func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, nodes := storetest.StartInMemory(t, "")
+		c, nodes := storetest.StartInMemory(t)
 		a := nodes[0]
 		count := func(prefix string) int64 {
 			t.Helper()
@@ -139,21 +139,6 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 		await.True(t, "the disks are full", func() bool { return nodes[1].Core.Engine.DiskFull() })
 		if answer, err := a.Scanner.DeleteRange(storetest.Context(t), scan.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
 			t.Errorf("on full disks: %+v, %v", answer, err)
-		}
-	})
-}
-
-func TestSortedScanNamesAnOldPrimary(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		_, nodes := storetest.StartInMemory(t, "b")
-		_, err := nodes[0].Scanner.Scan(storetest.Context(t), scan.Query{Sorted: true, Partition: -1})
-		if !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "node b") {
-			t.Errorf("with an old primary: %v", err)
-		}
-		// The slot of this tag is in the first partition, so the scan needs only its primary.
-		nodes[0].Set("{b}key", "v")
-		if items := sortedInTurns(t, nodes[:1], scan.Query{Start: []byte("{b}a"), End: []byte("{b}z"), Limit: 5}); len(items) != 1 {
-			t.Errorf("with a tag: %v", items)
 		}
 	})
 }

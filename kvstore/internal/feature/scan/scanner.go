@@ -83,9 +83,6 @@ func (sc *Scanner) Scan(ctx context.Context, query Query) (answer api.ScanAnswer
 	if query.Limit == 0 {
 		query.Limit = api.DefaultScanItems
 	}
-	if err := adaptToOldNodes(&query, sc.core.Cluster.Map()); err != nil {
-		return api.ScanAnswer{}, err
-	}
 	if query.IsSorted() && query.Limit > 0 && query.Limit <= MaxSortedItems {
 		return outlastLarge(ctx, func() (api.ScanAnswer, error) { return sc.sorted(ctx, query) })
 	}

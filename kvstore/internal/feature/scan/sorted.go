@@ -87,9 +87,6 @@ func primaries(m *clusterkit.Map, partitions []int) ([]*primary, error) {
 	shares, unled := peer.ByPrimary(m, partitions, func(partition int) int { return partition })
 	var list []*primary
 	for _, share := range shares {
-		if err := checkReadsRanges(share.Primary); err != nil {
-			return nil, err
-		}
 		list = append(list, &primary{node: share.Primary, partitions: share.Items})
 	}
 	if len(unled) > 0 {

@@ -24,8 +24,6 @@ type primary struct {
 	full error
 	// large makes the requests large ones, with these limits.
 	large *limits.Request
-	// beforeLarge is set for a cluster that may have nodes of release 0.3.0.
-	beforeLarge bool
 }
 
 func newPrimary() *primary {
@@ -62,7 +60,6 @@ func (p *primary) eval(source string) (command.Outcome, error) {
 	}
 	plan := r.Plan()
 	plan.Host.Scripts = p
-	plan.Host.BeforeLarge = p.beforeLarge
 	return new(command.Tx).Evaluate(&plan, command.Time{Clock: 1}, p, nil)
 }
 

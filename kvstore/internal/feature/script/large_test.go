@@ -96,22 +96,6 @@ func TestAnEndlessLoopOfNewCallsEnds(t *testing.T) {
 	}
 }
 
-// The client's node may be of release 0.3.0, which neither lists keys nor repeats a request as a large one.
-func TestBeforeProtocol4AScriptNeedsNothingNewFromItsClientsNode(t *testing.T) {
-	p := newPatientPrimary()
-	p.beforeLarge = true
-	if err := p.refusal(`redis.call("keys", "*")`); err == nil || !strings.HasPrefix(command.Wording(err), command.Unsupported) {
-		t.Errorf("KEYS ends with %v", err)
-	}
-	if err := p.refusal(`local s = ("x"):rep(1e6) for i = 1, 5 do redis.call("echo", s .. i) end`); err != nil {
-		t.Errorf("a script that moves 10 MB ends with %v", err)
-	}
-	const readsOften = `redis.call("del", "k") redis.call("sadd", "k", ("x"):rep(9e5)) redis.call("srandmember", "k", -19)`
-	if err := p.refusal(readsOften); err != nil {
-		t.Errorf("a script that gets a reply of 17 MB ends with %v", err)
-	}
-}
-
 func TestKEYSRefusesPatternsThatCostTooMuch(t *testing.T) {
 	p := newLargePrimary(limits.Large)
 	if err := p.refusal(`redis.call("keys", ("x"):rep(2^20))`); err == nil || !strings.Contains(err.Error(), "at most 16384") {

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/history"
 )
 
-// historyEndpoint returns a node's share of the history. Nodes of release 0.1.0 lack the route.
+// historyEndpoint returns a node's share of the history.
 var historyEndpoint = route.Forwarding(peer.Endpoint[peer.None, history.Share]{
 	Method: http.MethodGet,
 	Path:   engine.Path + "history",

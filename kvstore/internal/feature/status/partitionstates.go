@@ -19,8 +19,7 @@ import (
 type statesAnswer struct {
 	api.PartitionStates
 	// Refusals are set if a node reports only on itself. The node that collects the reports makes warnings
-	// of those whose keys its user may read. They travel apart from the other warnings, because a node of
-	// release 0.3.0 would show these to any user.
+	// of those whose keys its user may read. They travel apart from the other warnings, which any user may see.
 	Refusals []refusals.Repeated `json:"refusals,omitempty"`
 }
 

@@ -54,8 +54,7 @@ func (wr *Watcher) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(changesEndpoint.Pattern(), changesEndpoint.Serve(wr.changes))
 }
 
-// changesQuestion asks a node for the changes after some positions. Release 0.1.0 knows only
-// Prefix and After.
+// changesQuestion asks a node for the changes after some positions.
 type changesQuestion struct {
 	Prefix []byte     `json:"prefix"`
 	After  []progress `json:"after"`

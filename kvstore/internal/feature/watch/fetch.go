@@ -19,9 +19,6 @@ func (wr *Watcher) fetch(ctx context.Context, primary string, q changesQuestion)
 	if node == nil {
 		return nil, engine.ErrNotServing
 	}
-	if !servesFeeds(node) {
-		return wr.fetchFromOld(ctx, node.IP, q)
-	}
 	return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), node.IP, q)
 }
 

@@ -109,7 +109,7 @@ func (t *Tail) deliver(a changesAnswer, now time.Time) {
 	if t.current.IsZero() {
 		return
 	}
-	if a.Gone || a.Tail == nil { // release 0.1.0 sends no keys
+	if a.Gone || a.Tail == nil {
 		t.current = time.Time{}
 		return
 	}

@@ -64,8 +64,8 @@ func follow(p *storetest.Node, ctx context.Context, wg *sync.WaitGroup, req watc
 
 const followedKeys = 4
 
-// Watches share feeds while others begin, fall behind, and continue from old cursors. Node b
-// answers like release 0.1.0, and the primaries change.
+// Watches share feeds while others begin, fall behind, and continue from old cursors.
+// The primaries change meanwhile.
 func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -73,7 +73,6 @@ func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 		c, nodes := storetest.NewControl(t, 4, "a", "b", "c"), []*storetest.Node{}
 		for _, id := range []string{"a", "b", "c"} {
 			p := storetest.NewNode(t, c, id)
-			p.Released = id == "b"
 			p.Start()
 			nodes = append(nodes, p)
 		}

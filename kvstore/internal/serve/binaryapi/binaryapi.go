@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -94,18 +95,20 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // the connection is broken
 	}
 	c := &client{
-		server:      s,
-		request:     r,
-		fromPeer:    fromPeer,
-		beforeLarge: beforeLarge(r, fromPeer),
-		session:     access.From(r.Context()),
-		served:      binaryconn.NewServed(conn, s.core.Router.Admission()),
-		counted:     s.conns.Add(conn),
+		server:   s,
+		request:  r,
+		fromPeer: fromPeer,
+		session:  access.From(r.Context()),
+		served:   binaryconn.NewServed(conn, s.core.Router.Admission()),
+		counted:  s.conns.Add(conn),
 	}
 	defer c.counted.Remove()
 	if fromPeer {
 		c.served.TrustAsNode()
 	} else {
+		// Only another node may send large requests here, because a node sends few at a time. The Go client
+		// retries such a request over HTTP.
+		c.beforeLarge = route.StaySmall
 		c.sender = access.SenderOf(r, api.APIBinary)
 		c.observed = s.core.Clients.Open(conn)
 		defer c.observed.Close()

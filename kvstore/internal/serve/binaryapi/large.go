@@ -1,28 +1,11 @@
 package binaryapi
 
 import (
-	"net/http"
-
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
-
-// beforeLarge returns the [route.Caller.BeforeLarge] for a new connection. Only another node may send large
-// requests on it, because a node sends few at a time. The Go client retries such a request over HTTP.
-func beforeLarge(handshake *http.Request, fromPeer bool) func() error {
-	switch {
-	case fromPeer:
-		return nil
-	case predatesLargeRequests(handshake):
-		return func() error { return rest.ErrOutdatedClient }
-	default:
-		return route.StaySmall
-	}
-}
 
 // respondToLarge sends the response to a large request. It encodes outside the round of the connection's
 // tasks, because a million items or megabytes of values would delay the other requests.

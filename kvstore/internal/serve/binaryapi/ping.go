@@ -38,9 +38,7 @@ func routesOf(m *clusterkit.Map) *binaryconn.Routes {
 	for _, p := range m.Partitions {
 		primary := slices.IndexFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == p.Primary })
 		routes.Primaries = append(routes.Primaries, primary)
-		if hasFollowerReads(m) {
-			routes.Followers = append(routes.Followers, followersOf(m, &p))
-		}
+		routes.Followers = append(routes.Followers, followersOf(m, &p))
 	}
 	return routes
 }

@@ -30,7 +30,7 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	results, err := s.executeBatch(r, req, b)
-	rest.Respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
+	rest.Respond(w, api.BatchAnswer{Results: results}, err)
 }
 
 // checkTTLHeader returns an error if a batch would store a key forever, although a header asks for an expiry.
@@ -58,7 +58,7 @@ func (s server) mget(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	results, err := s.store.MGet(r.Context(), req, keys.Keys)
-	rest.Respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
+	rest.Respond(w, api.BatchAnswer{Results: results}, err)
 }
 
 // readJSON decodes a body that is one JSON value. If that fails, the error shows the
@@ -71,7 +71,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, exa
 	if err := admitLists(r, b); err != nil {
 		return err
 	}
-	return withExample(decode(r, b, into), example)
+	return withExample(into.UnmarshalJSON(b), example)
 }
 
 // admitLists returns nil when the lists in the JSON of a batch may be decoded. Long ones wait for a turn,

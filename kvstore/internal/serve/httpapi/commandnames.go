@@ -77,11 +77,13 @@ func scriptKeyless(r *message.Request) error {
 		}
 	}
 	if r.ID != nil && slices.ContainsFunc(r.Commands, mayWrite) {
-		return api.Errorf(api.CodeBadRequest, "a request that writes and has %s cannot have an ID: leave the ID out, or upgrade kvctl or the Go client", name)
+		return api.Errorf(api.CodeBadRequest, "a request that writes and has %s cannot have an ID: leave the ID out", name)
 	}
 	r.ID = nil
 	return nil
 }
+
+func mayWrite(args message.Args) bool { return command.Lookup(args[0]).Writes() }
 
 func isKeyless(args message.Args) bool { return command.Lookup(args[0]) == nil }
 

@@ -54,10 +54,6 @@ func (s commandServer) post(w http.ResponseWriter, r *http.Request) {
 		rest.Fail(w, err)
 		return
 	}
-	if rest.TicketOf(r.Context()).Outdated() {
-		s.postForOutdated(w, r, client, request)
-		return
-	}
 	replies, err := s.execute(r.Context(), client, request)
 	rest.Respond(w, api.Replies{Replies: replies}, err)
 }

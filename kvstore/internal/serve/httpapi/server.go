@@ -37,26 +37,23 @@ func KeyRoutes(store Store) []rest.Route {
 			Path:    api.PathKV,
 			Subtree: true,
 			Methods: []rest.Method{
-				laxInLegacy(rest.Get(s.get, api.QueryDatabase).With(httpcheck.Conditional)),
-				laxInLegacy(rest.Head(s.get, api.QueryDatabase).With(httpcheck.Conditional)),
-				laxInLegacy(rest.Put(s.put, api.QueryTTL, api.QueryDatabase).With(write)),
+				rest.Get(s.get, api.QueryDatabase).With(httpcheck.Conditional),
+				rest.Head(s.get, api.QueryDatabase).With(httpcheck.Conditional),
+				rest.Put(s.put, api.QueryTTL, api.QueryDatabase).With(write),
 				rest.Post(s.operate, api.QueryOp, api.QueryDelta, api.QueryTTL, api.QueryDatabase).With(write),
-				laxInLegacy(rest.Delete(s.delete, api.QueryDatabase).With(write)),
+				rest.Delete(s.delete, api.QueryDatabase).With(write),
 			},
-			Role:     api.RoleReadOnly,
-			InLegacy: keyInLegacy,
+			Role: api.RoleReadOnly,
 		},
 		{
-			Path:     api.PathBatch,
-			Methods:  []rest.Method{laxInLegacy(rest.Post(s.batch, api.QueryDatabase).With(httpcheck.Expiring | httpcheck.Idempotent))},
-			Role:     api.RoleReadOnly,
-			InLegacy: batchInLegacy,
+			Path:    api.PathBatch,
+			Methods: []rest.Method{rest.Post(s.batch, api.QueryDatabase).With(httpcheck.Expiring | httpcheck.Idempotent)},
+			Role:    api.RoleReadOnly,
 		},
 		{
-			Path:     api.PathMGet,
-			Methods:  []rest.Method{laxInLegacy(rest.Post(s.mget, api.QueryDatabase).With(httpcheck.ReadOnly))},
-			Role:     api.RoleReadOnly,
-			InLegacy: batchInLegacy,
+			Path:    api.PathMGet,
+			Methods: []rest.Method{rest.Post(s.mget, api.QueryDatabase).With(httpcheck.ReadOnly)},
+			Role:    api.RoleReadOnly,
 		},
 	}
 }
@@ -83,7 +80,7 @@ func (s server) get(w http.ResponseWriter, r *http.Request) {
 		err = checkIfMatch(r.Header, v.Version)
 	}
 	if err == nil && len(v.Value) > limits.Small.Value {
-		err = rest.TicketOf(r.Context()).CheckClient() // a small request returns more than an outdated client reads
+		err = rest.TicketOf(r.Context()).CheckClient() // the transfer may need the time of a large request
 	}
 	if err != nil {
 		rest.Fail(w, err)

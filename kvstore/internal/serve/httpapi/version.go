@@ -9,27 +9,29 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// ResolveVersion refuses unknown API versions, and asks assumeLegacy about requests that name
-// none. An error of assumeLegacy refuses only requests whose meaning depends on the version.
-func ResolveVersion(routes *rest.Table, assumeLegacy func(*http.Request) (bool, error), next http.Handler) http.Handler {
+var errVersion0 = api.Errorf(api.CodeBadRequest,
+	"header %s: version 0 was removed: use %s, and send keys and values as text, or in the fields key_base64 and value_base64",
+	api.HeaderAPIVersion, api.Version)
+
+// CheckVersion rejects requests for other API versions than [api.Version]. It calls checkUnversioned for a
+// request that names no version, and has keys or values in JSON.
+func CheckVersion(checkUnversioned func() error, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		named := strings.Join(r.Header.Values(api.HeaderAPIVersion), ", ")
-		if named == api.Version || named == rest.LegacyVersion {
-			next.ServeHTTP(w, r)
-			return
+		var err error
+		switch named := strings.Join(r.Header.Values(api.HeaderAPIVersion), ", "); named {
+		case api.Version:
+		case "":
+			if hasKeysInJSON(r) {
+				err = checkUnversioned()
+			}
+		case "0":
+			err = errVersion0
+		default:
+			err = errVersion(named)
 		}
-		if named != "" {
-			refuse(w, r, errVersion(named))
-			return
-		}
-		legacy, err := assumeLegacy(r)
-		if err != nil && ambiguous(routes, r) {
+		if err != nil {
 			refuse(w, r, err)
 			return
-		}
-		if legacy && existedInLegacy(routes, r) {
-			r = r.Clone(r.Context())
-			r.Header.Set(api.HeaderAPIVersion, rest.LegacyVersion)
 		}
 		next.ServeHTTP(w, r)
 	})
@@ -40,21 +42,14 @@ func errVersion(named string) error {
 		api.HeaderAPIVersion, named, api.Version)
 }
 
-// existedInLegacy reports whether version 0 had the request.
-func existedInLegacy(routes *rest.Table, r *http.Request) bool {
-	inLegacy := routes.Find(r).InLegacy
-	return inLegacy != nil && inLegacy(r)
-}
-
-// ambiguous reports whether the versions disagree about the request or its response.
-func ambiguous(routes *rest.Table, r *http.Request) bool {
-	if strings.HasPrefix(r.URL.Path, api.PathKV) {
-		setsExpiry := api.Op(r.URL.Query().Get(api.QueryOp)) == api.OpExpire && r.Header.Get(api.HeaderTTL) != ""
-		if r.Method != http.MethodPost || setsExpiry {
-			return false // there is no value in JSON
-		}
+// hasKeysInJSON reports whether a request is for a route whose JSON had keys and values as base64 in
+// release 0.0.1.
+func hasKeysInJSON(r *http.Request) bool {
+	path := r.URL.Path
+	if r.Method != http.MethodPost {
+		return path == api.PathScan
 	}
-	return existedInLegacy(routes, r)
+	return path == api.PathBatch || path == api.PathMGet || strings.HasPrefix(path, api.PathKV)
 }
 
 // refuse discards the body before it answers. A client that is still sending would otherwise

@@ -35,7 +35,7 @@ func (s server) operate(w http.ResponseWriter, r *http.Request) {
 	}
 	if result, ok := s.execute(w, r, c); ok {
 		setVersion(w, result.Version)
-		rest.WriteJSON(w, inVersionOf(r, result))
+		rest.WriteJSON(w, result)
 	}
 }
 
@@ -56,7 +56,7 @@ func operation(r *http.Request) (api.Command, error) {
 		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s supports it", api.QueryDelta, api.OpIncrement)
 	case query.Has(api.QueryTTL) && c.Op != api.OpSet && c.Op != api.OpExpire:
 		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s and %s support it", api.QueryTTL, api.OpSet, api.OpExpire)
-	case c.Op == api.OpExpire && !query.Has(api.QueryTTL) && r.Header.Get(api.HeaderTTL) == "" && !rest.IsLegacy(r):
+	case c.Op == api.OpExpire && !query.Has(api.QueryTTL) && r.Header.Get(api.HeaderTTL) == "":
 		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s=30m, or %[1]s=0 for no expiry", api.QueryTTL, api.QueryTTL)
 	}
 	c.Report = c.Op == api.OpSet || c.Op == api.OpDelete

@@ -84,7 +84,7 @@ func clusterCommand(c *client, a args) (reply, error) {
 	}
 	markClusterClient(c)
 	switch {
-	case command.Is(a[1], "SLOTS") && usesFollowers(c, m, v):
+	case command.Is(a[1], "SLOTS") && usesFollowers(c, v):
 		return v.slotsWithFollowers(m, c.server.opts.Primary), nil
 	case command.Is(a[1], "SLOTS"):
 		return v.slots(), nil

@@ -216,7 +216,7 @@ func TestCommands(t *testing.T) {
 			COPY {a}3 {a}4 REPLACE | :1
 			MGET {a}3 {a}4     | ["y" "y"]
 			COPY {a}9 {a}4     | :0
-			RENAME {a}3 {b}3   | -CROSSSLOT Keys in request don't hash to the same slot
+			RENAME {a}3 {b}3   | +OK
 			TOUCH {a}3 {b}3    | :1`,
 		"several keys": `
 			MSET {a}1 x {a}2 y | +OK
@@ -229,8 +229,8 @@ func TestCommands(t *testing.T) {
 			DEL {a}1 {a}1 {a}9 | :1
 			UNLINK {a}2        | :1
 			EXISTS {a}1 {a}2   | :0
-			MSET {a}1 x {b}1 y | -CROSSSLOT Keys in request don't hash to the same slot
-			MGET {a}1 {b}1     | [nil nil]
+			MSET {a}1 x {b}1 y | +OK
+			MGET {a}1 {b}1     | ["x" "y"]
 			MSET {a}1          | -ERR wrong number of arguments for 'mset' command
 			MSET {a}1 x {a}2   | -ERR wrong number of arguments for 'mset' command`,
 		"transactions": `
@@ -264,9 +264,9 @@ func TestCommands(t *testing.T) {
 			MULTI              | +OK
 			EXEC               | []
 			MULTI              | +OK
-			SET {a}n 1         | +QUEUED
-			SET {c}n 1         | -CROSSSLOT Keys in request don't hash to the same slot
-			EXEC               | -EXECABORT Transaction discarded because of previous errors.
+			SET {a}n x         | +QUEUED
+			SET {c}n 1         | +QUEUED
+			EXEC               | [+OK +OK]
 			MULTI              | +OK
 			NONSENSE           | -ERR unknown command 'NONSENSE', with args beginning with:
 			EXEC               | -EXECABORT Transaction discarded because of previous errors.
@@ -421,8 +421,13 @@ func TestMemoryOfTransactions(t *testing.T) {
 		c.want("WATCH "+key, "+OK")
 	}
 	await.True(t, "the watched keys count as memory", func() bool { return server.buffers.Used() >= int64(limits.Small.Batch.Commands*api.MaxKeyBytes) })
-	c.want("WATCH k", "-LIMIT too many keys are watched: at most 1024 are allowed, and these were not added")
+	c.send("WATCH k")
+	if got := c.receive(); !strings.HasPrefix(got, "-LIMIT the watched keys are too long") {
+		t.Errorf("one more key: %s", got)
+	}
 	c.want("UNWATCH", "+OK")
+	maxKeys := server.opts.Admission.Limits.Keys
+	c.want("WATCH"+strings.Repeat(" k", maxKeys+1), fmt.Sprintf("-LIMIT too many keys are watched: at most %d are allowed, and these were not added", maxKeys))
 	c.want("WATCH k", "+OK")
 }
 

@@ -19,9 +19,6 @@ func selectCommand(c *client, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if database != 0 && c.server.hasOnlyDatabase0() {
-		return reply{}, command.ErrOnlyDatabase0
-	}
 	if err := c.checkDatabase(database); err != nil {
 		return reply{}, err
 	}

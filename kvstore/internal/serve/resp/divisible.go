@@ -19,7 +19,7 @@ func mayNeedParts(cmd *row, a args) bool { return batch.IsLarge(a) || !inSlot(cm
 
 // dispatchDivisible adds such a command to the pipeline if it can, and otherwise executes it alone.
 func dispatchDivisible(c *client, cmd *row, a args) (reply, error) {
-	if c.features.inPipeline() && !batch.IsLarge(a) && !c.server.needsOneSlot() {
+	if c.features.inPipeline() && !batch.IsLarge(a) {
 		pipelineOf(c).addDivisible(cmd, a)
 		return reply{}, errResponded
 	}
@@ -30,7 +30,9 @@ func dispatchDivisible(c *client, cmd *row, a args) (reply, error) {
 
 // executeDivisible tries the command as one request, and falls back to parts.
 func executeDivisible(c *client, a args) (reply, error) {
-	if c.server.mayFitOneRequest(a) {
+	// More keys than a small transaction takes would need a large request, which costs more than twice as
+	// much as the parts.
+	if len(a)-1 <= limits.Small.Keys {
 		replies, err := c.server.opts.Store.Do(&c.caller, message.Request{Commands: []args{a}})
 		if !errors.Is(err, api.ErrTooLarge) {
 			return takeReply(replies, err), err
@@ -42,15 +44,6 @@ func executeDivisible(c *client, a args) (reply, error) {
 		}
 	}
 	return executeInParts(c, a)
-}
-
-// mayFitOneRequest reports whether a divisible command is worth an attempt as a whole. More keys than a
-// small transaction takes would need a large request, which costs more than twice as much as the parts.
-func (s *Server) mayFitOneRequest(a args) bool {
-	if s.hasLargeRequests() {
-		return len(a)-1 <= limits.Small.Keys
-	}
-	return !batch.IsLarge(a) && !s.needsOneSlot()
 }
 
 // checkValuesFit returns an error if the values of some keys are too large for one reply. It reads only

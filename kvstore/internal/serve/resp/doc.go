@@ -39,8 +39,7 @@
 //	redirector        redirect.go      MOVED, for cluster clients
 //	overflow          backpressure.go  a client that keeps sending and does not read
 //
-// writer.go enters backpressure.go when the socket is full. The files release_*.go say what a cluster
-// lacks during a rolling upgrade.
+// writer.go enters backpressure.go when the socket is full.
 //
 // # Join points
 //

@@ -17,8 +17,6 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-const errCrossSlot = refusal("CROSSSLOT Keys in request don't hash to the same slot")
-
 func errManyArgs(limit int) refusal {
 	return refusal(fmt.Sprintf(command.Limit+"the command is too large: it may have at most %d arguments", limit))
 }

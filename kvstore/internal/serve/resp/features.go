@@ -142,8 +142,6 @@ func (f *features) dispatch(cmd *row, a args) (taken bool) {
 		r, err = blockerOf(c).execute(cmd, a)
 	case cmd.Keys.Apart && mayNeedParts(cmd, a):
 		r, err = dispatchDivisible(c, cmd, a)
-	case !inSlot(cmd, a, cmd.FirstKey(a)) && c.server.needsOneSlot():
-		err = errCrossSlot
 	case f.inPipeline():
 		err = pipelineOf(c).addCommand(cmd, a)
 	case cmd.runsScript():

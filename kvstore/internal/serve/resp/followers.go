@@ -11,8 +11,8 @@ import (
 // In Redis, a node is either a master or a replica. Here, each node is both, and not every library can
 // bear that. redis-py would take a node for a replica only, and leave its keys out of SCAN and FLUSHALL. So
 // followers are listed only for go-redis, and only after READONLY.
-func usesFollowers(c *client, m *clusterkit.Map, v view) bool {
-	return c.caller.ReadsFollowers && c.arrival.GoRedis && !v.OneShard && hasFollowerReads(m)
+func usesFollowers(c *client, v view) bool {
+	return c.caller.ReadsFollowers && c.arrival.GoRedis && !v.OneShard
 }
 
 // slotsWithFollowers returns the slots of each partition, with its primary and then its in-sync followers.

@@ -54,8 +54,6 @@ func needsMap(c *client, cmd *row, a args) bool {
 		return cmd.Name == "exec"
 	case cmd.Name == "cluster":
 		return !command.Is(a[1], "INFO") && !command.Is(a[1], "KEYSLOT")
-	case cmd.Name == "select":
-		return string(a[1]) != "0"
 	default:
 		return cmd.run == nil || cmd.lists() || cmd.Name == "watch" || cmd.Name == "wait" || cmd.traits&onChannels != 0
 	}

@@ -40,8 +40,7 @@ func TestCommandsWaitForTheFirstMap(t *testing.T) {
 		{"CLUSTER SLOTS", `[[:0 :8191 ["10.0.0.1" :7001`},
 		{"CLUSTER SHARDS", `[["slots" [:0 :8191]`},
 		{"CLUSTER NODES", `"` + idOf("a")},
-		{"SELECT 1", "-UNSUPPORTED db: the cluster has only database 0"},
-		{"MSET a 1 b 2", "-CROSSSLOT"},
+		{"MSET a 1 b 2", "+OK"},
 		{"MULTI;SET k v;EXEC", "+OK+QUEUED[+OK]"},
 	} {
 		t.Run(tc.commands, func(t *testing.T) {

@@ -3,7 +3,6 @@ package resp
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -117,9 +116,6 @@ func (t *transaction) add(cmd *row, a args) error {
 		if t.key == nil {
 			t.key = cmd.FirstKey(a)
 		}
-		if c.server.needsOneSlot() && !inSlot(cmd, a, t.key) {
-			return errCrossSlot
-		}
 		mayStay := c.caller.ReadsFollowers && !cmd.Writes() // EXEC is redirected if this node has no replica
 		if err := c.features.redirector.elsewhere(t.key); err != nil && !mayStay {
 			return err
@@ -158,11 +154,6 @@ func (t *transaction) execute() (reply, error) {
 	t.watches = len(watched) > 0
 	if t.watches && t.key == nil {
 		t.key = watched[0]
-	}
-	for pair := range slices.Chunk(watched, 2) {
-		if c.server.needsOneSlot() && slotOf(pair[0]) != slotOf(t.key) {
-			return reply{}, errCrossSlot
-		}
 	}
 
 	commands := t.sent.commands

@@ -74,10 +74,7 @@ func (w *watcher) add(keys args) error {
 func (w *watcher) checkLimits(more args) error {
 	const notAdded = ", and these were not added"
 	s := w.client.server
-	maxKeys := limits.Small.Batch.Commands
-	if s.hasLargeRequests() {
-		maxKeys = s.opts.Admission.Limits.Keys
-	}
+	maxKeys := s.opts.Admission.Limits.Keys
 	if len(w.pairs)/2+len(more) > maxKeys {
 		return refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed"+notAdded, maxKeys))
 	}
@@ -93,7 +90,7 @@ func (w *watcher) checkLimits(more args) error {
 // does nothing for more keys than a batch takes.
 func (w *watcher) reserve(keys args) {
 	c := w.client
-	if !c.server.hasReservations() || len(keys) > limits.Small.Batch.Commands {
+	if len(keys) > limits.Small.Batch.Commands {
 		return
 	}
 	w.conflicts = 0

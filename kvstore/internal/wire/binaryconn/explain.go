@@ -11,7 +11,7 @@ import (
 
 // Only the primary knows why a forwarded request is slow, and only the node that has forwarded it knows the
 // client. So that node sets [Options.ExplainAfter], and the primary sends the waits of a slow request ahead of
-// its response. Nodes of earlier releases ignore both the option and the frame.
+// its response.
 //
 // An overloaded primary explains most of its requests, so the encoding must be cheap. The frame is a sequence of:
 //

@@ -40,7 +40,6 @@ type Routes struct {
 	// Primaries has an index in Nodes for each partition, or -1.
 	Primaries []int `json:"primaries"`
 	// Followers has, for each partition, the indexes of the other nodes that answer reads by themselves.
-	// It is empty before protocol 4.
 	Followers [][]int `json:"followers,omitempty"`
 }
 

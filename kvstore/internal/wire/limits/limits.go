@@ -58,7 +58,7 @@ type Batch struct {
 }
 
 // Small are the limits within which every request runs first. Its writes then fit into one log entry.
-// Nodes of release 0.3.0 have no other limits, so none of these may rise.
+// Nodes of the last release enforce the same limits, so none may rise before the cluster uses a new protocol.
 var Small = Request{
 	Items:      1 << 15,
 	Arguments:  3 << 20,

@@ -22,18 +22,18 @@ type Request struct {
 	// Database is the database in which the commands begin.
 	Database int
 	// Channels are the prefixes of the channels on which its scripts may publish. They never change.
-	// A sender that sets them publishes the messages in the replies. It needs protocol 3.
+	// A sender that sets them publishes the messages in the replies.
 	Channels []string
 	// Listings has the keys that KEYS returns in its scripts, as package command encodes them. It never
-	// changes. It needs protocol 4.
+	// changes.
 	Listings []byte
 	// Prefixes, if set, let the primary add the keys that its scripts use without declaring them. They are
-	// the prefixes of the keys that the client may use, and never change. It needs protocol 4.
+	// the prefixes of the keys that the client may use, and never change.
 	Prefixes []string
-	// Permit, if set, must still be valid when the request enters a log. It never changes. It needs protocol 4.
+	// Permit, if set, must still be valid when the request enters a log. It never changes.
 	Permit *Permit
 	// Large makes the request run within the larger of the two sets of limits: see package limits. The
-	// router sets it when the request has exceeded the smaller one. It needs protocol 4.
+	// router sets it when the request has exceeded the smaller one.
 	Large bool
 	// ProbablyReads is set if only scripts could write, and their texts name no command that does. The
 	// request is then first tried as a read. It is not sent to other nodes.

@@ -7,13 +7,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// LegacyVersion is the API of release 0.0.1.
-const LegacyVersion = "0"
-
-// IsLegacy reports whether a request has API version 0. The node has set the header by the time a
-// handler runs, even if the client names no version.
-func IsLegacy(r *http.Request) bool { return r.Header.Get(api.HeaderAPIVersion) == LegacyVersion }
-
 // NoForward reports whether the sender wants an error if another node is responsible.
 func NoForward(r *http.Request) bool { return r.Header.Get(api.HeaderNoForward) != "" }
 

@@ -28,9 +28,6 @@ func (m Method) check(r *http.Request) error {
 	if err := m.checkDatabaseHeader(r); err != nil {
 		return err
 	}
-	if m.LaxInLegacy && IsLegacy(r) {
-		return badRequest(httpcheck.LenientQuery(r, m.Traits, m.Parameters...))
-	}
 	if err := checkQuery(r.URL.RawQuery, m.Parameters); err != nil {
 		return err
 	}

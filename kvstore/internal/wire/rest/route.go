@@ -46,9 +46,6 @@ type Route struct {
 	// ResetIfCut makes an incomplete response over HTTP/1.0 end with a reset of the connection. It is
 	// for responses that are sent in parts, and have no mark at their end.
 	ResetIfCut bool
-	// InLegacy reports whether API version 0 had the request. It must not read the body, so that
-	// the version of a client does not change with its data. New routes leave it nil.
-	InLegacy func(r *http.Request) bool
 }
 
 // Permissions are the current rights of a user. Each method returns an error if they are not enough.
@@ -66,8 +63,6 @@ type Method struct {
 	Parameters []string
 	// Traits are the optional headers that the handler implements. A request with others is rejected.
 	Traits httpcheck.Traits
-	// LaxInLegacy lets requests of API version 0 have harmless unknown parameters and a needless body.
-	LaxInLegacy bool
 }
 
 // With returns the method with these traits.

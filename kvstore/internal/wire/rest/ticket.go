@@ -9,21 +9,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-var (
-	// ErrRetryAsLarge refuses a large request of a client that has sent [api.LargeAsk].
-	ErrRetryAsLarge = api.Errorf(api.CodeTooLarge, "the request is large, and was not executed: repeat it with the header %s: %s",
-		api.HeaderLarge, api.LargeAllow).With("reason", api.ReasonLarge).With("limited_by", "client")
-	// ErrOutdatedClient refuses a large request of a Go client of release 0.3.0 or earlier, which might be
-	// unable to read the answer.
-	ErrOutdatedClient = api.Errorf(api.CodeTooLarge, "the request or its answer is too large for this client, which carries "+
-		"values below 1 MiB: upgrade kvctl or the Go client").With("limited_by", "client")
-)
+// ErrRetryAsLarge refuses a large request of a client that has sent [api.LargeAsk].
+var ErrRetryAsLarge = api.Errorf(api.CodeTooLarge, "the request is large, and was not executed: repeat it with the header %s: %s",
+	api.HeaderLarge, api.LargeAllow).With("reason", api.ReasonLarge).With("limited_by", "client")
 
 const (
 	// smallBytes is the size up to which a body or a response counts towards a quota, while that has room.
@@ -101,22 +94,12 @@ func (t *Ticket) Reservation() *admission.Reservation {
 	return &t.reservation
 }
 
-// Outdated reports whether the request is from a Go client of release 0.3.0 or earlier.
-func (t *Ticket) Outdated() bool {
-	return t != nil && t.request.Header.Get(binaryconn.HeaderOffer) != "" && t.request.Header.Get(api.HeaderLarge) == ""
-}
-
-// CheckClient returns an error if the client does not want a large request or a large answer now:
-// [ErrRetryAsLarge] or [ErrOutdatedClient].
+// CheckClient returns [ErrRetryAsLarge] if the client does not want a large request or a large answer now.
 func (t *Ticket) CheckClient() error {
-	switch {
-	case t.Outdated():
-		return ErrOutdatedClient
-	case t != nil && t.request.Header.Get(api.HeaderLarge) == api.LargeAsk:
+	if t != nil && t.request.Header.Get(api.HeaderLarge) == api.LargeAsk {
 		return ErrRetryAsLarge
-	default:
-		return nil
 	}
+	return nil
 }
 
 // AdmitLarge returns nil when the request may go on as a large one. That needs the consent of the

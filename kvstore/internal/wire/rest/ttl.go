@@ -40,7 +40,7 @@ func headerTTL(r *http.Request, op api.Op) (int64, error) {
 		return 0, api.Errorf(api.CodeBadRequest, "header %s and query %s: use only the query", api.HeaderTTL, api.QueryTTL)
 	case op == api.OpSet, op == api.OpExpire:
 		return ttl, err
-	case op == api.OpDelete, IsLegacy(r):
+	case op == api.OpDelete:
 		return 0, err
 	default:
 		return 0, api.Errorf(api.CodeBadRequest, "header %s: only %s and %s support it", api.HeaderTTL, api.OpSet, api.OpExpire)

@@ -1,5 +1,5 @@
 // Package scanpage encodes the pages of scans in binary, which costs much less than JSON. A client or a
-// forwarding node requests that with the header Accept. Nodes up to release 0.4.0 respond with JSON anyway.
+// forwarding node requests that with the header Accept.
 //
 //	page  = magic partition cursor snapshot count item... checksum
 //	item  = flags key version ttl database type [value] [generation number data]

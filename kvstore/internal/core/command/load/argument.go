@@ -16,8 +16,6 @@ import (
 //
 // The elements are not in the JSON, because base64 would make them a third larger. A node with little
 // memory could then not restore the largest element that it accepts from a client.
-//
-// A primary of release 0.3.0 reads only the whole part in JSON. Write accepts that too.
 func Argument(part api.LoadPart) []byte {
 	elements := part.Elements
 	part.Elements = nil
@@ -35,8 +33,8 @@ func Argument(part api.LoadPart) []byte {
 
 // decodeArgument is the inverse of [Argument]. The elements point into the argument.
 func decodeArgument(argument []byte) (part api.LoadPart, err error) {
-	text, elements, found := bytes.Cut(argument, []byte("\n"))
-	if err := json.Unmarshal(text, &part); err != nil || !found {
+	text, elements, _ := bytes.Cut(argument, []byte("\n"))
+	if err := json.Unmarshal(text, &part); err != nil {
 		return part, err
 	}
 	d := message.NewDecoder(elements)

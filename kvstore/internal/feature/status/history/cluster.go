@@ -13,7 +13,7 @@ type Share struct {
 	// Now is the wall clock of the node, from which it also takes the times of the counts.
 	Now    time.Time `json:"now"`
 	Counts []Counts  `json:"counts"`
-	// Since is when the node has opened its session. Nodes up to release 0.3.0 send neither it nor Events.
+	// Since is when the node has opened its session.
 	Since  time.Time   `json:"since,omitzero"`
 	Events []api.Event `json:"events,omitempty"`
 }

@@ -90,7 +90,7 @@ func (a *attempts) run() command.Response {
 		return answer
 	}
 
-	// The cluster may be in an upgrade, or a partition may have failed over.
+	// The group has failed, for example because a partition has failed over.
 	// A large request takes no turn: it holds memory for which the request with the turn may come to wait.
 	if !a.request.Large {
 		endTurn := unstable.takeTurn(a.caller, hash, &a.time)
@@ -213,10 +213,6 @@ func (a *attempts) tryGroup() (answer command.Response, final bool) {
 			if err := a.list(database, patterns); err != nil {
 				return command.Response{Err: err}, true
 			}
-		case route.IsBeforeLarge(err): // outside a group, the refusal names the limit
-			a.request.Large = false
-			a.groupIsFutile = true
-			return command.Response{}, false
 		case command.Outgrown(err) && !a.request.Large:
 			a.request.Large = true
 		case command.Outgrown(err), txn.IsBehindLarge(err):
@@ -265,8 +261,7 @@ func (a *attempts) sendToCoordinator() (answer command.Response, answered bool) 
 	a.groupFailure = answer.Err
 
 	_, unlisted := command.Unlisted(answer.Err)
-	beforeProtocol4 := answer.Err == route.ErrNoCoordinator //nolint:errorlint // errors.Is would only compare the codes
-	return answer, len(unlisted) == 0 && !beforeProtocol4
+	return answer, len(unlisted) == 0
 }
 
 func hasKey(a message.Args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }
