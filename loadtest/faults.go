@@ -20,6 +20,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/faults/campaign"
 	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
 	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
@@ -215,26 +217,23 @@ func (o *faultsOptions) run(ctx context.Context, dir string, stdout io.Writer) (
 	return nil
 }
 
-// closable is a cluster that can be stopped and removed.
-type closable interface {
-	campaign.Cluster
-	Close() error
-}
-
 // start starts the cluster. where describes where its nodes run.
-func (o *faultsOptions) start(ctx context.Context, dir string, log *slog.Logger) (c closable, where string, err error) {
+func (o *faultsOptions) start(ctx context.Context, dir string, log *slog.Logger) (c *driver.Real, where string, err error) {
 	if o.driver == inContainers {
-		c, err := driver.StartContainers(ctx, driver.ContainerOptions{File: o.composeFile, Environ: os.Environ(), Dir: dir, Log: log})
+		c, err := driver.Start(ctx, localcluster.Options{ComposeFile: o.composeFile, Env: os.Environ(), Dir: dir, Log: log})
 		return c, "containers", err
 	}
-	options := driver.Options{Binary: cmp.Or(o.upgradeFrom, o.binary), Nodes: o.nodes, Zones: o.zones, Dir: dir, Seed: o.seed, Log: log}
+	options := localcluster.Options{Binary: cmp.Or(o.upgradeFrom, o.binary), Nodes: o.nodes, Dir: dir, Seed: o.seed, Log: log}
+	for zone := range o.zones {
+		options.Zones = append(options.Zones, fmt.Sprint("zone-", zone+1))
+	}
 	// The fault failed-table writes so much that the default log would fill the small disks.
 	options.Env = []string{"LOG_RETAIN_BYTES=67108864"}
 	options.DelayableDisks = slices.ContainsFunc(o.plan.Strikes, func(s nemesis.Strike) bool {
 		return slices.ContainsFunc(s.Faults, func(f nemesis.Spec) bool { return f.Name == nemesis.SlowDisk })
 	})
 	where = "the loopback interface"
-	if o.driver == inNamespaces || o.driver == wherePossible && driver.NamespacesLack(ctx) == "" {
+	if o.driver == inNamespaces || o.driver == wherePossible && wire.Lacks(ctx) == "" {
 		options.Namespaces, where = true, "network namespaces"
 	}
 	c, err = driver.Start(ctx, options)

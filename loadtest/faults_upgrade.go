@@ -30,12 +30,11 @@ func (o *faultsOptions) checkUpgrade() error {
 }
 
 // beginUpgrade makes a campaign upgrade one node before each fault. It returns nil without --upgrade-from.
-func (o *faultsOptions) beginUpgrade(cluster closable, c *campaign.Options, say func(string, string, ...any)) *driver.Upgrade {
-	processes, ok := cluster.(*driver.Processes)
-	if !ok || o.upgradeFrom == "" {
+func (o *faultsOptions) beginUpgrade(cluster *driver.Real, c *campaign.Options, say func(string, string, ...any)) *driver.Upgrade {
+	if o.upgradeFrom == "" {
 		return nil
 	}
-	upgrade := processes.BeginUpgrade(o.binary)
+	upgrade := cluster.BeginUpgrade(o.binary)
 	c.BeforeStrike = func(ctx context.Context) error {
 		node, err := upgrade.Step(ctx)
 		if node != "" {

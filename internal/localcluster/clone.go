@@ -6,14 +6,9 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 )
-
-// refusedWithin is how long the clone of a running node may run.
-const refusedWithin = 20 * time.Second
 
 // Clone copies the data of running nodes and starts the copies on other ports, with a
 // JOIN_ADDR that names the copies. It returns an error unless each ends with a refusal
@@ -23,11 +18,7 @@ func (c *Cluster) Clone(ctx context.Context, ids ...string) (err error) {
 	var endpoints []string
 	defer func() {
 		for _, clone := range clones {
-			clone.releasePorts()
-			if clone.Running() {
-				err = errors.Join(err, clone.kill(context.WithoutCancel(ctx)))
-			}
-			err = errors.Join(err, os.RemoveAll(clone.DataDir))
+			err = errors.Join(err, clone.release(), os.RemoveAll(clone.DataDir))
 		}
 	}()
 	for _, id := range ids {
@@ -50,7 +41,7 @@ func (c *Cluster) Clone(ctx context.Context, ids ...string) (err error) {
 			return err
 		}
 	}
-	return runClones(ctx, clones)
+	return concurrently(clones, func(clone *Node) error { return clone.startAsClone(ctx) })
 }
 
 // settleBeside chooses other ports on the host of the original.
@@ -64,26 +55,14 @@ func (n *Node) settleBeside(original *Node) error {
 	return err
 }
 
-// runClones starts all clones, and waits until they are refused.
-func runClones(ctx context.Context, clones []*Node) (err error) {
-	for _, clone := range clones {
-		clone.releasePorts()
-		if clone.process, err = startProcess(clone.command, clone.environment(), clone.LogFile, (*exec.Cmd).Start); err != nil {
-			return err
-		}
+// startAsClone starts the node, and waits until it is refused as a clone.
+func (n *Node) startAsClone(ctx context.Context) error {
+	log, err := n.startRefused(ctx)
+	if err != nil {
+		return fmt.Errorf("the clone of %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, refusedWithin)
-	defer cancel()
-	for _, clone := range clones {
-		select {
-		case <-clone.process.done:
-		case <-ctx.Done():
-			return fmt.Errorf("the clone of %s was not refused, and runs beside its original: see %s", clone.ID, clone.LogFile)
-		}
-		log := strings.TrimSpace(clone.LogTail())
-		if last := log[strings.LastIndex(log, "\n")+1:]; clone.process.exitCode() == 0 || !strings.Contains(last, "kvnode fork") {
-			return fmt.Errorf("the clone of %s ended with exit code %d, but not as a refused copy:\n%s", clone.ID, clone.process.exitCode(), log)
-		}
+	if last := log[strings.LastIndex(log, "\n")+1:]; !strings.Contains(last, "kvnode fork") {
+		return fmt.Errorf("the clone of %s failed, but not as a refused copy:\n%s", n.ID, log)
 	}
 	return nil
 }

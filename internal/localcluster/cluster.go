@@ -1,9 +1,12 @@
-// Package localcluster runs a cluster of real kvnode processes on this machine.
-// The end-to-end tests, the demo and the cluster command use it. For comparisons,
-// it also runs a Valkey cluster.
+// Package localcluster is the one harness for real processes. It runs a cluster of kvnode on this
+// machine, for the load tester and the system tests. It starts, stops, kills and pauses the nodes, and
+// waits for the health of the cluster. For comparisons, it also runs Redis, Valkey and etcd.
+//
+// By default, the nodes share the loopback interface and a directory. [Options] can give each node a
+// network namespace and a disk of its own, so that those can fail, or a container.
 //
 // It ends only processes that it started. On Linux, these also end when the
-// process that uses this package dies.
+// process that uses this package dies, unless they run in containers.
 package localcluster
 
 import (
@@ -18,6 +21,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -42,6 +46,20 @@ type Options struct {
 	// Pprof gives each node a free loopback port for profiles. It cannot be used with
 	// nodes in network namespaces.
 	Pprof bool
+	// Zones are given to the nodes in turn.
+	Zones []string
+	// Namespaces gives each node its own network namespace, in [Cluster.Network]. The nodes then
+	// need a JoinToken. Seed determines which packets that network loses.
+	Namespaces bool
+	Seed       uint64
+	// OwnDisks gives each node a [Node.Disk], which is removed with the cluster.
+	OwnDisks bool
+	// DelayableDisks gives each node a [Node.Delayer]. The program must call filefault.Launch.
+	DelayableDisks bool
+	// ComposeFile, if set, runs the nodes in containers, which are removed with the cluster. It has
+	// the services node-1 and so on, which publish their ports on NODE_1_PORT, REDIS_1_PORT and
+	// REDIS_CLUSTER_1_PORT. It has all their settings: Env is the environment of the Docker commands.
+	ComposeFile string
 	// Place, if not nil, returns where a node runs. By default, nodes run on the
 	// loopback interface and keep their data in Dir.
 	Place func(id string) (Place, error)
@@ -67,8 +85,13 @@ type Place struct {
 // Cluster is a set of nodes, numbered from 0. Node 0 bootstraps the cluster.
 // Different nodes may be used concurrently.
 type Cluster struct {
+	// Network connects the nodes. It is nil without [Options.Namespaces].
+	Network *wire.Network
+
 	options Options
-	close   sync.Once
+	// project is nil unless the nodes run in containers.
+	project *project
+	remove  sync.Once
 
 	mu    sync.RWMutex
 	nodes []*Node
@@ -83,7 +106,7 @@ const (
 // them to be ready. The caller must Close the cluster.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
 	for attempt := 1; ; attempt++ {
-		c, err := New(o)
+		c, err := prepare(ctx, o)
 		if err != nil {
 			return nil, err
 		}
@@ -99,15 +122,20 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 
 // New prepares a cluster without starting its nodes. It chooses their addresses
 // and reserves them until the nodes start.
-func New(o Options) (*Cluster, error) {
+func New(o Options) (*Cluster, error) { return prepare(context.Background(), o) }
+
+func prepare(ctx context.Context, o Options) (*Cluster, error) {
 	if o.Nodes == 0 {
 		o.Nodes = 3
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	if _, err := os.Stat(o.Binary); err != nil {
+	if _, err := os.Stat(o.Binary); err != nil && o.ComposeFile == "" {
 		return nil, fmt.Errorf("kvnode binary: %w", err)
+	}
+	if why := o.Lacks(ctx); why != "" {
+		return nil, errors.New(why)
 	}
 	var err error
 	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
@@ -120,13 +148,27 @@ func New(o Options) (*Cluster, error) {
 		o.Env = append([]string{"REPLICATION_FACTOR=1"}, o.Env...)
 	}
 	c := &Cluster{options: o}
-	for range o.Nodes {
-		if _, err := c.Add(); err != nil {
-			c.Close()
-			return nil, err
-		}
+	if err := c.createNodes(ctx); err != nil {
+		return nil, errors.Join(err, c.Remove())
 	}
 	return c, nil
+}
+
+func (c *Cluster) createNodes(ctx context.Context) (err error) {
+	if c.options.Namespaces {
+		if c.Network, err = wire.New(ctx, c.options.Seed); err != nil {
+			return err
+		}
+	}
+	for range c.options.Nodes {
+		if _, err := c.Add(); err != nil {
+			return err
+		}
+	}
+	if c.options.ComposeFile != "" {
+		return c.createContainers(ctx)
+	}
+	return nil
 }
 
 // Add prepares one more node and returns its number. The node joins the cluster
@@ -135,21 +177,13 @@ func (c *Cluster) Add() (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := len(c.nodes)
-	n, err := newNode(i, c.options)
+	n, err := c.newNode(i)
 	if err != nil {
 		return 0, err
-	}
-	n.others = func() []string {
-		return slices.DeleteFunc(c.Endpoints(), func(addr string) bool { return addr == n.HTTPAddr })
 	}
 	c.nodes = append(c.nodes, n)
 	return i, nil
 }
-
-// Left waits until node i has ended by itself, after the cluster was asked to
-// remove it. The node then no longer belongs to the cluster, but keeps its
-// number.
-func (c *Cluster) Left(ctx context.Context, i int) error { return c.Nodes()[i].leave(ctx) }
 
 func (c *Cluster) startAll(ctx context.Context) error {
 	for _, n := range c.Nodes() {
@@ -177,6 +211,26 @@ func (c *Cluster) Index(id string) (int, error) {
 	return 0, fmt.Errorf("there is no node %q", id)
 }
 
+// Each calls do with the number of each of some nodes, at the same time.
+func (c *Cluster) Each(ids []string, do func(i int) error) error {
+	return concurrently(ids, func(id string) error {
+		i, err := c.Index(id)
+		if err != nil {
+			return err
+		}
+		return do(i)
+	})
+}
+
+// Leader returns the number of the Raft leader.
+func (c *Cluster) Leader(ctx context.Context) (int, error) {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return c.Index(status.Leader)
+}
+
 // Busiest returns the node that is the primary of the most partitions in s, and
 // how many these are.
 func (c *Cluster) Busiest(s *client.Status) (i, partitions int, err error) {
@@ -193,10 +247,17 @@ func (c *Cluster) Busiest(s *client.Status) (i, partitions int, err error) {
 // Endpoints returns the HTTP addresses of all nodes that have not left.
 func (c *Cluster) Endpoints() []string {
 	var addrs []string
-	for _, n := range c.Nodes() {
-		if !n.left.Load() {
-			addrs = append(addrs, n.HTTPAddr)
-		}
+	for _, n := range c.Members() {
+		addrs = append(addrs, n.HTTPAddr)
+	}
+	return addrs
+}
+
+// RedisEndpoints is like [Cluster.Endpoints], for Redis clients.
+func (c *Cluster) RedisEndpoints() []string {
+	var addrs []string
+	for _, n := range c.Members() {
+		addrs = append(addrs, n.RESPAddr)
 	}
 	return addrs
 }
@@ -231,23 +292,11 @@ func (c *Cluster) Kill9(ctx context.Context, i int) error {
 // KillAll kills all nodes at the same time with SIGKILL.
 func (c *Cluster) KillAll(ctx context.Context) error {
 	c.remember(ctx, c.Nodes()...)
-	return c.each(func(n *Node) error {
-		if n.HasLeft() {
-			return nil
-		}
-		return n.kill(ctx)
-	})
+	return concurrently(c.Members(), func(n *Node) error { return n.kill(ctx) })
 }
 
 // Pause suspends the process of node i until Continue is called.
-func (c *Cluster) Pause(i int) error {
-	n := c.Nodes()[i]
-	if err := n.send(syscall.SIGSTOP); err != nil {
-		return err
-	}
-	AwaitStop(n.PID())
-	return nil
-}
+func (c *Cluster) Pause(i int) error { return c.Nodes()[i].send(syscall.SIGSTOP) }
 
 // Continue resumes node i after Pause.
 func (c *Cluster) Continue(i int) error { return c.Nodes()[i].send(syscall.SIGCONT) }
@@ -266,13 +315,13 @@ func (c *Cluster) Stop(ctx context.Context, i int) error {
 // StopAll asks all nodes to stop, and waits until they have stopped or ctx
 // ends.
 func (c *Cluster) StopAll(ctx context.Context) error {
-	return c.each(func(n *Node) error { return n.stop(ctx) })
+	return concurrently(c.Nodes(), func(n *Node) error { return n.stop(ctx) })
 }
 
 // Watch logs each node that ends by itself, until ctx ends. Later operations do
 // not return an error for such a node.
 func (c *Cluster) Watch(ctx context.Context) {
-	_ = c.each(func(n *Node) error { n.watch(ctx); return nil })
+	_ = concurrently(c.Nodes(), func(n *Node) error { n.watch(ctx); return nil })
 }
 
 // AwaitEnd waits until node i ends by itself. Later operations do not return an
@@ -288,21 +337,13 @@ func (c *Cluster) AwaitEnd(ctx context.Context, i int) error {
 
 // Wipe removes the data of node i, which must not be running. After its next
 // start, the node joins the other nodes.
-func (c *Cluster) Wipe(i int) error { return c.Nodes()[i].wipe() }
-
-// Readmit starts node i, which has left, with an empty disk. The node joins the
-// cluster as a new one.
-func (c *Cluster) Readmit(ctx context.Context, i int) error {
+func (c *Cluster) Wipe(i int) error {
 	n := c.Nodes()[i]
-	if !n.left.Load() {
-		return fmt.Errorf("%s has not left", n.ID)
+	if n.Running() {
+		return fmt.Errorf("wipe %s: it is running", n.ID)
 	}
-	if err := n.wipe(); err != nil {
-		return err
-	}
-	n.lastIncarnation.Store(0)
-	n.left.Store(false)
-	return n.Start(ctx)
+	n.log.Info("wiped", "node", n.ID)
+	return os.RemoveAll(n.DataDir)
 }
 
 // Install changes the program of node i, from its next start on.
@@ -323,21 +364,28 @@ func (c *Cluster) InstallOnNew(binary string) {
 // Restart starts node i again, with its old addresses and data.
 func (c *Cluster) Restart(ctx context.Context, i int) error { return c.Nodes()[i].Start(ctx) }
 
-// Close kills all running nodes and waits until they have ended. Data and logs
-// are kept.
+// Close is like [Cluster.Remove], but only logs an error.
 func (c *Cluster) Close() {
-	c.close.Do(func() {
-		_ = c.each(func(n *Node) error { n.release(); return nil })
-	})
+	if err := c.Remove(); err != nil {
+		c.options.Log.Warn("the cluster was not removed completely", "error", err)
+	}
 }
 
-// each calls do for all nodes at the same time.
-func (c *Cluster) each(do func(*Node) error) error {
-	nodes := c.Nodes()
-	errs := make([]error, len(nodes))
+// Remove kills all running nodes, waits until they have ended, and removes their namespaces, own
+// disks and containers. Logs and other data are kept.
+func (c *Cluster) Remove() (err error) {
+	c.remove.Do(func() {
+		err = errors.Join(concurrently(c.Nodes(), (*Node).release), c.removeMachines())
+	})
+	return err
+}
+
+// concurrently calls do for all elements at the same time.
+func concurrently[T any](all []T, do func(T) error) error {
+	errs := make([]error, len(all))
 	var wg sync.WaitGroup
-	for i, n := range nodes {
-		wg.Go(func() { errs[i] = do(n) })
+	for i, element := range all {
+		wg.Go(func() { errs[i] = do(element) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)

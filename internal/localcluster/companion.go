@@ -1,6 +1,8 @@
 package localcluster
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"slices"
 	"syscall"
@@ -14,14 +16,20 @@ const companionCommand = "clusterkit-companion"
 // killWithCompanion kills a running node and its companion process, for the end of a cluster.
 // With no node left to accept its report, the companion would retry for three seconds, at addresses
 // that may belong to the next cluster by then.
-func (n *Node) killWithCompanion() *process {
+func (n *Node) killWithCompanion() error {
 	companion := companionOf(n.PID())
-	killed := n.end(syscall.SIGKILL) // first, or the node would start another companion
+	p := n.expectEnd()
+	p.Signal(syscall.SIGKILL) // first, or the node would start another companion
 	if companion != nil {
 		_ = companion.Kill() // it may have ended by itself
 		_ = companion.Release()
 	}
-	return killed
+	ctx, cancel := context.WithTimeout(context.Background(), endsWithin)
+	defer cancel()
+	if err := p.Wait(ctx); err != nil {
+		return fmt.Errorf("kill %s: %w", n.ID, err)
+	}
+	return nil
 }
 
 // companionOf returns the companion of the node with a process ID. It returns nil if there is none,

@@ -2,13 +2,13 @@ package localcluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/measure/etcd"
 )
 
@@ -20,10 +20,7 @@ type Etcd struct {
 	members []etcdMember
 }
 
-type etcdMember struct {
-	name, clientAddr, peerAddr, logFile string
-	process                             *process
-}
+type etcdMember struct{ name, clientAddr, peerAddr string }
 
 // StartEtcd starts the members with their data in dir, and waits until they have a leader.
 // The caller must Close the cluster.
@@ -40,7 +37,7 @@ func StartEtcd(ctx context.Context, binary, dir string) (*Etcd, error) {
 	return e, nil
 }
 
-func (e *Etcd) start(binary, dir string) (err error) {
+func (e *Etcd) start(binary, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -48,7 +45,6 @@ func (e *Etcd) start(binary, dir string) (err error) {
 	for i := range e.members {
 		m := &e.members[i]
 		m.name = fmt.Sprint("etcd-", i+1)
-		m.logFile = filepath.Join(dir, m.name+".log")
 		for _, addr := range []*string{&m.clientAddr, &m.peerAddr} {
 			l, err := holdPort(0, 0)
 			if err != nil {
@@ -59,37 +55,33 @@ func (e *Etcd) start(binary, dir string) (err error) {
 		}
 		peers = append(peers, m.name+"=http://"+m.peerAddr)
 	}
-	for i := range e.members {
-		m := &e.members[i]
-		m.process, err = startProcess([]string{
+	for _, m := range e.members {
+		p, err := startProcess([]string{
 			binary, "--name", m.name, "--data-dir", filepath.Join(dir, m.name), "--initial-cluster", strings.Join(peers, ","),
 			"--listen-client-urls", "http://" + m.clientAddr, "--advertise-client-urls", "http://" + m.clientAddr,
 			"--listen-peer-urls", "http://" + m.peerAddr, "--initial-advertise-peer-urls", "http://" + m.peerAddr,
 			"--logger", "zap", "--log-level", "error", // warnings about slow requests would cost time
-		}, nil, m.logFile, (*exec.Cmd).Start)
+		}, nil, filepath.Join(dir, m.name+".log"), (*exec.Cmd).Start)
 		if err != nil {
 			return err
 		}
-		e.processes = append(e.processes, m.process)
+		e.processes = append(e.processes, p)
 	}
 	return nil
 }
 
 // Leader waits until a member leads the cluster, and returns its address for clients.
-func (e *Etcd) Leader(ctx context.Context) (string, error) {
-	for {
+func (e *Etcd) Leader(ctx context.Context) (addr string, err error) {
+	err = poll(ctx, e.died, func() error {
 		for _, m := range e.members {
-			if !m.process.running() {
-				return "", fmt.Errorf("a member ended by itself; the end of %s:\n%s", m.logFile, tail(m.logFile))
-			}
 			if m.leads(ctx) {
-				return m.clientAddr, nil
+				addr = m.clientAddr
+				return nil
 			}
 		}
-		if sleep.For(ctx, pollInterval) != nil {
-			return "", fmt.Errorf("no member is the leader: %w", context.Cause(ctx))
-		}
-	}
+		return errors.New("no member is the leader")
+	})
+	return addr, err
 }
 
 func (m etcdMember) leads(ctx context.Context) bool {

@@ -60,7 +60,7 @@ func (c *Cluster) RestoreData(i int) error {
 	if _, err := os.Stat(n.copyDir()); err != nil {
 		return fmt.Errorf("restore %s: %w", n.ID, err)
 	}
-	if err := n.wipe(); err != nil {
+	if err := c.Wipe(i); err != nil {
 		return err
 	}
 	if err := os.Rename(n.copyDir(), n.DataDir); err != nil {

@@ -3,11 +3,11 @@ package localcluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -18,6 +18,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/faults/disk"
+	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
+	"github.com/skshohagmiah/clusterkit/internal/faults/wallclock"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -34,6 +37,9 @@ type Node struct {
 	DataDir   string
 	// LogFile receives the output of all its processes.
 	LogFile string
+	// Disk is nil without [Options.OwnDisks], and Delayer without [Options.DelayableDisks].
+	Disk    *disk.Disk
+	Delayer *filefault.Delayer
 
 	name    string
 	founder bool
@@ -41,6 +47,8 @@ type Node struct {
 	// this node.
 	command []string
 	env     []string
+	// container is nil unless the node runs in one.
+	container *container
 	// others returns the HTTP addresses of the other nodes.
 	others func() []string
 	log    *slog.Logger
@@ -54,7 +62,9 @@ type Node struct {
 	left atomic.Bool
 
 	mu      sync.Mutex
-	process *process
+	process *Process
+	// clock is that of the process, or nil if it was never set.
+	clock *wallclock.Clock
 	// wanted is true from the start of the process until this package ends it.
 	wanted bool
 	// started is true after the first start.
@@ -64,44 +74,46 @@ type Node struct {
 }
 
 // newNode returns node i with reserved addresses.
-func newNode(i int, o Options) (*Node, error) {
+func (c *Cluster) newNode(i int) (*Node, error) {
 	id := fmt.Sprintf("node-%d", i+1)
-	var place Place
-	if o.Place != nil {
-		var err error
-		if place, err = o.Place(id); err != nil {
-			return nil, fmt.Errorf("place of %s: %w", id, err)
-		}
-	}
 	n := &Node{
 		ID:      id,
-		DataDir: cmp.Or(place.DataDir, filepath.Join(o.Dir, id)),
-		LogFile: filepath.Join(o.Dir, id+".log"),
+		LogFile: filepath.Join(c.options.Dir, id+".log"),
 		name:    fmt.Sprintf("Server-%d", i+1),
 		founder: i == 0,
-		command: append(slices.Clone(place.Enter), o.Binary),
-		env:     slices.Concat(o.Env, place.Env),
-		log:     o.Log,
+		log:     c.options.Log,
 	}
+	n.others = func() []string {
+		return slices.DeleteFunc(c.Endpoints(), func(addr string) bool { return addr == n.HTTPAddr })
+	}
+	place, err := c.place(context.Background(), i, n)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("place of %s: %w", id, err), n.release())
+	}
+	if err := n.configure(i, place, c.options); err != nil {
+		return nil, errors.Join(err, n.release())
+	}
+	return n, nil
+}
+
+// configure sets the command, the addresses and the clients of node i.
+func (n *Node) configure(i int, place Place, o Options) (err error) {
+	n.DataDir = cmp.Or(place.DataDir, filepath.Join(o.Dir, n.ID))
+	n.command = append(slices.Clone(place.Enter), o.Binary)
+	n.env = slices.Concat(o.Env, place.Env)
 	if o.JoinToken != "" {
-		n.env = append(slices.Clone(n.env), "JOIN_TOKEN="+o.JoinToken)
+		n.env = append(n.env, "JOIN_TOKEN="+o.JoinToken)
 	}
 	transport := &http.Transport{DisableKeepAlives: true}
 	if _, err := (identity.Login{JoinToken: o.JoinToken}).Prepare(transport); err != nil {
-		return nil, err
+		return err
 	}
-	n.operator = &http.Client{Timeout: probeTimeout, Transport: transport}
+	n.operator = &http.Client{Transport: transport}
 	if err := n.settle(place.Host, i, o); err != nil {
-		n.releasePorts()
-		return nil, err
+		return err
 	}
-	cl, err := client.New(client.Config{Endpoints: []string{n.HTTPAddr}, JoinToken: o.JoinToken, Timeout: statusTimeout, Dial: dialOnly(n.HTTPAddr)})
-	if err != nil {
-		n.releasePorts()
-		return nil, err
-	}
-	n.client = cl
-	return n, nil
+	n.client, err = client.New(client.Config{Endpoints: []string{n.HTTPAddr}, JoinToken: o.JoinToken, Timeout: statusTimeout, Dial: dialOnly(n.HTTPAddr)})
+	return err
 }
 
 // settle chooses the addresses of the node.
@@ -168,39 +180,81 @@ func (n *Node) commandLine() string {
 // node may not be ready to serve yet.
 func (n *Node) Start(ctx context.Context) error { return n.start(ctx, (*exec.Cmd).Start) }
 
-func (n *Node) start(ctx context.Context, launch func(*exec.Cmd) error) error {
+// errPortTaken is returned when another process took an address of the node
+// after it was released, but before the node used it.
+var errPortTaken = errors.New("an address of the node is in use")
+
+func (n *Node) start(ctx context.Context, start func(*exec.Cmd) error) error {
+	p, err := n.launch(start)
+	if err != nil {
+		return err
+	}
+	err = poll(ctx, p.Died, func() error { return n.probe(ctx, "/livez") })
+	if err == nil {
+		return nil
+	}
+	if died := n.died(); died != nil {
+		if strings.Contains(n.LogTail(), "address already in use") {
+			return fmt.Errorf("%w: %w", errPortTaken, died)
+		}
+		return died
+	}
+	return fmt.Errorf("start %s: not live: %w", n.ID, err)
+}
+
+// launch starts the node's process.
+func (n *Node) launch(start func(*exec.Cmd) error) (*Process, error) {
 	n.mu.Lock()
-	if n.process.running() {
-		n.mu.Unlock()
-		return fmt.Errorf("%s is running already", n.ID)
+	defer n.mu.Unlock()
+	if n.process.Running() {
+		return nil, fmt.Errorf("%s is running already", n.ID)
 	}
 	n.releasePorts()
-	p, err := startProcess(n.command, n.environment(), n.LogFile, launch)
-	n.process, n.wanted, n.started = p, err == nil, true
-	n.mu.Unlock()
+	n.clock = nil
+	p, err := startProcess(n.command, n.environment(), n.LogFile, start)
 	if err != nil {
-		return fmt.Errorf("start %s: %w", n.ID, err)
+		return nil, fmt.Errorf("start %s: %w", n.ID, err)
 	}
-	n.log.Info("started", "node", n.ID, "pid", p.pid())
-	return p.untilLive(ctx, n)
+	n.process = p
+	n.wanted = true
+	n.started = true
+	n.log.Info("started", "node", n.ID, "pid", p.PID())
+	return p, nil
+}
+
+// refusedWithin is how long a node may run that the cluster must refuse.
+const refusedWithin = 20 * time.Second
+
+// startRefused starts a node that must fail, and returns the end of its log.
+func (n *Node) startRefused(ctx context.Context) (log string, err error) {
+	if _, err := n.launch((*exec.Cmd).Start); err != nil {
+		return "", err
+	}
+	p := n.expectEnd()
+	ctx, cancel := context.WithTimeout(ctx, refusedWithin)
+	defer cancel()
+	if p.Wait(ctx) != nil || p.cmd.ProcessState.Success() {
+		return "", fmt.Errorf("%s was not refused: see %s", n.ID, n.LogFile)
+	}
+	return strings.TrimSpace(n.LogTail()), nil
 }
 
 // Answers reports whether a process answers at the node's HTTP address, also one that this
 // package has not started.
-func (n *Node) Answers(ctx context.Context) bool { return probe(ctx, n.HTTPAddr, "/livez") == nil }
+func (n *Node) Answers(ctx context.Context) bool { return n.probe(ctx, "/livez") == nil }
 
 // PID returns the process ID of the node, 0 if it is not running.
 func (n *Node) PID() int {
-	if p := n.current(); p.running() {
-		return p.pid()
+	if p := n.current(); p.Running() {
+		return p.PID()
 	}
 	return 0
 }
 
 // Running reports whether the node's process runs.
-func (n *Node) Running() bool { return n.current().running() }
+func (n *Node) Running() bool { return n.current().Running() }
 
-func (n *Node) current() *process {
+func (n *Node) current() *Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.process
@@ -210,10 +264,10 @@ func (n *Node) current() *process {
 func (n *Node) died() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.wanted || n.process.running() {
+	if !n.wanted || n.process.Running() {
 		return nil
 	}
-	return fmt.Errorf("%s ended by itself with exit code %d; the end of %s:\n%s", n.ID, n.process.exitCode(), n.LogFile, tail(n.LogFile))
+	return fmt.Errorf("%s ended by itself with %s", n.ID, n.process.outcome())
 }
 
 // watch waits until the running process ends by itself, or ctx ends. If the
@@ -223,38 +277,45 @@ func (n *Node) watch(ctx context.Context) {
 	if p == nil {
 		return
 	}
-	select {
-	case <-p.done:
-	case <-ctx.Done():
+	if p.Wait(ctx) != nil && p.Running() {
+		return
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.process == p && n.wanted && !p.running() {
+	if n.process == p && n.wanted {
 		n.wanted = false
-		n.log.Warn("ended by itself", "node", n.ID, "pid", p.pid(), "state", p.cmd.ProcessState.String(), "log", n.LogFile, "again", n.commandLine())
+		n.log.Warn("ended by itself", "node", n.ID, "pid", p.PID(), "state", p.cmd.ProcessState.String(), "log", n.LogFile, "again", n.commandLine())
 	}
 }
 
 // send sends a signal that does not end the process.
 func (n *Node) send(s syscall.Signal) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if !n.process.running() {
+	p := n.current()
+	if !p.Running() {
 		return fmt.Errorf("%s to %s: it is not running", s, n.ID)
 	}
-	n.process.signal(s)
 	n.log.Info(s.String(), "node", n.ID)
+	return n.signal(p, s)
+}
+
+// signal sends a signal to a process of the node, or to its container. It waits until SIGSTOP
+// has taken effect.
+func (n *Node) signal(p *Process, s syscall.Signal) error {
+	if n.container != nil {
+		return n.container.docker(signalCommands[s])
+	}
+	p.Signal(s)
+	if s == syscall.SIGSTOP {
+		AwaitStop(p.PID())
+	}
 	return nil
 }
 
-// end sends a signal that ends the process, and returns the process.
-func (n *Node) end(s syscall.Signal) *process {
+// expectEnd records that the end of the process is no failure, and returns the process.
+func (n *Node) expectEnd() *Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.process.running() {
-		n.wanted = false
-		n.process.signal(s)
-	}
+	n.wanted = false
 	return n.process
 }
 
@@ -265,13 +326,14 @@ func (n *Node) kill(ctx context.Context) error {
 	if !n.Running() {
 		return fmt.Errorf("kill %s: it is not running", n.ID)
 	}
-	p := n.end(syscall.SIGKILL)
-	select {
-	case <-p.done:
-	case <-ctx.Done():
-		return fmt.Errorf("kill %s: it has not ended yet: %w", n.ID, context.Cause(ctx))
+	p := n.expectEnd()
+	if err := n.signal(p, syscall.SIGKILL); err != nil {
+		return err
 	}
-	n.log.Info("killed", "node", n.ID, "pid", p.pid())
+	if err := p.Wait(ctx); err != nil {
+		return fmt.Errorf("kill %s: %w", n.ID, err)
+	}
+	n.log.Info("killed", "node", n.ID, "pid", p.PID())
 	return nil
 }
 
@@ -282,70 +344,39 @@ func (n *Node) stop(ctx context.Context) error {
 	if !n.Running() {
 		return nil
 	}
-	p := n.end(syscall.SIGTERM)
-	select {
-	case <-p.done:
-	case <-ctx.Done():
-		return fmt.Errorf("stop %s: still running: %w", n.ID, context.Cause(ctx))
+	p := n.expectEnd()
+	if err := n.signal(p, syscall.SIGTERM); err != nil {
+		return err
 	}
-	if code := p.exitCode(); code != 0 {
-		return fmt.Errorf("stop %s: exit code %d; the end of %s:\n%s", n.ID, code, n.LogFile, tail(n.LogFile))
+	if err := p.WaitSuccess(ctx); err != nil {
+		return fmt.Errorf("stop %s: %w", n.ID, err)
 	}
 	n.log.Info("stopped", "node", n.ID)
 	return nil
 }
 
-// leave waits until the process has ended by itself. A node ends with exit code
-// 0 after the cluster has removed it.
-func (n *Node) leave(ctx context.Context) error {
-	n.mu.Lock()
-	p := n.process
-	n.wanted = false
-	n.mu.Unlock()
-	if p == nil {
-		return fmt.Errorf("%s has never run", n.ID)
-	}
-	select {
-	case <-p.done:
-	case <-ctx.Done():
-		return fmt.Errorf("%s has not ended: %w", n.ID, context.Cause(ctx))
-	}
-	if code := p.exitCode(); code != 0 {
-		return fmt.Errorf("%s left with exit code %d; the end of %s:\n%s", n.ID, code, n.LogFile, tail(n.LogFile))
-	}
-	n.left.Store(true)
-	n.log.Info("left", "node", n.ID)
-	return nil
-}
-
-func (n *Node) wipe() error {
-	if n.Running() {
-		return fmt.Errorf("wipe %s: it is running", n.ID)
-	}
-	n.log.Info("wiped", "node", n.ID)
-	return os.RemoveAll(n.DataDir)
-}
-
 // HasLeft reports whether the node has left the cluster.
 func (n *Node) HasLeft() bool { return n.left.Load() }
 
-// endsWithin is how long release waits for a killed process, which may hang on
-// a disk that does not answer.
-const endsWithin = 30 * time.Second
-
 // release kills the process and releases everything that the node uses.
-func (n *Node) release() {
+func (n *Node) release() error {
+	var errs []error
 	if n.Running() {
-		select {
-		case <-n.killWithCompanion().done:
-		case <-time.After(endsWithin):
-			n.log.Warn("killed, but has not ended yet", "node", n.ID, "pid", n.PID())
-		}
+		errs = append(errs, n.killWithCompanion())
 	}
-	n.client.Close()
+	if n.client != nil {
+		n.client.Close()
+	}
+	if n.Delayer != nil {
+		errs = append(errs, n.Delayer.Close())
+	}
+	if n.Disk != nil {
+		errs = append(errs, n.Disk.Close())
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.releasePorts()
+	return errors.Join(errs...)
 }
 
 // releasePorts releases the reserved addresses. Call it with mu held.
@@ -358,17 +389,6 @@ func (n *Node) releasePorts() {
 
 // LogTail returns the end of the node's log.
 func (n *Node) LogTail() string { return tail(n.LogFile) }
-
-const tailBytes = 2 << 10
-
-// tail returns the end of a log file.
-func tail(path string) string {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return err.Error()
-	}
-	return string(b[max(0, len(b)-tailBytes):])
-}
 
 // dialOnly keeps a client on one node. While that is down, the client would otherwise return the status
 // of another member.

@@ -28,22 +28,9 @@ func (c *Cluster) Recover(ctx context.Context, i int, args ...string) (string, e
 // error unless the node ends because the survivors refuse it.
 func (c *Cluster) StartLost(ctx context.Context, i int) error {
 	n := c.Nodes()[i]
-	n.mu.Lock()
-	p, err := startProcess(n.command, n.environment(), n.LogFile, (*exec.Cmd).Start)
-	n.process, n.wanted = p, false
-	n.mu.Unlock()
-	if err != nil {
-		return err
+	log, err := n.startRefused(ctx)
+	if err == nil && !strings.Contains(log, "were recovered without "+n.ID) {
+		return fmt.Errorf("%s failed, but not as a lost node:\n%s", n.ID, log)
 	}
-	ctx, cancel := context.WithTimeout(ctx, refusedWithin)
-	defer cancel()
-	select {
-	case <-p.done:
-	case <-ctx.Done():
-		return fmt.Errorf("%s was not refused, and runs beside the recovered cluster: see %s", n.ID, n.LogFile)
-	}
-	if log := n.LogTail(); p.exitCode() == 0 || !strings.Contains(log, "were recovered without "+n.ID) {
-		return fmt.Errorf("%s ended with exit code %d, but not as a lost node:\n%s", n.ID, p.exitCode(), log)
-	}
-	return nil
+	return err
 }

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -33,8 +32,7 @@ type Valkey struct {
 
 type valkeyServer struct {
 	port, busPort string
-	logFile       string
-	process       *process
+	process       *Process
 	admin         *redis.Client
 }
 
@@ -90,7 +88,7 @@ func startValkeyServer(binary, dir string, clustered bool) (*valkeyServer, error
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	s := &valkeyServer{logFile: dir + ".log"}
+	s := new(valkeyServer)
 	for _, port := range []*string{&s.port, &s.busPort} {
 		l, err := holdPort(0, 0)
 		if err != nil {
@@ -110,7 +108,7 @@ func startValkeyServer(binary, dir string, clustered bool) (*valkeyServer, error
 		args = append(args, "--cluster-enabled", "yes", "--cluster-port", s.busPort)
 	}
 	var err error
-	s.process, err = startProcess(args, nil, s.logFile, (*exec.Cmd).Start)
+	s.process, err = startProcess(args, nil, dir+".log", (*exec.Cmd).Start)
 	if err != nil {
 		return nil, err
 	}
@@ -122,19 +120,10 @@ func (s *valkeyServer) addr() string { return net.JoinHostPort("127.0.0.1", s.po
 
 // retry calls try until it succeeds, the server ends, or ctx ends.
 func (s *valkeyServer) retry(ctx context.Context, try func() error) error {
-	for {
-		err := try()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-s.process.done:
-			return fmt.Errorf("a server ended by itself; the end of %s:\n%s", s.logFile, tail(s.logFile))
-		case <-ctx.Done():
-			return fmt.Errorf("%s: %w (%w)", s.addr(), err, context.Cause(ctx))
-		case <-time.After(pollInterval):
-		}
+	if err := poll(ctx, s.process.Died, try); err != nil {
+		return fmt.Errorf("%s: %w", s.addr(), err)
 	}
+	return nil
 }
 
 // listens returns nil if server i accepts connections.

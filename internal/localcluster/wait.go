@@ -4,11 +4,37 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
+
+const pollInterval = 50 * time.Millisecond
+
+// poll calls try until it returns nil or ctx ends. It fails at once when died, if not nil, returns an error.
+func poll(ctx context.Context, died, try func() error) error {
+	var reason error
+	for {
+		if died != nil {
+			if err := died(); err != nil {
+				return err
+			}
+		}
+		err := try()
+		if err == nil {
+			return nil
+		}
+		if reason == nil || ctx.Err() == nil { // an attempt that ctx has cut short explains nothing
+			reason = err
+		}
+		if sleep.For(ctx, pollInterval) != nil {
+			return fmt.Errorf("%w (%w)", reason, context.Cause(ctx))
+		}
+	}
+}
 
 // goal is a state of the cluster to wait for.
 type goal struct {
@@ -43,8 +69,8 @@ func (c *Cluster) WaitBalanced(ctx context.Context) error { return c.wait(ctx, b
 // WaitEven waits until no primary moves any more. First no node may have more than its share,
 // which shows that the plan includes all nodes.
 func (c *Cluster) WaitEven(ctx context.Context) error {
-	for {
-		if err := c.WaitInSync(ctx); err != nil {
+	err := poll(ctx, c.died, func() error {
+		if err := c.missing(ctx, inSync); err != nil {
 			return err
 		}
 		status, err := c.Status(ctx)
@@ -52,36 +78,23 @@ func (c *Cluster) WaitEven(ctx context.Context) error {
 			return err
 		}
 		_, led, err := c.Busiest(status)
-		if err != nil {
-			return err
+		if nodes := len(c.Nodes()); led > (len(status.Partitions)+nodes-1)/nodes {
+			return fmt.Errorf("one node is still the primary of %d partitions", led)
 		}
-		if nodes := len(c.Nodes()); led <= (len(status.Partitions)+nodes-1)/nodes {
-			return c.WaitBalanced(ctx)
-		}
-		if sleep.For(ctx, pollInterval) != nil {
-			return fmt.Errorf("one node is still the primary of %d partitions: %w", led, context.Cause(ctx))
-		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
+	return c.WaitBalanced(ctx)
 }
 
 // wait waits for a goal. It fails at once when a node ends by itself.
 func (c *Cluster) wait(ctx context.Context, g goal) error {
-	var missing error
-	for {
-		if err := c.died(); err != nil {
-			return err
-		}
-		now := c.missing(ctx, g)
-		if now == nil {
-			return nil
-		}
-		if missing == nil || ctx.Err() == nil {
-			missing = now
-		}
-		if sleep.For(ctx, pollInterval) != nil {
-			return fmt.Errorf("cluster not %s: %w (%w)", g.name, missing, context.Cause(ctx))
-		}
+	if err := poll(ctx, c.died, func() error { return c.missing(ctx, g) }); err != nil {
+		return fmt.Errorf("cluster not %s: %w", g.name, err)
 	}
+	return nil
 }
 
 func (c *Cluster) died() error {
@@ -105,7 +118,7 @@ func (c *Cluster) missing(ctx context.Context, g goal) error {
 		}
 	}
 	for _, n := range running {
-		if err := probe(ctx, n.HTTPAddr, "/readyz"); err != nil {
+		if err := n.probe(ctx, "/readyz"); err != nil {
 			return err
 		}
 		status, err := n.client.Status(ctx)
@@ -136,7 +149,7 @@ func missingMoves(ctx context.Context, n *Node) error {
 	var stats struct {
 		Moving int `json:"moving"`
 	}
-	if err := get(ctx, n.operator, n.HTTPAddr, "/partitions/stats", &stats); err != nil {
+	if err := n.call(ctx, http.MethodGet, "/partitions/stats", "", &stats); err != nil {
 		return err
 	}
 	if stats.Moving > 0 {
@@ -158,7 +171,7 @@ func missingVoters(ctx context.Context, n *Node, status *client.Status) error {
 			Voter bool   `json:"voter"`
 		} `json:"servers"`
 	}
-	if err := get(ctx, n.operator, n.HTTPAddr, "/consensus/stats", &consensus); err != nil {
+	if err := n.call(ctx, http.MethodGet, "/consensus/stats", "", &consensus); err != nil {
 		return err
 	}
 	voters := 0

@@ -15,7 +15,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
+	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
@@ -47,7 +49,7 @@ type testbed struct {
 	t   *testing.T
 	ctx context.Context
 	// processes is nil for an application on NewDB.
-	processes *driver.Processes
+	processes *driver.Real
 	// open returns a target that sends its requests only to the endpoints.
 	open func(t *testing.T, endpoints []string) target.Target
 	rate float64
@@ -61,7 +63,7 @@ type testbed struct {
 // startKVTestbed gives each node its own disk and network namespace, as far as this machine can.
 func startKVTestbed(t *testing.T, ctx context.Context) *testbed {
 	t.Helper()
-	p := harness.StartFaultable(t, ctx, driver.Options{DelayableDisks: true, Namespaces: driver.NamespacesLack(ctx) == ""})
+	p := harness.StartFaultable(t, ctx, localcluster.Options{DelayableDisks: filefault.Lacks() == "", Namespaces: wire.Lacks(ctx) == ""})
 	return &testbed{Cluster: p.Cluster(), t: t, ctx: ctx, processes: p, open: openHTTP, rate: kvRate}
 }
 
@@ -142,7 +144,7 @@ var (
 		}.Start(b.t)
 	}}
 	lowOnSpace = nodeFault{"340 MiB free", func(b *testbed) func() {
-		b.skipWithout(nemesis.Filling)
+		b.skipWithout(nemesis.OwnDisks)
 		must(b.t, "fill", b.processes.Fill(b.victim.ID, 340<<20))
 		return func() { must(b.t, "free", b.processes.Free(b.victim.ID)) }
 	}}
@@ -157,25 +159,19 @@ var (
 	}}
 	slowLinks = nodeFault{"slow links", func(b *testbed) func() {
 		b.skipWithout(nemesis.Shaping)
-		for _, n := range b.others {
-			links := []nemesis.Link{{From: n.ID, To: b.victim.ID}, {From: b.victim.ID, To: n.ID}}
-			must(b.t, "shape", b.processes.Shape(nemesis.Shape{Delay: 50 * time.Millisecond}, links...))
-		}
+		must(b.t, "shape", b.Shape(wire.Shape{Delay: 50 * time.Millisecond}, []*localcluster.Node{b.victim}, b.others))
 		return b.mend
 	}}
 	narrowLinks = nodeFault{"1 Mbit inbound", func(b *testbed) func() {
 		b.skipWithout(nemesis.Shaping)
 		for _, n := range b.others {
-			must(b.t, "throttle", b.processes.Throttle(1e6/8/len(b.others), nemesis.Link{From: n.ID, To: b.victim.ID}))
+			must(b.t, "throttle", b.Network.Shape(n.ID, b.victim.ID, wire.Shape{Rate: 1e6 / 8 / len(b.others)}))
 		}
 		return b.mend
 	}}
 )
 
-func (b *testbed) mend() {
-	_, err := b.processes.Mend()
-	must(b.t, "mend", err)
-}
+func (b *testbed) mend() { b.Network.Mend() }
 
 // storageFault returns a fault of the application boltcache, which looks for a file with that name.
 func storageFault(name string) nodeFault {

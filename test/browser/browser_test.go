@@ -15,6 +15,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 var screenshots = flag.String("screenshots", "", "directory for pictures of the console")
@@ -30,7 +31,7 @@ func browser(t *testing.T, ctx context.Context, url string) context.Context {
 		}
 	}
 	if program == "" {
-		t.Skip("Chromium is not installed")
+		need.Missing(t, "Chromium is not installed")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.NoSandbox, chromedp.IgnoreCertErrors, chromedp.WindowSize(1280, 900))
 	options = append(options, chromedp.StartTimeout(2*time.Minute)) // a busy machine needs more than the default

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -138,17 +137,14 @@ func TestConsoleNeedsAUser(t *testing.T) {
 	short.Skip(t)
 	ctx := harness.Within(t, 4*time.Minute)
 	c, joinToken := harness.StartSecure(t, ctx, kvnode)
-	user := exec.CommandContext(ctx, kvctl, "user", "create", "ann", "--role", "read-only", "--prefix", "user:", "--endpoints", c.Nodes()[0].HTTPAddr)
-	user.Env = []string{"JOIN_TOKEN=" + joinToken, harness.PromptExit}
-	created, err := user.Output()
-	must(t, "create a user", err)
+	created := harness.Kvctl{Endpoints: c.Endpoints(), Token: joinToken}.Run(t, ctx, "user", "create", "ann", "--role", "read-only", "--prefix", "user:")
 	page := browser(t, ctx, "https://"+c.Nodes()[0].HTTPAddr)
 	login := func(secret string) {
 		sees(t, page, "#login[open]", "kvctl user create")
 		must(t, "log in", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#login [name=token]"), secret), chromedp.Click(chromedp.CSS("#login .do"))))
 	}
 	login("wrong")
-	login(strings.TrimSpace(string(created)))
+	login(created)
 	sees(t, page, "#summary", "Healthy: 4 partitions available")
 	press(t, page, `[data-action="Drain… node-3"]`)
 	sees(t, page, "#refusal", "ann")

@@ -76,11 +76,7 @@ func (a *libraryApp) kvctl(ctx context.Context, args ...string) string {
 }
 
 func (a *libraryApp) tryKvctl(ctx context.Context, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, kvctl, append(args, "--endpoints", a.nodes[0].Self().IP)...)
-	cmd.Env = []string{"JOIN_TOKEN=" + a.token, harness.PromptExit}
-	cmd.Stderr = a.t.Output()
-	out, err := cmd.Output()
-	return strings.TrimSpace(string(out)), err
+	return harness.Kvctl{Endpoints: []string{a.nodes[0].Self().IP}, Token: a.token}.Try(a.t, ctx, args...)
 }
 
 func keepCopying(end <-chan struct{}) { <-end }

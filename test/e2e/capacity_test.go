@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"net"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -13,7 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/disk"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -73,23 +72,14 @@ func TestCapacityWarnsBeforeTheDiskIsFull(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	ctx := harness.Within(t, 2*time.Minute)
-	if why := disk.Lacks(ctx); why != "" {
-		t.Skip(why)
-	}
-	const size = 1 << 30
-	d, err := disk.New(ctx, filepath.Join(t.TempDir(), "disk"), disk.ImageDir(t.TempDir(), size), size)
-	must(t, "create a disk", err)
-	t.Cleanup(func() { must(t, "remove the disk", d.Close()) })
-	c := harness.NewCluster(t, 1, "REPLICATION_FACTOR=1", "PARTITION_COUNT=1")
+	c := harness.Start(t, ctx, localcluster.Options{Nodes: 1, Dir: t.TempDir(), Env: []string{"PARTITION_COUNT=1"}, OwnDisks: true})
 	n := c.Nodes()[0]
-	n.DataDir = filepath.Join(d.Dir, "node")
-	must(t, "start", n.Start(ctx))
 	must(t, "wait", c.WaitInSync(ctx))
 	if got := harness.Ctl(t, ctx, c, "status"); strings.Contains(got, "filling up") {
 		t.Errorf("with an empty disk, the status is:\n%s", got)
 	}
 
-	must(t, "fill", d.Fill(500<<20))
+	must(t, "fill", n.Disk.Fill(500<<20))
 	harness.Ctl(t, ctx, c, "set", "key", "still accepted")
 	if got := harness.Ctl(t, ctx, c, "status"); !strings.Contains(got, "MiB LOW") || !strings.Contains(got, "the disk is filling up") {
 		t.Errorf("with 500 MiB free, the status is:\n%s", got)

@@ -51,8 +51,7 @@ func (s *clockStory) restart(nodes ahead) {
 	}
 	for i, n := range s.Nodes() {
 		if by, ok := nodes[i]; ok {
-			_, err := n.StartAhead(s.ctx, by)
-			must(s.t, "start", err)
+			must(s.t, "start", n.StartAhead(s.ctx, by))
 		}
 	}
 	must(s.t, "wait", s.WaitInSync(s.ctx))

@@ -43,11 +43,9 @@ func TestStarvedNodeLosesItsRolesAndGetsThemBack(t *testing.T) {
 	ctx := harness.Within(t, 4*time.Minute)
 	c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=3")
 	must(t, "wait", c.WaitEven(ctx))
-	before, err := c.Status(ctx)
-	must(t, "status", err)
-	starved := before.Leader
-	i, err := c.Index(starved)
+	i, err := c.Leader(ctx)
 	must(t, "leader", err)
+	starved := c.Nodes()[i].ID
 	other := (i + 1) % 3
 	kv := harness.ClientOf(t, c, other)
 

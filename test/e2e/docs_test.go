@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
@@ -49,7 +50,7 @@ func commandsIn(t *testing.T, file string) (commands []string) {
 func runCommandsOfTheDocumentation(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
 	addresses := strings.NewReplacer("bin/kvctl", kvctl, "curl ", "curl --fail-with-body --silent --show-error ",
 		"localhost:8080", c.Nodes()[0].HTTPAddr, "localhost:8081", c.Nodes()[1].HTTPAddr, "localhost:8082", c.Nodes()[2].HTTPAddr)
-	_, noCurl := exec.LookPath("curl")
+	need.Program(t, "curl")
 	run, dir := 0, t.TempDir()
 	for _, page := range []string{
 		"reference/kvctl", "reference/http", "store/keys", "store/scans", "store/locks", "store/transactions",
@@ -61,9 +62,6 @@ func runCommandsOfTheDocumentation(t *testing.T, ctx context.Context, c *localcl
 				if strings.Contains(command, other) {
 					continue commands
 				}
-			}
-			if noCurl != nil && strings.HasPrefix(command, "curl") {
-				continue
 			}
 			sh := exec.CommandContext(ctx, "sh", "-c", addresses.Replace(command))
 			sh.Dir = dir

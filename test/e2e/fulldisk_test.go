@@ -13,8 +13,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
-	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
@@ -28,13 +26,11 @@ import (
 // and a write beyond it fails.
 
 // startOnOwnDisks starts a cluster in which each node has a file system of its own.
-func startOnOwnDisks(t *testing.T, ctx context.Context, nodes int, env ...string) *driver.Processes {
+func startOnOwnDisks(t *testing.T, ctx context.Context, nodes int, env ...string) *localcluster.Cluster {
 	t.Helper()
-	p := harness.StartFaultable(t, ctx, driver.Options{Nodes: nodes, Env: append(env, littleLog)})
-	if why := p.Lacks(nemesis.Filling); why != "" {
-		t.Skip(why)
-	}
-	return p
+	c := harness.Start(t, ctx, localcluster.Options{Nodes: nodes, Dir: t.TempDir(), Env: append(env, littleLog), OwnDisks: true})
+	must(t, "wait", c.WaitInSync(ctx))
+	return c
 }
 
 // awaitCopy waits until a node receives a copy that matches, and returns it.
@@ -61,18 +57,16 @@ func TestCopyOutlastsADiskWithoutAFreeByte(t *testing.T) {
 	t.Parallel()
 	short.Heavy(t)
 	const (
-		newcomer       = 3
 		partitions     = 4
 		partitionBytes = 8 << 20
 	)
 	ctx := harness.Within(t, 4*time.Minute)
-	p := startOnOwnDisks(t, ctx, 3, fmt.Sprint("PARTITION_COUNT=", partitions))
-	c := p.Cluster()
+	c := startOnOwnDisks(t, ctx, 3, fmt.Sprint("PARTITION_COUNT=", partitions))
 	cl := harness.ClientOf(t, c, 0)
 	setBlobs(t, ctx, cl, partitions*partitionBytes/blobBytes)
 	throttle(t, ctx, c, 1<<20)
 	underLoad(t, ctx, c, func() {
-		id, err := p.Join(ctx)
+		newcomer, err := c.Join(ctx)
 		must(t, "join", err)
 		node := c.Nodes()[newcomer]
 		pid := node.PID()
@@ -81,20 +75,20 @@ func TestCopyOutlastsADiskWithoutAFreeByte(t *testing.T) {
 			return now.Partition == m.Partition && strings.Contains(now.Waiting, "space")
 		}
 		for _, left := range []int64{450 << 20, 0} {
-			must(t, "fill", p.Fill(id, left))
+			must(t, "fill", node.Disk.Fill(left))
 			began := awaitCopy(t, ctx, node, "waits for space", waits)
 			awaitCopy(t, ctx, node, "still waits", func(now api.Migration) bool { return waits(now) && now.Seconds > began.Seconds+2 })
 		}
-		must(t, "free", p.Free(id))
+		must(t, "free", node.Disk.Free())
 		throttle(t, ctx, c, 0)
 		harness.WaitBalanced(t, ctx, c)
 		if node.PID() != pid {
-			t.Errorf("%s was restarted in the meantime", id)
+			t.Errorf("%s was restarted in the meantime", node.ID)
 		}
 		for _, found := range check.Copies(ctx, cl, partitions) {
 			t.Error(found)
 		}
-		harness.Ctl(t, ctx, c, "node", "decommission", id)
+		harness.Ctl(t, ctx, c, "node", "decommission", node.ID)
 		must(t, "leave", c.Left(ctx, newcomer))
 	})
 }
@@ -107,24 +101,24 @@ func TestDrainFreesADiskThatWritesHaveFilled(t *testing.T) {
 	harness.TakeTurn(t)
 	const room = 200 << 20
 	ctx := harness.Within(t, 4*time.Minute)
-	p := startOnOwnDisks(t, ctx, 4)
-	node := p.Cluster().Nodes()[0]
+	c := startOnOwnDisks(t, ctx, 4)
+	node := c.Nodes()[0]
 	free := func() uint64 {
 		free, err := durable.OS.Free(node.DataDir)
 		must(t, "free space", err)
 		return free
 	}
-	cl, err := client.New(client.Config{Endpoints: p.Endpoints(), Timeout: 5 * time.Second})
+	cl, err := client.New(client.Config{Endpoints: c.Endpoints(), Timeout: 5 * time.Second})
 	must(t, "client", err)
 	defer cl.Close()
-	harness.WaitBalanced(t, ctx, p.Cluster())
-	harness.Ctl(t, ctx, p.Cluster(), "migration", "pause") // or the node would shed its replicas in time
-	must(t, "fill", p.Fill(node.ID, engine.WriteReserve+room))
+	harness.WaitBalanced(t, ctx, c)
+	harness.Ctl(t, ctx, c, "migration", "pause") // or the node would shed its replicas in time
+	must(t, "fill", node.Disk.Fill(engine.WriteReserve+room))
 	must(t, "write", writeUntil(ctx, cl, func() bool { return free() < engine.WriteReserve }))
 
 	want := free() + room/2
-	harness.Ctl(t, ctx, p.Cluster(), "migration", "resume")
-	must(t, "drain", p.Drain(ctx, node.ID))
+	harness.Ctl(t, ctx, c, "migration", "resume")
+	must(t, "drain", c.Drain(ctx, 0))
 	await.Within(t, 2*time.Minute, "free space", func() error {
 		if got := free(); got < want {
 			return fmt.Errorf("%d MiB are free, want %d", got>>20, want>>20)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -148,9 +149,7 @@ func (q *lockQueue) primary() int {
 // checkLockQueue lets other programs wait for locks. The locks have a time to live of an hour, so a
 // grant that goes astray ends the test.
 func checkLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip(err)
-	}
+	need.Program(t, "curl")
 	t.Run("all kinds of clients on all nodes keep their order", func(t *testing.T) {
 		q := newLockQueue(t, ctx, c, "order")
 		for node := range 3 {

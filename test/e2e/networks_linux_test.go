@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
@@ -17,25 +18,22 @@ import (
 func TestClientsFromTheDefaultGateway(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	needPrograms(t, "redis-cli")
+	need.Program(t, "redis-cli")
 	ctx := harness.Within(t, 2*time.Minute)
-	network := harness.NewNetwork(t, ctx)
 	c := harness.New(t, localcluster.Options{
-		Nodes: 2, JoinToken: identity.NewToken(),
+		Nodes: 2, Namespaces: true, JoinToken: identity.NewToken(),
 		Env: []string{"ANONYMOUS=true", "PARTITION_COUNT=4", "REPLICATION_FACTOR=2"},
 		Place: func(id string) (localcluster.Place, error) {
-			host, enter, err := network.Attach(ctx, id)
-			must(t, "attach", err)
-			out, err := runWith(ctx, nil, "ip", "-n", filepath.Base(network.Namespace(id)), "route", "add", "default", "via", network.HostAddress())
-			must(t, "route: "+out, err)
-			if id == "node-1" {
-				enter = append(enter, "env", "HOST_NAMES=127.0.0.1")
+			if id != "node-1" {
+				return localcluster.Place{}, nil
 			}
-			return localcluster.Place{Host: host, Enter: enter}, nil
+			return localcluster.Place{Env: []string{"HOST_NAMES=127.0.0.1"}}, nil
 		},
 	})
 	var published []string
 	for _, n := range c.Nodes() {
+		out, err := runWith(ctx, nil, "ip", "-n", filepath.Base(c.Network.Namespace(n.ID)), "route", "add", "default", "via", c.Network.HostAddress())
+		must(t, "route: "+out, err)
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, "listen", err)
 		host, _, _ := net.SplitHostPort(n.HTTPAddr)

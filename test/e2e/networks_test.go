@@ -25,21 +25,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kubernetes"
 )
-
-// needPrograms skips the test if a program is not installed.
-func needPrograms(t *testing.T, programs ...string) {
-	t.Helper()
-	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(program, "is not installed")
-		}
-	}
-}
 
 // runWith runs a program with only these environment variables, and returns all its output.
 func runWith(ctx context.Context, env []string, program string, args ...string) (string, error) {
@@ -70,7 +61,8 @@ func curlAs(ctx context.Context, n *localcluster.Node, name, ca string) (string,
 func TestCertificatesForRealClients(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	needPrograms(t, "curl", "redis-cli")
+	need.Program(t, "curl")
+	need.Program(t, "redis-cli")
 	ctx := harness.Within(t, 2*time.Minute)
 	file, old, next := filepath.Join(t.TempDir(), "token"), identity.NewToken(), identity.NewToken()
 	must(t, "write", os.WriteFile(file, []byte(old), 0o600))
@@ -160,10 +152,10 @@ func useAllSlots(t *testing.T, ctx context.Context, addr string, config *tls.Con
 func TestClusterOnIPv6(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	needPrograms(t, "redis-cli")
+	need.Program(t, "redis-cli")
 	probe, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
-		t.Skip(err)
+		need.Missing(t, "no IPv6 on the loopback interface: %v", err)
 	}
 	must(t, "close", probe.Close())
 	ctx := harness.Within(t, 2*time.Minute)
@@ -209,10 +201,10 @@ func balance(t *testing.T, l net.Listener, to ...string) {
 func TestClusterBehindALoadBalancer(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	needPrograms(t, "redis-cli")
+	need.Program(t, "redis-cli")
 	front, err := net.Listen("tcp", "127.0.0.7:0")
 	if err != nil {
-		t.Skip(err)
+		need.Missing(t, "no second loopback address: %v", err)
 	}
 	ctx, token := harness.Within(t, 2*time.Minute), identity.NewToken()
 	c := harness.Start(t, ctx, localcluster.Options{

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -80,8 +79,7 @@ func (a *application) awaitTimers() {
 }
 
 func (a *application) kvctl(args ...string) {
-	out, err := exec.CommandContext(a.t.Context(), kvctl, append(args, "--endpoints", strings.Join(a.addrs, ","))...).CombinedOutput()
-	must(a.t, string(out), err)
+	harness.Kvctl{Endpoints: a.addrs}.Run(a.t, a.t.Context(), args...)
 }
 
 // kvctl copies a bank with transfers that are under way. Each arrives once in the new cluster, also

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -68,11 +67,7 @@ func recoverOneOfThree(t *testing.T, program string) {
 	c, token := harness.StartSecure(t, ctx, program)
 	survivor := c.Nodes()[2]
 	ctl := func(args string) string {
-		cmd := exec.CommandContext(ctx, kvctl, strings.Fields(args)...)
-		cmd.Env, cmd.Stderr = []string{"KVCTL_ENDPOINTS=" + survivor.HTTPAddr, "JOIN_TOKEN=" + token}, t.Output()
-		out, err := cmd.Output()
-		must(t, args, err)
-		return strings.TrimSpace(string(out))
+		return harness.Kvctl{Endpoints: []string{survivor.HTTPAddr}, Token: token}.Run(t, ctx, strings.Fields(args)...)
 	}
 	login := ctl("user create app")
 	cl, err := client.New(client.Config{Endpoints: []string{survivor.HTTPAddr}, Token: login, Timeout: time.Minute})
@@ -84,7 +79,7 @@ func recoverOneOfThree(t *testing.T, program string) {
 		must(t, "unlock", lock.Unlock(ctx))
 		return lock.Token
 	}
-	ctl("cluster wait --for balanced --timeout 1m")
+	ctl("cluster wait --for balanced")
 	setAll(t, ctx, cl, "key", "before")
 	oldToken := lockToken()
 	_, err = cl.SetWith(ctx, "brief", []byte("value"), client.SetOptions{TTL: time.Second})
@@ -122,7 +117,7 @@ func recoverOneOfThree(t *testing.T, program string) {
 		must(t, "start", c.Restart(ctx, i))
 	}
 	must(t, "wait", c.WaitInSync(ctx))
-	ctl("cluster wait --for balanced --timeout 1m")
+	ctl("cluster wait --for balanced")
 	setAll(t, ctx, cl, "new", "after")
 	wantAll(t, ctx, cl, "key", "before")
 	ctl("partition verify --all")
@@ -138,10 +133,7 @@ func TestTwoOfFiveAreRecovered(t *testing.T) {
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.StartCluster(t, ctx, 5, "PARTITION_COUNT=8")
 	cl := harness.ClientOf(t, c, 4)
-	ctl := func(args ...string) {
-		out, err := exec.CommandContext(ctx, kvctl, append(args, "--timeout", "1m", "--endpoints", c.Nodes()[4].HTTPAddr)...).CombinedOutput()
-		must(t, fmt.Sprintf("kvctl %v: %s", args, out), err)
-	}
+	ctl := func(args ...string) { harness.Kvctl{Endpoints: c.Endpoints()[4:]}.Run(t, ctx, args...) }
 	ctl("cluster", "wait", "--for", "balanced")
 	setAll(t, ctx, cl, "key", "old")
 	status, err := cl.Status(ctx)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os/exec"
 	"sync"
 	"testing"
 	"time"
@@ -22,8 +21,7 @@ func TestRecoveryReportsAndFreesTheKeysOfALostDecision(t *testing.T) {
 	t.Parallel()
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=3", "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")
-	out, err := exec.CommandContext(ctx, kvctl, "cluster", "wait", "--for", "balanced", "--timeout", "1m", "--endpoints", c.Endpoints()[0]).CombinedOutput()
-	must(t, string(out), err)
+	harness.WaitBalanced(t, ctx, c)
 	status, err := c.Status(ctx)
 	must(t, "status", err)
 	survivor, err := c.Index(status.Partitions[0].Primary)

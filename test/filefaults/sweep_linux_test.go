@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -216,9 +217,7 @@ var sweepClusters = map[int]int{1: 6, 3: 2}
 // may go on, rebuild its copy, or end and be started again. It must lose nothing.
 func TestFileFaults(t *testing.T) {
 	short.Heavy(t)
-	if why := filefault.Lacks(); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, filefault.Lacks())
 	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	var (
 		seen     sync.Map

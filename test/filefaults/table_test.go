@@ -63,13 +63,13 @@ func TestFailedTable(t *testing.T) {
 			f, err := failedtable.Inject(ctx, c, 0, cl, smallKeyBytes)
 			must(t, "fail a table", err)
 
-			b, dir := harness.Backups{T: t, Ctx: ctx}, t.TempDir()
+			dir := t.TempDir()
 			must(t, "back up", f.Supervise(ctx, func(context.Context) error {
-				_, err := b.Kvctl(c, []string{"backup", dir})
+				_, err := harness.Kvctl{Endpoints: c.Endpoints()}.Try(t, ctx, "backup", dir)
 				return err
 			}))
 			restored := harness.StartCluster(t, ctx, 1, "PARTITION_COUNT=1")
-			b.Run(restored, "restore", dir)
+			harness.Ctl(t, ctx, restored, "restore", dir)
 			wantIncrements(t, ctx, harness.ClientOf(t, restored, 0), f.Counters)
 
 			must(t, "read back", f.ReadBack(ctx))

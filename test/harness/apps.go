@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
@@ -23,41 +25,47 @@ type App struct {
 	// Dir is the working directory, and Addr the HTTP address.
 	Dir, Addr string
 
-	t   *testing.T
-	env []string
-	cmd *exec.Cmd
+	t       *testing.T
+	env     []string
+	logFile string
+	process *localcluster.Process
+	// ended is set from End until the next Start.
+	ended bool
 }
 
 // Start starts the process. It does not wait until the process listens.
 func (n *App) Start() {
 	n.t.Helper()
-	n.cmd = exec.Command(n.Binary)
+	cmd := exec.Command(n.Binary)
 	// The first node lists only itself, so that it creates the cluster alone. The example of
 	// one release needs an empty list for that. The other nodes have their own in n.env.
 	alone := "JOIN_ADDR=" + n.Addr
 	if strings.Contains(n.Binary, filepath.Join("releases", release.Protocol1)) {
 		alone = "JOIN_ADDR="
 	}
-	n.cmd.Dir, n.cmd.Env, n.cmd.Stderr = n.Dir, append(append(os.Environ(), alone), n.env...), n.t.Output()
-	if err := n.cmd.Start(); err != nil {
-		n.t.Fatal(err)
-	}
+	cmd.Dir = n.Dir
+	cmd.Env = append(append(os.Environ(), alone), n.env...)
+	var err error
+	n.process, err = localcluster.Launch(cmd, n.logFile, (*exec.Cmd).Start)
+	must(n.t, "start "+n.Binary, err)
+	n.ended = false
 }
 
 // End ends the process. After SIGTERM it must end without an error.
 func (n *App) End(signal syscall.Signal) {
 	n.t.Helper()
-	if n.cmd == nil || n.cmd.ProcessState != nil {
+	if n.ended {
 		return
 	}
-	_ = n.cmd.Process.Signal(signal)
-	if err := n.cmd.Wait(); err != nil && signal == syscall.SIGTERM {
+	n.ended = true
+	n.process.Signal(signal)
+	if err := n.process.WaitSuccess(context.Background()); err != nil && signal == syscall.SIGTERM {
 		n.t.Errorf("%s: %v", n.Addr, err)
 	}
 }
 
 // PID returns the process ID of the last start.
-func (n *App) PID() int { return n.cmd.Process.Pid }
+func (n *App) PID() int { return n.process.PID() }
 
 // Test returns the test to which the process belongs.
 func (n *App) Test() *testing.T { return n.t }
@@ -65,14 +73,20 @@ func (n *App) Test() *testing.T { return n.t }
 // AddApp starts one more node, which joins the given ones.
 func AddApp(t *testing.T, nodes []*App, binary string, env ...string) []*App {
 	t.Helper()
-	n := &App{t: t, Binary: binary, Dir: NodesDir(t), Addr: freeport.Addr(t)}
+	n := &App{t: t, Binary: binary, Dir: NodesDir(t), Addr: freeport.Addr(t), logFile: filepath.Join(t.TempDir(), "app.log")}
 	n.env = []string{fmt.Sprintf("NODE_ID=node-%d", len(nodes)+1), "HTTP_ADDR=" + n.Addr, "RAFT_ADDR=" + freeport.Addr(t)}
 	n.env = append(n.env, env...)
 	if len(nodes) > 0 {
 		n.env = append(n.env, "JOIN_ADDR="+nodes[0].Addr)
 	}
 	n.Start()
-	t.Cleanup(func() { n.End(syscall.SIGKILL) })
+	t.Cleanup(func() {
+		n.End(syscall.SIGKILL)
+		if t.Failed() {
+			log, _ := os.ReadFile(n.logFile) // Start has created it
+			t.Logf("the log of %s:\n%s", n.Addr, log)
+		}
+	})
 	return append(nodes, n)
 }
 

@@ -4,9 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -50,17 +48,6 @@ func Request(t *testing.T, ctx context.Context, method, url string, body io.Read
 	b, err := io.ReadAll(resp.Body)
 	must(t, "read the answer", err)
 	return Answer{resp.StatusCode, resp.Header, string(b)}
-}
-
-// Ctl runs kvctl and returns its output.
-func Ctl(t *testing.T, ctx context.Context, c *localcluster.Cluster, args ...string) string {
-	t.Helper()
-	args = append(args, "--endpoints", strings.Join(c.Endpoints(), ","), "--timeout", "2m")
-	out, err := exec.CommandContext(ctx, Program(t, "kvctl"), args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("kvctl %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return string(out)
 }
 
 // TargetOf returns the cluster as a target for a load. It uses the Go client with all nodes.

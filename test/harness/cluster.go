@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 // Within returns a context with a timeout for the test.
@@ -42,6 +43,7 @@ func Start(t *testing.T, ctx context.Context, o localcluster.Options) *localclus
 
 func withDefaults(t *testing.T, o localcluster.Options) localcluster.Options {
 	t.Helper()
+	need.Met(t, o.Lacks(t.Context()))
 	if o.Binary == "" {
 		o.Binary = Program(t, "kvnode")
 	}
@@ -54,7 +56,9 @@ func withDefaults(t *testing.T, o localcluster.Options) localcluster.Options {
 
 func closeWithTest(t *testing.T, c *localcluster.Cluster) {
 	t.Cleanup(func() {
-		c.Close()
+		if err := c.Remove(); err != nil {
+			t.Errorf("remove the cluster: %v", err)
+		}
 		LogIfFailed(t, c)
 	})
 }
@@ -84,20 +88,13 @@ func StartCluster(t *testing.T, ctx context.Context, nodes int, env ...string) *
 
 // StartFaultable starts a cluster with the driver of the load tester, which can inject all its faults.
 // It is removed like that of [New].
-func StartFaultable(t *testing.T, ctx context.Context, o driver.Options) *driver.Processes {
+func StartFaultable(t *testing.T, ctx context.Context, o localcluster.Options) *driver.Real {
 	t.Helper()
-	if o.Binary == "" {
-		o.Binary = Program(t, "kvnode")
-	}
 	o.Dir = t.TempDir()
-	o.Env = slices.Concat(o.Env, Env)
-	p, err := driver.Start(ctx, o)
+	d, err := driver.Start(ctx, withDefaults(t, o))
 	must(t, "start the cluster", err)
-	t.Cleanup(func() {
-		must(t, "close the cluster", p.Close())
-		LogIfFailed(t, p.Cluster())
-	})
-	return p
+	closeWithTest(t, d.Cluster())
+	return d
 }
 
 func must(t *testing.T, what string, err error) {
@@ -117,9 +114,8 @@ func WaitBalanced(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
 // Join adds a node to the cluster, and returns its index.
 func Join(t *testing.T, ctx context.Context, c *localcluster.Cluster) int {
 	t.Helper()
-	i, err := c.Add()
+	i, err := c.Join(ctx)
 	must(t, "add a node", err)
-	must(t, "start", c.Restart(ctx, i))
 	must(t, "wait", c.WaitReady(ctx))
 	return i
 }

@@ -1,5 +1,6 @@
-// Package harness starts real processes for the system tests and benchmarks, and talks to them.
-// Its functions fail the test after an error, and remove what they started when the test ends.
+// Package harness adapts package localcluster to the system tests and benchmarks, and talks to the nodes.
+// Its functions fail the test after an error, and remove what they started when the test ends. They skip
+// a test through package need if this machine lacks what the options ask for.
 //
 //	func TestMain(m *testing.M) {
 //		harness.Prepare()
@@ -13,7 +14,7 @@
 //		...
 //	}
 //
-// [StartCluster] starts the usual cluster. [StartSecure] adds TLS and users, [StartWired] a network
-// that a test can cut, [NewSlowDisks] disks that it can delay, and [StartFaultable] all faults of the
-// load tester. [StartApps] runs applications of the library instead of kvnode.
+// [StartCluster] starts the usual cluster, and [Start] one with any options. [StartSecure] adds TLS and
+// users, [StartWired] a network that a test can cut, and [StartFaultable] the driver for all faults of
+// the load tester. [StartApps] runs applications of the library instead of kvnode.
 package harness

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"runtime"
 	"sync"
 	"testing"
@@ -22,13 +21,9 @@ func KeepBusy(t *testing.T) {
 	self, err := os.Executable()
 	must(t, "own path", err)
 	for range 2 * runtime.NumCPU() {
-		cmd := exec.Command(self)
-		cmd.Env = append(os.Environ(), spinVariable+"=1")
-		must(t, "spin", cmd.Start())
-		t.Cleanup(func() {
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait()
-		})
+		p, err := localcluster.StartProgram([]string{self}, []string{spinVariable + "=1"}, os.DevNull)
+		must(t, "spin", err)
+		t.Cleanup(p.Close)
 	}
 }
 
@@ -81,18 +76,10 @@ func Starvation(c *localcluster.Cluster, node int) Intermittent {
 // by node ID, and skips the test if this machine cannot delay them.
 func NewSlowDisks(t *testing.T, nodes int, env ...string) (*localcluster.Cluster, map[string]*filefault.Delayer) {
 	t.Helper()
-	if why := filefault.Lacks(); why != "" {
-		t.Skip(why)
-	}
+	c := New(t, localcluster.Options{Nodes: nodes, Dir: t.TempDir(), Env: env, DelayableDisks: true})
 	disks := map[string]*filefault.Delayer{}
-	place := func(id string) (localcluster.Place, error) {
-		disk, err := filefault.NewDelayer()
-		if err != nil {
-			return localcluster.Place{}, err
-		}
-		t.Cleanup(func() { must(t, "close the delayer", disk.Close()) })
-		disks[id] = disk
-		return localcluster.Place{Enter: disk.Enter()}, nil
+	for _, n := range c.Nodes() {
+		disks[n.ID] = n.Delayer
 	}
-	return New(t, localcluster.Options{Nodes: nodes, Dir: t.TempDir(), Env: env, Place: place}), disks
+	return c, disks
 }

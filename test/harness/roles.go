@@ -8,19 +8,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // InSyncSets returns the number of in-sync sets that contain a node.
-func InSyncSets(s *client.Status, node string) (sets int) {
-	for _, p := range s.Partitions {
-		if slices.ContainsFunc(p.InSync, func(m client.Member) bool { return m.Node == node }) {
-			sets++
-		}
-	}
-	return sets
-}
+func InSyncSets(s *client.Status, node string) int { return nemesis.InSyncSets(s, node) }
 
 // HasAllRoles reports whether a node leads a partition, and is in all in-sync sets.
 func HasAllRoles(s *client.Status, node string) bool {

@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -24,9 +25,6 @@ import (
 // Wired is a cluster with a network namespace for each node.
 type Wired struct {
 	*localcluster.Cluster
-	// Network connects the namespaces.
-	Network *wire.Network
-
 	t   *testing.T
 	ctx context.Context
 }
@@ -34,9 +32,7 @@ type Wired struct {
 // NewNetwork returns a network for nodes in namespaces. It skips the test if this machine cannot create them.
 func NewNetwork(t *testing.T, ctx context.Context) *wire.Network {
 	t.Helper()
-	if why := wire.Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, wire.Lacks(ctx))
 	network, err := wire.New(ctx, 1)
 	must(t, "network", err)
 	t.Cleanup(func() { must(t, "close", network.Close()) })
@@ -46,18 +42,12 @@ func NewNetwork(t *testing.T, ctx context.Context) *wire.Network {
 // StartWired starts one node for each zone in the list, and waits until the cluster is balanced. A zone may be "".
 func StartWired(t *testing.T, ctx context.Context, zones []string, env ...string) *Wired {
 	t.Helper()
-	network := NewNetwork(t, ctx)
-	placed := 0
 	c := Start(t, ctx, localcluster.Options{
-		Nodes: len(zones), JoinToken: identity.NewToken(), Env: append(env, "ANONYMOUS=true"),
-		Place: func(id string) (localcluster.Place, error) {
-			host, enter, err := network.Attach(ctx, id)
-			placed++
-			return localcluster.Place{Host: host, Enter: enter, Env: []string{"ZONE=" + zones[placed-1]}}, err
-		},
+		Nodes: len(zones), Zones: zones, Namespaces: true, Seed: 1,
+		JoinToken: identity.NewToken(), Env: append(env, "ANONYMOUS=true"),
 	})
 	must(t, "wait", c.WaitBalanced(ctx))
-	return &Wired{Cluster: c, Network: network, t: t, ctx: ctx}
+	return &Wired{Cluster: c, t: t, ctx: ctx}
 }
 
 // StatusThrough returns the status of the cluster according to one node.
@@ -70,22 +60,14 @@ func (w *Wired) StatusThrough(through *localcluster.Node) (*client.Status, error
 
 // Roles returns the Raft leader and the other nodes.
 func (w *Wired) Roles() (leader *localcluster.Node, followers []*localcluster.Node) {
-	s, err := w.Status(w.ctx)
-	must(w.t, "status", err)
-	i, err := w.Index(s.Leader)
+	i, err := w.Leader(w.ctx)
 	must(w.t, "leader", err)
 	return w.Nodes()[i], slices.Delete(slices.Clone(w.Nodes()), i, i+1)
 }
 
 // Shape changes the links between two groups of nodes, in both directions.
 func (w *Wired) Shape(s wire.Shape, group, others []*localcluster.Node) {
-	for _, a := range group {
-		for _, b := range others {
-			if a != b {
-				must(w.t, "shape", errors.Join(w.Network.Shape(a.ID, b.ID, s), w.Network.Shape(b.ID, a.ID, s)))
-			}
-		}
-	}
+	must(w.t, "shape", w.Cluster.Shape(s, group, others))
 }
 
 // Ask sends a request to one node, which forwards it if necessary.

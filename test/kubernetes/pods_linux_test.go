@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,10 +23,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -51,9 +52,7 @@ type pod struct {
 	// root is the root directory of the pod's processes.
 	root    string
 	address string
-	node    *exec.Cmd
-	// ended is closed when the node has ended.
-	ended chan struct{}
+	node    *localcluster.Process
 	// endpoint is the address of the pod in the service for clients, nil if it is not ready.
 	endpoint atomic.Pointer[string]
 }
@@ -134,23 +133,14 @@ func (k *pods) start(ctx context.Context, p *pod) {
 	k.names.set(p.name, p.address)
 	resolve := "nameserver " + k.network.HostAddress() + "\nsearch default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
 	must(k.t, "resolv.conf", os.WriteFile(filepath.Join(p.root, "etc/resolv.conf"), []byte(resolve), 0o644))
-	log, err := os.OpenFile(p.root+".log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	must(k.t, "log", err)
-	defer log.Close()
 	container := k.set.Spec.Template.Spec.Containers[0]
 	command := container.Command
 	if len(command) == 0 {
 		command = []string{"/kvnode"} // the ENTRYPOINT of the image
 	}
 	node := k.command(p, slices.Concat(command, container.Args)...)
-	node.Stdout, node.Stderr = log, log
-	must(k.t, "start "+p.name, k.enter(p, node.Start))
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = node.Wait() // its result is in node.ProcessState
-	}()
-	p.node, p.ended = node, ended
+	p.node, err = localcluster.Launch(node, p.root+".log", func(cmd *exec.Cmd) error { return k.enter(p, cmd.Start) })
+	must(k.t, "start "+p.name, err)
 }
 
 // exec runs a command in the container.
@@ -216,16 +206,8 @@ func (k *pods) awaitReady(ctx context.Context, p *pod) {
 func probed(ctx context.Context, url string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false
-	}
-	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
-	if err != nil {
-		return false
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	_, err := harness.Get(ctx, url)
+	return err == nil
 }
 
 // delete stops a pod as Kubernetes does for an update, or when it drains a machine.
@@ -236,32 +218,23 @@ func (k *pods) delete(ctx context.Context, p *pod) {
 	defer cancel()
 	p.endpoint.Store(nil)
 	k.exec(p, spec.Containers[0].Lifecycle.PreStop.Exec.Command...)
-	must(k.t, "stop "+p.name, p.node.Process.Signal(syscall.SIGTERM))
-	k.awaitEnd(ctx, p)
+	k.stop(ctx, p)
 }
 
-// awaitEnd waits until the node has ended without an error.
-func (k *pods) awaitEnd(ctx context.Context, p *pod) {
+// stop asks the node to stop, and waits until it has ended without an error.
+func (k *pods) stop(ctx context.Context, p *pod) {
 	k.t.Helper()
-	select {
-	case <-p.ended:
-		if state := p.node.ProcessState; !state.Success() {
-			k.t.Fatalf("%s has ended: %v", p.name, state)
-		}
-		p.node = nil
-	case <-ctx.Done():
-		k.t.Fatalf("%s has not ended in time", p.name)
-	}
+	p.node.Signal(syscall.SIGTERM)
+	must(k.t, "stop "+p.name, p.node.WaitSuccess(ctx))
 	k.release(ctx, p)
 }
 
 // kill ends the processes of the pod without a warning.
 func (p *pod) kill() {
 	p.endpoint.Store(nil)
-	if p.node != nil {
-		_ = p.node.Process.Kill()
-		<-p.ended
-		p.node = nil
+	if p.node.Running() {
+		p.node.Signal(syscall.SIGKILL)
+		<-p.node.Done()
 	}
 }
 
@@ -437,9 +410,7 @@ func (s *nameServer) answer(query []byte, from net.Addr) ([]byte, error) {
 // TestKubernetesPods runs the StatefulSet from its first start to the loss of a volume.
 func TestKubernetesPods(t *testing.T) {
 	short.Skip(t)
-	if why := wire.Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, wire.Lacks(t.Context()))
 	k := newPods(t)
 	ctx := harness.Within(t, 3*time.Minute)
 
@@ -490,8 +461,7 @@ func TestKubernetesPods(t *testing.T) {
 	await.True(t, "the removed node is alive on standby", func() bool {
 		return strings.Contains(last.log(), "on standby") && probed(ctx, liveness)
 	})
-	must(t, "stop "+last.name, last.node.Process.Signal(syscall.SIGTERM))
-	k.awaitEnd(ctx, last)
+	k.stop(ctx, last)
 	k.all = k.all[:len(k.all)-1]
 
 	// All machines fail, and one volume is lost. Its pod is the first one that returns.

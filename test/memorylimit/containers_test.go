@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 var (
@@ -51,7 +52,7 @@ func buildImage(t *testing.T) string {
 	t.Helper()
 	supported, err := exec.Command("docker", "info", "--format", "{{.MemoryLimit}}").Output()
 	if runtime.GOOS != "linux" || err != nil || strings.TrimSpace(string(supported)) != "true" {
-		t.Skip("needs Docker on Linux, with support for memory limits")
+		need.Missing(t, "the test needs Docker on Linux, with support for memory limits")
 	}
 	path := *program
 	if path == "" {

@@ -34,13 +34,13 @@ import (
 
 // Cluster is the cluster that receives the load and the faults.
 type Cluster interface {
-	nemesis.Driver
+	nemesis.Cluster
 	// Endpoints returns the HTTP addresses of the nodes.
 	Endpoints() []string
 	// RedisEndpoints returns their addresses for Redis clients.
 	RedisEndpoints() []string
 	// Logs returns the log file of each node, by node ID.
-	Logs(ctx context.Context) (map[string]string, error)
+	Logs() map[string]string
 }
 
 // Options configure a campaign.
@@ -94,9 +94,8 @@ type Result struct {
 	NoTransactions string `json:"no_transactions,omitempty"`
 	// Backups is nil if none were taken.
 	Backups *backups.Series `json:"backups,omitempty"`
-	// Queues is nil if the queues did not run. NoQueues is the reason if the nodes cannot run them.
-	Queues   *jobs.Result `json:"queues,omitempty"`
-	NoQueues string       `json:"no_queues,omitempty"`
+	// Queues is nil if the campaign ended before they were judged.
+	Queues *jobs.Result `json:"queues,omitempty"`
 	// Partitions is the number of partitions whose copies were compared. Epochs is
 	// the number of epochs that nodes served.
 	Partitions int `json:"partitions"`
@@ -151,12 +150,7 @@ func (r *Result) run(ctx context.Context, o Options) error {
 	}
 	defer func() { _ = witnesses.Close() }()
 
-	if err := r.planTransactions(ctx, o, recorded); err != nil {
-		return err
-	}
-	if err := r.planQueues(ctx, o); err != nil {
-		return err
-	}
+	r.planTransactions(o, recorded)
 	h, err := newRecording(o, recorded, witnesses, r.NoTransactions == "")
 	if err != nil {
 		return err
@@ -226,12 +220,8 @@ func (r *Result) judge(ctx context.Context, o Options, h *recording) error {
 	defer asking.Close()
 	r.Partitions = status.PartitionCount
 	r.Verdict.Add(check.Copies(final, asking, status.PartitionCount)...)
-	logs, err := o.Cluster.Logs(final)
-	if err != nil {
-		return err
-	}
 	var tenures []check.Tenure
-	for node, file := range logs {
+	for node, file := range o.Cluster.Logs() {
 		log, err := check.ReadLogFile(node, file)
 		if err != nil {
 			return err
@@ -249,13 +239,10 @@ func (r *Result) judge(ctx context.Context, o Options, h *recording) error {
 	return nil
 }
 
-// endings are the faults after which a node may stop by itself.
-var endings = []string{"diskfull", "fsync-error", "failed-table", "corrupt"}
-
-// mayEnd reports whether one of these faults has hit a node.
+// mayEnd reports whether a fault has hit a node after which it may stop by itself.
 func (r *Result) mayEnd(node string) bool {
 	return slices.ContainsFunc(r.Windows, func(w Window) bool {
-		return slices.Contains(w.Nodes, node) && slices.ContainsFunc(w.Names, func(name string) bool { return slices.Contains(endings, name) })
+		return slices.Contains(w.Nodes, node) && slices.ContainsFunc(w.Names, nemesis.MayEnd)
 	})
 }
 

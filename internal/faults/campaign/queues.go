@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/faults/jobs"
 	"github.com/skshohagmiah/clusterkit/internal/measure/report"
 )
@@ -16,9 +15,6 @@ const leastQueueThink = 100 * time.Millisecond
 // startQueues runs the workload of package jobs through the Redis ports. The function that it
 // returns ends the workload, and judges it.
 func (r *Result) startQueues(ctx context.Context, o Options) (finish func()) {
-	if r.NoQueues != "" {
-		return func() {}
-	}
 	nodes := jobs.NewNodes(o.Cluster.RedisEndpoints)
 	queues := jobs.New(fmt.Sprintf("queues-%d/", time.Now().UnixNano()), nodes.Clients)
 	running, stop := context.WithCancel(ctx)
@@ -35,23 +31,6 @@ func (r *Result) startQueues(ctx context.Context, o Options) (finish func()) {
 		defer cancel()
 		r.Queues = queues.Finish(final)
 	}
-}
-
-// planQueues decides whether the queues run.
-func (r *Result) planQueues(ctx context.Context, o Options) error {
-	status, err := o.Cluster.Status(ctx)
-	if err == nil && status.Protocol < protocol.Collections {
-		r.NoQueues = "the nodes are of a release that has no lists"
-	}
-	return err
-}
-
-// queuesSkipped returns what was not run, with the reason.
-func (r *Result) queuesSkipped() []string {
-	if r.NoQueues == "" {
-		return nil
-	}
-	return []string{"queues (" + r.NoQueues + ")"}
 }
 
 // queueChecks returns the check of the queues. It fails if no job was taken.

@@ -10,25 +10,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
-// transactionsSince is the first protocol version with transactions across partitions.
-const transactionsSince = 2
-
 // planTransactions decides whether the recorded load has transactions, and whether backups
 // are taken. It does not try a transaction, because a cluster that refuses all of them
 // must fail.
-func (r *Result) planTransactions(ctx context.Context, o Options, store target.Target) error {
-	status, err := o.Cluster.Status(ctx)
+func (r *Result) planTransactions(o Options, store target.Target) {
 	switch {
-	case err != nil:
-		return err
 	case !store.Supports(target.Transaction):
 		r.NoTransactions = "the target " + o.Target + " has none"
-	case status.Protocol < transactionsSince:
-		r.NoTransactions = "the nodes are of a release that has none"
 	case o.Kvctl != "":
 		r.Backups = &backups.Series{Kvctl: o.Kvctl, Endpoints: o.Cluster.Endpoints, Dir: o.Dir}
 	}
-	return nil
 }
 
 // backUp takes backups until the function that it returns is called. That function takes

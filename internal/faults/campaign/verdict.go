@@ -101,7 +101,7 @@ func (r *Result) Coverage() string {
 
 // notRunSuffix lists the faults and checks that did not run. It is "" if all ran.
 func (r *Result) notRunSuffix() string {
-	skipped := slices.Concat(r.skipped(), r.transactionsSkipped(), r.queuesSkipped())
+	skipped := slices.Concat(r.skipped(), r.transactionsSkipped())
 	if len(skipped) == 0 {
 		return ""
 	}

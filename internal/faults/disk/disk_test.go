@@ -11,13 +11,12 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 func open(t *testing.T) *Disk {
 	t.Helper()
-	if why := Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, Lacks(t.Context()))
 	d, err := New(t.Context(), filepath.Join(t.TempDir(), "disk"), t.TempDir(), 64<<20)
 	if err != nil {
 		t.Fatal(err)
@@ -122,9 +121,7 @@ func TestFreeIsDurable(t *testing.T) {
 }
 
 func TestCloseLeavesNothing(t *testing.T) {
-	if why := Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, Lacks(t.Context()))
 	dir, images := t.TempDir(), t.TempDir()
 	d, err := New(t.Context(), dir, images, 64<<20)
 	if err != nil {
@@ -152,9 +149,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 // Disks with their images in one directory do not share their content, even if their
 // nodes have the same name.
 func TestDisksAreApart(t *testing.T) {
-	if why := Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, Lacks(t.Context()))
 	images := t.TempDir()
 	var disks []*Disk
 	for range 2 {

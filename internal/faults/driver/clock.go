@@ -5,32 +5,25 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-var _ nemesis.ClockStarter = (*Processes)(nil)
+// Jump moves the clock of a node by a duration.
+func (r *Real) Jump(node string, by time.Duration) error {
+	return r.on(node, func(n *localcluster.Node) error { return n.Jump(by) })
+}
 
 // StartAhead starts a stopped node with a wrong clock.
-func (p *Processes) StartAhead(ctx context.Context, node string, by time.Duration) error {
-	return p.each([]string{node}, func(i int) error {
-		n := p.cluster.Nodes()[i]
-		clock, err := n.StartAhead(ctx, by)
-		if err != nil {
-			return err
-		}
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.clocks[n.PID()] = clock
-		return nil
-	})
+func (r *Real) StartAhead(ctx context.Context, node string, by time.Duration) error {
+	return r.on(node, func(n *localcluster.Node) error { return n.StartAhead(ctx, by) })
 }
 
 // WriteExpiring writes keys that expire, and returns the function that checks them.
-func (p *Processes) WriteExpiring(ctx context.Context) (func(context.Context) error, error) {
+func (r *Real) WriteExpiring(ctx context.Context) (func(context.Context) error, error) {
 	connected := func(do func(*client.Client) error) error {
-		c, err := client.New(client.Config{Endpoints: p.Endpoints(), Timeout: time.Minute})
+		c, err := client.New(client.Config{Endpoints: r.Endpoints(), Timeout: time.Minute})
 		if err != nil {
 			return err
 		}

@@ -11,39 +11,19 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// Processes implements all interfaces whose means it does not lack.
-var _ interface {
-	nemesis.Driver
-	nemesis.Killer
-	nemesis.Pauser
-	nemesis.Network
-	nemesis.Isolator
-	nemesis.Members
-	nemesis.Power
-	nemesis.Space
-	nemesis.Breaker
-	nemesis.Data
-	nemesis.Clocks
-} = (*Processes)(nil)
-
-var _ interface {
-	nemesis.Driver
-	nemesis.Killer
-	nemesis.Pauser
-	nemesis.Isolator
-} = (*Containers)(nil)
-
-func start(t *testing.T, namespaces bool) *Processes {
+func start(t *testing.T, namespaces bool) *Real {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	p, err := Start(ctx, Options{Binary: gobuild.Program(t, "cmd/kvnode"), Dir: t.TempDir(), Namespaces: namespaces})
+	p, err := Start(ctx, localcluster.Options{Binary: gobuild.Program(t, "cmd/kvnode"), Dir: t.TempDir(), Namespaces: namespaces})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +36,7 @@ func start(t *testing.T, namespaces bool) *Processes {
 }
 
 // strike injects faults for a moment and waits until the cluster has recovered.
-func strike(t *testing.T, p *Processes, faults string) []nemesis.Window {
+func strike(t *testing.T, p *Real, faults string) []nemesis.Window {
 	t.Helper()
 	strikes, err := nemesis.Parse(faults)
 	if err != nil {
@@ -76,7 +56,7 @@ func strike(t *testing.T, p *Processes, faults string) []nemesis.Window {
 }
 
 // compare compares the copies after the faults have ended.
-func compare(t *testing.T, p *Processes) {
+func compare(t *testing.T, p *Real) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -107,9 +87,7 @@ func TestProcessesOnLoopback(t *testing.T) {
 
 func TestProcessesInNamespaces(t *testing.T) {
 	short.Skip(t)
-	if why := NamespacesLack(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, localcluster.Options{Namespaces: true, OwnDisks: true}.Lacks(t.Context()))
 	p := start(t, true)
 	stop := write(t, p)
 	defer stop()
@@ -119,15 +97,11 @@ func TestProcessesInNamespaces(t *testing.T) {
 	strike(t, p, "powercut:all")
 	stop()
 	compare(t, p)
-	logs, err := p.Logs(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, w := range windows {
 		if w.Fault != "fsync-error:replica" || w.NotRun != "" {
 			continue
 		}
-		log, err := os.ReadFile(logs[w.Nodes[0]])
+		log, err := os.ReadFile(p.Logs()[w.Nodes[0]])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -138,7 +112,7 @@ func TestProcessesInNamespaces(t *testing.T) {
 }
 
 // write writes up to 200 keys a second until stop is called.
-func write(t *testing.T, p *Processes) (stop func()) {
+func write(t *testing.T, p *Real) (stop func()) {
 	t.Helper()
 	c, err := client.New(client.Config{Endpoints: p.Endpoints(), Timeout: time.Second})
 	if err != nil {

@@ -13,23 +13,23 @@ import (
 )
 
 // Recover runs kvnode recover on stopped nodes.
-func (p *Processes) Recover(ctx context.Context, survivors ...string) error {
-	return p.each(survivors, func(i int) error {
-		_, err := p.cluster.Recover(ctx, i, "--yes", "--survivors", strings.Join(survivors, ","))
+func (r *Real) Recover(ctx context.Context, survivors ...string) error {
+	return r.cluster.Each(survivors, func(i int) error {
+		_, err := r.cluster.Recover(ctx, i, "--yes", "--survivors", strings.Join(survivors, ","))
 		return err
 	})
 }
 
 // CheckRecovered checks that the survivors serve reads, refuse writes without enough copies,
 // and refuse a lost node.
-func (p *Processes) CheckRecovered(ctx context.Context, lost string) error {
+func (r *Real) CheckRecovered(ctx context.Context, lost string) error {
 	var running []string
-	for _, n := range p.cluster.Nodes() {
+	for _, n := range r.cluster.Nodes() {
 		if n.Running() {
 			running = append(running, n.HTTPAddr)
 		}
 	}
-	cl, err := client.New(client.Config{Endpoints: running, Timeout: 3 * attemptWithin})
+	cl, err := client.New(client.Config{Endpoints: running, Timeout: 30 * time.Second})
 	if err != nil {
 		return err
 	}
@@ -53,15 +53,5 @@ func (p *Processes) CheckRecovered(ctx context.Context, lost string) error {
 			return fmt.Errorf("a write to the survivors: %w", err)
 		}
 	}
-	return p.each([]string{lost}, func(i int) error { return p.cluster.StartLost(ctx, i) })
-}
-
-// Replace starts nodes with empty disks.
-func (p *Processes) Replace(ctx context.Context, lost ...string) error {
-	return p.each(lost, func(i int) error {
-		if err := p.cluster.Wipe(i); err != nil {
-			return err
-		}
-		return p.cluster.Restart(ctx, i)
-	})
+	return r.each(ctx, r.cluster.StartLost, lost)
 }

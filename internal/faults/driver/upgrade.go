@@ -8,21 +8,21 @@ import (
 
 // Upgrade is a rolling upgrade that advances by one node between two faults.
 type Upgrade struct {
-	processes *Processes
-	binary    string
+	driver *Real
+	binary string
 	// waiting has the IDs of the nodes that Step has not restarted yet.
 	waiting []string
 }
 
 // BeginUpgrade prepares an upgrade of all nodes to another kvnode. Nodes that join run it from their start.
-func (p *Processes) BeginUpgrade(binary string) *Upgrade {
-	p.cluster.InstallOnNew(binary)
-	return &Upgrade{processes: p, binary: binary, waiting: p.Nodes()}
+func (r *Real) BeginUpgrade(binary string) *Upgrade {
+	r.cluster.InstallOnNew(binary)
+	return &Upgrade{driver: r, binary: binary, waiting: r.Nodes()}
 }
 
 // Waiting returns the IDs of the nodes that may still run the old kvnode.
 func (u *Upgrade) Waiting() []string {
-	members := u.processes.Nodes()
+	members := u.driver.Nodes()
 	return slices.DeleteFunc(slices.Clone(u.waiting), func(id string) bool { return !slices.Contains(members, id) })
 }
 
@@ -34,17 +34,17 @@ func (u *Upgrade) Step(ctx context.Context) (string, error) {
 		return "", nil
 	}
 	for _, id := range waiting[:min(2, len(waiting))] {
-		i, err := u.processes.cluster.Index(id)
+		i, err := u.driver.cluster.Index(id)
 		if err != nil {
 			return "", err
 		}
-		u.processes.cluster.Install(i, u.binary)
+		u.driver.cluster.Install(i, u.binary)
 	}
 	next := waiting[0]
-	if err := u.processes.Stop(ctx, next); err != nil {
+	if err := u.driver.Stop(ctx, next); err != nil {
 		return "", fmt.Errorf("stop %s for its upgrade: %w", next, err)
 	}
-	if err := u.processes.Start(ctx, next); err != nil {
+	if err := u.driver.Start(ctx, next); err != nil {
 		return "", fmt.Errorf("start %s after its upgrade: %w", next, err)
 	}
 	u.waiting = waiting[1:]

@@ -3,6 +3,8 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 )
 
 // The variants of the faults diskfull and corrupt.
@@ -14,138 +16,94 @@ const (
 	damagedTable = "table"
 )
 
-var diskFaults = []fault{
-	{
-		name: "powercut", does: "simulate power loss: kill processes and discard unsynced data",
-		variants: []string{every, primary},
-		needs:    needs(Killing, PowerCuts),
-		begin:    cutPower,
-	},
-	{
-		name: "diskfull", does: "fill the disk of the busiest primary up to the reserve, or completely",
-		variants: []string{reserve, full},
-		needs:    needs(Killing, Filling),
-		begin:    fill,
-	},
-	{
-		name: "fsync-error", does: "make every write and fsync on a disk fail",
-		variants: []string{primary, replica},
-		needs:    needs(Killing, Breaking),
-		begin:    breakDisk,
-	},
-	{
-		name: SlowDisk, does: "delay every write and fsync on one or all disks",
-		variants: []string{primary, leader, every},
-		params:   map[string]func(string) error{delay: positiveDuration},
-		needs:    needs(Delaying),
-		begin:    slowDown,
-	},
-	{
-		name: "failed-table", does: "make table creation fail during a compaction on the busiest primary",
-		needs: needs(FailingTables),
-		begin: failTable,
-	},
-	{
-		name: "wipe", does: "kill a node and restart it with an empty disk",
-		variants: []string{primary, replica}, losesDisk: true,
-		needs: needs(Killing, Erasing),
-		begin: wipe,
-	},
-	{
-		name: "corrupt", does: "stop a node and flip bits in its WAL or in a Badger table",
-		variants: []string{damagedLog, damagedTable}, losesDisk: true,
-		needs: needs(Killing, Erasing, Damaging),
-		begin: corrupt,
-	},
-	{
-		name: "forget", does: "kill one or all nodes, and corrupt or truncate the tail of one WAL",
-		variants: []string{primary, replica, every}, losesDisk: true,
-		needs: needs(Killing, Damaging),
-		begin: forget,
-	},
-	{
-		name: "rollback", does: "kill one or all nodes, roll one disk back, and restart immediately",
-		variants: []string{primary, replica, every}, losesDisk: true,
-		needs: needs(Killing, Restoring),
-		begin: rollBack,
-	},
-}
-
-func cutPower(ctx context.Context, s *scene) error {
-	nodes := s.victims()
-	s.silence(nodes...)
-	s.undo(func(ctx context.Context) error { return s.driver.(Killer).Start(ctx, nodes...) })
-	return s.driver.(Power).CutPower(ctx, nodes...)
+func cutPower(ctx context.Context, s *scene, nodes []string) error {
+	s.startLater(nodes)
+	return s.driver.CutPower(ctx, nodes...)
 }
 
 // belowReserve is so little free space that a node refuses writes, but still
 // has room for its own needs.
 const belowReserve = 64 << 20
 
-func fill(_ context.Context, s *scene) error {
-	d, k, node := s.driver.(Space), s.driver.(Killer), s.busiest("")
-	s.hit(node)
+func fill(_ context.Context, s *scene, nodes []string) error {
+	node := nodes[0]
 	s.window.Down = true // writes are rejected if a partition cannot spare the node
 	left := int64(belowReserve)
 	if s.spec.Variant == full {
 		left = 0
 	}
 	s.undo(func(ctx context.Context) error {
-		if err := d.Free(node); err != nil || k.Running(node) {
+		if err := s.driver.Free(node); err != nil || s.driver.Running(node) {
 			return err
 		}
 		s.note("the node ended")
-		return k.Start(ctx, node)
+		return s.driver.Start(ctx, node)
 	})
-	return d.Fill(node, left)
+	return s.driver.Fill(node, left)
 }
 
-func breakDisk(ctx context.Context, s *scene) error {
-	d, node := s.driver.(Breaker), s.victims()[0]
-	s.silence(node)
+func breakDisk(ctx context.Context, s *scene, nodes []string) error {
+	node := nodes[0]
 	s.undo(func(ctx context.Context) error {
-		if err := d.Repair(ctx, node); err != nil {
+		if err := s.driver.Repair(ctx, node); err != nil {
 			return err
 		}
-		return s.driver.(Killer).Start(ctx, node)
+		return s.driver.Start(ctx, node)
 	})
-	return d.Break(ctx, node)
+	return s.driver.Break(ctx, node)
 }
 
-func failTable(ctx context.Context, s *scene) error {
-	node := s.busiest("")
-	s.silence(node)
-	what, err := s.driver.(Tables).FailTable(ctx, node)
+const usualDiskDelay = 100 * time.Millisecond
+
+// slowDown delays disks. The fault fails if it has delayed no call.
+func slowDown(_ context.Context, s *scene, nodes []string) error {
+	for _, node := range nodes {
+		s.undo(func(ctx context.Context) error {
+			s.noteRoles(ctx, node)
+			calls, err := s.driver.Delay(node, 0)
+			if err == nil && calls == 0 {
+				return fmt.Errorf("%s delayed no write of %s", s.spec, node)
+			}
+			return err
+		})
+		if _, err := s.driver.Delay(node, s.spec.duration(delay, usualDiskDelay)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func failTable(ctx context.Context, s *scene, nodes []string) error {
+	what, err := s.cluster.FailTable(ctx, nodes[0])
 	s.note("%s", what)
 	return err
 }
 
-func wipe(ctx context.Context, s *scene) error {
-	d, k, node := s.driver.(Data), s.driver.(Killer), s.victims()[0]
-	s.silence(node)
-	s.undo(func(ctx context.Context) error { return k.Start(ctx, node) })
-	if err := k.Kill(ctx, node); err != nil {
+func wipe(ctx context.Context, s *scene, nodes []string) error {
+	if err := kill(ctx, s, nodes); err != nil {
 		return err
 	}
-	return d.Wipe(node)
+	return s.driver.Wipe(nodes[0])
 }
 
-func corrupt(ctx context.Context, s *scene) error {
-	d, k, node := s.driver.(Data), s.driver.(Killer), s.any()
-	s.silence(node)
-	s.undo(func(ctx context.Context) error { return s.startDamaged(ctx, d, k, node) })
-	part, end := Log, func() error { return k.Kill(ctx, node) }
+func corrupt(ctx context.Context, s *scene, nodes []string) error {
+	node := nodes[0]
+	s.undo(func(ctx context.Context) error { return s.startDamaged(ctx, node) })
 	if s.spec.Variant == damagedTable {
-		part, end = Table, func() error { return k.Stop(ctx, node) } // a clean stop writes the data in memory to a table
+		// A clean stop writes the data in memory to a table.
+		if err := s.cluster.Stop(ctx, node); err != nil {
+			return err
+		}
+		return s.damage(node, Table)
 	}
-	if err := end(); err != nil {
+	if err := s.driver.Kill(ctx, node); err != nil {
 		return err
 	}
-	return s.damage(d, node, part)
+	return s.damage(node, Log)
 }
 
-func (s *scene) damage(d Data, node string, part Part) error {
-	where, err := d.Damage(node, part, s.random)
+func (s *scene) damage(node string, part Part) error {
+	where, err := s.driver.Damage(node, part, s.random)
 	if errors.Is(err, ErrNoPlace) {
 		s.window.NotRun = "the node has no data of this kind yet"
 		return nil
@@ -154,55 +112,46 @@ func (s *scene) damage(d Data, node string, part Part) error {
 	return err
 }
 
-// forget damages one disk only, because the other copies must have every
-// acknowledged write.
-func forget(ctx context.Context, s *scene) error {
-	d, k, nodes := s.driver.(Data), s.driver.(Killer), s.victims()
-	s.silence(nodes...)
-	s.undo(func(ctx context.Context) error { return k.Start(ctx, nodes...) })
-	if err := k.Kill(ctx, nodes...); err != nil {
+// startDamaged starts a node whose data may be damaged. If the node refuses its
+// data, startDamaged gives it an empty disk, as its documentation tells the
+// operator to do.
+func (s *scene) startDamaged(ctx context.Context, node string) error {
+	if refused, err := s.driver.StartDamaged(ctx, node); !refused {
 		return err
 	}
-	return s.damage(d, nodes[s.random.IntN(len(nodes))], LogEnd)
+	s.note("the node refused its data")
+	if err := s.driver.Wipe(node); err != nil {
+		return err
+	}
+	return s.driver.Start(ctx, node)
+}
+
+// forget damages one disk only, because the other copies must have every
+// acknowledged write.
+func forget(ctx context.Context, s *scene, nodes []string) error {
+	if err := kill(ctx, s, nodes); err != nil {
+		return err
+	}
+	return s.damage(nodes[s.random.IntN(len(nodes))], LogEnd)
 }
 
 // rollBack copies a disk now and restores it after the hold time, so the disk
 // lacks everything that was written in between.
-func rollBack(_ context.Context, s *scene) error {
-	d, k, nodes := s.driver.(Data), s.driver.(Killer), s.victims()
+func rollBack(_ context.Context, s *scene, nodes []string) error {
 	node := nodes[s.random.IntN(len(nodes))]
-	s.hit(nodes...)
 	s.note("the disk of %s", node)
-	if err := d.Copy(node); err != nil {
+	if err := s.cluster.Copy(node); err != nil {
 		return err
 	}
 	s.undo(func(ctx context.Context) error {
 		// The other copies must be complete when this one is rolled back.
-		if err := s.driver.AwaitInSync(ctx); err != nil {
+		if err := s.cluster.AwaitInSync(ctx); err != nil {
 			return err
 		}
-		if err := k.Kill(ctx, nodes...); err != nil {
+		if err := s.driver.Kill(ctx, nodes...); err != nil {
 			return err
 		}
-		return errors.Join(d.Restore(node), k.Start(ctx, nodes...))
+		return errors.Join(s.cluster.Restore(node), s.driver.Start(ctx, nodes...))
 	})
 	return nil
-}
-
-// startDamaged starts a node whose data may be damaged. If the node refuses its
-// data, startDamaged gives it an empty disk, as its documentation tells the
-// operator to do.
-func (s *scene) startDamaged(ctx context.Context, d Data, k Killer, node string) error {
-	err := k.Start(ctx, node)
-	if err == nil {
-		err = s.driver.AwaitInSync(ctx)
-	}
-	if err == nil || k.Running(node) {
-		return err
-	}
-	s.note("the node refused its data")
-	if err := d.Wipe(node); err != nil {
-		return err
-	}
-	return k.Start(ctx, node)
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -22,17 +23,19 @@ type fake struct {
 	// so on.
 	off, still, full, broken, wiped, damaged, copied map[string]bool
 	wrong                                            map[string]time.Duration
-	links                                            map[Link]Shape
+	links                                            map[Link]wire.Shape
 	acts                                             []string
 	lacking                                          Means
 	minInSync                                        int
+	// recovered: the survivors have been recovered, so that the other nodes may lose their data.
+	recovered bool
 	// refuses: nodes refuse to start with damaged data.
 	refuses bool
 	// fails is the prefix of a call that fails.
 	fails string
 	// sticks: the cluster never recovers from a fault.
 	sticks bool
-	// hangs: Unite blocks until its context ends.
+	// hangs: Repair blocks until its context ends.
 	hangs bool
 }
 
@@ -41,7 +44,7 @@ func newFake() *fake {
 		nodes: []string{"a", "b", "c"},
 		off:   map[string]bool{}, still: map[string]bool{}, full: map[string]bool{}, broken: map[string]bool{},
 		wiped: map[string]bool{}, damaged: map[string]bool{}, copied: map[string]bool{},
-		wrong: map[string]time.Duration{}, links: map[Link]Shape{}, minInSync: 2,
+		wrong: map[string]time.Duration{}, links: map[Link]wire.Shape{}, minInSync: 2,
 	}
 }
 
@@ -101,12 +104,6 @@ func (f *fake) Status(context.Context) (*client.Status, error) {
 }
 
 func (f *fake) trouble() error {
-	for n := range f.damaged {
-		if !f.wiped[n] && f.refuses && !f.off[n] {
-			f.off[n] = true
-			return fmt.Errorf("%s ended by itself", n)
-		}
-	}
 	if n := len(f.off) + len(f.still) + len(f.full) + len(f.broken) + len(f.links); n > 0 {
 		return fmt.Errorf("%d things are wrong", n)
 	}
@@ -117,6 +114,7 @@ func (f *fake) trouble() error {
 	}
 	clear(f.wiped)
 	clear(f.damaged)
+	f.recovered = false
 	return nil
 }
 
@@ -133,7 +131,7 @@ func (f *fake) AwaitInSync(ctx context.Context) error {
 func (f *fake) Diagnose(context.Context) string { return "a: it waits for a copy" }
 
 func (f *fake) Lacks(m Means) string {
-	if m == f.lacking {
+	if m != "" && m == f.lacking {
 		return "it was never bought"
 	}
 	return ""
@@ -152,6 +150,17 @@ func (f *fake) Start(ctx context.Context, nodes ...string) error {
 	return f.change("start", f.off, false, nodes...)
 }
 
+func (f *fake) StartDamaged(ctx context.Context, node string) (bool, error) {
+	if f.refuses {
+		return true, nil
+	}
+	return false, f.Start(ctx, node)
+}
+
+func (f *fake) Clone(_ context.Context, nodes ...string) error {
+	return f.change("clone", map[string]bool{}, true, nodes...)
+}
+
 func (f *fake) Running(node string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -161,14 +170,12 @@ func (f *fake) Running(node string) bool {
 func (f *fake) Pause(nodes ...string) error  { return f.change("pause", f.still, true, nodes...) }
 func (f *fake) Resume(nodes ...string) error { return f.change("resume", f.still, false, nodes...) }
 
-func (f *fake) Cut(links ...Link) error { return f.Shape(Shape{Loss: 1}, links...) }
-
 func (f *fake) ClosePorts(node string) error {
 	others := slices.DeleteFunc(f.Nodes(), func(n string) bool { return n == node })
-	return f.Cut(links(others, []string{node})...)
+	return f.Shape(wire.Shape{Cut: true}, links(others, []string{node})...)
 }
 
-func (f *fake) Shape(s Shape, links ...Link) error {
+func (f *fake) Shape(s wire.Shape, links ...Link) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, l := range links {
@@ -180,25 +187,20 @@ func (f *fake) Shape(s Shape, links ...Link) error {
 	return f.act("shape %d links", len(f.links))
 }
 
-func (f *fake) Mend() (int64, error) {
+func (f *fake) Mend() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	met := int64(len(f.links))
 	clear(f.links)
-	return met, f.act("mend")
+	f.acts = append(f.acts, "mend")
+	return met
 }
 
-func (f *fake) Isolate(_ context.Context, node string) error {
+func (f *fake) Isolate(node string) error {
 	return f.change("isolate", f.still, true, node)
 }
 
-func (f *fake) Unite(ctx context.Context, node string) error {
-	if f.hangs {
-		<-ctx.Done()
-		return context.Cause(ctx)
-	}
-	return f.change("unite", f.still, false, node)
-}
+func (f *fake) Unite(node string) error { return f.change("unite", f.still, false, node) }
 
 func (f *fake) Join(context.Context) (string, error) {
 	f.mu.Lock()
@@ -252,7 +254,11 @@ func (f *fake) Break(_ context.Context, node string) error {
 	return nil
 }
 
-func (f *fake) Repair(_ context.Context, node string) error {
+func (f *fake) Repair(ctx context.Context, node string) error {
+	if f.hangs {
+		<-ctx.Done()
+		return context.Cause(ctx)
+	}
 	return f.change("repair", f.broken, false, node)
 }
 
@@ -263,7 +269,7 @@ func (f *fake) mayLose(node string) error {
 		return fmt.Errorf("%s is running", node)
 	}
 	for n := range f.damaged {
-		if n != node {
+		if n != node && !f.recovered {
 			return fmt.Errorf("%s has lost its data already", n)
 		}
 	}

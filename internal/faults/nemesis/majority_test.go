@@ -13,15 +13,12 @@ func (f *fake) Recover(_ context.Context, survivors ...string) error {
 	if slices.ContainsFunc(survivors, f.Running) {
 		return fmt.Errorf("one of %v runs", survivors)
 	}
+	f.recovered = true
 	return f.change("recover", map[string]bool{}, true, survivors...)
 }
 
 func (f *fake) CheckRecovered(_ context.Context, lost string) error {
 	return f.change("check with", map[string]bool{}, true, lost)
-}
-
-func (f *fake) Replace(_ context.Context, lost ...string) error {
-	return f.change("replace", f.off, false, lost...)
 }
 
 func TestLostMajority(t *testing.T) {
@@ -33,7 +30,7 @@ func TestLostMajority(t *testing.T) {
 		}
 		lost := windows[0].Nodes
 		left := slices.DeleteFunc(f.Nodes(), func(n string) bool { return slices.Contains(lost, n) })
-		want := fmt.Sprintf("kill %[1]s %[2]s, stop %[3]s, recover %[3]s, start %[3]s, check with %[1]s, replace %[1]s %[2]s", lost[0], lost[1], left[0])
+		want := fmt.Sprintf("kill %[1]s %[2]s, stop %[3]s, recover %[3]s, start %[3]s, check with %[1]s, wipe %[1]s, wipe %[2]s, start %[1]s %[2]s", lost[0], lost[1], left[0])
 		if got := strings.Join(f.acts, ", "); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}

@@ -9,24 +9,18 @@ const (
 	leave = "leave"
 )
 
-var memberFaults = []fault{{
-	name: "membership", does: "add a node under load while another one is drained or leaves",
-	variants: []string{join, drain, leave},
-	needs:    needs(Joining),
-	begin:    changeMembers,
-}}
-
 // changeMembers adds a node, and drains or removes another one. When the fault
 // has ended, the cluster has as many nodes as before.
-func changeMembers(ctx context.Context, s *scene) error {
-	d, victim := s.driver.(Members), s.any()
+func changeMembers(ctx context.Context, s *scene, _ []string) error {
+	d := s.cluster
+	victim := s.any()
 	guest, err := d.Join(ctx)
 	if err != nil {
 		return err
 	}
 	s.hit(guest)
 	s.undo(func(ctx context.Context) error { return d.Leave(ctx, guest) })
-	if err := s.driver.AwaitInSync(ctx); err != nil {
+	if err := d.AwaitInSync(ctx); err != nil {
 		return err
 	}
 	switch s.spec.Variant {
@@ -40,7 +34,7 @@ func changeMembers(ctx context.Context, s *scene) error {
 			if _, err := d.Join(ctx); err != nil {
 				return err
 			}
-			return s.driver.AwaitInSync(ctx)
+			return d.AwaitInSync(ctx)
 		})
 		return d.Leave(ctx, victim)
 	default:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
 )
 
 // The variants of the faults partition and netem.
@@ -25,103 +27,32 @@ const (
 	oneNode = "one-node"
 )
 
-var networkFaults = []fault{
-	{
-		name: "partition", does: "drop packets between nodes",
-		variants: []string{halves, oneWay, bridge, primaryFromReplicas, primaryFromLeader, isolated, closedPorts, oneLink, zone},
-		needs: func(s Spec) []Means {
-			if s.Variant == isolated {
-				return []Means{Isolating}
-			}
-			return []Means{Cutting}
-		},
-		begin: part,
-	},
-	{
-		name: "netem", does: "delay, lose or reorder packets between nodes",
-		variants: []string{delay, loss, reorder, oneNode},
-		params:   map[string]func(string) error{delay: positiveDuration, loss: percentage, reorder: percentage},
-		needs:    needs(Shaping),
-		begin:    shape,
-	},
-}
-
-func part(ctx context.Context, s *scene) error {
-	if s.spec.Variant == isolated {
-		d, node := s.driver.(Isolator), s.busiest("")
-		s.silence(node)
-		s.undo(func(ctx context.Context) error { return d.Unite(ctx, node) })
-		return d.Isolate(ctx, node)
+// partedNodes returns one side of a network partition, the ends of a link, or a single node.
+func partedNodes(s *scene) []string {
+	switch s.spec.Variant {
+	case isolated:
+		return busiestNode(s)
+	case closedPorts:
+		return []string{s.leader()}
 	}
-	d := s.driver.(Network)
-	s.mend(d)
-	if s.spec.Variant == closedPorts {
-		node := s.leader()
-		s.hit(node)
-		return d.ClosePorts(node)
-	}
-	return d.Cut(s.cuts()...)
-}
-
-// mend restores the network when the fault ends. It returns an error if the
-// fault has affected no packet.
-func (s *scene) mend(d Network) {
-	s.undo(func(context.Context) error {
-		met, err := d.Mend()
-		if err == nil && met == 0 {
-			return fmt.Errorf("%s affected no packet", s.spec)
-		}
-		s.note("%d packets", met)
-		return err
-	})
-}
-
-// cuts returns the links that a partition drops. The variants halves, bridge and zone
-// separate groups of nodes. The others cut links of a single node.
-func (s *scene) cuts() []Link {
-	nodes := s.driver.Nodes()
-	s.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	nodes := s.shuffled(s.driver.Nodes())
 	middle := len(nodes) / 2
 	switch s.spec.Variant {
 	case oneWay:
-		s.hit(nodes[0])
-		if s.random.IntN(2) == 0 {
-			s.note("nothing from it arrives")
-			return links(nodes[:1], nodes[1:])
-		}
-		s.note("nothing arrives at it")
-		return links(nodes[1:], nodes[:1])
+		return nodes[:1]
 	case bridge:
-		s.hit(nodes[middle])
-		return between(nodes[:middle], nodes[middle+1:])
+		return []string{nodes[middle]}
 	case primaryFromReplicas:
-		l := s.leader()
-		p := s.busiest(l)
-		s.hit(p)
-		var replicas []string
-		for _, n := range s.others(p) {
-			if n != l {
-				replicas = append(replicas, n)
-			}
-		}
-		return between([]string{p}, replicas)
+		return []string{s.busiest(s.status.Leader)}
 	case primaryFromLeader:
 		l := s.leader()
-		p := s.busiest(l)
-		s.hit(p, l)
-		return between([]string{p}, []string{l})
+		return []string{s.busiest(l), l}
 	case oneLink:
-		l := s.leader()
-		followers := slices.DeleteFunc(nodes, func(n string) bool { return n == l })
-		s.hit(followers[:2]...)
-		return between(followers[:1], followers[1:2])
+		return without(nodes, s.leader())[:2]
 	case zone:
-		lost := s.zoneOf(s.leader())
-		s.hit(lost...)
-		return between(lost, slices.DeleteFunc(nodes, func(n string) bool { return slices.Contains(lost, n) }))
+		return s.zoneOf(s.leader())
 	default:
-		s.hit(nodes[:middle]...)
-		return between(nodes[:middle], nodes[middle:])
+		return nodes[:middle]
 	}
 }
 
@@ -136,6 +67,57 @@ func (s *scene) zoneOf(node string) []string {
 	}
 	s.note("zone %s", zones[node])
 	return slices.DeleteFunc(s.driver.Nodes(), func(n string) bool { return zones[n] != zones[node] })
+}
+
+func part(_ context.Context, s *scene, nodes []string) error {
+	if s.spec.Variant == isolated {
+		s.silence(nodes...)
+		s.undo(func(context.Context) error { return s.cluster.Unite(nodes[0]) })
+		return s.cluster.Isolate(nodes[0])
+	}
+	s.mendLater()
+	if s.spec.Variant == closedPorts {
+		return s.driver.ClosePorts(nodes[0])
+	}
+	return s.driver.Shape(wire.Shape{Cut: true}, s.cuts(nodes)...)
+}
+
+// mendLater restores the network when the fault ends. That fails if the fault has affected no packet.
+func (s *scene) mendLater() {
+	s.undo(func(context.Context) error {
+		packets := s.driver.Mend()
+		if packets == 0 {
+			return fmt.Errorf("%s affected no packet", s.spec)
+		}
+		if packets != Uncounted {
+			s.note("%d packets", packets)
+		}
+		return nil
+	})
+}
+
+// cuts returns the links that a partition drops, for the result of [partedNodes].
+func (s *scene) cuts(nodes []string) []Link {
+	others := without(s.driver.Nodes(), nodes...)
+	switch s.spec.Variant {
+	case oneWay:
+		if s.random.IntN(2) == 0 {
+			s.note("nothing from it arrives")
+			return links(nodes, others)
+		}
+		s.note("nothing arrives at it")
+		return links(others, nodes)
+	case bridge:
+		others = s.shuffled(others)
+		middle := (len(others) + 1) / 2
+		return between(others[:middle], others[middle:])
+	case primaryFromReplicas:
+		return between(nodes, without(others, s.status.Leader))
+	case primaryFromLeader, oneLink:
+		return between(nodes[:1], nodes[1:])
+	default:
+		return between(nodes, others)
+	}
 }
 
 func links(from, to []string) []Link {
@@ -158,9 +140,16 @@ const (
 	usualReorder = 0.25
 )
 
-func shape(_ context.Context, s *scene) error {
-	d := s.driver.(Network)
-	sh := Shape{Delay: s.spec.duration(delay, 0), Loss: s.spec.share(loss), Reorder: s.spec.share(reorder)}
+// shapedNodes returns the nodes whose links netem makes bad.
+func shapedNodes(s *scene) []string {
+	if s.spec.Variant == oneNode {
+		return busiestNode(s)
+	}
+	return allNodes(s)
+}
+
+func shape(_ context.Context, s *scene, nodes []string) error {
+	sh := wire.Shape{Delay: s.spec.duration(delay, 0), Loss: s.spec.share(loss), Reorder: s.spec.share(reorder)}
 	switch s.spec.Variant {
 	case delay:
 		sh.Delay = max(sh.Delay, usualDelay)
@@ -169,7 +158,7 @@ func shape(_ context.Context, s *scene) error {
 	case reorder:
 		sh.Reorder = max(sh.Reorder, usualReorder)
 	case oneNode:
-		if sh == (Shape{}) {
+		if len(s.spec.params) == 0 {
 			sh.Delay = usualDelay
 		}
 	}
@@ -177,17 +166,13 @@ func shape(_ context.Context, s *scene) error {
 		sh.Delay = usualDelay / 2 // only delayed packets can be overtaken
 	}
 	s.note("delay %v, loss %v%%, reorder %v%%", sh.Delay, sh.Loss*100, sh.Reorder*100)
-	s.mend(d)
-	if s.spec.Variant == oneNode {
-		node := s.busiest("")
-		s.hit(node)
-		s.undo(func(ctx context.Context) error {
-			s.noteRoles(ctx, node)
-			return nil
-		})
-		return d.Shape(sh, between([]string{node}, s.others(node))...)
+	s.mendLater()
+	if s.spec.Variant != oneNode {
+		return s.driver.Shape(sh, links(nodes, nodes)...)
 	}
-	nodes := s.driver.Nodes()
-	s.hit(nodes...)
-	return d.Shape(sh, links(nodes, nodes)...)
+	s.undo(func(ctx context.Context) error {
+		s.noteRoles(ctx, nodes[0])
+		return nil
+	})
+	return s.driver.Shape(sh, between(nodes, s.driver.Nodes())...)
 }

@@ -39,7 +39,7 @@ type Window struct {
 
 // Options configure [Run].
 type Options struct {
-	Driver Driver
+	Driver Cluster
 	Plan   Plan
 	// Rounds is the minimum number of times that each strike happens. Duration is
 	// the minimum time in which strikes are started. Strikes with times happen
@@ -110,10 +110,9 @@ func (r *runner) tell(w Window) {
 func (r *runner) lacks(step Step) string {
 	for _, spec := range step.Faults {
 		f, _ := faultOf(spec.Name)
-		for _, m := range f.needs(spec) {
-			if why := r.Driver.Lacks(m); why != "" {
-				return fmt.Sprintf("no %s: %s", m, why)
-			}
+		m := f.means(spec.Variant)
+		if why := r.Driver.Lacks(m); why != "" {
+			return fmt.Sprintf("no %s: %s", m, why)
 		}
 	}
 	return ""
@@ -187,7 +186,7 @@ func (r *runner) prepare(ctx context.Context, step Step, w *Window) ([]*scene, e
 		if f, _ := faultOf(spec.Name); f.losesDisk && status.MinInSync < 2 {
 			w.NotRun = fmt.Sprintf("a disk must not be lost with min-in-sync %d", status.MinInSync)
 		}
-		scenes = append(scenes, &scene{driver: r.Driver, spec: spec, random: random, status: status, window: w})
+		scenes = append(scenes, &scene{driver: r.Driver, cluster: r.Driver, spec: spec, random: random, status: status, window: w, note: w.note})
 	}
 	return scenes, nil
 }
@@ -263,8 +262,7 @@ func (r *runner) begin(ctx context.Context, w *Window, scenes []*scene) {
 	beginning, cancel := r.within(ctx)
 	defer cancel()
 	for _, s := range scenes {
-		f, _ := faultOf(s.spec.Name)
-		if err := f.begin(beginning, s); err != nil && ctx.Err() == nil {
+		if err := s.begin(beginning); err != nil && ctx.Err() == nil {
 			w.fail("begin %s: %v", s.spec, err)
 			return
 		}
@@ -276,4 +274,11 @@ func (w *Window) fail(format string, args ...any) {
 		w.Failure += "; "
 	}
 	w.Failure += fmt.Sprintf(format, args...)
+}
+
+func (w *Window) note(format string, args ...any) {
+	if w.Detail != "" {
+		w.Detail += "; "
+	}
+	w.Detail += fmt.Sprintf(format, args...)
 }

@@ -130,7 +130,7 @@ func TestNotRun(t *testing.T) {
 			list   string
 			want   string
 		}{
-			{func(f *fake) { f.lacking = Pausing }, "pause", "no pausing: it was never bought"},
+			{func(f *fake) { f.lacking = Isolating }, "partition:isolated", "no isolating: it was never bought"},
 			{func(f *fake) { f.lacking = Shaping }, "kill+netem", "no shaping: it was never bought"},
 			{func(f *fake) { f.minInSync = 1 }, "wipe", "a disk must not be lost with min-in-sync 1"},
 			{func(f *fake) { f.fails = "damage" }, "corrupt:table", "no data of this kind yet"},
@@ -152,8 +152,8 @@ func TestNotRun(t *testing.T) {
 func TestNotRunIsReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()
-		f.lacking = Pausing
-		windows, err := f.run(t.Context(), t, "pause:leader,kill", 5)
+		f.lacking = SettingClocks
+		windows, err := f.run(t.Context(), t, "clock:leader,kill", 5)
 		if err != nil || len(windows) != 6 {
 			t.Errorf("%d windows, %v", len(windows), err)
 		}
@@ -163,7 +163,7 @@ func TestNotRunIsReportedOnce(t *testing.T) {
 // A failed call ends the run. All effects that can be undone are undone first.
 func TestFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for fails, list := range map[string]string{"kill": "kill:all", "start": "kill:primary", "mend": "partition"} {
+		for fails, list := range map[string]string{"kill": "kill:all", "start": "kill:primary", "unite": "partition:isolated"} {
 			f := newFake()
 			f.fails = fails
 			windows, err := f.run(t.Context(), t, list, 3)
@@ -179,8 +179,8 @@ func TestHealThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()
 		f.hangs = true
-		windows, err := f.run(t.Context(), t, "kill:primary+partition:isolated", 1)
-		if !errors.Is(err, ErrNotRecovered) || len(windows) != 1 || !strings.Contains(windows[0].Failure, "heal partition:isolated: it took longer than 1m0s") {
+		windows, err := f.run(t.Context(), t, "kill:primary+fsync-error:replica", 1)
+		if !errors.Is(err, ErrNotRecovered) || len(windows) != 1 || !strings.Contains(windows[0].Failure, "heal fsync-error:replica: it took longer than 1m0s") {
 			t.Errorf("%+v, %v", windows, err)
 		}
 		if !slices.Contains(f.acts, "start a") {

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 type victim struct {
@@ -65,7 +67,7 @@ func TestJump(t *testing.T) {
 	v.wrong()
 	c, err := Open(v.pid)
 	if errors.Is(err, ErrUnsupported) {
-		t.Skip(err)
+		need.Missing(t, "%v", err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 // echo sends a byte on a new connection and reads it back.
@@ -34,9 +36,7 @@ func echo(ctx context.Context, address string) error {
 }
 
 func TestNamespaces(t *testing.T) {
-	if why := Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, Lacks(t.Context()))
 	n, err := New(t.Context(), 1)
 	if err != nil {
 		t.Fatal(err)
@@ -103,9 +103,7 @@ func TestNamespaces(t *testing.T) {
 // TestSubnetIsTaken creates a network while another one is about to use the
 // first free subnet: its device exists, but has no address yet.
 func TestSubnetIsTaken(t *testing.T) {
-	if why := Lacks(t.Context()); why != "" {
-		t.Skip(why)
-	}
+	need.Met(t, Lacks(t.Context()))
 	var other Network
 	if err := other.findSubnet(t.Context()); err != nil {
 		t.Fatal(err)

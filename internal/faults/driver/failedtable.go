@@ -8,21 +8,21 @@ import (
 )
 
 // FailTable keeps a primary from creating one table of a compaction.
-func (p *Processes) FailTable(ctx context.Context, node string) (what string, err error) {
-	i, err := p.cluster.Index(node)
+func (r *Real) FailTable(ctx context.Context, node string) (what string, err error) {
+	i, err := r.cluster.Index(node)
 	if err != nil {
 		return "", err
 	}
-	cl, err := client.New(client.Config{Endpoints: p.Endpoints()})
+	cl, err := client.New(client.Config{Endpoints: r.Endpoints()})
 	if err != nil {
 		return "", err
 	}
 	defer cl.Close()
-	f, err := failedtable.Inject(ctx, p.cluster, i, cl, failedtable.KeyBytes)
+	f, err := failedtable.Inject(ctx, r.cluster, i, cl, failedtable.KeyBytes)
 	if err != nil {
 		return "", err
 	}
-	inSync := func(ctx context.Context) error { return f.Supervise(ctx, p.AwaitInSync) }
+	inSync := func(ctx context.Context) error { return f.Supervise(ctx, r.AwaitInSync) }
 	for _, step := range []func(context.Context) error{f.ReadBack, inSync, f.ReadBack, f.Clear} {
 		if err := step(ctx); err != nil {
 			return f.Table, err
