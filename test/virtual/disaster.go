@@ -60,7 +60,7 @@ func (d *disaster) goDown() {
 	last := d.serving()
 	if d.rng.IntN(5) == 0 {
 		// The survivor keeps its memory, and stays in the in-sync sets unless the others stop slowly.
-		d.now("pause "+d.name(d.survivor), func() { d.cluster.Pause(d.survivor) })
+		d.strike("pause", d.survivor)
 		last = without(last, d.survivor)
 	}
 	d.end(last)
@@ -72,7 +72,7 @@ func (d *disaster) failEarly(id string) {
 		d.end([]string{id})
 		return
 	}
-	d.now("pause "+d.name(id), func() { d.cluster.Pause(id) })
+	d.strike("pause", id)
 	d.absent = append(d.absent, id)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
@@ -127,6 +128,43 @@ func (e *episode) now(what string, do func())   { e.perform(step{what, do}) }
 func (e *episode) later(what string, do func()) { e.endings = append(e.endings, step{what, do}) }
 func (e *episode) afterService(what string, do func()) {
 	e.repairs = append(e.repairs, step{what, do})
+}
+
+// strike injects a fault of package nemesis as a step, and returns the step that heals it.
+func (e *episode) strike(fault string, ids ...string) (heal step) {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = e.name(id)
+	}
+	e.now(fault+" on "+list(names), func() { heal.do = e.injectAtOnce(fault, ids...) })
+	heal.what = "heal " + fault + " on " + list(ids)
+	return heal
+}
+
+// strikeUntilEnd is like strike, and heals the fault when the faults end.
+func (e *episode) strikeUntilEnd(fault string, ids ...string) {
+	e.endings = append(e.endings, e.strike(fault, ids...))
+}
+
+// bounce injects a fault and heals it in the same step.
+func (e *episode) bounce(fault, id string) {
+	e.now(fault+" on "+e.name(id)+", healed at once", func() {
+		heal := e.injectAtOnce(fault, id)
+		heal()
+	})
+}
+
+func (e *episode) injectAtOnce(fault string, ids ...string) (heal func()) {
+	injector := nemesis.Injector{Driver: driver{e}, Random: e.rng, Note: e.story.tell}
+	end, err := injector.Inject(e.t.Context(), fault, ids...)
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	return func() {
+		if err := end(e.t.Context()); err != nil {
+			e.t.Fatal(err)
+		}
+	}
 }
 
 // free returns the members that no fault has taken.

@@ -1,6 +1,8 @@
 package virtual
 
-// fault is something that happens to a cluster.
+// fault says how often and when an episode may begin a fault. Most begin with [episode.strike], which
+// takes the fault from the table of package nemesis. The others need what only virtual time has: they
+// look into a node, change its options, or judge the cluster while they last.
 type fault struct {
 	// weight is how often the fault is chosen, relative to the others.
 	weight int
@@ -16,11 +18,11 @@ type fault struct {
 
 func faults() []fault {
 	return []fault{
-		{weight: 8, possible: hasFreeNode, begin: killNode},
-		{weight: 5, possible: hasFreeNode, begin: powerOffNode},
+		{weight: 8, possible: hasFreeNode, begin: onFreeNode("kill")},
+		{weight: 5, possible: hasFreeNode, begin: onFreeNode("powercut")},
 		{weight: 4, possible: hasFreeNode, begin: powerOffMany},
 		{weight: 4, possible: hasFreeNode, begin: stopNode},
-		{weight: 5, possible: hasFreeNode, begin: pauseNode},
+		{weight: 5, possible: hasFreeNode, begin: onFreeNode("pause")},
 		{weight: 4, possible: hasFreeNode, begin: crashRepeatedly},
 		{weight: 4, possible: hasFreeNode, begin: chasePrimaries},
 		{weight: 5, possible: toleratesAbsence, begin: loseNodeForLong, alone: true},
@@ -35,13 +37,13 @@ func faults() []fault {
 		{weight: 10, possible: toleratesAbsence, begin: keepLinksBad, alone: true},
 		{weight: 10, possible: toleratesAbsence, begin: keepDegraded, movesData: true, alone: true},
 
-		{weight: 4, possible: mayLoseDisk, begin: wipeNode, movesData: true},
-		{weight: 2, possible: mayLoseDisk, begin: damageLog, movesData: true},
+		{weight: 4, possible: mayLoseDisk, begin: onDisk("wipe"), movesData: true},
+		{weight: 2, possible: mayLoseDisk, begin: onDisk("corrupt:log"), movesData: true},
 		{weight: 3, possible: mayLoseDisk, begin: startWithoutVolume, movesData: true},
 		{weight: 15, possible: hasOnlyCopies, begin: damageOnlyCopy, movesData: true, alone: true},
-		{weight: 2, possible: hasFreeNode, begin: failDisk},
+		{weight: 2, possible: hasFreeNode, begin: onFreeNode("fsync-error")},
 		{weight: 2, begin: slowDisk},
-		{weight: 2, possible: hasFreeNode, begin: fillDisk, movesData: true},
+		{weight: 2, possible: hasFreeNode, begin: onFreeNode("diskfull:full"), movesData: true},
 		{weight: 2, possible: hasRightClocks, begin: shiftClock},
 
 		{weight: 5, possible: mayGrow, begin: joinNode, movesData: true},
@@ -51,6 +53,16 @@ func faults() []fault {
 		{weight: 2, possible: mayLoseDisk, begin: replaceMachine, movesData: true, alone: true},
 		{weight: 30, possible: hasOnlyCopies, begin: shrinkToOne, movesData: true, alone: true},
 	}
+}
+
+// onFreeNode returns the beginning of a fault that takes a free node until the faults end.
+func onFreeNode(fault string) func(*episode) {
+	return func(e *episode) { e.strikeUntilEnd(fault, e.take()) }
+}
+
+// onDisk is like onFreeNode, for a fault in which the node loses data.
+func onDisk(fault string) func(*episode) {
+	return func(e *episode) { e.strikeUntilEnd(fault, e.takeDisk()) }
 }
 
 func hasFreeNode(e *episode) bool { return len(e.free()) > 0 }

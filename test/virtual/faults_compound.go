@@ -46,7 +46,7 @@ func pauseAcrossEpochs(e *episode) {
 	partition := e.rng.IntN(e.shape.partitions)
 	current := e.cluster.Map().Partitions[partition]
 	e.target = current.Primary
-	pauseNode(e)
+	e.strikeUntilEnd("pause", e.take())
 	for range oneOf(e.rng, 2, 3) {
 		epoch := current.Epoch
 		hasSuccessor := func() bool {
@@ -59,9 +59,6 @@ func pauseAcrossEpochs(e *episode) {
 		id := current.Primary
 		e.story.tell("%s leads %s in epoch %d", id, current.ID, current.Epoch)
 		<-time.After(between(e.rng, 0, 300*time.Millisecond))
-		e.now("kill "+e.name(id)+", and start it at once", func() {
-			e.kill(id)
-			e.restart(id)
-		})
+		e.bounce("kill", id)
 	}
 }

@@ -38,7 +38,7 @@ func corruptKeys(e *episode) {
 	}
 	if !e.lossy && e.rng.IntN(4) > 0 {
 		e.target = replicas[len(replicas)-1]
-		oneOf(e.rng, wipeNode, wipeNode, damageLog, rollBackDisk)(e)
+		oneOf(e.rng, onDisk("wipe"), onDisk("wipe"), onDisk("corrupt:log"), rollBackDisk)(e)
 	}
 }
 

@@ -42,7 +42,7 @@ func keepDegraded(e *episode) {
 			cycles.Go(func() { e.keepPausing(ctx, id, 3*time.Second, 3*time.Second) })
 		})
 	case 2:
-		e.now("each write of "+e.name(id)+" takes 200ms", func() { e.cluster.Disk(id).SetDelay(200 * time.Millisecond) })
+		e.strike("slow-disk:delay=200ms", id)
 	case 3:
 		e.logs.damaged.Store(true)
 		e.now("the disk of "+e.name(id)+" has 340 MiB free", func() { e.cluster.Disk(id).SetFree(340 << 20) })
@@ -70,9 +70,9 @@ func (e *episode) keepPausing(ctx context.Context, id string, paused, running ti
 // keepCrashing kills a node soon after each start. After the second crash, it must get no role back.
 func (e *episode) keepCrashing(id string, others []string) {
 	for crashes := 1; crashes <= 4; crashes++ {
-		e.now("kill "+e.name(id), func() { e.kill(id) })
+		start := e.strike("kill", id)
 		e.awaitSession(others[0], id, false)
-		e.now("start "+id, func() { e.restart(id) })
+		e.perform(start)
 		e.awaitSession(others[0], id, true)
 		<-time.After(2 * time.Second)
 		if m := e.cluster.Node(others[0]).Map(); crashes > 1 && leadsAny(m, id) {

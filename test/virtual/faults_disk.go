@@ -3,11 +3,8 @@ package virtual
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
@@ -17,15 +14,6 @@ import (
 func (e *episode) takeDisk() string {
 	e.lossy = true
 	return e.take()
-}
-
-func wipeNode(e *episode) {
-	id := e.takeDisk()
-	e.now("kill "+e.name(id)+", and empty its disk", func() {
-		e.kill(id)
-		e.cluster.Wipe(id)
-	})
-	e.restartLater(id)
 }
 
 // startWithoutVolume runs a node with an empty directory for a while, and then with its own again.
@@ -41,24 +29,6 @@ func startWithoutVolume(e *episode) {
 	e.later("restart "+id+" with its volume", func() {
 		e.kill(id)
 		e.restart(id)
-	})
-}
-
-// damageLog damages the log of a node that has replicas. If it refuses to start, it gets an empty disk.
-func damageLog(e *episode) {
-	id := e.takeDisk()
-	e.logs.damaged.Store(true)
-	sectors := oneOf(e.rng, 1, 4, allSectors)
-	e.now("kill "+e.name(id)+", and damage the end of its log", func() {
-		e.kill(id)
-		e.flipBits(id, sectors)
-	})
-	e.later("start "+id, func() {
-		if err := e.cluster.TryRestart(id); err != nil {
-			e.story.tell("%s refuses its data, and gets an empty disk", id)
-			e.cluster.Wipe(id)
-			e.restart(id)
-		}
 	})
 }
 
@@ -128,27 +98,8 @@ func flipAt(name string, offsets []int64) error {
 	return errors.Join(err, f.Close())
 }
 
-// failDisk makes a disk refuse all writes. Its node stops by itself, and is started again later.
-func failDisk(e *episode) {
-	id := e.take()
-	e.logs.damaged.Store(true)
-	e.now("the disk of "+e.name(id)+" fails", func() { e.cluster.Disk(id).Fail(syscall.EIO) })
-	e.later("repair the disk of "+id+", and restart it", func() {
-		e.kill(id)
-		e.cluster.Disk(id).Fail(nil)
-		e.restart(id)
-	})
-}
-
+// slowDisk lasts until the end of the episode restores all disks.
 func slowDisk(e *episode) {
 	id := e.anyNode()
-	delay := oneOf(e.rng, 50*time.Millisecond, 300*time.Millisecond, 2*time.Second)
-	e.now(fmt.Sprintf("each write of %s takes %s", e.name(id), delay), func() { e.cluster.Disk(id).SetDelay(delay) })
-}
-
-func fillDisk(e *episode) {
-	id := e.take()
-	e.logs.damaged.Store(true)
-	e.now("the disk of "+e.name(id)+" is full", func() { e.cluster.Disk(id).SetFree(1 << 20) })
-	e.later("the disk of "+id+" has space again", func() { e.cluster.Disk(id).SetFree(0) })
+	e.strike("slow-disk:delay="+oneOf(e.rng, "50ms", "300ms", "2s"), id)
 }

@@ -54,6 +54,4 @@ func (e *episode) killTogether(ids []string) {
 	})
 }
 
-func (e *episode) powerOffTogether(ids []string) {
-	e.now("power off "+list(ids), func() { e.powerOff(ids...) })
-}
+func (e *episode) powerOffTogether(ids []string) { e.strike("powercut", ids...) }

@@ -24,7 +24,7 @@ func keepLinksBad(e *episode) {
 		return
 	}
 	if e.rng.IntN(5) == 0 {
-		e.now("cut off "+list(victims), func() { e.cluster.Isolate(victims...) })
+		e.strike("partition:halves", victims...)
 	} else {
 		for _, id := range victims {
 			e.spoilLinks(id)
@@ -86,12 +86,9 @@ func hasCopiesWithout(m *clusterkit.Map, victims []string) bool {
 func (e *episode) spoilLinks(id string) {
 	switch e.rng.IntN(5) {
 	case 0:
-		e.now("close the ports of "+e.name(id), func() { e.cluster.ClosePorts(id) })
+		e.strike("partition:closed-ports", id)
 	case 1:
-		delay := oneOf(e.rng, 25*time.Millisecond, 100*time.Millisecond, 400*time.Millisecond)
-		e.now(fmt.Sprintf("delay the links of %s by %s", e.name(id), delay), func() {
-			e.eachOther(id, func(other string) { e.setDelay(id, other, delay) })
-		})
+		e.strike("netem:one-node:delay="+oneOf(e.rng, "25ms", "100ms", "400ms"), id)
 	default:
 		for range 1 + e.rng.IntN(len(e.members)/2) {
 			e.cutLink(id, e.otherNode(id))
@@ -105,7 +102,7 @@ func (e *episode) cutLink(a, b string) {
 		a, b = b, a
 	}
 	if e.rng.IntN(2) == 0 {
-		e.now("cut "+e.name(a)+" from "+e.name(b), func() { e.cluster.Cut(a, b) })
+		e.strike("partition:link", a, b)
 	} else {
 		e.now("drop what "+e.name(a)+" sends to "+e.name(b), func() { e.cluster.CutOneWay(a, b) })
 	}

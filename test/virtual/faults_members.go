@@ -82,21 +82,17 @@ func replaceMachine(e *episode) {
 func loseMachineAfterReplacement(e *episode) {
 	const pause = 20 * time.Second
 	first, second := e.take(), e.take()
-	e.now("power off "+e.name(first), func() { e.powerOff(first) })
+	e.strikeUntilEnd("powercut", first)
 	e.now("add a node", func() {
 		e.story.tell("%s joins", e.join())
 		_ = sleep.For(e.t.Context(), pause)
 	})
-	e.now("power off "+e.name(second), func() {
-		e.powerOff(second)
-		// Only a quorum can record that a session has ended.
-		isRecorded := func() bool { return !e.cluster.Map().Node(second).Alive }
-		if await.Poll(pause, await.Check(isRecorded)) != nil {
-			e.fail(Unhealthy, second, "the quorum is lost, although %s was replaced", first)
-		}
-	})
-	e.restartLater(first)
-	e.restartLater(second)
+	e.strikeUntilEnd("powercut", second)
+	// Only a quorum can record that a session has ended.
+	isRecorded := func() bool { return !e.cluster.Map().Node(second).Alive }
+	if await.Poll(pause, await.Check(isRecorded)) != nil {
+		e.fail(Unhealthy, second, "the quorum is lost, although %s was replaced", first)
+	}
 }
 
 // replaceAllMachines adds a node for each old one, and drains the old ones. It stops them
@@ -117,11 +113,7 @@ func replaceAllMachines(e *episode) {
 		e.demandHealth()
 	})
 	// After a power failure, the clients without keepalives would never notice the end of these nodes.
-	e.now("kill "+list(old), func() {
-		for _, id := range old {
-			e.kill(id)
-		}
-	})
+	e.strike("kill", old...)
 	for _, id := range old {
 		e.afterService("remove "+id, func() {
 			e.insist(id, e.checkedRemoval(id, (*clusterkit.ClusterKit).Remove))
@@ -145,7 +137,7 @@ func holdNoCopies(m *clusterkit.Map, ids []string) bool {
 // replaceLostMachine loses a machine for good. An operator removes its node, and adds another.
 func replaceLostMachine(e *episode) {
 	id := e.takeDisk()
-	e.now("power off "+e.name(id)+" for good", func() { e.powerOff(id) })
+	e.strike("powercut", id)
 	e.later("remove "+id+", and add a node", func() {
 		e.insist(id, e.checkedRemoval(id, (*clusterkit.ClusterKit).Remove))
 		e.retire(id)

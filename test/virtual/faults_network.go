@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The end of an episode heals the network.
+// The end of an episode heals the whole network at once.
 
 // splitNetwork divides the nodes into two groups. Clients still reach both.
 func splitNetwork(e *episode) {
@@ -16,7 +16,7 @@ func splitNetwork(e *episode) {
 			group = append(group, id)
 		}
 	}
-	e.now("cut off "+list(group), func() { e.cluster.Isolate(group...) })
+	e.strike("partition:halves", group...)
 }
 
 // cutLinks cuts one link, or all that lead to a node or away from it.
@@ -25,7 +25,7 @@ func cutLinks(e *episode) {
 	other := e.otherNode(id)
 	switch e.rng.IntN(4) {
 	case 0:
-		e.now("cut "+e.name(id)+" from "+e.name(other), func() { e.cluster.Cut(id, other) })
+		e.strike("partition:link", id, other)
 	case 1:
 		e.now("drop what "+e.name(id)+" sends to "+e.name(other), func() { e.cluster.CutOneWay(id, other) })
 	case 2:
@@ -39,10 +39,7 @@ func cutLinks(e *episode) {
 	}
 }
 
-func closePorts(e *episode) {
-	id := e.anyNode()
-	e.now("close the ports of "+e.name(id), func() { e.cluster.ClosePorts(id) })
-}
+func closePorts(e *episode) { e.strike("partition:closed-ports", e.anyNode()) }
 
 // slowLinks gives each direction of the links of a node a delay of its own.
 func slowLinks(e *episode) {

@@ -12,18 +12,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-func killNode(e *episode) {
-	id := e.take()
-	e.now("kill "+e.name(id), func() { e.kill(id) })
-	e.restartLater(id)
-}
-
-func powerOffNode(e *episode) {
-	id := e.take()
-	e.now("power off "+e.name(id), func() { e.powerOff(id) })
-	e.restartLater(id)
-}
-
 // powerOffMany takes the power from a zone, or from all nodes.
 func powerOffMany(e *episode) {
 	ids := e.free()
@@ -54,20 +42,11 @@ func stopNode(e *episode) {
 
 func (e *episode) restartLater(id string) { e.later("start "+id, func() { e.restart(id) }) }
 
-func pauseNode(e *episode) {
-	id := e.take()
-	e.now("pause "+e.name(id), func() { e.cluster.Pause(id) })
-	e.later("resume "+id, func() { e.cluster.Resume(id) })
-}
-
 // crashRepeatedly takes the power from a node again and again, also while it still recovers.
 func crashRepeatedly(e *episode) {
 	id := e.take()
 	for range 3 {
-		e.now("power off "+e.name(id)+", and start it at once", func() {
-			e.powerOff(id)
-			e.restart(id)
-		})
+		e.bounce("powercut", id)
 		<-time.After(oneOf(e.rng, 0, between(e.rng, 0, 300*time.Millisecond), between(e.rng, 0, 2*time.Second)))
 	}
 }
@@ -81,10 +60,8 @@ func chasePrimaries(e *episode) {
 			return
 		}
 		e.taken = append(e.taken, id)
-		e.now(fmt.Sprintf("kill %s, the primary of partition-%d, and start it at once", e.name(id), partition), func() {
-			e.kill(id)
-			e.restart(id)
-		})
+		e.story.tell("%s is the primary of partition-%d", id, partition)
+		e.bounce("kill", id)
 	}
 }
 
@@ -107,17 +84,8 @@ func loseNodeForLong(e *episode) {
 	if e.rng.IntN(2) == 0 {
 		e.blockLogs(e.free())
 	}
-	back := step{"start " + id, func() { e.restart(id) }}
-	switch e.rng.IntN(3) {
-	case 0:
-		e.now("kill "+e.name(id)+", which stays away", func() { e.kill(id) })
-	case 1:
-		e.now("power off "+e.name(id)+", which stays away", func() { e.powerOff(id) })
-	default:
-		e.now("pause "+e.name(id)+", which stays away", func() { e.cluster.Pause(id) })
-		back = step{"resume " + id, func() { e.cluster.Resume(id) }}
-	}
-	e.afterService(back.what, back.do)
+	e.story.tell("%s will stay away", id)
+	e.repairs = append(e.repairs, e.strike(oneOf(e.rng, "kill", "powercut", "pause"), id))
 }
 
 func (e *episode) blockLogs(ids []string) {
@@ -158,7 +126,7 @@ func (e *episode) writeOnce(id string) error {
 func startForeignCluster(e *episode) {
 	id := e.take()
 	if e.rng.IntN(2) == 0 {
-		killNode(e)
+		e.strikeUntilEnd("kill", e.take())
 	}
 	dir := e.otherDir(id)
 	e.now("kill "+e.name(id)+", and start another cluster at its address", func() {
@@ -188,6 +156,5 @@ func shiftClock(e *episode) {
 	e.wrongClock = true
 	id := e.anyNode()
 	shift := oneOf(e.rng, -24*time.Hour, -5*time.Second, 5*time.Second, 24*time.Hour)
-	e.now("shift the time of day of "+e.name(id)+" by "+shift.String(), func() { e.cluster.Clock(id).ShiftTimeOfDay(shift) })
-	e.afterService("correct the time of day of "+id, func() { e.cluster.Clock(id).ShiftTimeOfDay(-shift) })
+	e.repairs = append(e.repairs, e.strike("clock:jump="+shift.String(), id))
 }

@@ -12,9 +12,8 @@ func rollBackDisk(e *episode) {
 	id := e.takeDisk()
 	image := e.snapshotVolume(id)
 	<-time.After(between(e.rng, 0, 2*time.Second))
-	e.now("kill "+e.name(id), func() { e.kill(id) })
+	e.strikeUntilEnd("kill", id)
 	e.restoreVolume(id, image)
-	e.restartLater(id)
 }
 
 // snapshotVolume copies the directory of a running node, and sometimes restarts the node. The
@@ -24,7 +23,7 @@ func (e *episode) snapshotVolume(id string) *testdisk.Image {
 	case 0:
 		e.now("stop "+e.name(id), func() { e.cluster.Stop(id) })
 	case 1:
-		e.now("kill "+e.name(id), func() { e.kill(id) })
+		e.strike("kill", id)
 	}
 	e.story.tell("take a snapshot of the volume of %s", id)
 	synctest.Wait() // the node now changes no files, so the snapshot is atomic

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
@@ -163,28 +162,30 @@ func (f *fleet) dial(ctx context.Context, network, address string) (net.Conn, er
 
 // restoreLinksAndDisks ends all faults of the network, and gives links and disks their usual delays.
 func (f *fleet) restoreLinksAndDisks() {
+	f.restoreLinks()
+	for _, id := range f.cluster.IDs() {
+		f.cluster.Disk(id).SetDelay(f.shape.diskDelay)
+	}
+}
+
+func (f *fleet) restoreLinks() {
 	f.cluster.Heal()
 	for _, id := range f.cluster.IDs() {
 		f.connect(id)
 	}
 }
 
-// connect gives the links and the disk of a node their usual delays.
+// connect gives the links of a node their usual delay.
 func (f *fleet) connect(id string) {
-	f.cluster.Disk(id).SetDelay(f.shape.diskDelay)
 	if f.shape.linkDelay == 0 {
 		return
 	}
 	for _, other := range append(f.cluster.IDs(), clustertest.Outside) {
 		if other != id {
-			f.setDelay(id, other, f.shape.linkDelay)
+			f.cluster.SetDelay(id, other, f.shape.linkDelay)
+			f.cluster.SetDelay(other, id, f.shape.linkDelay)
 		}
 	}
-}
-
-func (f *fleet) setDelay(a, b string, delay time.Duration) {
-	f.cluster.SetDelay(a, b, delay)
-	f.cluster.SetDelay(b, a, delay)
 }
 
 // mute drops the further log of some nodes. A killed process would log that its disk has failed.
@@ -214,6 +215,7 @@ func (f *fleet) join() string {
 		f.cluster.Restart(id)
 	} else {
 		f.cluster.Add(id)
+		f.cluster.Disk(id).SetDelay(f.shape.diskDelay)
 		f.connect(id)
 	}
 	f.members = append(f.members, id)
