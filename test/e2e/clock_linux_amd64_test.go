@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,9 +12,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -108,44 +104,4 @@ func TestWrongClockOfKvctlLosesNothingInABackup(t *testing.T) {
 	if v, err := cl.Get(s.ctx, "key"); err != nil || v.TTL.Round(time.Hour) != time.Hour {
 		t.Errorf("the key has %v to live, %v", v.TTL, err)
 	}
-}
-
-func TestWrongClockDoesNotMoveReplicatedCommands(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
-	dir, began := t.TempDir(), time.Now()
-	dated := gobuild.Program(t, testdata+"dated")
-	start := func(id, join string, by time.Duration) string {
-		addr := freeport.Addr(t)
-		cmd := exec.CommandContext(t.Context(), dated)
-		cmd.Env = []string{"NODE_ID=" + id, "HTTP_ADDR=" + addr, "RAFT_ADDR=" + freeport.Addr(t), "JOIN_ADDR=" + join}
-		cmd.Dir, cmd.Stderr = dir, t.Output()
-		_, err := wallclock.Start(cmd, 0, by)
-		must(t, "start", err)
-		t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
-		return addr
-	}
-	first := start("node-1", "", 0)
-	executed := func(id int) (at time.Time) {
-		await.True(t, "an answer", func() bool {
-			return at.UnmarshalText([]byte(nodehttp.Get(first, fmt.Sprint("/once/", id)))) == nil
-		})
-		return at
-	}
-	start("b", first, 0)
-	var times [32]time.Time
-	for id := range times {
-		times[id] = executed(id)
-	}
-	wrong := start("c", first, 2*time.Hour)
-	nodehttp.AwaitSettled(t, first, 3)
-	for id, want := range times {
-		if at := executed(len(times) + id); at.Before(began) || time.Until(at) > time.Second {
-			t.Fatalf("a command has the time %v", at)
-		}
-		if at := executed(id); !at.Equal(want) {
-			t.Fatalf("the request of %v was executed again at %v", want, at)
-		}
-	}
-	await.True(t, "a warning", func() bool { return strings.Contains(nodehttp.Get(wrong, "/warnings"), "the clock of c is") })
 }

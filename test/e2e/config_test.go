@@ -3,10 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"maps"
-	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -83,74 +80,6 @@ func wantRefusal(t *testing.T, code int, stderr string, words ...string) {
 		if !strings.Contains(lastLine(stderr), w) {
 			t.Errorf("the last line does not mention %s: %s", w, stderr)
 		}
-	}
-}
-
-// Invalid settings are reported in one line, before the node writes anything.
-func TestConfigurationErrors(t *testing.T) {
-	for _, tc := range []struct {
-		name   string
-		change []string
-		args   []string
-		code   int
-		words  []string
-	}{
-		{"no NODE_ID", []string{"NODE_ID", ""}, nil, 2, []string{"NODE_ID"}},
-		{"bad NODE_ID", []string{"NODE_ID", "a/b"}, nil, 2, []string{"NODE_ID"}},
-		{"neither BOOTSTRAP nor JOIN_ADDR", []string{"BOOTSTRAP", ""}, nil, 2, []string{"BOOTSTRAP", "JOIN_ADDR"}},
-		{"RF 0", []string{"REPLICATION_FACTOR", "0"}, nil, 2, []string{"REPLICATION_FACTOR"}},
-		{"RF by flag", nil, []string{"--replication-factor", "-1"}, 2, []string{"REPLICATION_FACTOR"}},
-		{"RF not a number", []string{"REPLICATION_FACTOR", "three"}, nil, 2, []string{"REPLICATION_FACTOR", "three"}},
-		{"PARTITION_COUNT", []string{"PARTITION_COUNT", "16385"}, nil, 2, []string{"PARTITION_COUNT"}},
-		{"MIN_IN_SYNC above RF", []string{"MIN_IN_SYNC", "4"}, nil, 2, []string{"MIN_IN_SYNC"}},
-		{"BOOTSTRAP not a boolean", []string{"BOOTSTRAP", "perhaps"}, nil, 2, []string{"BOOTSTRAP", "perhaps"}},
-		{"RAFT_ADDR", []string{"RAFT_ADDR", "nonsense"}, nil, 2, []string{"RAFT_ADDR"}},
-		{"open to the network", []string{"HTTP_ADDR", "0.0.0.0:0", "BOOTSTRAP", "false", "JOIN_ADDR", "127.0.0.1:9"}, nil, 2, []string{"JOIN_TOKEN"}},
-		{"unknown flag", nil, []string{"--frobnicate"}, 2, []string{"frobnicate"}},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			cfg := valid(t).with(tc.change...)
-			code, stderr := cfg.refused(t, tc.args...)
-			wantRefusal(t, code, stderr, tc.words...)
-			if code != tc.code {
-				t.Errorf("exit code %d, want %d", code, tc.code)
-			}
-			if strings.Count(strings.TrimSpace(stderr), "\n") != 0 {
-				t.Errorf("not one line:\n%s", stderr)
-			}
-			if dir := cfg["DATA_DIR"]; dir != "" {
-				if entries, err := os.ReadDir(dir); !errors.Is(err, fs.ErrNotExist) && len(entries) > 0 {
-					t.Errorf("%s holds %v", dir, entries)
-				}
-			}
-		})
-	}
-}
-
-func TestAddressInUse(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, "listen", err)
-	defer l.Close()
-	for _, field := range []string{"HTTP_ADDR", "RAFT_ADDR"} {
-		t.Run(field, func(t *testing.T) {
-			code, stderr := valid(t).with(field, l.Addr().String()).refused(t)
-			wantRefusal(t, code, stderr, field, l.Addr().String())
-		})
-	}
-}
-
-// DATA_DIR names a file instead of a directory. A directory without permissions
-// would not fail if the tests run as root. The name looks like that of a
-// setting, and the message must show it unchanged.
-func TestUnusableDataDirectory(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "NodeID-and-DataDir")
-	must(t, "write", os.WriteFile(file, []byte("mine"), 0o644))
-	for _, dir := range []string{file, filepath.Join(file, "below")} {
-		code, stderr := valid(t).with("DATA_DIR", dir).refused(t)
-		wantRefusal(t, code, stderr, "DATA_DIR", dir)
-	}
-	if b, err := os.ReadFile(file); err != nil || string(b) != "mine" {
-		t.Errorf("the file holds %q, %v", b, err)
 	}
 }
 

@@ -14,23 +14,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
-// These tests demand no time limits, because a busy machine could miss them. The benchmark network has those.
-
-var threeNodes = make([]string, 3)
-
-func TestClosedPortsOfTheLeader(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
-	w := harness.StartWired(t, harness.Within(t, 5*time.Minute), threeNodes)
-	leader, followers := w.Roles()
-	await.NoError(t, "the others serve", w.ClosePorts(8080, 9001))
-	w.WantWarning(followers[0], "the network is cut", "to "+leader.ID)
-}
-
+// This test demands no time limits, because a busy machine could miss them. The benchmark network has
+// those, and package scenarios has the other stories of bad links.
 func TestACutBetweenFollowers(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	w := harness.StartWired(t, harness.Within(t, 5*time.Minute), threeNodes)
+	w := harness.StartWired(t, harness.Within(t, 5*time.Minute), make([]string, 3))
 	leader, followers := w.Roles()
 	must(t, "shape", w.Network.Shape(followers[0].ID, followers[1].ID, wire.Shape{Cut: true}))
 	await.NoError(t, "the ready nodes serve", func() error { return w.CheckService(w.Nodes(), 2) })
@@ -47,23 +36,4 @@ func TestACutBetweenFollowers(t *testing.T) {
 			t.Error("the transaction has got no answer")
 		}
 	}
-}
-
-func TestWritesResumeAfterAnOutage(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
-	w := harness.StartWired(t, harness.Within(t, 5*time.Minute), threeNodes)
-	w.Outage(4 * time.Second)
-	await.NoError(t, "writes resume", func() error { return w.Serves(w.Nodes()...) })
-}
-
-func TestRedisClusterClientsLeaveANodeThatIsCutOff(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
-	w := harness.StartWired(t, harness.Within(t, 5*time.Minute), threeNodes)
-	setAll := w.RedisClusterWriter()
-	await.NoError(t, "writes", setAll)
-	w.Shape(wire.Shape{Cut: true}, w.Nodes()[:1], w.Nodes())
-	await.NoError(t, "go-redis writes all keys", setAll)
-	await.NoError(t, "go-redis writes them again", setAll)
 }
