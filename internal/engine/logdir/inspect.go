@@ -15,14 +15,22 @@ type End struct {
 	Promise uint64
 }
 
-// Ends reads the log of a stopped node, and changes nothing. It refuses a log that
+// OpenStopped opens the log of a stopped node, and changes nothing. It refuses a log that
 // has lost its end, because the other copies may be gone.
-func Ends(dir string) (map[uint32]End, error) {
+func OpenStopped(dir string) (*wal.Reader, error) {
 	o := logOptions(dir)
 	o.MustExist = true
 	o.LastCopy = true
-	found, err := wal.Inspect(o)
+	return wal.OpenReader(o)
+}
+
+// Ends returns how far the log that [OpenStopped] finds reaches in each partition.
+func Ends(dir string) (map[uint32]End, error) {
+	found, err := OpenStopped(dir)
 	if err != nil {
+		return nil, err
+	}
+	if err := found.Close(); err != nil {
 		return nil, err
 	}
 	ends := make(map[uint32]End)

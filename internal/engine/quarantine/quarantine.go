@@ -64,8 +64,20 @@ type Dir struct {
 	replicas map[string]Replica
 }
 
-// Open reads the descriptions of the replicas in a directory, which need not exist.
+// Open is [Inspect] for the node that owns the directory. It also deletes unfinished files.
 func Open(path string) (*Dir, error) {
+	files, _ := os.ReadDir(path) // Inspect reports the error
+	for _, f := range files {
+		if unfinished, _ := filepath.Match("*"+fileSuffix+".*.tmp", f.Name()); unfinished {
+			// A crash has interrupted Save, so the replica itself still exists.
+			_ = os.Remove(filepath.Join(path, f.Name()))
+		}
+	}
+	return Inspect(path)
+}
+
+// Inspect reads the descriptions of the replicas in a directory, which need not exist. It changes nothing.
+func Inspect(path string) (*Dir, error) {
 	files, err := os.ReadDir(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("quarantine: %w", err)
@@ -74,10 +86,6 @@ func Open(path string) (*Dir, error) {
 	for _, f := range files {
 		if id, ok := strings.CutSuffix(f.Name(), fileSuffix); ok {
 			d.replicas[id] = d.describe(id)
-		}
-		if unfinished, _ := filepath.Match("*"+fileSuffix+".*.tmp", f.Name()); unfinished {
-			// A crash has interrupted Save, so the replica itself still exists.
-			_ = os.Remove(filepath.Join(path, f.Name()))
 		}
 	}
 	return d, nil

@@ -127,7 +127,7 @@ func TestLossIsAcceptedOnceIfReplicatedOrAgreed(t *testing.T) {
 		flipEachSector(damaged)
 		lastCopy := withHighWater(fs)
 		lastCopy.LastCopy = true
-		if _, err := Inspect(lastCopy); !errors.Is(err, ErrCorrupt) {
+		if _, err := inspect(lastCopy); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("replicated %v: as the last copy, Inspect = %v", replicated, err)
 		}
 		if !replicated {
@@ -143,11 +143,11 @@ func TestLossIsAcceptedOnceIfReplicatedOrAgreed(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if found, err := Inspect(lastCopy); err != nil || found.Loss != "" {
+		if found, err := inspect(lastCopy); err != nil || found.Loss != "" {
 			t.Errorf("replicated %v: the next start finds %+v, %v", replicated, found, err)
 		}
 		clear(fs.names[segmentName("log", 1)].data)
-		if _, err := Inspect(lastCopy); !errors.Is(err, ErrCorrupt) {
+		if _, err := inspect(lastCopy); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("replicated %v: after a second loss, Inspect = %v", replicated, err)
 		}
 	}
@@ -191,9 +191,18 @@ func TestPowerLossIsNoLoss(t *testing.T) {
 			}
 		}
 		for i, crashed := range crashes {
-			if found, err := Inspect(withHighWater(crashed)); err != nil || found.Loss != "" {
+			if found, err := inspect(withHighWater(crashed)); err != nil || found.Loss != "" {
 				t.Fatalf("seed %d, crash %d: %+v, %v", seed, i, found, err)
 			}
 		}
 	}
+}
+
+// inspect returns what a [Reader] finds.
+func inspect(opts Options) (*Recovery, error) {
+	r, err := OpenReader(opts)
+	if err != nil {
+		return nil, err
+	}
+	return r.Recovery, r.Close()
 }

@@ -19,6 +19,10 @@ func TestThePagesOnTestingShowOnlyCodeOfTheirTests(t *testing.T) {
 
 func TestTheBackupRecipeIsTested(t *testing.T) { checkSnippets(t, "docs/library/backup.md") }
 
+func TestTheRecipeForReplicatedDataIsTested(t *testing.T) {
+	checkSnippets(t, "docs/library/replicated.md")
+}
+
 // checkSnippets checks that each block of Go on a page is part of a test that the page links to.
 func checkSnippets(t *testing.T, page string) {
 	t.Helper()
