@@ -11,7 +11,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/replicated"
 )
 
 func TestLimitsAreThoseOfTheCode(t *testing.T) {
@@ -42,8 +41,6 @@ func TestLimitsAreThoseOfTheCode(t *testing.T) {
 		fmt.Sprintf("HTTP wait for a primary | %g s", engine.RouteTimeout.Seconds()),
 		fmt.Sprintf("Partitions | %d", clusterkit.MaxPartitions),
 		fmt.Sprintf("Migration or backup rate limit | At least %g KiB/s", migration.MinBytesPerSecond/kib),
-		fmt.Sprintf("Command key | %d bytes", replicated.MaxKeyBytes),
-		fmt.Sprintf("Command data | %g MiB", replicated.MaxDataBytes/mib),
 	} {
 		if !strings.Contains(table, "\n| "+row+" |") {
 			t.Errorf("docs/reference/limits.md lacks the row %q", row)
@@ -65,7 +62,7 @@ func TestDelaysForDeadNodesAreThoseOfTheCode(t *testing.T) {
 	store := kvstore.ControlOptions(clusterkit.Options{}, kvstore.Options{})
 	for _, row := range []string{
 		fmt.Sprintf("the embedded store and objects | %g minute", store.ReReplicationDelay.Minutes()),
-		fmt.Sprintf("and `replicated` | %g minute", clusterkit.DefaultReReplicationDelay.Minutes()),
+		fmt.Sprintf("`clusterkit` alone | %g minute", clusterkit.DefaultReReplicationDelay.Minutes()),
 	} {
 		if !strings.Contains(prose(t, repository, page), row) {
 			t.Errorf("%s lacks the row %q", page, row)

@@ -62,7 +62,7 @@ func TestPagesThatTheCodeNamesExist(t *testing.T) {
 // manual returns the pages that describe today's product to its users.
 func manual(t *testing.T) []string {
 	t.Helper()
-	besideTheCode := []string{"README.md", "CONTRIBUTING.md", "loadtest/README.md", "test/README.md", "replicated/README.md", glossary}
+	besideTheCode := []string{"README.md", "CONTRIBUTING.md", "loadtest/README.md", "test/README.md", glossary}
 	return append(pagesBelow(t, repository, "docs"), besideTheCode...)
 }
 

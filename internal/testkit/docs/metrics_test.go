@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -46,9 +45,8 @@ func sectionOf(name string) string {
 }
 
 func TestMetricsReference(t *testing.T) {
-	store := storeMetrics(t)
 	rows := map[string]string{}
-	for _, m := range store {
+	for _, m := range storeMetrics(t) {
 		rows[sectionOf(m.name)] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", m.name, m.kind, strings.Join(m.labels, "; "), m.help)
 	}
 	if rows[""] != "" {
@@ -59,14 +57,6 @@ func TestMetricsReference(t *testing.T) {
 	page.WriteString(strings.ReplaceAll(metricsIntroduction, "~", "`"))
 	for _, section := range metricSections {
 		fmt.Fprintf(&page, "\n## %s\n\n| Metric | Type | Labels | Description |\n|---|---|---|---|\n%s", section.title, rows[section.title])
-	}
-	page.WriteString("\n## Package replicated\n\nEach of these has the same meaning as the `kvstore_` metric with the same suffix.\n\n")
-	for _, m := range replicatedMetrics(t) {
-		twin := strings.Replace(m.name, "replicated_", "kvstore_", 1)
-		if !slices.ContainsFunc(store, func(other metric) bool { return other.name == twin && other.help == m.help }) {
-			t.Errorf("%s needs a row of its own, because it differs from %s", m.name, twin)
-		}
-		fmt.Fprintf(&page, "- `%s`\n", m.name)
 	}
 
 	if *update {

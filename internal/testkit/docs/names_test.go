@@ -17,7 +17,7 @@ var (
 		".", "clusterkit", "clusterkit/topology", "clusterkit/clustertest", "console",
 		"clusterkit/boltstorage", "clusterkit/storagetest",
 		"kvstore", "kvstore/api", "kvstore/client", "kvstore/objects", "kvstore/kvtest",
-		"replicated", "replicated/replicatedtest",
+		"replicatedreader",
 	}
 
 	// goName matches a code span that begins with an exported name, such as
@@ -26,7 +26,7 @@ var (
 	// testName matches the name of a test, or its beginning.
 	testName = regexp.MustCompile(`\bTest[A-Z]\w+`)
 	// codePath matches a directory or file of the repository in a code span or a command.
-	codePath = regexp.MustCompile("(?:`|\\./)((?:cmd|docker|examples|internal|kvstore|loadtest|packaging|replicated|test)/[\\w/-]*\\w(?:\\.(?:go|yaml|json))?)[` ]")
+	codePath = regexp.MustCompile("(?:`|\\./)((?:cmd|docker|examples|internal|kvstore|loadtest|packaging|replicatedreader|test)/[\\w/-]*\\w(?:\\.(?:go|yaml|json))?)[` ]")
 
 	// pagesOfOtherNames name what is gone, foreign or internal.
 	pagesOfOtherNames = []string{oldReleasesPage, glossary, "docs/store/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md", "test/README.md"}

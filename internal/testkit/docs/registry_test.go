@@ -2,7 +2,6 @@ package docs
 
 import (
 	"fmt"
-	"log/slog"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,7 +16,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects"
-	"github.com/skshohagmiah/clusterkit/replicated"
 )
 
 // metric is a row of the metrics reference.
@@ -46,21 +44,6 @@ func storeMetrics(t *testing.T) (metrics []metric) {
 		metrics = metricsIn(t, registry)
 	})
 	return metrics
-}
-
-// replicatedMetrics returns the metrics that package replicated adds to those of the library.
-func replicatedMetrics(t *testing.T) []metric {
-	registry := prometheus.NewRegistry()
-	control := clusterkit.Options{
-		NodeID: "node-1", HTTPAddr: "127.0.0.1:0", RaftAddr: "127.0.0.1:0", DataDir: t.TempDir(),
-		Bootstrap: true, Logger: slog.New(slog.DiscardHandler),
-	}
-	store, err := replicated.Open(control, func() replicated.StateMachine { return nil }, replicated.Options{Registerer: registry})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
-	return metricsIn(t, registry)
 }
 
 // metricsIn returns all registered metrics, including those that have no series yet.
