@@ -57,7 +57,6 @@ func staysPresent(m *clusterkit.Map, c clusterkit.Member) bool {
 func viewOf(m *clusterkit.Map, p *clusterkit.Partition) partition.View {
 	v := partition.View{Epoch: p.Epoch, Version: p.Version, MinInSync: commitCopies(m, p)}
 	v.Nodes = len(m.Nodes)
-	v.RecordsBranches = recordsBranches(m)
 	if len(p.Branches) > 0 {
 		v.BranchEpoch = p.Branches[len(p.Branches)-1].Epoch
 	}
@@ -70,6 +69,9 @@ func viewOf(m *clusterkit.Map, p *clusterkit.Partition) partition.View {
 		if v.InSync = append(v.InSync, partition.Member(c)); c.Node == p.Primary {
 			v.Primary = partition.Member(c)
 		}
+	}
+	for _, departure := range p.Departures {
+		v.Departing = append(v.Departing, partition.Member(departure.Member))
 	}
 	return v
 }

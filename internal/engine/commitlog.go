@@ -47,8 +47,6 @@ type commitLog struct {
 	// Only the goroutine uses the rest, and reuses it for each group.
 	records []wal.Record
 	last    map[*Replica]uint64
-	// gap is set if a group was not written. No later one may be written then.
-	gap bool
 }
 
 type logWrite struct {
@@ -131,7 +129,6 @@ func (c *commitLog) run(ctx context.Context) {
 		c.mu.Unlock()
 		c.node.peers.flush(c.batches.Begin(time.Now()))
 		if !c.write(ctx, group) {
-			c.gap = true
 			return
 		}
 		c.report(group)
@@ -143,17 +140,6 @@ func (c *commitLog) run(ctx context.Context) {
 		}
 		clear(group)
 		spare = group
-	}
-}
-
-// finish writes the queue after run has returned. The replicas acknowledge none of it.
-func (c *commitLog) finish(ctx context.Context) {
-	c.mu.Lock()
-	group := c.queue
-	c.queue = nil
-	c.mu.Unlock()
-	if !c.gap && c.node.Failure() == nil {
-		c.write(ctx, group)
 	}
 }
 

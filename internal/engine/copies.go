@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
@@ -13,9 +12,6 @@ import (
 
 // SnapshotPath is the HTTP path where a node serves snapshots to other nodes.
 const SnapshotPath = copies.SnapshotPath
-
-// Copy is the status of a copy that this node receives.
-type Copy = copies.Copy
 
 // Migrate creates the replica that a change assigns to this node. Changes for
 // other nodes are ignored. Pass it to
@@ -29,17 +25,10 @@ func (n *Node) Migrate(ctx context.Context, change clusterkit.PartitionChange) e
 }
 
 // Copies returns the copies that this node receives, and those that it sends.
-func (n *Node) Copies() (received []Copy, sent []copies.Giving) { return n.copies.Status() }
+func (n *Node) Copies() (received []copies.Copy, sent []copies.Giving) { return n.copies.Status() }
 
 // CopyLimits returns the limits for copies that this node applies now.
 func (n *Node) CopyLimits() migration.Settings { return n.copies.Limits() }
-
-// ChargeCopy counts bytes that the application has sent to another node towards the rate of
-// copies. It returns how long to wait before the next ones.
-func (n *Node) ChargeCopy(bytes int) time.Duration {
-	n.copies.Sent(bytes)
-	return n.copies.Debt()
-}
 
 func newCopies(n *Node, limits func(*clusterkit.Map) migration.Settings) *copies.Manager {
 	return copies.New(n.ctx, copies.Options{

@@ -22,7 +22,6 @@ const leaseGrace = 5 * time.Second
 func (n *Node) addDetectors() {
 	n.degraded.AddDetector(n.findSlowDisk)
 	n.degraded.AddDetector(n.findLowSpace)
-	n.degraded.AddOlderPeers(n.slowDisksOfOlderPeers)
 }
 
 func (n *Node) findSlowDisk() degraded.Finding {
@@ -96,11 +95,7 @@ func (n *Node) SlowWarnings() []string {
 	if !n.DiskSlow() {
 		return nil
 	}
-	warning := fmt.Sprintf("%s: check the disk of %s, or replace the node", n.describeDisk(n.disks.Verdict()), n.dir)
-	if m := n.cluster.Map(); m != nil && waitsForSlowDisks(m) {
-		warning += ". Writes wait for it until all nodes are upgraded"
-	}
-	return []string{warning}
+	return []string{fmt.Sprintf("%s: check the disk of %s, or replace the node", n.describeDisk(n.disks.Verdict()), n.dir)}
 }
 
 func (n *Node) describeDisk(v slowdisk.Verdict) string {

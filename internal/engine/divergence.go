@@ -55,7 +55,7 @@ func (n *Node) suspendIfDiverged(r *Replica, p *clusterkit.Partition) bool {
 	case d.contradiction.Load() != nil:
 		// The primary may still count on this incarnation, so the replica needs a new one.
 		r.markCorrupt(d.contradiction.Swap(nil))
-	case !s.rebuild || n.isInSync(p):
+	case !s.rebuild || n.IsInSync(p):
 		// It is in sync if an operator has chosen it, after all others were lost.
 	case n.repairs.MayDelete(r.id):
 		n.release(r)
@@ -75,14 +75,14 @@ func (r *Replica) findDivergence(p *clusterkit.Partition) (earliest clusterkit.B
 	}
 	if d.forgotten {
 		d.forgotten = false
-		return clusterkit.Branch{Merged: true}, !r.node.isInSync(p) // it stands for any point of the log
+		return clusterkit.Branch{Merged: true}, !r.node.IsInSync(p) // it stands for any point of the log
 	}
 	for _, b := range p.Branches {
 		if b.Version <= d.checked {
 			continue
 		}
 		d.checked = b.Version
-		if r.node.isInSync(p) || !r.divergesAt(b) {
+		if r.node.IsInSync(p) || !r.divergesAt(b) {
 			continue
 		}
 		if !found || branchPoint(b).Before(branchPoint(earliest)) {
@@ -122,7 +122,7 @@ func (n *Node) suspend(r *Replica, p *clusterkit.Partition, b clusterkit.Branch)
 	mayHaveFollowed := b.Merged && last.Epoch >= b.Epoch
 	var loss quarantine.Loss
 	switch {
-	case !committed && !hasWrite(r.Uncommitted(), after):
+	case !committed && !hasWrite(r.uncommitted(), after):
 		s.saved.Store(true) // only no-ops have diverged
 		return s
 	case committed && !mayHaveFollowed && p.Forced == 0: // a loss that an operator has accepted deserves only a warning
@@ -143,10 +143,10 @@ func (r *Replica) hasCommittedWrite(after partition.Position) bool {
 	if !after.Before(head) {
 		return false
 	}
-	if !r.Holds(after) {
+	if !r.holds(after) {
 		return true
 	}
-	for entries, err := range r.Logged(after.LSN, head.LSN) {
+	for entries, err := range r.node.logged(r.id, after.LSN, head.LSN) {
 		if err != nil || hasWrite(entries, after) {
 			return true
 		}

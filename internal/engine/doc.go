@@ -1,7 +1,6 @@
 // Package engine keeps the partitions of an application on several nodes: one log
-// for each node, one protocol, and one way to copy a partition. Package replicated
-// and the key-value store are built on it. clusterkit decides which nodes hold which
-// partitions.
+// for each node, one protocol, and one way to copy a partition. The key-value store
+// is built on it. clusterkit decides which nodes hold which partitions.
 //
 // An entry passes through these files:
 //

@@ -15,8 +15,8 @@ const noticeDelay = 10 * time.Millisecond
 // passed each to [State.Commit], or at least to [State.Logged]. So a value that the caller has read
 // before is the current one, unless such an entry has changed it since, or is about to.
 //
-// That is true for a primary with its lease. With [Options.FollowersRead], it is also true for an
-// in-sync follower with a read lease. Current takes no lock, and sends no message.
+// That is true for a primary with its lease, and for an in-sync follower with a read lease.
+// Current takes no lock, and sends no message.
 func (r *Replica) Current() bool {
 	if epoch := r.serving.Load(); epoch != 0 {
 		return r.Leased(epoch)
@@ -28,7 +28,7 @@ func (r *Replica) Current() bool {
 	p := &m.Partitions[r.id]
 	// completeIn is the epoch with whose primary the log has caught up. It is read after the map, because
 	// it could otherwise describe an earlier replica of the partition on this node.
-	return r.node.isInSync(p) && r.completeIn.Load() == p.Epoch
+	return r.node.IsInSync(p) && r.completeIn.Load() == p.Epoch
 }
 
 // MayBeCurrent reports whether [Replica.Current] could be true. It reads no clock, and lets a caller
@@ -40,43 +40,20 @@ func (r *Replica) MayBeCurrent() bool {
 	if r.serving.Load() != 0 {
 		return true
 	}
-	m := r.node.cluster.Map()
-	return r.completeIn.Load() != 0 && r.node.FollowsInSync(m, &m.Partitions[r.id])
+	return r.completeIn.Load() != 0 && r.node.IsInSync(&r.node.cluster.Map().Partitions[r.id])
 }
 
-// FollowsInSync reports whether this node has a replica of the partition that may serve reads, according to m.
-func (n *Node) FollowsInSync(m *clusterkit.Map, p *clusterkit.Partition) bool {
-	return n.readsOnFollowers(m) && n.isInSync(p)
-}
+// HasReaders reports whether a follower may serve reads of the partition, now or soon.
+func HasReaders(p *clusterkit.Partition) bool { return len(p.Members)+len(p.Departures) > 1 }
 
-// HasReaders reports whether a follower may serve reads of the partition, now or
-// soon. It ignores the protocol version, which another node may already know to be higher.
-func (n *Node) HasReaders(p *clusterkit.Partition) bool {
-	return n.followersRead && len(p.Members)+len(p.Departures) > 1
-}
-
-func (n *Node) readsOnFollowers(m *clusterkit.Map) bool {
-	return n.followersRead && supportsFollowerReads(m)
-}
-
-func (n *Node) isInSync(p *clusterkit.Partition) bool {
+// IsInSync reports whether this node has an in-sync replica of the partition. Such a replica may serve reads.
+func (n *Node) IsInSync(p *clusterkit.Partition) bool {
 	for i := range p.InSync {
 		if member := &p.InSync[i]; member.Node == n.self.Node {
 			return member.Store == n.self.Store
 		}
 	}
 	return false
-}
-
-// addReaders tells a view which replicas serve reads.
-func (n *Node) addReaders(view *partition.View, m *clusterkit.Map, p *clusterkit.Partition) {
-	if !n.readsOnFollowers(m) {
-		return
-	}
-	view.FollowersRead = true
-	for _, departure := range p.Departures {
-		view.Departing = append(view.Departing, partition.Member(departure.Member))
-	}
 }
 
 // followLog passes new entries of the log to the application, and then publishes whether the log is

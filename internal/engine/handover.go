@@ -37,30 +37,19 @@ func (n *Node) HandOverTo(part uint32, to clusterkit.Member) {
 	n.handOverPartition(part, partition.Member(to))
 }
 
-// Quiescer is a [State] whose primary has long work that a change of the primary would abort. A planned
-// handover waits for that work. One that is due to a degraded node or corrupt data does not.
-type Quiescer interface {
-	// Quiesce keeps new such work from beginning for at least a second, and reports whether none is running.
-	// It must not block, and the running work must end in a limited time.
-	Quiesce() bool
-}
-
-// handOverWhenReady starts a planned handover, unless the application has yet to finish its work: see [Quiescer].
+// handOverWhenReady starts a planned handover, unless the application has yet to finish its work: see [State].Quiesce.
 // The caller retries several times a second.
 func (n *Node) handOverWhenReady(part uint32, to partition.Member) {
 	r := n.Replica(part)
 	if r == nil {
 		return
 	}
-	if application, ok := r.state.(Quiescer); ok {
-		// A handover that cannot start must not hold back any work.
-		var possible bool
-		r.do(func(sm *partition.Replica) { possible = sm.CanHandOver(to) })
-		if !possible || !application.Quiesce() {
-			return
-		}
+	// A handover that cannot start must not hold back any work.
+	var possible bool
+	r.do(func(sm *partition.Replica) { possible = sm.CanHandOver(to) })
+	if possible && r.state.Quiesce() {
+		n.handOverPartition(part, to)
 	}
-	n.handOverPartition(part, to)
 }
 
 // successorFilter reports whether a node may take over a partition.
@@ -85,7 +74,7 @@ func (n *Node) handOverAll(m *clusterkit.Map, accepts successorFilter, start fun
 		if len(others) == 0 {
 			continue
 		}
-		unfit := func(c clusterkit.Member) bool { return !n.fitToLead(uint32(i), c.Node) }
+		unfit := func(c clusterkit.Member) bool { return !n.repairs.MayLead(uint32(i), c.Node) }
 		if fit := slices.DeleteFunc(slices.Clone(others), unfit); len(fit) > 0 {
 			others = fit
 		}

@@ -59,18 +59,10 @@ func (r *Replica) recent(p partition.Position) (head partition.Position, holds b
 	return r.sm.CommitPosition(), r.sm.Holds(p), r.sm.Recent(p.LSN+1, r.node.config.MaxBatchBytes)
 }
 
-// The following methods let an application build its state again. The caller does not hold
-// the lock of the replica.
-
-// Logged reads committed entries from the disk, after one LSN and through another, in
-// batches. It ends with an error if the log no longer has them.
-func (r *Replica) Logged(after, through uint64) iter.Seq2[[]partition.Entry, error] {
-	return r.node.logged(r.id, after, through)
-}
-
-// Retained is [Replica.Logged] for all committed entries that the log still has.
+// Retained reads all committed entries that the log still has from the disk, in batches. The caller
+// does not hold the lock.
 func (r *Replica) Retained() iter.Seq2[[]partition.Entry, error] {
-	return r.Logged(r.node.commitLog.log.FirstLSN(r.id)-1, r.Head().LSN)
+	return r.node.logged(r.id, r.node.commitLog.log.FirstLSN(r.id)-1, r.Head().LSN)
 }
 
 // EntriesFrom reads about maxBytes of entries from the disk, beginning at an LSN. They may be
@@ -83,15 +75,15 @@ func (r *Replica) EntriesFrom(lsn uint64, maxBytes int) (entries []partition.Ent
 	return entries
 }
 
-// Uncommitted returns the entries at the end of the log that are not known to be committed.
-func (r *Replica) Uncommitted() []partition.Entry {
+// uncommitted returns the entries at the end of the log that are not known to be committed.
+func (r *Replica) uncommitted() []partition.Entry {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.sm.Recent(r.sm.Commit()+1, math.MaxInt)
 }
 
-// Holds reports whether the log has the entry at this position, or starts right after it.
-func (r *Replica) Holds(p partition.Position) bool {
+// holds reports whether the log has the entry at this position, or starts right after it.
+func (r *Replica) holds(p partition.Position) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.sm.Holds(p)

@@ -40,9 +40,6 @@ type Options struct {
 	Storage Storage
 	// Clock is the clock that the application reads. The node sets it.
 	Clock *Clock
-	// ClockTracksDay lets Clock jump to the time of day of most nodes, for an
-	// application that uses its readings as dates.
-	ClockTracksDay bool
 	// Dial opens all connections to other nodes. It is required, and is normally
 	// [clusterkit.ClusterKit.DialNode].
 	Dial peer.DialFunc
@@ -57,13 +54,6 @@ type Options struct {
 	// LogRetainBytes is how much of the log is kept so that replicas can catch
 	// up from it. See [wal.Options].
 	LogRetainBytes int64
-	// LogSegmentBytes is the size of a file of the log. See [wal.Options].
-	LogSegmentBytes int64
-	// MayLead reports whether the copy of a partition on another node could serve. The node
-	// prefers such copies when it hands a partition over. It must not block. Default: all could.
-	MayLead func(partition uint32, node string) bool
-	// FollowersRead is for an application whose followers answer reads: see [Replica.Current].
-	FollowersRead bool
 	// Quarantine configures [Node.Quarantine].
 	Quarantine QuarantineOptions
 	// Machine has the disk of the log. Default: the real one.
@@ -72,9 +62,6 @@ type Options struct {
 
 // Clock is the cluster's clock on one node.
 type Clock = clock.Clock
-
-// NewClock returns a clock for [Options] that follows the real machine, and is not set yet.
-func NewClock() *Clock { return clock.New(machine.Machine{}) }
 
 // unknownIncarnation is the assignment of data whose log is missing. It differs
 // from every real assignment, so an in-sync copy is assigned again.
@@ -91,11 +78,9 @@ type Node struct {
 	// client makes all calls to other nodes.
 	client *peer.Client
 
-	followersRead bool
 	// notices fires when the notices of commits have waited long enough for another message.
 	notices *time.Timer
 
-	mayLead    func(partition uint32, node string) bool
 	storage    Storage
 	clock      *Clock
 	timekeeper *clock.Keeper
@@ -154,7 +139,6 @@ type Node struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
-	halt   sync.Once
 }
 
 // Open recovers the log in opts.Dir and starts the node. The node serves
@@ -172,9 +156,6 @@ func Open(opts Options) (*Node, error) {
 	if opts.Migration == nil {
 		opts.Migration = func(*clusterkit.Map) migration.Settings { return migration.Defaults() }
 	}
-	if opts.MayLead == nil {
-		opts.MayLead = func(uint32, string) bool { return true }
-	}
 	ctx, cancel := context.WithCancel(context.Background())
 	self := opts.Cluster.Self()
 	n := &Node{
@@ -184,7 +165,6 @@ func Open(opts Options) (*Node, error) {
 		self:     replication.Peer{Node: self.ID, Store: self.Store},
 		dir:      opts.Dir,
 		started:  time.Now(),
-		mayLead:  opts.MayLead,
 		storage:  opts.Storage,
 		clock:    opts.Clock,
 		replicas: map[uint32]*Replica{},
@@ -201,7 +181,6 @@ func Open(opts Options) (*Node, error) {
 	n.metrics = newMetrics()
 	n.space = newSpaceWatch(n)
 	n.peers = newPeers(n)
-	n.followersRead = opts.FollowersRead
 	n.notices = time.AfterFunc(noticeDelay, n.peers.flushNotices)
 	n.proposals = proposals.NewQueue(n.cluster, n.self.Node, n.log)
 	n.comparisons = newComparisons(n)
@@ -217,7 +196,7 @@ func Open(opts Options) (*Node, error) {
 		cancel()
 		return nil, errors.Join(err, n.commitLog.log.Close())
 	}
-	n.timekeeper = newTimekeeper(n, opts)
+	n.timekeeper = newTimekeeper(n)
 	n.AddWarnings(n.timekeeper.Warnings)
 	n.wg.Go(func() { n.timekeeper.Run(ctx) })
 	n.wg.Go(func() { n.commitLog.run(ctx) })
@@ -239,12 +218,11 @@ func Open(opts Options) (*Node, error) {
 }
 
 // newTimekeeper returns the keeper of the clock for a node that has recovered its replicas.
-func newTimekeeper(n *Node, opts Options) *clock.Keeper {
+func newTimekeeper(n *Node) *clock.Keeper {
 	return clock.NewKeeper(clock.KeeperOptions{
 		Clock:      n.clock,
 		Self:       n.self.Node,
-		Dir:        opts.Dir,
-		TracksDay:  opts.ClockTracksDay,
+		Dir:        n.dir,
 		HasData:    len(n.allReplicas()) > 0,
 		Cluster:    n.clusterUUID,
 		MinAnswers: clockAnswers,
@@ -424,18 +402,9 @@ func (n *Node) standDown(ctx context.Context) {
 // Close stops the node. All requests must have ended. The application closes
 // the storage afterwards.
 func (n *Node) Close() error {
-	n.halt.Do(n.endGoroutines)
+	n.endGoroutines()
 	n.writeShutdownRecord()
 	return n.commitLog.log.Close()
-}
-
-// Halt is an optional step before Close. It stops the node and writes the entries that are
-// still queued. The logs of the replicas are then final, and can be read until Close.
-func (n *Node) Halt() {
-	n.halt.Do(func() {
-		n.endGoroutines()
-		n.commitLog.finish(n.ctx)
-	})
 }
 
 func (n *Node) endGoroutines() {

@@ -27,15 +27,15 @@ const (
 	preservedChunkBytes = 16 << 10
 )
 
-// QuarantineOptions adapts the quarantine to an application. All fields are optional.
+// QuarantineOptions adapts the quarantine to an application. All fields are required.
 type QuarantineOptions struct {
-	// Advice ends the warnings. By default, they name the directory.
+	// Advice ends the warnings.
 	Advice string
 	// NeedsEarlierData reports whether a write is of no use without the data that it changes. The file
 	// then has the whole replica, even if a loss is unlikely.
 	NeedsEarlierData func(entry []byte) bool
 	// Salvage returns a snapshot of what is readable in a corrupt replica, or an error while a repair may
-	// succeed. That snapshot may end with ErrCorrupt. By default, such a replica stays suspended.
+	// succeed. That snapshot may end with ErrCorrupt.
 	Salvage func(partition uint32) (Snapshot, error)
 }
 
@@ -54,8 +54,7 @@ func newPreserver(n *Node, opts QuarantineOptions) (*preserver, error) {
 	if err != nil {
 		return nil, err
 	}
-	advice := cmp.Or(opts.Advice, "To dismiss this warning, move the files out of "+dir.Path())
-	n.AddWarnings(func() []string { return dir.Warnings(advice) })
+	n.AddWarnings(func() []string { return dir.Warnings(opts.Advice) })
 	return &preserver{node: n, opts: opts, dir: dir}, nil
 }
 
@@ -120,7 +119,7 @@ func (p *preserver) save(ctx context.Context, s *suspension) error {
 	if replica.Loss != quarantine.Unlikely {
 		return p.dir.Save(replica, whole)
 	}
-	inFlight := s.replica.Uncommitted()
+	inFlight := s.replica.uncommitted()
 	if slices.ContainsFunc(inFlight, p.needsEarlierData) {
 		// An ordinary crash must not keep the replica out of sync for lack of space.
 		if err := p.dir.Save(replica, whole); !errors.Is(err, ErrNoSpace) {
@@ -131,7 +130,7 @@ func (p *preserver) save(ctx context.Context, s *suspension) error {
 }
 
 func (p *preserver) needsEarlierData(e partition.Entry) bool {
-	return p.opts.NeedsEarlierData != nil && p.opts.NeedsEarlierData(e.Data)
+	return p.opts.NeedsEarlierData(e.Data)
 }
 
 // writeReplica writes a snapshot of the storage, and the log after it.
@@ -143,7 +142,7 @@ func (p *preserver) writeReplica(ctx context.Context, w *quarantine.Writer, r *R
 		return err
 	}
 	snapshot, err := p.node.storage.Snapshot(r.id)
-	salvages := errors.Is(err, ErrCorrupt) && p.opts.Salvage != nil
+	salvages := errors.Is(err, ErrCorrupt)
 	if salvages {
 		snapshot, err = p.opts.Salvage(r.id)
 	}
@@ -191,7 +190,7 @@ func (p *preserver) checkSpace() error {
 
 // writeLog writes all entries after an LSN, whether they are committed or not.
 func writeLog(w *quarantine.Writer, r *Replica, after uint64) error {
-	for entries, err := range r.Logged(after, r.Head().LSN) {
+	for entries, err := range r.node.logged(r.id, after, r.Head().LSN) {
 		if err != nil {
 			return err
 		}
@@ -199,7 +198,7 @@ func writeLog(w *quarantine.Writer, r *Replica, after uint64) error {
 			return err
 		}
 	}
-	return writeEntries(w, r.Uncommitted())
+	return writeEntries(w, r.uncommitted())
 }
 
 func writeEntries(w *quarantine.Writer, entries []partition.Entry) error {

@@ -111,7 +111,6 @@ func (n *Node) followPartition(m *clusterkit.Map, p *clusterkit.Partition) error
 	assigned = assigned && self.Store == n.self.Store
 	view := viewOf(m, p)
 	view.StoppedCleanly = n.shutdown.covers(id, n.session)
-	n.addReaders(&view, m, p)
 	n.discardLost(p, self, assigned)
 	r := n.Replica(id)
 	if r != nil && n.suspendIfDiverged(r, p) {
@@ -179,7 +178,7 @@ func (n *Node) balance() {
 		if p.Primary != n.self.Node || planned == n.self.Node {
 			continue
 		}
-		if to, ok := m.CurrentMember(p, planned); ok && staysPresent(m, to) && n.fitToLead(uint32(i), to.Node) {
+		if to, ok := m.CurrentMember(p, planned); ok && staysPresent(m, to) && n.repairs.MayLead(uint32(i), to.Node) {
 			n.handOverWhenReady(uint32(i), partition.Member(to))
 		}
 	}

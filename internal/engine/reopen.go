@@ -25,11 +25,10 @@ func (n *Node) recover(opts Options) error {
 	}
 	n.preserver = preserver
 	log, rec, err := logdir.Open(opts.Dir, logdir.Options{
-		MustExist:    opts.Cluster.Returning(),
-		RetainBytes:  opts.LogRetainBytes,
-		SegmentBytes: opts.LogSegmentBytes,
-		FS:           opts.Machine.Disk(),
-		Logger:       n.log,
+		MustExist:   opts.Cluster.Returning(),
+		RetainBytes: opts.LogRetainBytes,
+		FS:          opts.Machine.Disk(),
+		Logger:      n.log,
 	})
 	if err != nil {
 		return err

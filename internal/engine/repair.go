@@ -24,18 +24,15 @@ import (
 // The last in-sync replica is not replaced. It serves the data that can still be read.
 
 func newRepairs(n *Node) *repair.Manager {
-	inPlace, _ := n.storage.(repair.InPlace)
 	return repair.New(n.ctx, repair.Options{
-		Self:               n.self.Node,
-		Storage:            n.storage,
-		InPlace:            inPlace,
-		Client:             n.client,
-		Logger:             n.log,
-		Map:                n.cluster.Map,
-		Serving:            n.servingEpoch,
-		HandOver:           n.HandOverTo,
-		OnDeletable:        func() { signal(n.dropped) },
-		IsCorruptOnOldNode: n.comparisons.IsCorrupt,
+		Self:        n.self.Node,
+		Storage:     n.storage,
+		Client:      n.client,
+		Logger:      n.log,
+		Map:         n.cluster.Map,
+		Serving:     n.servingEpoch,
+		HandOver:    n.HandOverTo,
+		OnDeletable: func() { signal(n.dropped) },
 	})
 }
 
@@ -47,11 +44,6 @@ func (n *Node) servingEpoch(id uint32) uint64 {
 		return r.Serving()
 	}
 	return 0
-}
-
-// fitToLead reports whether a planned handover may choose a node.
-func (n *Node) fitToLead(id uint32, node string) bool {
-	return n.mayLead(id, node) && n.repairs.MayLead(id, node)
 }
 
 // damagedCopies holds what a node knows about its damaged copies, apart from
@@ -100,8 +92,8 @@ func (n *Node) damageWarnings() (warnings []string) {
 	for _, id := range slices.Sorted(maps.Keys(n.storage.DamagedPartitions())) {
 		health := n.repairs.Health(id)
 		if advice, corrupt := damageAdvice[health]; corrupt {
-			if inPlace, ok := n.storage.(repair.InPlace); ok && health.Repairable() {
-				advice += "; " + inPlace.LossAdvice(id)
+			if health.Repairable() {
+				advice += "; " + n.storage.LossAdvice(id)
 			}
 			warnings = append(warnings, fmt.Sprintf("the replica of partition-%d is corrupted, and %s", id, advice))
 		}

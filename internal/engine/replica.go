@@ -128,16 +128,6 @@ func (r *Replica) Append(o *Outbox, data []byte) (partition.Position, error) {
 	return at, nil
 }
 
-// Reserve is for an application that changes its state before it appends the entry. It
-// reports whether the replica accepts a write in this epoch. If so, the caller must call
-// Append next, which then fails only if the role has ended. The caller does not hold the lock.
-func (r *Replica) Reserve(epoch uint64) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.wake()
-	return r.sm.Reserve(epoch)
-}
-
 // WaitFor returns a channel that receives nil when the entry at lsn is
 // committed, or ErrOutcomeUnknown when the role that appended it ends. Then it
 // calls notify, with the lock held, if notify is not nil. The caller holds the

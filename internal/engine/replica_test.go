@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/machine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/clock"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 )
 
 func TestNoReplicaServesBeforeTheClockIsSet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := &Node{clock: NewClock(), log: slog.New(slog.DiscardHandler), self: replication.Peer{Node: "a"}}
+		n := &Node{clock: clock.New(machine.Machine{}), dir: t.TempDir(), log: slog.New(slog.DiscardHandler), self: replication.Peer{Node: "a"}}
 		r := &Replica{node: n}
 		r.serving.Store(7)
 		n.clock.Observe(500)
@@ -23,7 +25,7 @@ func TestNoReplicaServesBeforeTheClockIsSet(t *testing.T) {
 		}
 
 		changed := n.Changed()
-		keeper := newTimekeeper(n, Options{Dir: t.TempDir()})
+		keeper := newTimekeeper(n)
 		keeper.Follow(&clusterkit.Map{Nodes: []clusterkit.Node{{ID: "a", Alive: true}}})
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup

@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/compare"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/repair"
 )
 
 // Storage is what an application provides to the engine: it keeps the state of
@@ -16,11 +17,11 @@ import (
 // Errors wrap [ErrNotFound], [ErrCorrupt], [ErrNoSpace] or [ErrFailed] where
 // these apply. Methods may be called concurrently, and with different
 // partitions independently.
-//
-// A storage that can repair parts of a replica also implements the interface InPlace of package repair.
 type Storage interface {
 	// Storage gives and takes snapshots, and reports checkpoints and free space.
 	copies.Storage
+	// InPlace repairs corrupt data from the other replicas.
+	repair.InPlace
 
 	// Attach returns the application's side of a new replica.
 	Attach(r *Replica) State
@@ -53,7 +54,7 @@ type Storage interface {
 type State interface {
 	// Logged receives entries that have entered the log and are not known to be committed,
 	// before the replica acknowledges them. They replace any earlier ones from their first
-	// LSN on. An application needs them only if its followers read.
+	// LSN on. Follower reads need them: see [Replica.Current].
 	Logged(entries []partition.Entry)
 	// Commit receives committed entries, in order, each once in the life of the
 	// State. An entry without data is a mark, at which copies are compared. The
@@ -77,6 +78,11 @@ type State interface {
 	// It waits until that entry is stored. The error is [ErrForgotten] if the
 	// data are past it and the entry is not one of the last marks.
 	DigestAt(ctx context.Context, lsn uint64) (Checkpoint, error)
+	// Quiesce is called before a planned handover, which waits for long work that a change of the
+	// primary would abort. It keeps new such work from beginning for at least a second, and reports
+	// whether none is running. It must not block, and the running work must end in a limited time.
+	// A handover that is due to a degraded node or corrupt data does not wait.
+	Quiesce() bool
 }
 
 type (

@@ -2,7 +2,6 @@ package clock
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -41,27 +40,14 @@ type answer struct {
 func (k *Keeper) ask(ctx context.Context, cluster string, other clusterkit.Node) *answer {
 	_, asked := k.clock.readMachine()
 	reading, err := clockCall.Call(ctx, k.opts.Client, other.IP, cluster)
-	machine, at := k.clock.readMachine()
+	_, at := k.clock.readMachine()
 	if int64(at-asked) > clockTimeout.Microseconds() { // this process may have been paused
 		return nil
-	}
-	if date, ok := legacyDate(err); ok {
-		return &answer{clocksync.LegacyReading(other.ID, date, at-asked, machine.Wall), at}
 	}
 	if err != nil || reading.Node != other.ID {
 		return nil
 	}
 	return &answer{reading, at}
-}
-
-// legacyDate returns the time in the answer of a release that lacks the route.
-func legacyDate(err error) (_ clocksync.Micros, ok bool) {
-	refusal, refused := errors.AsType[*peer.Refusal](err)
-	if !refused || refusal.Status != http.StatusNotFound {
-		return 0, false
-	}
-	date, err := http.ParseTime(refusal.Header.Get("Date"))
-	return clocksync.Micros(date.UnixMicro()), err == nil
 }
 
 // Handler answers the GET requests of other nodes at [Path].

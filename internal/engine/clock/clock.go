@@ -23,12 +23,10 @@ type Clock struct {
 	machine machine.Machine
 	// now is the cluster's clock, day the time of day, and logged the latest time in a committed
 	// entry. Each continues from its last setting.
-	now, day, logged Steady
+	now, day, logged steady
 	// used is set when data may depend on the clock. Until then, it follows the wall clocks, so
 	// that the first node of a new cluster does not decide alone.
 	used atomic.Bool
-	// followsLog lifts maxLogStep: see [clocksync.Decision].
-	followsLog atomic.Bool
 	// dayOffset is the result of DayOffset.
 	dayOffset atomic.Int64
 }
@@ -38,7 +36,7 @@ func New(m machine.Machine) *Clock { return &Clock{machine: m} }
 
 // Now returns the time in milliseconds. It is 0 until the clock is set, and no replica serves
 // before that. Use it for durations: it can differ from the time of day.
-func (c *Clock) Now() uint64 { return c.now.millis(c.machine) }
+func (c *Clock) Now() uint64 { return uint64(c.now.read(monotonic(c.machine)) / clocksync.Millisecond) }
 
 // IsSet reports whether the clock has been set. It then stays set.
 func (c *Clock) IsSet() bool { return c.now.isSet() }
@@ -65,7 +63,7 @@ func (c *Clock) Observe(ms uint64) {
 	at := monotonic(c.machine)
 	c.logged.advance(t, at)
 	now := c.now.read(at)
-	if now != 0 && (t-now <= maxLogStep || c.followsLog.Load()) {
+	if now != 0 && t-now <= maxLogStep {
 		c.now.advance(t, at)
 	}
 	if !c.used.Load() {
@@ -75,7 +73,6 @@ func (c *Clock) Observe(ms uint64) {
 
 // apply sets the clock to a decision for the monotonic time at.
 func (c *Clock) apply(d clocksync.Decision, at clocksync.Micros) {
-	c.followsLog.Store(d.FollowsLog)
 	c.day.set(d.Day, at)
 	if d.Time.Near(c.now.read(at)) {
 		c.now.advance(d.Time, at)
@@ -92,37 +89,25 @@ func (c *Clock) apply(d clocksync.Decision, at clocksync.Micros) {
 	}
 }
 
-// Steady continues a time at the rate of the monotonic clock. The zero value shows 0
-// until it observes a time.
-type Steady struct {
+// steady continues a time at the rate of the monotonic clock. The zero value shows 0
+// until it is set.
+type steady struct {
 	// origin is what the clock shows at the monotonic time 0.
 	origin atomic.Pointer[clocksync.Micros]
 }
 
-// Now returns the time in milliseconds, by the clock of the real machine.
-func (s *Steady) Now() uint64 { return s.millis(machine.Machine{}) }
+func (s *steady) isSet() bool { return s.origin.Load() != nil }
 
-func (s *Steady) millis(m machine.Machine) uint64 {
-	return uint64(s.read(monotonic(m)) / clocksync.Millisecond)
-}
-
-// Observe moves the clock forward to a time in milliseconds.
-func (s *Steady) Observe(ms uint64) {
-	s.advance(clocksync.Micros(ms)*clocksync.Millisecond, monotonic(machine.Machine{}))
-}
-
-func (s *Steady) isSet() bool { return s.origin.Load() != nil }
-
-func (s *Steady) read(at clocksync.Micros) clocksync.Micros {
+func (s *steady) read(at clocksync.Micros) clocksync.Micros {
 	if origin := s.origin.Load(); origin != nil {
 		return *origin + at
 	}
 	return 0
 }
 
-func (s *Steady) set(t, at clocksync.Micros) { s.origin.Store(new(t - at)) }
+func (s *steady) set(t, at clocksync.Micros) { s.origin.Store(new(t - at)) }
 
-func (s *Steady) advance(t, at clocksync.Micros) {
+func (s *steady) advance(t, at clocksync.Micros) {
 	for {
 		origin := s.origin.Load()
 		if origin != nil && t-at <= *origin {

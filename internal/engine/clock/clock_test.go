@@ -28,27 +28,6 @@ func TestEntriesMoveTheClockOnlyALittle(t *testing.T) {
 	})
 }
 
-// If it waited for the next round, the values that it writes until then would expire early.
-func TestBesideOldNodesTheClockFollowsEntriesAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := New(machine.Machine{})
-		const start = 10 * clocksync.Second
-		old := clocksync.LegacyReading("old", start, 0, start)
-		round := clocksync.Round{
-			Self:     clocksync.Reading{Wall: start, Estimate: start},
-			Peers:    []clocksync.Reading{old, old},
-			Members:  3,
-			Complete: true,
-		}
-		d, _ := round.Decide()
-		c.apply(d, monotonic(c.machine))
-		c.Observe(30_000)
-		if c.Now() != 30_000 {
-			t.Errorf("after an entry of 30000: time %d", c.Now())
-		}
-	})
-}
-
 func TestDamagedClockFileIsNotUsed(t *testing.T) {
 	name, want := filepath.Join(t.TempDir(), "clock"), clocksync.Record{Time: 1234}
 	if err := recordFile(name).write(want); err != nil {

@@ -26,8 +26,6 @@ type KeeperOptions struct {
 	Clock *Clock
 	// Self is the ID of this node, and Dir the directory in which it saves the time.
 	Self, Dir string
-	// TracksDay lets the clock jump to the time of day of most nodes.
-	TracksDay bool
 	// HasData says that the node has replicas, whose data may depend on the clock.
 	HasData bool
 	// Cluster returns the UUID of this node's cluster, or "".
@@ -49,7 +47,7 @@ type Keeper struct {
 	// loaded is the record that the file had at the start. sinceLoaded continues its time, and
 	// firstWall continues the wall clock from the start.
 	loaded                 clocksync.Record
-	sinceLoaded, firstWall Steady
+	sinceLoaded, firstWall steady
 
 	// members is the latest map. It is not nil after the first signal of wake.
 	members atomic.Pointer[clusterkit.Map]
@@ -162,7 +160,6 @@ func (k *Keeper) reading(machine clocksync.Machine, at clocksync.Micros) clocksy
 	r := clocksync.Reading{
 		Node:   k.opts.Self,
 		Wall:   machine.Wall,
-		Jumped: !machine.Wall.Near(k.firstWall.read(at)),
 		Saved:  k.sinceLoaded.read(at),
 		Logged: c.logged.read(at),
 	}
@@ -184,7 +181,6 @@ func (k *Keeper) decide(answers map[string]*answer, complete bool) {
 		MinInSync: k.opts.MinAnswers(m),
 		Complete:  complete,
 		Age:       at - k.began,
-		TracksDay: k.opts.TracksDay,
 	}
 	for _, other := range m.Nodes {
 		if a := answers[other.ID]; a != nil {
@@ -201,7 +197,7 @@ func (k *Keeper) decide(answers map[string]*answer, complete bool) {
 	k.clock.apply(d, at)
 	if before == 0 {
 		k.opts.OnSet()
-		if first := k.firstWall.read(at); round.Self.Jumped && !first.Near(d.Day) {
+		if first := k.firstWall.read(at); !machine.Wall.Near(first) && !first.Near(d.Day) {
 			k.opts.Logger.Warn("the clock of " + k.opts.Self + " was " + clocksync.Difference(first, d.Day) + " the cluster's when it started")
 		}
 	} else if !before.Near(d.Time) {

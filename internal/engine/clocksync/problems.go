@@ -22,12 +22,10 @@ func (r Round) Problems(d Decision, saved Record) (all []Problem) {
 			what = Difference(n.Wall, d.Day) + " the cluster's: check the time service (NTP) of its machine"
 		case r.Members == 1 && !n.Wall.Near(d.Time) && !n.Wall.Near(d.Time+saved.Wall-saved.Time):
 			what = Difference(n.Wall, d.Time) + " the cluster's: correct it, or restart the node if it is right"
-		case n.Legacy && r.Self.Logged > d.Time+Tolerance:
-			what = "probably " + Difference(r.Self.Logged, d.Time) + " the cluster's, and its release then expires values early: upgrade the node"
 		default:
 			continue
 		}
-		all = append(all, Problem{Node: n.Node, Message: "the clock of " + n.Node + " is " + what, Remote: i > 0 && !n.Legacy})
+		all = append(all, Problem{Node: n.Node, Message: "the clock of " + n.Node + " is " + what, Remote: i > 0})
 	}
 	return all
 }

@@ -36,9 +36,8 @@ func (t Micros) nearest(candidates ...Micros) Micros {
 // Reading is what the clocks of one node show. A time of 0 is unknown.
 type Reading struct {
 	Node string `json:"node"`
-	// Wall is the clock of the machine. Jumped reports that it was set while the process ran.
-	Wall   Micros `json:"wall"`
-	Jumped bool   `json:"jumped,omitempty"`
+	// Wall is the clock of the machine.
+	Wall Micros `json:"wall"`
 	// Time is the cluster's clock, and Day the cluster's time of day.
 	Time Micros `json:"time,omitempty"`
 	Day  Micros `json:"day,omitempty"`
@@ -50,8 +49,6 @@ type Reading struct {
 	Saved Micros `json:"saved,omitempty"`
 	// Logged continues the latest time that the node has seen in its log.
 	Logged Micros `json:"logged,omitempty"`
-	// Legacy marks a node whose release does not compare clocks.
-	Legacy bool `json:"-"`
 }
 
 // After returns what the same clocks show after some time.
@@ -62,13 +59,6 @@ func (r Reading) After(elapsed Micros) Reading {
 		}
 	}
 	return r
-}
-
-// LegacyReading returns the reading of a node that only sent a Date header. The header has
-// whole seconds, so the result is the possible time that is nearest to the caller's wall clock.
-func LegacyReading(node string, date, roundTrip, wall Micros) Reading {
-	wall = min(max(wall, date), date+Second+roundTrip)
-	return Reading{Node: node, Wall: wall, Estimate: wall, Legacy: true}
 }
 
 // Machine is what the clocks of a machine show.

@@ -5,13 +5,9 @@ import (
 	"slices"
 )
 
-const (
-	// patience is how long a starting node waits for all nodes with a session. Any of them may
-	// know the cluster's clock.
-	patience = 2 * Second
-	// probation is how long the only node of a cluster doubts its wall clock.
-	probation = 600 * Second
-)
+// patience is how long a starting node waits for all nodes with a session. Any of them may
+// know the cluster's clock.
+const patience = 2 * Second
 
 // Round is one comparison of the clocks. All its readings are for the same instant.
 type Round struct {
@@ -24,8 +20,6 @@ type Round struct {
 	Complete bool
 	// Age is the time since this node's first round.
 	Age Micros
-	// TracksDay makes the cluster's clock jump to a time of day on which most nodes agree.
-	TracksDay bool
 }
 
 // Decision is what a node sets its clocks to.
@@ -33,9 +27,6 @@ type Decision struct {
 	Time, Day Micros
 	// Running reports that the cluster's clock was already in use.
 	Running bool
-	// FollowsLog reports that half of the nodes do not compare clocks. Their clocks jump to the
-	// time of any entry, so this node's must too.
-	FollowsLog bool
 }
 
 // Decide returns the cluster's clock and time of day, or false if it needs more answers.
@@ -52,13 +43,6 @@ func (r Round) Decide() (Decision, bool) {
 		d.Time = r.start()
 	default:
 		return d, false
-	}
-	if day := r.trustedDay(); r.TracksDay && day != 0 && !day.Near(d.Time) {
-		d.Time = day
-	}
-	d.FollowsLog = 2*len(r.legacy()) >= r.Members
-	if d.FollowsLog {
-		d.Time = max(d.Time, r.Self.Logged)
 	}
 	d.Day = r.day(d.Time)
 	return d, true
@@ -102,20 +86,6 @@ func (r Round) start() Micros {
 	))
 }
 
-// trustedDay returns the time of day that most nodes have shown since they started, or 0.
-func (r Round) trustedDay() Micros {
-	walls := r.sorted(func(n Reading) Micros {
-		if n.Jumped || n.Legacy {
-			return 0
-		}
-		return n.Wall
-	})
-	if r.Members == 1 && r.Age >= probation {
-		return latest(walls)
-	}
-	return r.majority(walls)
-}
-
 // day returns the time of day of most nodes. Without a majority, it returns the wall clock that
 // is nearest to the time of day so far.
 func (r Round) day(clock Micros) Micros {
@@ -150,16 +120,6 @@ func (r Round) sorted(of func(Reading) Micros) []Micros {
 	}
 	slices.Sort(times)
 	return slices.DeleteFunc(times, func(t Micros) bool { return t == 0 })
-}
-
-// legacy returns the nodes that do not compare clocks.
-func (r Round) legacy() (nodes []string) {
-	for _, p := range r.Peers {
-		if p.Legacy {
-			nodes = append(nodes, p.Node)
-		}
-	}
-	return nodes
 }
 
 func lowerMedian(sorted []Micros) Micros { return latest(sorted[:(len(sorted)+1)/2]) }

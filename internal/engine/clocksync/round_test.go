@@ -33,9 +33,7 @@ func roundOf(members int, nodes ...Reading) Round {
 
 func TestDecide(t *testing.T) {
 	const undecided = -now
-	legacy := LegacyReading("old", now, 0, now)
 	logAhead := func(r *Round) { r.Self.Logged = now + hour }
-	tracksDay := func(r *Round) { r.TracksDay = true }
 	incomplete := func(r *Round) { r.Complete = false }
 	for name, c := range map[string]struct {
 		round  Round
@@ -59,15 +57,8 @@ func TestDecide(t *testing.T) {
 		"alone after a reboot":            {roundOf(1, rebooted(0)), nil, 0},
 		"alone in 1970":                   {roundOf(1, rebooted(1-now)), nil, -hour},
 		"alone without a reboot":          {roundOf(1, rebooted(hour)), func(r *Round) { r.Self.Counted = now }, 0},
-		"the first upgraded node":         {roundOf(3, fresh(-hour), legacy, legacy), nil, 0},
 		"an old log is ahead":             {roundOf(2, fresh(0), fresh(0)), logAhead, hour},
-		"most nodes are old and ahead":    {roundOf(3, running(0, 0), legacy, legacy), logAhead, hour},
-		"the last old node is ahead":      {roundOf(3, running(0, 0), running(0, 0), legacy), logAhead, 0},
 		"a late clock stays late":         {roundOf(2, running(0, -hour), running(0, -hour)), nil, -hour},
-		"dates catch up":                  {roundOf(2, running(0, -hour), running(0, -hour)), tracksDay, 0},
-		"dates ignore jumps":              {roundOf(2, running(hour, 0), running(hour, 0)), func(r *Round) { r.TracksDay, r.Self.Jumped = true, true }, 0},
-		"dates of one node wait":          {roundOf(1, running(hour, 0)), tracksDay, 0},
-		"dates of one node catch up":      {roundOf(1, running(0, -hour)), func(r *Round) { r.TracksDay, r.Age = true, probation }, 0},
 	} {
 		if c.change != nil {
 			c.change(&c.round)
@@ -91,7 +82,6 @@ func TestOneWrongClockNeverMovesTheClusterAhead(t *testing.T) {
 			nodes[i] = []Reading{running(by, 0), fresh(by), rebooted(by), rebooted(by)}[random.IntN(4)]
 		}
 		r := roundOf(len(nodes)+random.IntN(3), nodes...)
-		r.TracksDay = random.IntN(2) == 0
 		d, ok := r.Decide()
 		if !ok || d.Time > now || len(nodes) > 2 && (!d.Time.Near(now) || !d.Day.Near(now)) {
 			t.Fatalf("%+v: %+v, %v", r, d, ok)
@@ -118,7 +108,6 @@ func TestProblemsNameTheNode(t *testing.T) {
 	for want, r := range map[string]Round{
 		"a is 100 days behind the cluster's: check":   roundOf(2, wrong, running(0, 0)),
 		"a is 100 days behind the cluster's: correct": roundOf(1, wrong),
-		"old is 1h0m0s ahead of":                      roundOf(2, running(0, 0), LegacyReading("old", now+hour, 0, now)),
 	} {
 		d, _ := r.Decide()
 		if got := r.Problems(d, Record{}); len(got) != 1 || got[0].Remote || !strings.Contains(got[0].Message, want) {

@@ -43,7 +43,7 @@ func (r *chunkReader) next(ctx context.Context, buf []byte) (Chunk, []byte, erro
 	if err == nil {
 		chunk, err = r.decode(buf)
 	}
-	if err != nil || !r.isSeries() {
+	if err != nil {
 		r.hangUp()
 	}
 	return chunk, buf, err
@@ -63,14 +63,10 @@ func (r *chunkReader) nextLength(ctx context.Context) (int64, error) {
 	if err := r.ask(ctx); err != nil {
 		return 0, err
 	}
-	switch {
-	case r.response.Status == http.StatusNoContent:
+	if r.response.Status == http.StatusNoContent {
 		return 0, errNoMoreChunks
-	case r.isSeries():
-		return r.readLength()
-	default:
-		return r.response.Length, nil
 	}
+	return r.readLength()
 }
 
 // ask requests the chunks after the cursor.
@@ -82,9 +78,10 @@ func (r *chunkReader) ask(ctx context.Context) error {
 	ctx, r.cancel = context.WithCancel(ctx)
 	defer r.limitWait().Stop()
 	r.response, err = chunkCall.Open(ctx, r.from.manager.client, addr, url.Values{
-		"pin":    {r.pin},
-		"after":  {base64.RawURLEncoding.EncodeToString(r.after)},
-		"bytes":  {strconv.Itoa(r.from.manager.throttle.ChunkBytes())},
+		"pin":   {r.pin},
+		"after": {base64.RawURLEncoding.EncodeToString(r.after)},
+		"bytes": {strconv.Itoa(r.from.manager.throttle.ChunkBytes())},
+		// Without these two, a source of release 0.6.0 sends no series and no end marker.
 		"stream": {"true"},
 		"end":    {"true"},
 	})
@@ -93,9 +90,6 @@ func (r *chunkReader) ask(ctx context.Context) error {
 	}
 	return nil
 }
-
-// isSeries reports whether the response is a series of chunks, and not one bare chunk.
-func (r *chunkReader) isSeries() bool { return r.response.Header.Get("Content-Type") == seriesType }
 
 // limitWait ends the request unless the caller stops the timer within partTimeout.
 func (r *chunkReader) limitWait() *time.Timer { return time.AfterFunc(partTimeout, r.cancel) }

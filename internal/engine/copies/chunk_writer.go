@@ -6,21 +6,17 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strconv"
 	"sync"
 	"time"
 )
 
 const (
 	// seriesType is the content type of a series: a response with one or more chunks. Each
-	// follows its length, in lengthBytes and little-endian. Any other response is one bare
-	// chunk: earlier releases neither ask for a series nor send one.
+	// follows its length, in lengthBytes and little-endian. The last chunk of the snapshot is
+	// followed by an end marker: a length of 0.
 	//
-	// A series may end after any chunk, and does not say why. The target asks for the rest, and the
-	// status of that response reports the end of the snapshot or an error.
-	//
-	// To save that round trip, the target can ask for an end marker: a length of 0 after the last
-	// chunk of the snapshot. Release 0.4.0 neither asks for it nor sends it.
+	// A series may also end after any chunk, and does not say why. The target asks for the rest, and
+	// the status of that response reports the end of the snapshot or an error.
 	seriesType  = "application/vnd.clusterkit.chunks"
 	lengthBytes = 4
 	// seriesTime is how long a series takes new chunks. Its end costs a round trip. In return, the
@@ -28,14 +24,11 @@ const (
 	seriesTime = 5 * time.Second
 )
 
-// chunkRequest asks for the chunk after a key, of about size bytes. With series, it also asks for
-// the chunks that follow, and with markEnd for an end marker.
+// chunkRequest asks for the chunks after a key, of about size bytes each.
 type chunkRequest struct {
-	pin     string
-	after   []byte
-	size    int
-	series  bool
-	markEnd bool
+	pin   string
+	after []byte
+	size  int
 }
 
 // chunkBuffers holds buffers for sending and receiving chunks.
@@ -71,11 +64,7 @@ func (m *Manager) sendChunks(ctx context.Context, w http.ResponseWriter, req chu
 	defer cancel()
 	defer context.AfterFunc(m.ctx, cancel)()
 	out := chunkWriter{manager: m, held: held, response: w}
-	if req.series {
-		out.writeSeries(ctx, buf, turn, req)
-	} else {
-		out.single(ctx, *buf)
-	}
+	out.writeSeries(ctx, buf, turn, req.size)
 	return nil
 }
 
@@ -87,15 +76,8 @@ type chunkWriter struct {
 	response http.ResponseWriter
 }
 
-// single writes one bare chunk.
-func (w chunkWriter) single(ctx context.Context, chunk []byte) {
-	w.response.Header().Set("Content-Type", "application/octet-stream")
-	w.response.Header().Set("Content-Length", strconv.Itoa(len(chunk)))
-	_ = w.write(ctx, chunk)
-}
-
 // writeSeries writes the chunk in buf, and then the next ones of its turn.
-func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, req chunkRequest) {
+func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, size int) {
 	w.response.Header().Set("Content-Type", seriesType)
 	end := time.Now().Add(seriesTime)
 	for {
@@ -106,8 +88,8 @@ func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, 
 		if err != nil || time.Now().After(end) {
 			return
 		}
-		*buf, err = w.held.next((*buf)[:0], turn, req.size)
-		if errors.Is(err, io.EOF) && req.markEnd {
+		*buf, err = w.held.next((*buf)[:0], turn, size)
+		if errors.Is(err, io.EOF) {
 			w.held.finished.Store(true)
 			_ = w.send(make([]byte, lengthBytes)) // without the marker, the target asks again
 		}

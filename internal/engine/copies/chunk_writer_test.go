@@ -10,20 +10,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
-// A target of release 0.4.0 asks for no end marker, and would reject one as a corrupt chunk.
-func TestOnlyARequestedEndMarkerIsSentAndFreesTheSlot(t *testing.T) {
-	for _, markEnd := range []bool{false, true} {
-		m := newManager(t, migration.Settings{Copies: 1})
-		response := httptest.NewRecorder()
-		request := chunkRequest{pin: hold(t, m, "b").id, size: 1, series: true, markEnd: markEnd}
-		if err := m.sendChunks(t.Context(), response, request); err != nil {
-			t.Fatal(err)
-		}
-		if bytes.HasSuffix(response.Body.Bytes(), make([]byte, lengthBytes)) != markEnd {
-			t.Errorf("with markEnd %t, the response is %q", markEnd, response.Body)
-		}
-		if _, _, err := m.leases.open(0, replication.Peer{Node: "c"}, false); errors.Is(err, errBusy) == markEnd {
-			t.Errorf("with markEnd %t, the next snapshot returns %v", markEnd, err)
-		}
+func TestTheEndMarkerFreesTheSlot(t *testing.T) {
+	m := newManager(t, migration.Settings{Copies: 1})
+	request := chunkRequest{pin: hold(t, m, "b").id, size: 1}
+	next := replication.Peer{Node: "c"}
+	if _, _, err := m.leases.open(0, next, false); !errors.Is(err, errBusy) {
+		t.Fatalf("before the end marker, the next snapshot returns %v", err)
+	}
+	response := httptest.NewRecorder()
+	if err := m.sendChunks(t.Context(), response, request); err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.HasSuffix(response.Body.Bytes(), make([]byte, lengthBytes)) {
+		t.Errorf("the response is %q", response.Body)
+	}
+	if _, _, err := m.leases.open(0, next, false); err != nil {
+		t.Errorf("after the end marker, the next snapshot returns %v", err)
 	}
 }

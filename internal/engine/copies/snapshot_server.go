@@ -17,9 +17,7 @@ import (
 // to other nodes:
 //
 //	POST   ?partition=5&node=b&store=...   opens a snapshot and returns a heldSnapshot
-//	GET    ?pin=...&after=...&bytes=...    returns the chunk after a key, or 204 at the end
-//	GET    ?...&stream=true                returns that chunk and some that follow, see [seriesType]
-//	GET    ?...&stream=true&end=true       also marks the end of the snapshot
+//	GET    ?pin=...&after=...&bytes=...    returns a [seriesType] of the chunks after a key, or 204 at the end
 //	PUT    ?pin=...[&taken=true]           keeps the snapshot, or only the log above it
 //	DELETE ?pin=...                        releases it
 //
@@ -74,7 +72,7 @@ func (m *Manager) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			http.Error(w, "after is not base64, or bytes is not 1 to 8388608", http.StatusBadRequest)
 			return
 		}
-		err = m.sendChunks(req.Context(), w, chunkRequest{pin: q.Get("pin"), after: after, size: size, series: q.Has("stream"), markEnd: q.Has("end")})
+		err = m.sendChunks(req.Context(), w, chunkRequest{pin: q.Get("pin"), after: after, size: size})
 	case http.MethodPut:
 		held, done, gone := m.leases.use(q.Get("pin"))
 		if err = gone; err == nil {

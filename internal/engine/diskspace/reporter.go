@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
@@ -53,7 +52,7 @@ func (r *Reporter) report(ctx context.Context) error {
 		return nil // the map may be outdated
 	}
 	m := r.Cluster.Map()
-	if m == nil || m.Protocol < protocol.DiskUsage {
+	if m == nil {
 		return nil
 	}
 	free, footprint, ok := r.Measure()

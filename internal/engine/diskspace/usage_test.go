@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 const (
@@ -26,7 +25,7 @@ type oneNode struct {
 }
 
 func newOneNode(free int64) *oneNode {
-	n := &oneNode{m: topology.Map{Protocol: protocol.Latest, Nodes: []topology.Node{{ID: "a"}}}, free: free}
+	n := &oneNode{m: topology.Map{Nodes: []topology.Node{{ID: "a"}}}, free: free}
 	n.restart()
 	return n
 }
@@ -63,8 +62,7 @@ func TestNodeReportsOnlyWhatMatters(t *testing.T) {
 			reports int
 		}{
 			{"an almost empty node", func() {}, 0},
-			{"data in an old cluster", func() { n.m.Protocol, n.footprint.Replicas = protocol.DiskUsage-1, map[int]int64{0: gib} }, 0},
-			{"the upgrade", func() { n.m.Protocol = protocol.DiskUsage }, 1},
+			{"much data", func() { n.footprint.Replicas = map[int]int64{0: gib} }, 1},
 			{"a small change of much space", func() { n.free += gib }, 1},
 			{"a small change of a replica", func() { n.footprint.Replicas = map[int]int64{0: gib + 20*mib} }, 1},
 			{"a new replica", func() { n.footprint.Replicas = map[int]int64{0: gib, 1: 20 * mib} }, 2},

@@ -26,10 +26,9 @@ func logOptions(dir string) wal.Options {
 type Options struct {
 	// MustExist says that the node has had a log before.
 	MustExist bool
-	// RetainBytes, SegmentBytes and FS are those of [wal.Options].
-	RetainBytes  int64
-	SegmentBytes int64
-	FS           durable.FS
+	// RetainBytes and FS are those of [wal.Options].
+	RetainBytes int64
+	FS          durable.FS
 	// Logger is required.
 	Logger *slog.Logger
 }
@@ -39,7 +38,6 @@ func Open(dir string, opts Options) (*wal.Log, *wal.Recovery, error) {
 	o := logOptions(dir)
 	o.MustExist = opts.MustExist
 	o.RetainBytes = opts.RetainBytes
-	o.SegmentBytes = opts.SegmentBytes
 	o.FS = opts.FS
 	o.Logger = opts.Logger
 	log, found, err := wal.Open(o)

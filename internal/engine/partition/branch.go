@@ -33,7 +33,7 @@ func (e *ContradictionError) Error() string {
 // needsBranch reports whether a branch must be recorded before the epoch opens. The first epoch has no
 // earlier writes.
 func (r *Replica) needsBranch() bool {
-	if !r.view.RecordsBranches || r.view.BranchEpoch == r.epoch || r.epoch == 1 {
+	if r.view.BranchEpoch == r.epoch || r.epoch == 1 {
 		return false
 	}
 	// A proposal in flight may still take effect, so it counts even if all members have responded since.

@@ -15,7 +15,6 @@ package partition
 // commit. That begins with the primary's next ordinary message.
 
 // AsksEarlyAck reports whether the message is an Append whose entries need not be written yet.
-// Release 0.1.0 treats it like any other.
 func (m *Message) AsksEarlyAck() bool { return m.Kind == Append && m.Round != 0 }
 
 // WantEarlyAcks asks for early acknowledgements for the entries through lsn that were not sent yet.

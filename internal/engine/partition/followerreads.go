@@ -41,12 +41,9 @@ func (r *Replica) isSilentPeer(m Member) bool {
 	return p != nil && r.silent(p)
 }
 
-// announceCommit tells the followers that read about a commit. Until they know of it, they send
+// announceCommit tells the in-sync followers about a commit. Until they know of it, they send
 // the reads of its keys to the primary, and the next Append may be a heartbeat away.
 func (r *Replica) announceCommit(lsn uint64) {
-	if !r.view.FollowersRead {
-		return
-	}
 	for _, m := range r.view.InSync {
 		if m != r.self {
 			r.out.Notices = append(r.out.Notices, Message{Kind: Committed, From: r.self, To: m, Epoch: r.epoch, Commit: lsn})

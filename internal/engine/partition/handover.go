@@ -48,9 +48,6 @@ func (r *Replica) CanHandOver(to Member) bool {
 // and on the target's disk. The step is final: only a higher epoch ends the
 // Relinquished role.
 func (r *Replica) relinquish() {
-	if r.reserved {
-		return
-	}
 	if !r.handover.draining || r.role != Serving || r.proposal != nil || r.commit != r.log.last {
 		return
 	}
@@ -90,7 +87,7 @@ func (r *Replica) tickHandover() {
 	if r.role == Relinquished && r.now-r.handover.askedAt >= proposeAgain {
 		r.askTransfer()
 	}
-	if h := r.handover; r.role == Serving && h.draining && r.now > h.deadline && r.slow(r.self) && r.proposal == nil && !r.reserved {
+	if h := r.handover; r.role == Serving && h.draining && r.now > h.deadline && r.slow(r.self) && r.proposal == nil {
 		r.relinquishTo(h.to) // the disk may never write the last entries: their outcome is unknown
 	}
 	r.abandonHandover()

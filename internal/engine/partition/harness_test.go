@@ -263,7 +263,12 @@ func (s *story) accept(name string) {
 	if last.Epoch != s.view.Epoch || last.Version != s.view.Version {
 		s.t.Fatalf("the proposal %+v comes too late for %+v", last, s.view)
 	}
-	s.decide(func(v *View) { v.InSync = last.InSync })
+	s.decide(func(v *View) {
+		v.InSync = last.InSync
+		if last.Branch != nil {
+			v.BranchEpoch = v.Epoch
+		}
+	})
 }
 
 // sync fsyncs the entries that the nodes have written.

@@ -37,8 +37,7 @@ func (r *Replica) tickMembership() {
 		return
 	}
 	if r.role == Surveying {
-		r.removeUnsurveyed()
-		return
+		return // the branch removes the silent members
 	}
 	r.completeJoins()
 	r.removeSilent()

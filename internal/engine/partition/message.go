@@ -16,8 +16,7 @@ const (
 	// Behind tells a replica that the primary no longer has the entries that the
 	// replica lacks. The replica has to fetch a snapshot.
 	Behind
-	// Committed tells an in-sync replica the primary's commit LSN. It has no answer,
-	// and is sent only if followers read.
+	// Committed tells an in-sync replica the primary's commit LSN. It has no answer.
 	Committed
 )
 
@@ -63,8 +62,7 @@ type Message struct {
 	// ends earlier has lost entries.
 	Durable uint64
 	// Hint in a Mismatch is the highest position at which the logs may agree. In a
-	// ConfirmReply or an Append it is the end of the sender's log. The Append of release
-	// 0.3.0 has none.
+	// ConfirmReply or an Append it is the end of the sender's log.
 	Hint Position
 	// Round numbers confirmations within an epoch. See also [Message.AsksEarlyAck].
 	Round uint64

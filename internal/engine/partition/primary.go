@@ -14,20 +14,12 @@ var ErrNotServing = errors.New("this replica is not serving the partition")
 // [Output.Committed] contains an entry with the returned position. If the role ends
 // before that, the outcome of the write is unknown.
 func (r *Replica) Propose(data []byte) (Position, error) {
-	if !r.reserved && !r.Writable() {
+	if !r.Writable() {
 		return Position{}, ErrNotServing
 	}
-	r.reserved = false
 	e := Entry{Epoch: r.epoch, LSN: r.log.last + 1, Data: data}
 	r.appendLocal([]Entry{e})
 	return e.Position(), nil
-}
-
-// Reserve reports whether the replica accepts a write in this epoch. If so, the caller must
-// call Propose next, which then fails only if the role has ended. A hand-over waits for it.
-func (r *Replica) Reserve(epoch uint64) bool {
-	r.reserved = r.epoch == epoch && r.Writable()
-	return r.reserved
 }
 
 // Writable reports whether Propose accepts writes. It does not while a member that

@@ -85,8 +85,6 @@ type Replica struct {
 
 	// slowNodes is the argument of SetSlow.
 	slowNodes []string
-	// reserved is set between Reserve and Propose.
-	reserved bool
 	// wantsEarlyAcks is the argument of WantEarlyAcks.
 	wantsEarlyAcks uint64
 	// proven: the log is known to contain every committed entry. See survey.go.
@@ -213,9 +211,7 @@ func (r *Replica) Configure(v View) {
 	r.welcome(v.Absent)
 	if v.Version == r.view.Version {
 		r.view.Absent = v.Absent
-		r.view.FollowersRead = v.FollowersRead
 		r.view.Departing = v.Departing
-		r.view.RecordsBranches = v.RecordsBranches
 		r.tryCommit()
 		return
 	}
@@ -356,7 +352,7 @@ func (r *Replica) stepDown() {
 }
 
 func (r *Replica) setRole(role Role, epoch uint64) {
-	r.role, r.epoch, r.reserved = role, epoch, false
+	r.role, r.epoch = role, epoch
 	r.out.RoleChanged = true
 }
 

@@ -65,8 +65,6 @@ func TestWritesWaitForADepartingCopy(t *testing.T) {
 
 func TestANoticeCommitsOnAFollowerAndGetsNoAnswer(t *testing.T) {
 	s := serving(t, "A", "B", "C")
-	s.decide(func(v *View) { v.FollowersRead = true })
-	s.tell("A", "B", "C")
 	s.propose("A", "x")
 	s.deliver("B", "C")
 	s.sync("A", "B", "C")

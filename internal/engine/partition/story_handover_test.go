@@ -6,31 +6,12 @@ import (
 	"time"
 )
 
-// The application has changed its state by the time it proposes, so the entry must get in.
-func TestHandOverWaitsForAReservedWrite(t *testing.T) {
-	s := serving(t, "A", "B", "C")
-	s.do("A", func(r *Replica) {
-		if r.Reserve(2) || !r.Reserve(1) || !r.HandOver(storyMember("B"), time.Second) {
-			t.Fatal("A does not reserve a write in its own epoch only, or does not hand over")
-		}
-	})
-	s.pass(100 * time.Millisecond)
-	s.wantRole("A", Serving)
-	s.propose("A", "x")
-	if s.node("A").r.Reserve(1) {
-		t.Error("A reserves a write while it drains")
-	}
-	s.pass(100 * time.Millisecond)
-	s.wantCommitted("A", "x")
-	s.wantRole("A", Relinquished)
-}
-
-// A primary rejects writes during a handover, and may need a tick to end that.
+// A primary rejects writes during a handover, and needs ticks to repeat its request for the transfer.
 func TestAPrimaryOmitsNoTickDuringAHandOver(t *testing.T) {
 	s := serving(t, "A", "B", "C")
 	s.pass(2 * time.Second)
 	s.do("A", func(r *Replica) {
-		if r.NextTick() == 0 || !r.Reserve(1) || !r.HandOver(storyMember("B"), time.Second) {
+		if r.NextTick() == 0 || !r.HandOver(storyMember("B"), time.Second) {
 			t.Fatal("A is not idle, or does not hand over")
 		}
 		if next := r.NextTick(); next != 0 {

@@ -89,12 +89,18 @@ func TestSurveyWaitsForMembersThatAreAway(t *testing.T) {
 	s.wantRole("A", Surveying)
 	s.tell("C")
 	s.pass(200*time.Millisecond, "B")
+	if p := s.node("A").proposals; len(p) == 0 || p[0].Branch == nil || !p[0].Branch.Unconfirmed {
+		t.Fatalf("A has proposed %+v, want an unconfirmed branch", p)
+	}
+	s.wantRole("A", Surveying)
+	s.accept("A")
+	s.tell("A")
 	s.wantRole("A", Recovering)
 }
 
 // The disk of A has lost y. C stays away, and B returns late. B must not be
 // removed before it has responded, because it has the only complete log.
-func TestSurveyRemovesOnlyAfterAnAnswer(t *testing.T) {
+func TestSurveyRemovesNoMemberBeforeAnAnswer(t *testing.T) {
 	s := serving(t, "A", "B", "C")
 	s.propose("A", "y")
 	s.settle()
@@ -110,12 +116,6 @@ func TestSurveyRemovesOnlyAfterAnAnswer(t *testing.T) {
 	s.decide(func(v *View) { v.Absent = storyMembers("C") })
 	s.tell("A", "B")
 	s.pass(2*time.Second, "C")
-	if p := s.node("A").proposals; len(p) == 0 || !slices.Equal(p[0].InSync, storyMembers("A", "B")) {
-		t.Fatalf("A has proposed %+v, want to drop C", p)
-	}
-	s.accept("A")
-	s.tell("A", "B")
-	s.settle("C")
 	s.wantRole("A", Relinquished)
 	s.wantLog("B", "1:", "1:y")
 }

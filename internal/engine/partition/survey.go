@@ -110,7 +110,7 @@ func (r *Replica) maySkipSilent() bool {
 			responding++
 		}
 	}
-	if r.view.RecordsBranches && responding >= r.view.MinInSync {
+	if responding >= r.view.MinInSync {
 		return true
 	}
 	return r.now >= r.surveyEnd && r.hasLearner()

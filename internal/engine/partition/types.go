@@ -44,17 +44,14 @@ type View struct {
 	// silent without waiting for a timeout. Absent may change while Version does
 	// not.
 	Absent []Member
-	// FollowersRead is set if the in-sync followers answer reads. Departing are then the
-	// copies that have left InSync, and may still answer some. They need not be members
-	// any more. Both may change while Version does not.
-	FollowersRead bool
-	Departing     []Member
+	// Departing are the copies that have left InSync, and may still answer reads. They
+	// need not be members any more. Departing may change while Version does not.
+	Departing []Member
 	// MinInSync is the minimum number of in-sync members. With fewer, nothing is
 	// committed.
 	MinInSync int
-	// RecordsBranches is set if the control plane accepts a [Branch]. BranchEpoch is the epoch of the last one.
-	RecordsBranches bool
-	BranchEpoch     uint64
+	// BranchEpoch is the epoch of the last [Branch] that the control plane has recorded.
+	BranchEpoch uint64
 	// Nodes is the size of the cluster.
 	Nodes int
 	// StoppedCleanly is set if the last process of this node was shut down cleanly, with a proven log that

@@ -9,20 +9,13 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
-const (
-	proposalTimeout = 2 * time.Second
-	// maxUnbatched limits the concurrent proposals while each needs a Raft entry of its own. Every
-	// entry costs all nodes a pass over the map.
-	maxUnbatched = 8
-)
+const proposalTimeout = 2 * time.Second
 
 // ControlPlane is the part of [clusterkit.ClusterKit] that decides about proposals.
 type ControlPlane interface {
-	Map() *clusterkit.Map
 	ProposeInSync(ctx context.Context, c clusterkit.InSyncChange) error
 	Transfer(ctx context.Context, t clusterkit.TransferRequest) error
 	RebuildReplica(ctx context.Context, req clusterkit.RebuildReplicaRequest) error
@@ -35,8 +28,6 @@ type Queue struct {
 	cluster ControlPlane
 	self    string
 	log     *slog.Logger
-	// unbatched has one element for each unbatched proposal in flight.
-	unbatched chan struct{}
 
 	mu sync.Mutex
 	// next has the unsent requests. due lists those whose partitions have none in flight.
@@ -57,13 +48,12 @@ type request struct {
 // NewQueue returns the queue of the node with the ID self.
 func NewQueue(cluster ControlPlane, self string, log *slog.Logger) *Queue {
 	return &Queue{
-		cluster:   cluster,
-		self:      self,
-		log:       log,
-		unbatched: make(chan struct{}, maxUnbatched),
-		next:      map[uint32]request{},
-		inFlight:  map[uint32]request{},
-		wake:      make(chan struct{}, 1),
+		cluster:  cluster,
+		self:     self,
+		log:      log,
+		next:     map[uint32]request{},
+		inFlight: map[uint32]request{},
+		wake:     make(chan struct{}, 1),
 	}
 }
 
@@ -151,14 +141,6 @@ func (p *Queue) Run(ctx context.Context) {
 
 // send sends the next request of a partition.
 func (p *Queue) send(ctx context.Context, part uint32) {
-	if p.cluster.Map().Protocol < protocol.Batches {
-		select {
-		case <-ctx.Done():
-			return
-		case p.unbatched <- struct{}{}:
-			defer func() { <-p.unbatched }()
-		}
-	}
 	r := p.begin(part)
 	defer p.end(part)
 	call, cancel := context.WithTimeout(ctx, proposalTimeout)

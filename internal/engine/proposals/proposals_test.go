@@ -8,13 +8,11 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
 // heldLeader counts proposals, and holds each until release is closed.
 type heldLeader struct {
-	protocol int
 	received atomic.Int64
 	release  chan struct{}
 }
@@ -25,8 +23,6 @@ func (l *heldLeader) hold() error {
 	return nil
 }
 
-func (l *heldLeader) Map() *clusterkit.Map { return &clusterkit.Map{Protocol: l.protocol} }
-
 func (l *heldLeader) ProposeInSync(context.Context, clusterkit.InSyncChange) error { return l.hold() }
 
 func (l *heldLeader) Transfer(context.Context, clusterkit.TransferRequest) error { return l.hold() }
@@ -35,31 +31,22 @@ func (l *heldLeader) RebuildReplica(context.Context, clusterkit.RebuildReplicaRe
 	return l.hold()
 }
 
-func TestAllProposalsAreInFlightIfTheyCanShareAnEntry(t *testing.T) {
+func TestAllProposalsAreInFlightAtOnce(t *testing.T) {
 	const partitions = 200
 	inSync := func(q *Queue, part uint32) { q.InSync(part, partition.InSyncChange{}) }
 	transfer := func(q *Queue, part uint32) { q.Transfer(part, partition.Transfer{}) }
-	for name, test := range map[string]struct {
-		protocol int
-		propose  func(*Queue, uint32)
-		inFlight int64
-	}{
-		"in-sync changes":           {protocol.Batches, inSync, partitions},
-		"in-sync changes unbatched": {protocol.Batches - 1, inSync, maxUnbatched},
-		"transfers":                 {protocol.Batches, transfer, partitions},
-		"transfers unbatched":       {protocol.Batches - 1, transfer, maxUnbatched},
-	} {
+	for name, propose := range map[string]func(*Queue, uint32){"in-sync changes": inSync, "transfers": transfer} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				leader := &heldLeader{protocol: test.protocol, release: make(chan struct{})}
+				leader := &heldLeader{release: make(chan struct{})}
 				queue := NewQueue(leader, "node-1", slog.New(slog.DiscardHandler))
 				go queue.Run(t.Context())
 				for part := range uint32(partitions) {
-					test.propose(queue, part)
+					propose(queue, part)
 				}
 				synctest.Wait()
-				if got := leader.received.Load(); got != test.inFlight {
-					t.Errorf("%d proposals are in flight, want %d", got, test.inFlight)
+				if got := leader.received.Load(); got != partitions {
+					t.Errorf("%d proposals are in flight, want %d", got, partitions)
 				}
 				close(leader.release)
 				synctest.Wait()
@@ -73,7 +60,7 @@ func TestAllProposalsAreInFlightIfTheyCanShareAnEntry(t *testing.T) {
 
 func TestOnlyANewRequestFollowsTheOneInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		leader := &heldLeader{protocol: protocol.Batches, release: make(chan struct{})}
+		leader := &heldLeader{release: make(chan struct{})}
 		queue := NewQueue(leader, "node-1", slog.New(slog.DiscardHandler))
 		go queue.Run(t.Context())
 		for _, versions := range [][2]uint64{{1, 1}, {1, 2}, {1, 3}} {

@@ -91,9 +91,6 @@ func Inspect(path string) (*Dir, error) {
 	return d, nil
 }
 
-// Path returns the name of the directory.
-func (d *Dir) Path() string { return d.path }
-
 func (d *Dir) file(id string) string { return filepath.Join(d.path, id+fileSuffix) }
 
 // describe reads the header of a file. An unreadable file is listed too, because it may have lost writes.

@@ -54,13 +54,13 @@ func reopenAndRead(t *testing.T, path string) (data []string, _ error) {
 func TestACorruptFileStaysListedAndNeverReadsAsComplete(t *testing.T) {
 	d, replica := listed(t)
 	must(t, d.Save(replica, fill))
-	if data, err := reopenAndRead(t, d.Path()); err != nil || !slices.Equal(data, []string{"entry", "chunk"}) {
+	if data, err := reopenAndRead(t, d.path); err != nil || !slices.Equal(data, []string{"entry", "chunk"}) {
 		t.Fatalf("the intact file has %q, %v", data, err)
 	}
 	intact, err := os.ReadFile(d.file(replica.ID))
 	must(t, err)
 	must(t, os.WriteFile(d.file(replica.ID), bytes.Replace(intact, []byte("entry"), []byte("Entry"), 1), 0o600))
-	if data, err := reopenAndRead(t, d.Path()); err != nil || !slices.Equal(data, []string{"gap", "chunk"}) {
+	if data, err := reopenAndRead(t, d.path); err != nil || !slices.Equal(data, []string{"gap", "chunk"}) {
 		t.Errorf("with a corrupt entry, the file has %q, %v", data, err)
 	}
 	for i := range intact {
@@ -68,7 +68,7 @@ func TestACorruptFileStaysListedAndNeverReadsAsComplete(t *testing.T) {
 		flipped[i] ^= 0x10
 		for how, content := range map[string][]byte{"flipped": flipped, "truncated": intact[:i]} {
 			must(t, os.WriteFile(d.file(replica.ID), content, 0o600))
-			if data, err := reopenAndRead(t, d.Path()); err != nil || !slices.Contains(data, "gap") {
+			if data, err := reopenAndRead(t, d.path); err != nil || !slices.Contains(data, "gap") {
 				t.Errorf("%s at byte %d, the file reads as %q", how, i, data)
 			}
 		}
@@ -78,7 +78,7 @@ func TestACorruptFileStaysListedAndNeverReadsAsComplete(t *testing.T) {
 func TestADismissalDuringSaveLeavesNoFile(t *testing.T) {
 	d, replica := listed(t)
 	must(t, d.Save(replica, func(*Writer) error { return d.Dismiss(replica.ID) }))
-	if files, err := os.ReadDir(d.Path()); err != nil || len(files)+len(d.List()) > 0 {
+	if files, err := os.ReadDir(d.path); err != nil || len(files)+len(d.List()) > 0 {
 		t.Errorf("the quarantine has %v and %v, %v", files, d.List(), err)
 	}
 }

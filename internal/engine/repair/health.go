@@ -36,14 +36,10 @@ func (h Health) HasValidDigest() bool { return h == Intact || h == LostValues }
 
 // Health returns the health of this node's data of a partition.
 func (m *Manager) Health(id uint32) Health {
-	switch {
-	case m.opts.Storage.Damaged(id) == nil:
+	if m.opts.Storage.Damaged(id) == nil {
 		return Intact
-	case m.opts.InPlace == nil:
-		return Discarded
-	default:
-		return m.opts.InPlace.Health(id)
 	}
+	return m.opts.Storage.Health(id)
 }
 
 const (
@@ -177,9 +173,5 @@ func (m *Manager) askPeer(ctx context.Context, member clusterkit.Member, address
 		ctx, cancel = context.WithTimeout(ctx, healthTimeout)
 		defer cancel()
 	}
-	response, err := healthCall.Call(ctx, m.opts.Client, address, request)
-	if peer.StatusOf(err) != http.StatusNotFound {
-		return response, err
-	}
-	return m.askOldNode(ctx, request.Partition, member)
+	return healthCall.Call(ctx, m.opts.Client, address, request)
 }

@@ -18,7 +18,7 @@ func (m *Manager) AcceptLoss(ctx context.Context, id uint32) error {
 			return err
 		}
 		m.opts.Logger.Warn("an operator accepts the loss of data that no replica can repair", "partition", id)
-		if _, err := m.attempt(ctx, id, m.opts.InPlace.AcceptLoss); err != nil {
+		if _, err := m.attempt(ctx, id, m.opts.Storage.AcceptLoss); err != nil {
 			return err
 		}
 	}

@@ -9,13 +9,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
-// Options configures a [Manager]. Only InPlace is optional.
+// Options configures a [Manager]. All fields are required.
 type Options struct {
 	// Self is the ID of this node.
 	Self    string
 	Storage Storage
-	// InPlace is nil if the application can only rebuild whole replicas.
-	InPlace InPlace
 	Client  *peer.Client
 	Logger  *slog.Logger
 
@@ -27,19 +25,18 @@ type Options struct {
 	HandOver func(partition uint32, to clusterkit.Member)
 	// OnDeletable is called when [Manager.MayDelete] has a new result. It must not block.
 	OnDeletable func()
-	// IsCorruptOnOldNode asks a node of release 0.5.0 or earlier about its replica.
-	IsCorruptOnOldNode func(ctx context.Context, partition uint32, replica clusterkit.Member) (bool, error)
 }
 
 // Storage is the part of the engine's Storage that a [Manager] uses.
 type Storage interface {
+	InPlace
 	Checkpoint(partition uint32) (c copies.Checkpoint, ok bool)
 	Damaged(partition uint32) error
 	Verify(ctx context.Context, partition uint32) (bytes uint64, err error)
 	MarkCorrupt(partition uint32, generation uint64, why string)
 }
 
-// InPlace is implemented by a storage that can repair parts of a replica.
+// InPlace is the part of a storage that repairs a replica without rebuilding it.
 type InPlace interface {
 	// Health returns the health of a partition's data. Absent data are intact.
 	Health(partition uint32) Health

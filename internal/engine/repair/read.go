@@ -66,7 +66,7 @@ func (m *Manager) serveRead(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).Flush()
 	}
 
-	result, err := m.opts.InPlace.ServeRepair(r.Context(), request, progress)
+	result, err := m.opts.Storage.ServeRepair(r.Context(), request, progress)
 	if err != nil {
 		_, _ = io.WriteString(w, failed+err.Error())
 		return

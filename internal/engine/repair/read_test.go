@@ -15,7 +15,7 @@ import (
 )
 
 // slowStorage works for ten minutes. It then stalls, fails or echoes, as the request says.
-type slowStorage struct{ InPlace }
+type slowStorage struct{ Storage }
 
 func (slowStorage) ServeRepair(ctx context.Context, request []byte, progress func()) ([]byte, error) {
 	for range 60 {
@@ -42,7 +42,7 @@ func TestReadWaitsWhileTheSourceMakesProgress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		source := New(t.Context(), Options{InPlace: slowStorage{}})
+		source := New(t.Context(), Options{Storage: slowStorage{}})
 		go func() { _ = http.Serve(listener, source.Handler()) }() // it ends with the network
 		client := peer.NewClient(network.Attach("caller").DialContext, func() string { return "cluster" })
 		defer client.Close()

@@ -75,9 +75,7 @@ func (m *Manager) Close() { m.wg.Wait() }
 func (m *Manager) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(healthCall.Pattern(), healthCall.Serve(m.serveHealth))
-	if m.opts.InPlace != nil {
-		mux.HandleFunc(readCall.Pattern(), m.serveRead)
-	}
+	mux.HandleFunc(readCall.Pattern(), m.serveRead)
 	return mux
 }
 
@@ -107,7 +105,7 @@ func (m *Manager) repair(ctx context.Context, id uint32) {
 	replaceable := false
 	for attempts := 1; ; attempts++ {
 		checkpoint, _ := m.opts.Storage.Checkpoint(id)
-		took, err := m.attempt(ctx, id, m.opts.InPlace.Repair)
+		took, err := m.attempt(ctx, id, m.opts.Storage.Repair)
 		if err != nil && ctx.Err() == nil {
 			m.opts.Logger.Warn("cannot repair a replica; retrying", "partition", id, "err", err)
 		}

@@ -14,7 +14,7 @@ import (
 //	part = message of kindPart, without entries | epoch | length of the entry | offset | length | data
 //
 // The message has the other fields of the Append. A connection carries the parts of one entry at a
-// time, so the receiver needs memory for only one. Large entries begin with protocol 4.
+// time, so the receiver needs memory for only one.
 const (
 	// kindPart is not a [partition.Kind], because replicas never see a part.
 	kindPart = 64

@@ -86,6 +86,6 @@ func (n Nodes) Handler(w *Watch) http.Handler {
 		if !fromOtherNode || !knownState {
 			return Reading{}, peer.Refuse(http.StatusBadRequest, "node is not another node of the cluster, or state is not fast, suspect or slow")
 		}
-		return w.Answer(report.node, report.state), nil
+		return w.Answer(report.state), nil
 	})
 }

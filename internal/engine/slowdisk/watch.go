@@ -17,9 +17,8 @@ const (
 	alertFor = 5 * time.Second
 	// askEvery is how often a node asks the others, unless the judge is about to decide.
 	askEvery = time.Second
-	// answerLasts is how long the reading of another node counts, and reportLasts its verdict.
+	// answerLasts is how long the reading of another node counts.
 	answerLasts = 3 * time.Second
-	reportLasts = 5 * time.Second
 
 	// While another node suspects its disk, this one adds probes until it has trialWrites in each
 	// interval. If all disks allow the same number of writes per second, only the busiest one
@@ -41,8 +40,8 @@ type Cluster interface {
 	Avoided() bool
 }
 
-// Watch judges the disk of this node, and records the verdicts of the other nodes. While all
-// writes are fast, it neither sends nor writes anything.
+// Watch judges the disk of this node. While all writes
+// are fast, it neither sends nor writes anything.
 type Watch struct {
 	meter   *Meter
 	cluster Cluster
@@ -57,22 +56,19 @@ type Watch struct {
 	// when a suspect one did.
 	alerted, asked, tried time.Time
 	peers                 map[string]*remote
-	// reports has the time at which each node last said that it is slow.
-	reports map[string]time.Time
 }
 
 // remote is the state of the questions to another node.
 type remote struct {
 	reading         Reading
 	asked, answered time.Time
-	// told is the state in the last question. inFlight is set until that has ended.
-	told     State
+	// inFlight is set until the last question has ended.
 	inFlight bool
 }
 
 // NewWatch returns a watch of the disk that the meter times.
 func NewWatch(meter *Meter, cluster Cluster) *Watch {
-	return &Watch{meter: meter, cluster: cluster, peers: map[string]*remote{}, reports: map[string]time.Time{}}
+	return &Watch{meter: meter, cluster: cluster, peers: map[string]*remote{}}
 }
 
 // Run watches the disk until the context ends. It never waits for the disk.
@@ -113,7 +109,6 @@ func (w *Watch) step(late time.Duration, nodes []string) (probes int, ask []stri
 		w.alerted = now
 	}
 	maps.DeleteFunc(w.peers, func(node string, _ *remote) bool { return !slices.Contains(nodes, node) })
-	maps.DeleteFunc(w.reports, func(_ string, at time.Time) bool { return now.Sub(at) > reportLasts })
 	_, disk := w.reading()
 	w.verdict = w.judge.Observe(disk, w.answers(now), w.cluster.Avoided())
 	own = w.judge.State()
@@ -151,14 +146,13 @@ func (w *Watch) due(now time.Time, nodes []string, own State, alert bool) (ask [
 	for _, node := range nodes {
 		p := w.peers[node]
 		if p == nil {
-			p = &remote{told: Fast}
+			p = &remote{}
 			w.peers[node] = p
 		}
 		wasIdle := p.answered.After(now.Add(-askEvery)) && p.reading == Reading{}
-		urgent := own == Suspect || p.told != own || alert && wasIdle
+		urgent := own == Suspect || alert && wasIdle
 		if !p.inFlight && (urgent || alert && now.Sub(p.asked) >= askEvery) {
 			p.asked = now
-			p.told = own
 			p.inFlight = true
 			ask = append(ask, node)
 		}
@@ -185,15 +179,11 @@ func (w *Watch) ask(ctx context.Context, node string, own State) {
 
 // Answer records the state of another node's disk, and returns the reading of
 // this one. That is zero if the disk has been idle; the next questions then get a probe's.
-func (w *Watch) Answer(node string, state State) Reading {
+func (w *Watch) Answer(state State) Reading {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.asked = time.Now()
-	delete(w.reports, node)
-	switch state {
-	case Slow:
-		w.reports[node] = w.asked
-	case Suspect:
+	if state == Suspect {
 		w.tried = w.asked
 	}
 	whole, _ := w.reading()
@@ -213,11 +203,4 @@ func (w *Watch) Latency() time.Duration {
 	defer w.mu.Unlock()
 	whole, _ := w.reading()
 	return whole.Latency
-}
-
-// SlowPeers returns the other nodes whose disks are slow, sorted.
-func (w *Watch) SlowPeers() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.Sorted(maps.Keys(w.reports))
 }

@@ -2,7 +2,6 @@ package slowdisk
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,7 +21,6 @@ type node struct {
 	disk  chan struct{} // holds a value during a write
 
 	latency, probes, asked, probed atomic.Int64
-	cutOff                         atomic.Bool
 	// gap is the minimum time between two writes, as under a limit on their number.
 	gap  time.Duration
 	last time.Time
@@ -33,10 +31,8 @@ func (n *node) Peers() []string {
 }
 
 func (n *node) Ask(_ context.Context, to string, own State) (Reading, error) {
-	if n.asked.Add(1); n.cutOff.Load() {
-		return Reading{}, errors.New("cut off")
-	}
-	return n.all[to].Answer(n.id, own), nil
+	n.asked.Add(1)
+	return n.all[to].Answer(own), nil
 }
 
 func (*node) Avoided() bool { return false }
@@ -99,12 +95,12 @@ func (w *world) load(d time.Duration) {
 	}
 }
 
-// wantSlow checks what node a thinks of its disk, and that the others know it.
+// wantSlow checks what node a thinks of its disk, and that the others find theirs fast.
 func (w *world) wantSlow(slow bool) {
 	w.Helper()
 	for _, n := range []*node{w.b, w.c} {
-		if known := slices.Equal(n.SlowPeers(), []string{"a"}); w.a.Verdict().Slow != slow || known != slow || n.Verdict().Slow {
-			w.Fatalf("a has %+v, and %s has %+v and the slow peers %v", w.a.Verdict(), n.id, n.Verdict(), n.SlowPeers())
+		if w.a.Verdict().Slow != slow || n.Verdict().Slow {
+			w.Fatalf("a has %+v, and %s has %+v", w.a.Verdict(), n.id, n.Verdict())
 		}
 	}
 }
@@ -154,16 +150,12 @@ func TestOneSlowWriteIsFollowedUpWithProbes(t *testing.T) {
 	}
 }
 
-func TestDiskThatHangsIsSlowUntilItsReportsEnd(t *testing.T) {
+func TestDiskThatHangsIsSlow(t *testing.T) {
 	inWorld(t, 0, func(w *world) {
 		w.a.latency.Store(int64(time.Hour))
 		w.running.Go(func() { w.a.write(w.Context(), 100) })
 		pass(w.Context(), 6*time.Second)
 		w.wantSlow(true)
-		w.a.cutOff.Store(true)
-		if pass(w.Context(), reportLasts+time.Second); len(w.b.SlowPeers()) > 0 {
-			w.Error("an old report still counts")
-		}
 	})
 }
 
