@@ -63,8 +63,6 @@ func (c *control) bootstrap() {
 	c.view.Absent = c.view.Members
 	c.view.Epoch, c.view.Version, c.view.MinInSync = 1, 1, c.w.opt.MinInSync
 	c.view.Primary = c.view.Members[0]
-	c.view.FollowersRead = true
-	c.view.RecordsBranches = true
 	c.view.Nodes = min(3, len(c.view.Members))
 	c.wereInSync = c.view.InSync
 	c.elected = 1

@@ -59,7 +59,7 @@ func (c *cluster) start(names []string) error {
 	}
 	c.out = io.Discard
 	c.view = partition.View{
-		Epoch: 1, Version: 1, MinInSync: 2, FollowersRead: true,
+		Epoch: 1, Version: 1, MinInSync: 2,
 		Primary: members[0], Members: members, InSync: members,
 	}
 	c.publishMap()

@@ -13,15 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
-// withoutSeries returns a request for chunks as release 0.2.0 sends and understands it.
-func withoutSeries(r *http.Request) *http.Request {
-	r = r.Clone(r.Context())
-	query := r.URL.Query()
-	query.Del("stream")
-	r.URL.RawQuery = query.Encode()
-	return r
-}
-
 // startSources starts the nodes that have the data. It counts their requests for chunks, and
 // lets first wrap the first response.
 func startSources(nodes map[string]*storetest.Node, first func(http.ResponseWriter) http.ResponseWriter) *atomic.Int64 {

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
@@ -19,9 +18,7 @@ func (a *Attempt) startLarge(r *Replica, job *Job) error {
 	return a.start(r, job)
 }
 
-var _ engine.Quiescer = (*Replica)(nil)
-
-// Quiesce implements [engine.Quiescer], so that a planned handover waits for the large requests that this
+// Quiesce implements the engine's State, so that a planned handover waits for the large requests that this
 // replica coordinates.
 func (r *Replica) Quiesce() bool {
 	table := r.LoadedTransactions()

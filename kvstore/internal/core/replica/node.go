@@ -26,7 +26,7 @@ import (
 // Options configures a [Node].
 type Options struct {
 	// Engine configures the log and the replication. Its Dir, Cluster, Dial, Logger and Registerer
-	// are required. [Open] sets Storage, Clock, FollowersRead and Quarantine.
+	// are required. [Open] sets Storage, Clock and Quarantine.
 	Engine engine.Options
 	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, WriteReserveBytes, Logger,
 	// CountBelow and OwnerOf.
@@ -112,7 +112,6 @@ func Open(opts Options) (*Node, error) {
 
 	opts.Engine.Storage = engineStorage{store, n}
 	opts.Engine.Clock = n.clock
-	opts.Engine.FollowersRead = true
 	opts.Engine.Quarantine = n.quarantineOptions()
 	n.engine, err = engine.Open(opts.Engine)
 	if err != nil {

@@ -1,6 +1,8 @@
 package replica_test
 
 import (
+	"encoding/binary"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -17,7 +19,7 @@ type gate struct{ came, pass chan struct{} }
 
 func newGate() gate { return gate{make(chan struct{}, 100), make(chan struct{}, 100)} }
 
-// before holds the requests for chunks. Each gets one chunk, as from a source that sends no series.
+// before holds the requests for chunks. Each gets a series of one chunk.
 func (g gate) before(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
@@ -28,8 +30,28 @@ func (g gate) before(next http.Handler) http.Handler {
 				return
 			}
 		}
-		next.ServeHTTP(w, withoutSeries(r))
+		next.ServeHTTP(&firstChunkWriter{ResponseWriter: w}, r)
 	})
+}
+
+// firstChunkWriter ends a series after its first chunk. The first write is the length of that chunk.
+type firstChunkWriter struct {
+	http.ResponseWriter
+	begun bool
+	left  int
+}
+
+func (w *firstChunkWriter) Write(p []byte) (int, error) {
+	switch {
+	case !w.begun:
+		w.begun = true
+		w.left = int(binary.LittleEndian.Uint32(p))
+	case w.left == 0:
+		return 0, io.ErrClosedPipe
+	default:
+		w.left -= len(p)
+	}
+	return w.ResponseWriter.Write(p)
 }
 
 // A copy leaves enough disk space for writes. While it waits for space, it says

@@ -3,6 +3,7 @@ package route
 import (
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 )
 
@@ -28,7 +29,7 @@ type pipelineOrder struct {
 // addWrite records a request on this node that waits for a commit, so that later requests do not overtake it.
 // A read counts like the write that it has seen.
 func (o *pipelineOrder) addWrite(p *pipelineCall) {
-	p.hasReaders = o.lastWrite() != nil || p.router.engine.HasReaders(p.route.Partition) || p.local.Entry().IsBehindBarrier()
+	p.hasReaders = o.lastWrite() != nil || engine.HasReaders(p.route.Partition) || p.local.Entry().IsBehindBarrier()
 	isRead := p.local.Result().IsRead()
 	if isRead && (!p.hasReaders || slices.ContainsFunc(o.writes, p.waitsFor)) {
 		return

@@ -24,7 +24,7 @@ func (r *request) acceptRead() bool {
 	if partition.Primary == r.router.id {
 		return true
 	}
-	if !r.router.engine.FollowsInSync(m, partition) {
+	if !r.router.engine.IsInSync(partition) {
 		return false
 	}
 	if r.elsewhere == Redirect && r.caller.ReadsFollowers {
@@ -62,5 +62,5 @@ func (r *request) readReplicas() bool {
 // servesReads reports whether a map makes this node the primary or an in-sync follower of a partition.
 func (rt *Router) servesReads(m *clusterkit.Map, partition int) bool {
 	p := &m.Partitions[partition]
-	return p.Primary == rt.id || rt.engine.FollowsInSync(m, p)
+	return p.Primary == rt.id || rt.engine.IsInSync(p)
 }

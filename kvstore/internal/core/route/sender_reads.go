@@ -26,7 +26,7 @@ func (f *followerReads) serve(c *stepCall) bool {
 		return false
 	}
 	m := c.router.cluster.Map()
-	if !c.router.engine.FollowsInSync(m, &m.Partitions[step.Partition]) {
+	if !c.router.engine.IsInSync(&m.Partitions[step.Partition]) {
 		return false
 	}
 	step.Plan.Host.Memory = c.memory
