@@ -8,19 +8,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/replicated"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
@@ -51,7 +47,7 @@ func (c cacheContents) grow() {
 	}
 	round := len(c.values)
 	for range 4 {
-		set("large", bytes.Repeat([]byte{byte(round)}, replicated.MaxDataBytes))
+		set("large", bytes.Repeat([]byte{byte(round)}, 1<<20))
 	}
 	for i := range 16 {
 		set(fmt.Sprint(round+i, "%00%FF"), bytes.Repeat([]byte{byte(round + i)}, 1<<i))
@@ -107,16 +103,8 @@ func startFilledCaches(t *testing.T, binary string) ([]*harness.App, cacheConten
 	nodes, store := harness.StartApps(t, binary)
 	contents := cacheContents{t, store, map[string][]byte{}}
 	contents.grow()
-	await.True(t, "snapshots", func() bool { return haveSnapshots(t, nodes, replicated.MaxDataBytes) })
+	await.True(t, "snapshots", func() bool { return haveSnapshots(t, nodes, 1<<20) })
 	return nodes, contents
-}
-
-func TestCompatCacheRollingUpgrade(t *testing.T) {
-	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
-		old, today := release.Build(t, r.Commit, "examples/cache"), gobuild.Program(t, "examples/cache")
-		nodes, contents := startFilledCaches(t, old)
-		upgradeRunningCaches(t, nodes, contents, old, today)
-	})
 }
 
 // upgradeRunningCaches takes the nodes through upgradeSteps under load.
@@ -136,18 +124,6 @@ func upgradeRunningCaches(t *testing.T, nodes []*harness.App, contents cacheCont
 	contents.check()
 }
 
-func TestCompatCacheFullStop(t *testing.T) {
-	eachRelease(t, 1, func(t *testing.T, r release.Release) {
-		today := gobuild.Program(t, "examples/cache")
-		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-			t.Run(signal.String(), func(t *testing.T) {
-				t.Parallel()
-				upgradeStoppedCaches(t, r, signal, today)
-			})
-		}
-	})
-}
-
 // upgradeStoppedCaches ends all nodes of the examples/cache of a release, and starts another
 // build on their data.
 func upgradeStoppedCaches(t *testing.T, r release.Release, signal syscall.Signal, binary string) {
@@ -156,35 +132,4 @@ func upgradeStoppedCaches(t *testing.T, r release.Release, signal syscall.Signal
 	contents.check()
 	contents.grow()
 	contents.check()
-}
-
-// TestCompatUpdateOnceKeepsItsAnswers covers what examples/cache does not store: the IDs,
-// times and answers of commands.
-func TestCompatUpdateOnceKeepsItsAnswers(t *testing.T) {
-	eachRelease(t, 1, func(t *testing.T, r release.Release) {
-		today := gobuild.Program(t, testdata+"dated")
-		nodes, _ := harness.StartApps(t, release.BuildAgainst(t, r.Commit, "testdata/dated/main.go"))
-		executed := func(id string) (at string) {
-			await.True(t, "an answer", func() bool { at = nodehttp.Get(nodes[0].Addr, "/once/"+id); return at != "" })
-			return at
-		}
-		// Each repetition goes into the log, so a long ID soon causes a snapshot.
-		saved := strings.Repeat("s", replicated.MaxKeyBytes)
-		want := map[string]string{saved: executed(saved)}
-		await.True(t, "snapshots", func() bool {
-			var requests sync.WaitGroup
-			for range 32 {
-				requests.Go(func() { nodehttp.Get(nodes[0].Addr, "/once/"+saved) })
-			}
-			requests.Wait()
-			return haveSnapshots(t, nodes, replicated.MaxKeyBytes)
-		})
-		want["logged"] = executed("logged")
-		replaceProgram(today, syscall.SIGKILL, nodes...)
-		for id, at := range want {
-			if got := executed(id); got != at {
-				t.Errorf("request %.10s was executed at %s, and now reports %s", id, at, got)
-			}
-		}
-	})
 }

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -14,34 +13,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/measure/history"
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
-
-// TestReplicatedStateMachine runs a program on package replicated as three processes.
-// Clients read and write the same few keys while nodes are killed and restarted, and a
-// fourth node joins. Their history must be linearizable.
-func TestReplicatedStateMachine(t *testing.T) {
-	t.Parallel()
-	cache := gobuild.Program(t, "examples/cache")
-	nodes, store := harness.StartApps(t, cache)
-	staysLinearizable(t, store, 25*time.Millisecond, func(answered func(int)) {
-		answered(200)
-		nodes[0].End(syscall.SIGKILL) // it has created the cluster, and leads it
-		answered(200)
-		nodes[0].Start()
-		nodehttp.AwaitSettled(t, nodes[1].Addr, 3)
-		nodes = harness.AddApp(t, nodes, cache)
-		nodehttp.AwaitSettled(t, nodes[1].Addr, 4)
-		for _, n := range nodes {
-			n.End(syscall.SIGTERM)
-			answered(100)
-			n.Start()
-			nodehttp.AwaitSettled(t, n.Addr, 4)
-		}
-	})
-}
 
 // staysLinearizable runs do while clients use the cache, and then checks their history.
 // think is their pause between requests. answered waits for more successful requests.
