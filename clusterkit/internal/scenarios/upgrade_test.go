@@ -118,6 +118,22 @@ func TestOldClusterServesOnlyAfterAQuorumHasSkipped(t *testing.T) {
 	})
 }
 
+func TestOldClusterIsRecoveredAfterALostQuorum(t *testing.T) {
+	inCluster(t, fewPartitions(), func(t *testing.T, c *clustertest.Cluster) {
+		succeeds(t, c.Node(c.Leader()).SetMetadata(t.Context(), "before", "the loss"))
+		c.WaitFor("the entry on all nodes", func(m *clusterkit.Map) bool { return m.Metadata["before"] != "" })
+		makeOld(t, c)
+		_, err := clusterkit.Recover(c.Dir("node-2"))
+		succeeds(t, err)
+
+		survivor := c.Restart("node-2")
+		c.WaitReady()
+		if m := survivor.Map(); m.Protocol != protocol.Latest || m.RecoveredFrom == "" || m.Metadata["before"] != "the loss" {
+			t.Errorf("the cluster has protocol version %d, is recovered from %q, and has the metadata %v", m.Protocol, m.RecoveredFrom, m.Metadata)
+		}
+	})
+}
+
 // The cluster has five voters, so the two nodes that run cannot elect a leader.
 func TestNodeWithOldDataExitsBesideAnOlderProgram(t *testing.T) {
 	for name, program := range map[string]int{"the release of the data": oldProtocol, "the previous release": protocol.Latest - 1} {
