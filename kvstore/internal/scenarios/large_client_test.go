@@ -336,8 +336,3 @@ func TestNodesWithLittleMemoryTakeLargeBodiesInTurn(t *testing.T) {
 		must(t, "view", w.kv.View(ctx, func(tx *client.Tx) error { _, err := tx.MGet(keys...); return err }))
 	})
 }
-
-// waker ends the wait for a call on a binary connection.
-type waker chan struct{}
-
-func (w waker) Wake() { w <- struct{}{} }
