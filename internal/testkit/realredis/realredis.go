@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 // Server is a redis-server on a loopback port. It is killed when the test ends.
@@ -26,11 +27,7 @@ type Server struct {
 // Path returns the path of redis-server. It skips the test if that is not installed.
 func Path(tb testing.TB) string {
 	tb.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		tb.Skip("redis-server is not installed")
-	}
-	return path
+	return need.Program(tb, "redis-server")
 }
 
 // Start starts a server that saves no data by itself, and waits until it listens. The settings are more
