@@ -204,6 +204,7 @@ func TestImports(t *testing.T) {
 	}{
 		{"badger", []string{badger}, []string{module + "/kvstore/internal/disk/storage"}, true},
 		{"raft", []string{raft, "github.com/hashicorp/raft-boltdb"}, []string{module + "/clusterkit"}, true},
+		{"porcupine", []string{"github.com/anishathalye/porcupine"}, []string{module + "/internal/measure/model"}, true},
 		{"flags and signals", []string{"flag", cobra, "os/signal"}, append(programs, module+"/internal/cli/notation", module+"/internal/base/logqueue"), false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
