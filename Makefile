@@ -10,16 +10,17 @@ RACE = CGO_ENABLED=1 GOFLAGS="$(GOFLAGS) -race"
 # Property tests draw the same cases in each run. SEED=0 draws new ones.
 export RAPID_SEED = $(SEED)
 
-# Marks in the source of a test choose its suites: see internal/testkit/suite.
-# ARGS may hold directories and flags of go test, as in: make test-race ARGS="./clusterkit -v"
-RUN = $(GO) run ./internal/testkit/suite
+# These settings only save time, mostly by avoiding page faults. Those take a quarter of the CPU
+# time of a test whose nodes each allocate a memtable of Badger.
+RUNTIME = GODEBUG=madvdontneed=0 GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=100000000 no_huge_pages_for_shadow=0"
+# -count=1 turns off Go's cache of results, which does not notice a change in a program that a test builds.
+TEST = $(RUNTIME) $(GO) test -count=1 -vet=off
 # Three packages at a time keep two processors busy, because some tests wait.
-TESTFLAGS = -p 3 -shuffle=on -timeout 20m $(ARGS)
+SUITE_FLAGS = -p 3 -parallel 3 -shuffle=on -timeout 30m $(ARGS)
 
-# The suites also cover the other modules in tools.work. With WORK and PACKAGES, so does any command.
-WORK = GOWORK="$(CURDIR)/tools.work"
-WORK_MODULES = $(filter . ./%,$(shell grep -v // tools.work))
-PACKAGES = $(addsuffix /...,$(WORK_MODULES))
+# The README's command tests the three layers. The programs, the examples and the tools are the rest.
+LAYERS = ./clusterkit/... ./internal/engine/... ./kvstore/...
+REST = $(filter-out $(shell $(GO) list $(LAYERS)),$(shell $(GO) list ./...))
 
 .PHONY: help
 help:
@@ -45,59 +46,34 @@ clean: ## remove bin/
 
 # Test it. CONTRIBUTING.md says which target suits which change.
 
-.PHONY: test test-race test-long test-heavy test-repeats test-modules test-newest-go test-portable compat typecheck lint check
-# The test command of the README. It leaves out the programs and the examples, whose tests would double
-# the time, mostly by compiling. -count=1 turns off Go's cache of results, which does not notice
-# a change in a program that a test builds.
+.PHONY: test test-rest test-all test-race test-race-all test-modules test-portable compat lint vet
 test: ## short tests of the library, the engine and the store
-	$(GO) test -short -vet=off ./clusterkit/... ./internal/engine/... ./kvstore/... -count=1
+	$(GO) test -short -vet=off $(LAYERS) -count=1
 
-test-race: ## short tests of all packages, with the race detector
-	@# The programs come first, or go test and the first test would both compile them.
-	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
-	@$(RACE) $(RUN) short $(TESTFLAGS) -short
+test-rest: ## short tests of all other packages, and the golden data
+	@$(TEST) -short $(REST) $(SUITE_FLAGS)
 
-test-long: ## tests that -short skips, with the race detector
-	@$(RUN) long $(TESTFLAGS) -race -parallel 3
+test-all: ## all tests, short and long
+	@$(TEST) ./... -skip '^TestCampaigns$$' $(SUITE_FLAGS)
 
-test-heavy: ## tests that the race detector would make too slow
-	@$(RUN) heavy $(TESTFLAGS)
-
-test-repeats: ## all cases of the tests that -short shortens
-	@$(RUN) repeats $(TESTFLAGS)
-
-# These are modules of their own, so that importers do not download what they need. They are
-# not in tools.work, because their libraries may need newer dependencies than the main module.
-MODULES = examples/postgres internal/testkit/libraries
-test-modules: ## tests with PostgreSQL and other real libraries
-	@for module in $(MODULES); do $(RACE) $(GO) test -C $$module -vet=off -count 1 -shuffle=on ./... || exit 1; done
-	@# The README's command tests the library without the race detector, but skips this nested module.
-	@$(RUN) short ./clusterkit/internal/hooks/gotrace/reference -short
+# The tests of these packages run whole clusters in one process, so they reach most of the code.
+CLUSTERS = ./clusterkit/internal/scenarios ./clusterkit/internal/data/replication ./kvstore ./kvstore/internal/scenarios ./test/virtual
+test-race: ## short tests of whole clusters, with the race detector
+	@$(RACE) $(TEST) -short $(CLUSTERS) $(SUITE_FLAGS)
 
 # go.mod names the oldest Go, and this is the newest. Go downloads it through the module proxy.
-# No other target shares these compiled packages, so they can do without the data for debuggers.
 NEWEST_GO = go1.27.3
-NEWEST = GOTOOLCHAIN=$(NEWEST_GO) GOFLAGS="$(GOFLAGS) -gcflags=all=-dwarf=false"
-test-newest-go: ## short tests of all packages, with the newest Go
-	@$(NEWEST) $(WORK) $(GO) list -export $(PACKAGES) >/dev/null
-	@$(NEWEST) $(RUN) short $(TESTFLAGS) -short
-
-PORTABLE = $(GO) run ./internal/testkit/portable
-OVERLAY = $(CURDIR)/bin/portable/overlay.json
-test-portable: ## the code for other systems than Linux, such as macOS
-	@$(WORK) $(PORTABLE) typecheck darwin/arm64 $(PACKAGES)
-	@affected=$$($(PORTABLE) overlay "$(OVERLAY)") && \
-		GOFLAGS="$(GOFLAGS) '-overlay=$(OVERLAY)'" $(RUN) short $$affected ./kvstore/internal/scenarios ./test/e2e $(TESTFLAGS) -short
-
-compat: ## every release with this tree, or RELEASES=last
-	@# With cold caches, the tests first compile every release.
-	@$(RUN) compat $(TESTFLAGS) -parallel 4 -timeout 30m
-
-typecheck:
-	$(WORK) $(GO) build -ldflags=-w $(PACKAGES)
+test-race-all: export GOTOOLCHAIN = $(NEWEST_GO)
+test-race-all: ## all packages, with the race detector and the newest Go
+	@# The programs come first, or go test and the first test would both compile them.
+	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
+	@$(RACE) $(TEST) $(LAYERS) $(SUITE_FLAGS)
+	@$(RACE) $(TEST) -short $(REST) $(SUITE_FLAGS)
 
 LINTER_VERSION = v2.15.0
 LINTER = bin/golangci-lint-$(LINTER_VERSION)
+# With less garbage collection, the linters need more memory but less time.
+LINT = GOGC=300 "$(CURDIR)/$(LINTER)" run
 
 # Most of the program are linters that we do not use, so only the analyzers are optimized.
 $(LINTER):
@@ -107,43 +83,58 @@ $(LINTER):
 	mv bin/golangci-lint $@
 
 lint: $(LINTER) ## run the linters on the code that is new since 0.1.0
-	@# With -race, they read the packages that make test-race has compiled.
-	$(RACE) $(WORK) $(LINTER) run --new-from-rev 1001d72 $(PACKAGES)
-	@# The suites turn off the vet of go test, which covers the older code too.
-	$(RACE) $(WORK) $(LINTER) run --enable-only govet $(PACKAGES)
-	for module in $(MODULES); do (cd $$module && $(RACE) "$(CURDIR)/$(LINTER)" run) || exit 1; done
+	$(LINT) --new-from-rev 1001d72 ./...
 
-check: ## before a commit: format, tidy, vet, lint and test-race
+# These are modules of their own, so that importers do not download what they need. Those in tools.work
+# share the compiled packages of the main module. The libraries of the others may need newer dependencies.
+TOOL_MODULES = ./clusterkit/internal/hooks/gotrace/reference ./test/browser
+OTHER_MODULES = ./examples/postgres ./internal/testkit/libraries
+WORK = GOWORK="$(CURDIR)/tools.work"
+test-modules: $(LINTER) ## test and lint the nested modules: browser, PostgreSQL
+	@$(WORK) $(TEST) $(TOOL_MODULES) $(SUITE_FLAGS)
+	@$(WORK) $(LINT) $(TOOL_MODULES)
+	@for module in $(OTHER_MODULES); do (cd $$module && $(RACE) $(TEST) ./... $(SUITE_FLAGS) && $(RACE) $(LINT)) || exit 1; done
+
+PORTABLE = $(GO) run ./internal/testkit/portable
+OVERLAY = $(CURDIR)/bin/portable/overlay.json
+test-portable: ## the code for other systems than Linux, such as macOS
+	@$(PORTABLE) typecheck darwin/arm64 ./...
+	@affected=$$($(PORTABLE) overlay "$(OVERLAY)") && \
+		GOFLAGS="$(GOFLAGS) '-overlay=$(OVERLAY)'" $(TEST) -short $$affected ./kvstore/internal/scenarios ./test/e2e $(SUITE_FLAGS)
+
+compat: ## upgrades from the last release, node by node
+	@$(TEST) -tags compat ./test/e2e -run '^TestCompat' $(SUITE_FLAGS)
+
+vet: ## format, tidy and vet, also of older code and tagged tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
-	for module in $(WORK_MODULES) $(MODULES); do $(GO) mod tidy -C $$module -diff || exit 1; done
-	$(WORK) $(GO) vet -tags compat,convict,bench $(PACKAGES)
-	$(MAKE) lint test-race
+	for module in . $(TOOL_MODULES) $(OTHER_MODULES); do $(GO) mod tidy -C $$module -diff || exit 1; done
+	$(GO) vet -tags compat,planted,convict,bench ./...
 
 # Search for faults, for longer than CI does. test/README.md describes the suites.
 
 # chosen returns the variable PREFIX.SUITE. Its arguments are the prefix and the default suite.
 chosen = $(or $($(1).$(or $(SUITE),$(2))),$(error SUITE is "$(SUITE)": use one of $(sort $(patsubst $(1).%,%,$(filter $(1).%,$(.VARIABLES))))))
-SEARCH = -v -p 1 -timeout 0
+SEARCH = $(TEST) -p 1 -timeout 0
 
-campaigns.cluster = $(RUN) short ./test/virtual -timeout 0 -seeds $(or $(SEEDS),5000) -seed $(SEED)
-campaigns.sim = $(RUN) sim $(SEARCH) -seeds $(or $(SEEDS),100000) -seed $(SEED)
-campaigns.copier = $(RUN) copier-campaigns -timeout 0 -seeds $(or $(SEEDS),500) -seed $(SEED)
-campaigns.db = $(RUN) db-campaigns -timeout 0 -seeds $(or $(SEEDS),500) -seed $(SEED)
-campaigns.combinations = $(RUN) combinations $(SEARCH) -programs $(or $(SEEDS),100000) -seed $(SEED)
-campaigns.documented = $(RUN) documented $(SEARCH) -race -count $(or $(SEEDS),10)
-campaigns.backlogs = $(RUN) backlogs $(SEARCH) -all -times 10
-campaigns.soak = $(RUN) soak $(SEARCH) -kills 20 -busy 10m
+campaigns.cluster = $(SEARCH) ./test/virtual -run '^TestCampaigns$$' -seeds $(or $(SEEDS),5000) -seed $(SEED)
+campaigns.sim = $(SEARCH) ./clusterkit/internal/control/sim ./kvstore/internal/sim -v -run '^TestSchedules' -seeds $(or $(SEEDS),100000) -seed $(SEED)
+campaigns.copier = $(SEARCH) ./clusterkit/internal/data/copier -run TestCopiesSurviveRandomFaults -seeds $(or $(SEEDS),500) -seed $(SEED)
+campaigns.db = $(SEARCH) ./clusterkit/internal/data/replication -run TestADBSurvivesRandomFaults -seeds $(or $(SEEDS),500) -seed $(SEED)
+campaigns.combinations = $(SEARCH) ./kvstore/internal/conformance -v -run TestCombinationsAgainstRedis -programs $(or $(SEEDS),100000) -seed $(SEED)
+campaigns.documented = $(RACE) $(SEARCH) ./clusterkit/clustertest -v -run '^TestDocumentedStore' -count $(or $(SEEDS),10)
+campaigns.backlogs = $(SEARCH) ./test/backlogs -v -all -times 10
+campaigns.soak = $(SEARCH) ./test/e2e -v -run 'TestPrimaryKilled|TestNoFalseFailover' -kills 20 -busy 10m
 campaigns.upgrade = $(MAKE) build && $(GO) run ./internal/testkit/release/buildnode $(or $(RELEASE),last) bin/kvnode-baseline && \
 	bin/loadtest faults --upgrade-from bin/kvnode-baseline --seed $(SEED) --faults kill,pause,partition,wipe,membership
 campaigns.redis = test/redis_suites.sh
 
 define planted.sim
-$(RUN) planted ./clusterkit/internal/control/sim
-$(RUN) planted ./clusterkit/internal/data/replication -v -timeout 1h
-$(RUN) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
+$(SEARCH) -tags planted ./clusterkit/internal/control/sim -run TestPlanted
+$(SEARCH) -tags planted ./clusterkit/internal/data/replication -v -run TestPlanted
+$(SEARCH) -tags planted ./kvstore/internal/sim -run TestPlanted -table PLANTED.md
 endef
-planted.virtual = $(RUN) convict ./test/virtual -v -timeout 0 -table CONVICTED.md
-planted.processes = $(RUN) convict ./test/convict -v -timeout 30m -table CONVICTED.md
+planted.virtual = $(SEARCH) -tags convict ./test/virtual -v -run TestCampaignsConvict -table CONVICTED.md
+planted.processes = $(SEARCH) -tags convict ./test/convict -v -run TestConvict -table CONVICTED.md
 
 .PHONY: campaigns planted faults fuzz
 campaigns: ## seeded faults (SUITE=cluster SEED=1 SEEDS=5000)

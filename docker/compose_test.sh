@@ -19,6 +19,10 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if ! docker info >/dev/null 2>&1; then
+	if [ "${CLUSTERKIT_NO_SKIPS:-}" = 1 ]; then
+		echo "compose_test: there is no Docker engine, and CLUSTERKIT_NO_SKIPS forbids a skip" >&2
+		exit 1
+	fi
 	echo "skipped: no Docker engine"
 	exit 0
 fi

@@ -1,21 +1,25 @@
-// Package short marks slow tests, which `go test -short` skips.
+// Package short marks slow tests, which `go test -short` skips or shortens.
 package short
 
 import "testing"
 
-// Skip marks a long test. The flag -short skips it, and `make test-long` runs it with the race detector.
+// Skip marks a long test, which the flag -short skips.
 func Skip(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
-		tb.Skip("takes too long for -short; make test-long runs it")
+		tb.Skip("takes too long for -short")
 	}
 }
 
-// Heavy marks a long test that the race detector would make too slow.
-// The flag -short skips it, and `make test-heavy` runs it without the race detector.
+// Heavy marks a long test that the race detector would make too slow. It runs only with neither
+// -short nor -race.
 func Heavy(tb testing.TB) {
 	tb.Helper()
-	if testing.Short() {
-		tb.Skip("takes too long for -short; make test-heavy runs it")
+	if Reduced() {
+		tb.Skip("takes too long for -short and for the race detector")
 	}
 }
+
+// Reduced reports whether a test with many seeds or cases should run only a few of them.
+// That is so with -short, and with the race detector.
+func Reduced() bool { return testing.Short() || raceDetector }

@@ -1,9 +1,7 @@
-package main
+package repository_test
 
 import (
 	"encoding/json"
-	"io/fs"
-	"os"
 	"os/exec"
 	"path"
 	"slices"
@@ -11,39 +9,29 @@ import (
 	"testing"
 )
 
+// workspaceFile lists the modules that share the compiled packages of the main module.
+const workspaceFile = "tools.work"
+
 // builtByTests are the modules with only a program, and the test file that builds each.
 var builtByTests = map[string]string{
 	"packaging/kubernetes/validate":     "test/kubernetes/kubernetes_test.go",
 	"test/backlogs/testdata/goprograms": "test/backlogs/program_test.go",
 }
 
-func TestCICoversEveryModule(t *testing.T) {
-	if !slices.Contains(targetsOfCI(t), "test-modules") {
-		t.Error(".ci/run has no stage for make test-modules")
-	}
-	covered := strings.Fields(lineAfter(t, "Makefile", "MODULES = "))
-	for _, module := range workspaceModules(t) {
+func TestTheMakefileTestsEveryModule(t *testing.T) {
+	covered := []string{"."}
+	for _, module := range wordsIn(t, "Makefile", `(?m)^[A-Z]+_MODULES = (.*)$`) {
 		covered = append(covered, path.Clean(module))
 	}
 	for module, test := range builtByTests {
-		if strings.Contains(read(t, test), path.Base(module)+`"`) && !hasTestFiles(path.Join(repository, module)) {
+		if strings.Contains(read(t, test), path.Base(module)+`"`) {
 			covered = append(covered, module)
 		}
 	}
-	err := fs.WalkDir(os.DirFS(repository), ".", func(file string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	for _, file := range filesNamed(t, "go.mod") {
+		if !slices.Contains(covered, path.Dir(file)) {
+			t.Errorf("CI does not test the module %s: add it to TOOL_MODULES or OTHER_MODULES in the Makefile", path.Dir(file))
 		}
-		if entry.IsDir() && (file == ".git" || file == "bin") {
-			return fs.SkipDir
-		}
-		if path.Base(file) == "go.mod" && !slices.Contains(covered, path.Dir(file)) {
-			t.Errorf("CI does not test the module %s: add it to %s, or to MODULES in the Makefile", path.Dir(file), workspaceFile)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -56,7 +44,7 @@ func TestTheMainModuleRequiresNoTestTools(t *testing.T) {
 	}
 }
 
-// A workspace uses the highest version that one of its modules requires. With a difference, the suites
+// A workspace uses the highest version that one of its modules requires. With a difference, their tests
 // would not test what go.mod builds.
 func TestTheWorkspaceUsesTheVersionsOfTheMainModule(t *testing.T) {
 	for _, directive := range []string{"go ", "toolchain "} {
@@ -68,22 +56,13 @@ func TestTheWorkspaceUsesTheVersionsOfTheMainModule(t *testing.T) {
 	for _, r := range requirementsOf(t, ".") {
 		versions[r.Path] = r.Version
 	}
-	for _, module := range workspaceModules(t) {
+	for _, module := range wordsIn(t, "Makefile", `(?m)^TOOL_MODULES = (.*)$`) {
 		for _, r := range requirementsOf(t, module) {
 			if want, shared := versions[r.Path]; shared && r.Version != want {
 				t.Errorf("%s requires %s %s, and the main module %s", module, r.Path, r.Version, want)
 			}
 		}
 	}
-}
-
-func workspaceModules(t *testing.T) []string {
-	t.Helper()
-	modules, err := modulesOfWorkspace(repository)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return modules
 }
 
 type requirement struct {
@@ -93,7 +72,7 @@ type requirement struct {
 
 func requirementsOf(t *testing.T, module string) []requirement {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "mod", "edit", "-json", path.Join(repository, module, "go.mod")).Output()
+	out, err := exec.CommandContext(t.Context(), "go", "mod", "edit", "-json", path.Join(module, "go.mod")).Output()
 	if err != nil {
 		t.Fatalf("read the go.mod in %s: %v", module, err)
 	}
