@@ -33,9 +33,7 @@ func TestCommandsOfTheREADME(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	for _, tool := range []string{"redis-cli", "curl"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip("the README's commands need " + tool)
-		}
+		need.Program(t, tool)
 	}
 	p := newProgram(t)
 	p.link("cmd/kvnode", "cmd/kvctl", "loadtest")
