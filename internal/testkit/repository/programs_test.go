@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -116,9 +117,7 @@ type program struct {
 
 func newProgram(t *testing.T) *program {
 	t.Helper()
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("the documented commands need curl")
-	}
+	need.Program(t, "curl")
 	called := httptest.NewServer(http.NotFoundHandler()) // by the scheduler
 	t.Cleanup(called.Close)
 	pairs := []string{"http://localhost:3000", called.URL}
@@ -139,9 +138,7 @@ func newProgram(t *testing.T) *program {
 
 // read returns a file, with free ports in place of the documented ones.
 func (p *program) read(file string) string {
-	text, err := os.ReadFile(file)
-	must(p.t, err)
-	return p.ports.Replace(string(text))
+	return p.ports.Replace(read(p.t, file))
 }
 
 // build compiles the sources, which are by file name, with the packages of this module.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -35,9 +36,7 @@ var (
 func TestTheTutorialPrintsWhatItShows(t *testing.T) {
 	short.Heavy(t)
 	t.Parallel()
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("the tutorial needs curl")
-	}
+	need.Program(t, "curl")
 	page, err := os.ReadFile("docs/start/tutorial.md")
 	must(t, err)
 	replacements := []string{"~/", t.TempDir() + "/"}
