@@ -100,6 +100,9 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 	if !opts.Bootstrap && len(opts.joinAddrs) == 0 && !datadir.Exists(opts.DataDir) {
 		return nil, errNoCluster(opts.DataDir)
 	}
+	if err := datadir.CheckNotReplicated(opts.DataDir); err != nil {
+		return nil, err
+	}
 	dir, err := datadir.Open(opts.DataDir, opts.NodeID)
 	if err != nil {
 		return nil, err
@@ -135,6 +138,9 @@ func (ck *ClusterKit) Returning() bool { return ck.returning }
 // format of a data directory. It writes nothing, and accepts a missing directory.
 // [NewClusterKit] begins with the same check. Call it if you write into the directory earlier.
 func CheckDataDir(path string) error {
+	if err := datadir.CheckNotReplicated(path); err != nil {
+		return err
+	}
 	_, err := datadir.Read(path)
 	return err
 }
@@ -149,6 +155,9 @@ func (ck *ClusterKit) Converted() bool { return ck.node.Dir.Converted() }
 func (o Options) Check() error {
 	s, err := o.resolve()
 	if err != nil {
+		return err
+	}
+	if err := datadir.CheckNotReplicated(s.DataDir); err != nil {
 		return err
 	}
 	id, err := datadir.Inspect(s.DataDir, s.NodeID)
