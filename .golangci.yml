@@ -85,7 +85,7 @@ linters:
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/control/(raftnode/(log|votegate)|lease/session)|internal/scenarios/(rereplication|hooktraps|whileprimary|forward)|clustertest/(clock|cluster|seed))|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
+      - path: ^(kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/control/(raftnode/(log|votegate)|lease/session)|internal/scenarios/(rereplication|hooktraps|whileprimary|forward)|clustertest/(clock|cluster|seed))|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails

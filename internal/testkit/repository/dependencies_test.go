@@ -86,15 +86,14 @@ func TestDependencies(t *testing.T) {
 	}{
 		{tree: module + "/clusterkit", not: []string{badger, module + "/kvstore", module + "/cmd", module + "/loadtest"}},
 		{tree: module + "/console", not: []string{badger, raft, module}, but: []string{module + "/internal/console"}},
-		{tree: module + "/internal/engine", not: []string{badger, module + "/kvstore", module + "/replicated", module + "/cmd", module + "/loadtest"}},
-		{tree: module + "/replicated", not: []string{badger, module + "/kvstore", module + "/cmd", module + "/loadtest"}},
+		{tree: module + "/internal/engine", not: []string{badger, module + "/kvstore", module + "/replicatedreader", module + "/cmd", module + "/loadtest"}},
+		{tree: module + "/replicatedreader", not: []string{badger, module + "/kvstore", module + "/cmd", module + "/loadtest"}},
 		{
 			tree: module + "/clusterkit/topology",
 			not:  []string{raft, module},
 			but:  []string{module + "/clusterkit/topology", module + "/clusterkit/internal/placement"},
 		},
 		{tree: module + "/examples", not: []string{module + "/cmd", module + "/loadtest"}},
-		{tree: module + "/examples/cache", not: []string{badger, module + "/kvstore"}},
 		{tree: module + "/examples/durable", not: []string{badger, module + "/kvstore"}},
 		{tree: module + "/examples/kv", not: []string{badger, module + "/kvstore"}},
 		{tree: module + "/examples/scheduler", not: []string{badger, module + "/kvstore"}},
@@ -151,7 +150,7 @@ func TestDependencies(t *testing.T) {
 
 func TestLibraryAloneHasNoConsoleAndNoStore(t *testing.T) {
 	packages := builds(t)
-	for _, library := range []string{module, module + "/clusterkit", module + "/replicated"} {
+	for _, library := range []string{module, module + "/clusterkit", module + "/replicatedreader"} {
 		if found := imported(packages[library].Deps, module+"/console", module+"/internal/console", module+"/kvstore", badger); len(found) > 0 {
 			t.Errorf("%s depends on %v", library, found)
 		}

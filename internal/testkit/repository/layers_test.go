@@ -66,7 +66,7 @@ func layers() []layer {
 		{"console", []string{"internal/console"}},
 		{"internal/clusterview", []string{"kvstore/api"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
-		{"replicated", []string{"replicated", "internal/engine", "internal/degraded", "internal/migration", "internal/peer", "clusterkit"}},
+		{"replicatedreader", []string{"internal/engine", "clusterkit"}},
 
 		{"internal/measure", toolFolders},
 		{"internal/measure/model", nil},
@@ -145,7 +145,7 @@ func TestLayers(t *testing.T) {
 
 func TestProgramsContainNoTestTools(t *testing.T) {
 	packages := builds(t)
-	for _, product := range []string{"", "/cmd/kvnode", "/cmd/kvctl", "/kvstore/objects", "/replicated", "/console"} {
+	for _, product := range []string{"", "/cmd/kvnode", "/cmd/kvctl", "/kvstore/objects", "/replicatedreader", "/console"} {
 		tools := imported(packages[module+product].Deps,
 			module+"/internal/testkit", module+"/"+store+"sim", module+"/"+store+"storetest",
 			module+"/internal/measure", module+"/internal/faults", module+"/internal/localcluster", module+"/test")

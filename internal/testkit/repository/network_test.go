@@ -13,7 +13,7 @@ import (
 )
 
 // A node opens its sockets only through clusterkit.Options.Network, whose default is
-// internal/base/tcp. The store, the engine and package replicated call other nodes only through
+// internal/base/tcp. The store and the engine call other nodes only through
 // internal/peer. So a test can replace the whole network of a node.
 func TestNodesUseOneNetwork(t *testing.T) {
 	sockets := map[string][]string{
@@ -24,7 +24,7 @@ func TestNodesUseOneNetwork(t *testing.T) {
 	calls := map[string][]string{
 		"net/http": {"Client", "NewRequest", "NewRequestWithContext", "Transport"},
 	}
-	applications := []string{"kvstore", "internal/engine", "replicated"}
+	applications := []string{"kvstore", "internal/engine"}
 	// These are clients of a node or tools of its tests, and not parts of it.
 	exempt := []string{"kvstore/client", "cmd/kvnode/healthcheck.go", "kvstore/internal/storetest", "kvstore/internal/testworld"}
 

@@ -145,7 +145,7 @@ var module = strings.TrimSuffix(reflect.TypeFor[stack]().PkgPath(), "clusterkit/
 func isClusterKit(f runtime.Frame) bool {
 	inModule, ok := strings.CutPrefix(packageOf(f.Function), module)
 	top, _, _ := strings.Cut(inModule, "/")
-	return ok && slices.Contains([]string{"clusterkit", "internal", "kvstore", "replicated"}, top) && !strings.HasSuffix(f.File, "_test.go")
+	return ok && slices.Contains([]string{"clusterkit", "internal", "kvstore"}, top) && !strings.HasSuffix(f.File, "_test.go")
 }
 
 // firstFrame returns the index of the outermost function of the application, or -1.
