@@ -84,7 +84,6 @@ type Monitor struct {
 	probes              window
 	hang                hang
 	diskLatency         time.Duration
-	olderPeers          func() []Verdict
 }
 
 // NewMonitor returns the monitor of the node with this ID.
@@ -98,7 +97,6 @@ func NewMonitor(self string) *Monitor {
 		unheardFor: map[string]time.Duration{},
 		acks:       map[string]*ackWindows{},
 		sessions:   sessions{},
-		olderPeers: func() []Verdict { return nil },
 	}
 	m.set.Store(new(Set))
 	return m
@@ -207,14 +205,10 @@ func (m *Monitor) judgeSelf(findings []Finding) {
 
 // merge returns the most severe verdict about each node.
 func (m *Monitor) merge(in Input, reports map[string]Report) Set {
-	m.mu.Lock()
-	olderPeers := m.olderPeers
-	m.mu.Unlock()
 	var verdicts []Verdict
 	for _, sender := range slices.Sorted(maps.Keys(reports)) {
 		verdicts = append(verdicts, reports[sender].Verdicts...)
 	}
-	verdicts = append(verdicts, olderPeers()...)
 	merged := Set{}
 	for _, v := range verdicts {
 		if in.Map.Node(v.Node) != nil && v.Reason.severity() > merged.severity(v.Node) {

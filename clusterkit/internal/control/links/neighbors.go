@@ -7,7 +7,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // In a small cluster, each node pings all others. In a large one, the traffic would grow with the
@@ -27,7 +26,7 @@ const (
 
 // isLarge reports whether nodes ping only some others.
 func (c Cluster) isLarge() bool {
-	return len(c.Servers) > maxMeshServers && c.Map != nil && c.Map.Protocol >= protocol.VoterRelays
+	return len(c.Servers) > maxMeshServers && c.Map != nil
 }
 
 // neighborhood chooses the servers that a node pings. Only [Monitor.Run] uses it.
