@@ -29,6 +29,9 @@ func TestTransfersRejectAnOldCluster(t *testing.T) {
 		api.PathBatch:    unexpected,
 		api.PathMinEpoch: unexpected,
 	})
+	oldest := containersBut(t, map[string]http.HandlerFunc{ // release 0.0.1 lacks a part of the status
+		api.PathPartitionStates: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrNotFound) },
+	})
 	for _, args := range [][]string{
 		{"backup", filepath.Join(dir, "new")},
 		{"backup", filepath.Join(dir, "new"), "--split-transactions"},
@@ -37,9 +40,11 @@ func TestTransfersRejectAnOldCluster(t *testing.T) {
 		{"export", filepath.Join(dir, "new.jsonl"), "--split-transactions"},
 		{"import", "-"},
 	} {
-		got := kvctlRun(t, "key,value\na,1\n", append(args, "--endpoints", old)...)
-		if got.code != session.ExitError || !strings.Contains(got.stderr, "use the kvctl of the cluster's release, or upgrade the cluster first") {
-			t.Errorf("%v: %+v", args, got)
+		for _, addr := range []string{old, oldest} {
+			got := kvctlRun(t, "key,value\na,1\n", append(args, "--endpoints", addr)...)
+			if got.code != session.ExitError || !strings.Contains(got.stderr, "use the kvctl of the cluster's release, or upgrade the cluster first") {
+				t.Errorf("%v: %+v", args, got)
+			}
 		}
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {

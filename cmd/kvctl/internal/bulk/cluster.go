@@ -28,10 +28,15 @@ type Cluster struct {
 	remote, local time.Time
 }
 
+const oldClusterFix = "use the kvctl of the cluster's release, or upgrade the cluster first (see docs/operate/upgrade.md)"
+
 // Connect asks the cluster for its partitions and its time. It rejects a cluster whose protocol version is
 // too old, because its nodes could ignore parts of a request, and so leave out or misplace data.
 func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 	status, err := c.Status(ctx)
+	if errors.Is(err, api.ErrNotFound) { // not wrapped, because its exit code stands for a missing key
+		return nil, fmt.Errorf("%s. If the cluster runs release 0.0.1, %s", err.Error(), oldClusterFix)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -39,8 +44,8 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 		return nil, api.Errorf(api.CodeUnavailable, "the node has not joined a cluster yet: see kvctl cluster wait")
 	}
 	if status.Protocol < protocol.OldestPeer {
-		return nil, fmt.Errorf("the cluster uses protocol version %d, and this kvctl needs at least version %d: "+
-			"use the kvctl of the cluster's release, or upgrade the cluster first (see docs/operate/upgrade.md)", status.Protocol, protocol.OldestPeer)
+		return nil, fmt.Errorf("the cluster uses protocol version %d, and this kvctl needs at least version %d: %s",
+			status.Protocol, protocol.OldestPeer, oldClusterFix)
 	}
 	now := time.Now()
 	return &Cluster{
