@@ -137,6 +137,8 @@ func containers(t *testing.T) http.HandlerFunc {
 			refuse(w, api.ErrHistoryGone)
 		case strings.HasPrefix(path, api.PathLocks) && r.Method == http.MethodGet:
 			refuse(w, api.ErrNotFound)
+		case strings.HasPrefix(path, api.PathLocks) && r.Method == http.MethodPost:
+			io.WriteString(w, `{"token":1,"ttl_ms":60000}`)
 		case r.Method == http.MethodPost && strings.HasPrefix(path, "/nodes/"):
 			w.WriteHeader(http.StatusNoContent)
 		case r.Method == http.MethodDelete, r.Method == http.MethodPut && !strings.HasPrefix(path, api.PathLocks):

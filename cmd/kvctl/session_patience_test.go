@@ -157,7 +157,7 @@ func TestCommandsSayWhatTheyWaitFor(t *testing.T) {
 		var begun atomic.Bool
 		addr := containersBut(t, map[string]http.HandlerFunc{
 			api.PathPartitionStates: reply(twoBlocked),
-			api.PathLocks:           reply(`{}`),
+			api.PathLocks:           func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrConditionFailed) },
 			"/moves":                reply(`{"moves":[{}]}`),
 			api.PathWatch: func(w http.ResponseWriter, r *http.Request) {
 				lost := r.URL.Query().Get(api.QueryPrefix) == "lost"
