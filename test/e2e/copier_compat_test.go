@@ -5,20 +5,14 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
-
-// copierSince is the protocol version of the first release with CopyPartitions.
-const copierSince = 4
 
 // kvContents is what examples/kv must hold, by key. A deleted key has the value "".
 type kvContents map[string]string
@@ -67,38 +61,17 @@ func awaitKV(n *harness.App, method, key, body string, status int) {
 	})
 }
 
-// rebuild builds the unchanged source of a release's program with the packages of this tree.
-func rebuild(t *testing.T, r release.Release, dir string) string {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(release.Source(t, r.Commit), dir, "*.go"))
-	must(t, "list the source", err)
-	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-	binary := filepath.Join(t.TempDir(), filepath.Base(dir))
-	if output, err := gobuild.Command(t.Context(), binary, files...).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
-	return binary
-}
-
-// TestCompatCopyPartitions upgrades the library in a release's examples/kv, node by node. Its data
+// TestCompatCopyPartitions upgrades the library in the last release's examples/kv, node by node. Its data
 // are in memory, so each restarted node copies all partitions: new nodes from old ones, and old nodes from new ones.
 func TestCompatCopyPartitions(t *testing.T) {
-	eachRelease(t, copierSince, func(t *testing.T, r release.Release) {
-		old := release.Build(t, r.Commit, "examples/kv")
-		today := rebuild(t, r, "examples/kv")
-		nodes, _ := harness.StartApps(t, old)
-		contents := kvContents{}
-		contents.grow(nodes[0])
-		for _, step := range upgradeSteps {
-			binary := old
-			if step.upgraded {
-				binary = today
-			}
-			restarted := nodes[step.node]
-			replaceProgram(binary, step.signal, restarted)
-			contents.check(restarted)
-			contents.grow(restarted)
-		}
-		contents.check(nodes[0])
+	t.Parallel()
+	today := rebuild(t, "examples/kv")
+	nodes, _ := harness.StartApps(t, release.Build(t, "examples/kv"))
+	items := kvContents{}
+	items.grow(nodes[0])
+	upgradeApps(nodes, today, func(restarted *harness.App) {
+		items.check(restarted)
+		items.grow(restarted)
 	})
+	items.check(nodes[0])
 }

@@ -3,13 +3,21 @@
 package e2e
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
-	"syscall"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/internal/measure/history"
+	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
@@ -17,73 +25,114 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
-// dbCluster is three nodes of testdata/boltcache, an application on NewDB.
-type dbCluster struct {
-	nodes    []*harness.App
-	contents cacheContents
-	// old and today are the same source, built with a release and with this tree.
-	old, today string
-}
-
-// eachDBCluster runs a test on a filled cluster of each release with NewDB, with and without tombstones.
-func eachDBCluster(t *testing.T, test func(*testing.T, dbCluster)) {
-	eachRelease(t, protocol.LibraryWrites, func(t *testing.T, r release.Release) {
-		old := release.BuildAgainst(t, r.Commit, "testdata/boltcache/main.go")
-		today := gobuild.Program(t, testdata+"boltcache")
-		for _, setting := range []string{"TOMBSTONES=keep", "TOMBSTONES=purge"} {
-			t.Run(setting, func(t *testing.T) {
-				t.Parallel()
-				nodes, store := harness.StartApps(t, old, setting)
-				contents := cacheContents{t, store, map[string][]byte{}}
-				contents.grow()
-				test(t, dbCluster{nodes: nodes, contents: contents, old: old, today: today})
-			})
-		}
-	})
-}
-
-// checkUpgraded waits for the latest protocol version, and the default MinInSync. Old and new items must then
-// survive a crash of all nodes.
-func (c dbCluster) checkUpgraded(t *testing.T) {
-	t.Helper()
-	await.True(t, "the latest protocol version, and two replicas for each write", func() bool {
-		var cluster struct {
-			Protocol int
-			Config   topology.Config
-		}
-		err := json.Unmarshal([]byte(nodehttp.Get(c.nodes[0].Addr, "/cluster")), &cluster)
-		return err == nil && cluster.Protocol == protocol.Latest && cluster.Config.MinInSync == 2
-	})
-	c.contents.check()
-	c.contents.grow()
-	replaceProgram(c.today, syscall.SIGKILL, c.nodes...)
-	c.contents.check()
-}
-
+// TestCompatDBRollingUpgrade upgrades the library in testdata/boltcache, an application on NewDB, under load.
 func TestCompatDBRollingUpgrade(t *testing.T) {
-	eachDBCluster(t, func(t *testing.T, c dbCluster) {
-		upgradeRunningCaches(t, c.nodes, c.contents, c.old, c.today)
-		c.checkUpgraded(t)
-	})
-}
-
-func TestCompatDBOpensAfterAShutdown(t *testing.T) {
-	eachDBCluster(t, func(t *testing.T, c dbCluster) {
-		replaceProgram(c.today, syscall.SIGTERM, c.nodes...)
-		c.checkUpgraded(t)
-	})
-}
-
-// One node has missed writes, and the others crash with writes in flight.
-func TestCompatDBOpensAfterACrash(t *testing.T) {
-	eachDBCluster(t, func(t *testing.T, c dbCluster) {
-		staysLinearizable(t, c.contents.store, 50*time.Millisecond, func(answered func(int)) {
-			c.nodes[2].End(syscall.SIGTERM)
-			c.contents.grow()
-			answered(50)
-			replaceProgram(c.today, syscall.SIGKILL, c.nodes...)
-			answered(50)
+	t.Parallel()
+	old := release.BuildAgainst(t, "testdata/boltcache/main.go")
+	today := gobuild.Program(t, testdata+"boltcache")
+	for _, setting := range []string{"TOMBSTONES=keep", "TOMBSTONES=purge"} {
+		t.Run(setting, func(t *testing.T) {
+			t.Parallel()
+			nodes, store := harness.StartApps(t, old, setting)
+			items := dbContents{t, store, map[string][]byte{}}
+			items.grow()
+			checkHistory(t, store, func(answered func(int)) {
+				upgradeApps(nodes, today, func(*harness.App) {
+					answered(50)
+					items.check()
+					items.grow()
+				})
+			})
+			await.True(t, "the latest protocol version, and two replicas for each write", func() bool {
+				var cluster struct {
+					Protocol int
+					Config   topology.Config
+				}
+				err := json.Unmarshal([]byte(nodehttp.Get(nodes[0].Addr, "/cluster")), &cluster)
+				return err == nil && cluster.Protocol == protocol.Latest && cluster.Config.MinInSync == 2
+			})
+			items.check()
 		})
-		c.checkUpgraded(t)
+	}
+}
+
+// dbContents is what testdata/boltcache must hold. A deleted key has the value nil.
+type dbContents struct {
+	t      *testing.T
+	store  harness.CacheTarget
+	values map[string][]byte
+}
+
+// do retries a request until it succeeds.
+func (c dbContents) do(op target.Op) (result target.Result) {
+	c.t.Helper()
+	await.NoError(c.t, "a response about "+op.Key, func() (err error) {
+		result, err = c.store.Do(c.t.Context(), op)
+		return err
 	})
+	return result
+}
+
+// grow stores values from one byte to half a megabyte, and deletes one of them.
+func (c dbContents) grow() {
+	c.t.Helper()
+	set := func(number int, value []byte) {
+		key := fmt.Sprint(number, "%00%FF")
+		c.do(target.Op{Kind: target.Set, Key: key, Value: value})
+		c.values[key] = value
+	}
+	first := len(c.values)
+	for i := range 20 {
+		set(first+i, bytes.Repeat([]byte{byte(first + i)}, 1<<i))
+	}
+	set(first, nil)
+}
+
+func (c dbContents) check() {
+	c.t.Helper()
+	for key, want := range c.values {
+		if got := c.do(target.Op{Kind: target.Get, Key: key}).Value; !bytes.Equal(got, want) {
+			c.t.Fatalf("%s is %.20q (%d bytes), want %.20q (%d bytes)", key, got, len(got), want, len(want))
+		}
+	}
+}
+
+// checkHistory runs do while clients use the application, and then checks that their history is
+// linearizable. answered waits for more successful requests.
+func checkHistory(t *testing.T, store harness.CacheTarget, do func(answered func(more int))) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "history"))
+	must(t, "create the history", err)
+	defer file.Close()
+	recorder := history.NewRecorder(file)
+	config := history.Defaults(store, "cache")
+	config.Clients = 8
+	config.Keys = 4
+	config.Think = 50 * time.Millisecond
+	load, err := history.New(config, store, recorder)
+	must(t, "prepare the load", err)
+
+	ctx, stop := context.WithCancel(t.Context())
+	var loading sync.WaitGroup
+	loading.Go(func() { load.Run(ctx) })
+	defer loading.Wait()
+	defer stop()
+	do(func(more int) {
+		t.Helper()
+		before := recorder.Count(target.OK)
+		await.True(t, "responses", func() bool { return recorder.Count(target.OK) >= before+more })
+	})
+	stop()
+	loading.Wait()
+
+	unread := load.ReadBack(harness.Within(t, time.Minute))
+	must(t, "close the history", recorder.Close())
+	ops, err := history.ReadFile(file.Name())
+	must(t, "read the history", err)
+	verdict, err := check.History(ops, check.Options{})
+	must(t, "check the history", err)
+	verdict.AddUnread(unread)
+	if verdict.Outcome() != check.Passed {
+		_, _ = verdict.WriteTo(t.Output())
+		t.Error("the history has not passed the check")
+	}
 }

@@ -12,27 +12,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
-// TestCompatPlainHookInABusyService joins two nodes of testdata/shop to one of release 0.3.0. Their
-// copies must complete although the service keeps starting goroutines, and none before it has its data.
+// TestCompatPlainHookInABusyService joins two nodes of testdata/shop to one of the last release.
+// Their copies must complete although the service keeps starting goroutines, and none before it has its data.
 func TestCompatPlainHookInABusyService(t *testing.T) {
 	t.Parallel()
-	old := release.BuildAgainst(t, release.Protocol3, "testdata/shop/main.go")
+	old := release.BuildAgainst(t, "testdata/shop/main.go")
 	today := gobuild.Program(t, testdata+"shop")
-	for name, tc := range map[string]struct {
-		binary string
-		env    []string
-	}{
-		"the release":                 {old, nil},
-		"today":                       {today, nil},
-		"today, with a tracer":        {today, []string{"TRACED=hook"}},
-		"today, with a traced helper": {today, []string{"TRACED=helper"}},
-	} {
-		t.Run(name, func(t *testing.T) {
+	for _, tracer := range []string{"TRACED=", "TRACED=hook", "TRACED=helper"} {
+		t.Run(tracer, func(t *testing.T) {
 			t.Parallel()
 			nodes := harness.AddApp(t, nil, old)
 			await.True(t, "the first node", func() bool { return nodehttp.Get(nodes[0].Addr, "/readyz") != "" })
-			nodes = harness.AddApp(t, nodes, tc.binary, tc.env...)
-			nodes = harness.AddApp(t, nodes, tc.binary, tc.env...)
+			nodes = harness.AddApp(t, nodes, today, tracer)
+			nodes = harness.AddApp(t, nodes, today, tracer)
 			nodehttp.AwaitSettled(t, nodes[0].Addr, 3)
 			for _, n := range nodes[1:] {
 				if got := nodehttp.Get(n.Addr, "/copied"); got != "16" {

@@ -16,11 +16,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
-// mixedCluster has three nodes, which begin with a release and change their programs one by one.
+// mixedCluster has three nodes, which begin with the last release and change their programs one by one.
 // Each node leads one partition. So a test that uses every node with every partition has each
 // release on both sides of a call.
 type mixedCluster struct {
@@ -36,9 +35,10 @@ const mixedPartitions = 3
 
 var allNodes = []int{0, 1, 2}
 
-func startMixed(t *testing.T, r release.Release) *mixedCluster {
+func startMixed(t *testing.T) *mixedCluster {
 	t.Helper()
-	m := &mixedCluster{t: t, ctx: harness.Within(t, 8*time.Minute), old: programsOf(t, r).kvnode}
+	old := lastRelease(t).kvnode
+	m := &mixedCluster{t: t, ctx: harness.Within(t, 8*time.Minute), old: old}
 	m.Cluster = harness.NewCluster(t, len(allNodes), fmt.Sprint("PARTITION_COUNT=", mixedPartitions))
 	for i := range m.Nodes() {
 		m.Install(i, m.old)

@@ -10,42 +10,45 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/test/contents"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
+// TestCompatPartitionsMoveInBothDirections moves the only replica of each partition to a node of this
+// tree as a snapshot, and then to a node of the last release.
 func TestCompatPartitionsMoveInBothDirections(t *testing.T) {
 	t.Parallel()
 	const partitions = 16
-	old := release.Build(t, release.Protocol4, "cmd/kvnode")
-	for name, data := range map[string]harness.Dataset{
-		"tiny values":  {Keys: 20_000, ValueBytes: 8},
-		"small values": {Keys: 20_000, ValueBytes: 256},
-		"large values": {Keys: 100, ValueBytes: 200 << 10},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			ctx := harness.Within(t, 3*time.Minute)
-			c := harness.Start(t, ctx, localcluster.Options{Binary: old, Nodes: 1, Env: []string{littleLog, fmt.Sprint("PARTITION_COUNT=", partitions)}})
-			must(t, "wait", c.WaitEven(ctx))
-			cl := harness.ClientOf(t, c, 0)
-			data.Write(t, ctx, cl, partitions, 0, data.Keys)
-			// Each start begins a new segment of the log. So the node can delete those with the data.
-			must(t, "stop", c.Stop(ctx, 0))
-			must(t, "start", c.Restart(ctx, 0))
-			must(t, "wait", c.WaitEven(ctx))
+	old := lastRelease(t).kvnode
+	ctx := harness.Within(t, 5*time.Minute)
+	c := harness.Start(t, ctx, localcluster.Options{Binary: old, Nodes: 1, Env: []string{littleLog, fmt.Sprint("PARTITION_COUNT=", partitions)}})
+	must(t, "wait", c.WaitEven(ctx))
+	cl := harness.ClientOf(t, c, 0)
+	bulk := harness.Dataset{Keys: 20_000, ValueBytes: 256}
+	bulk.Write(t, ctx, cl, partitions, 0, bulk.Keys)
+	keys := contents.Strings{}
+	keys.Grow(t, ctx, cl)
+	keys.AddLarge(t, ctx, cl, 16<<20)
+	collections := contents.Collections{Database: 3}
+	collections.Grow(t, ctx, cl)
+	// Each start begins a new segment of the log. So the node can delete those with the data.
+	must(t, "stop", c.Stop(ctx, 0))
+	must(t, "start", c.Restart(ctx, 0))
+	must(t, "wait", c.WaitEven(ctx))
 
-			for _, binary := range []string{kvnode, old} {
-				added := moveAllToANewNode(t, ctx, c, binary)
-				if got := harness.Metric(t, ctx, added, `kvstore_migration_bytes_total{direction="in"}`) / (1 << 20); got < data.Mebibytes()/2 {
-					t.Errorf("%s has received %.1f of %.1f MiB as snapshots", added.ID, got, data.Mebibytes())
-				}
-				if failures := harness.Metric(t, ctx, added, "kvstore_migration_repeated_chunks_total"); failures > 0 {
-					t.Errorf("%s has requested %v chunks again", added.ID, failures)
-				}
-				data.Check(t, ctx, cl)
-			}
-		})
+	for _, binary := range []string{kvnode, old} {
+		added := moveAllToANewNode(t, ctx, c, binary)
+		if got := harness.Metric(t, ctx, added, `kvstore_migration_bytes_total{direction="in"}`) / (1 << 20); got < bulk.Mebibytes()/2 {
+			t.Errorf("%s has received %.1f of %.1f MiB as snapshots", added.ID, got, bulk.Mebibytes())
+		}
+		if failures := harness.Metric(t, ctx, added, "kvstore_migration_repeated_chunks_total"); failures > 0 {
+			t.Errorf("%s has requested %v chunks again", added.ID, failures)
+		}
+		keys.Grow(t, ctx, cl)
+		collections.Grow(t, ctx, cl)
+		bulk.Check(t, ctx, cl)
+		keys.Check(t, ctx, cl)
+		collections.Check(t, ctx, cl)
 	}
 }
 

@@ -12,9 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
 // A node may close a subscriber that might have missed a message, and a busy machine gives it reasons.
@@ -36,19 +34,18 @@ func (m *mixedCluster) keepSubscribers(nodes []int) (lasting *subscribers) {
 // upgraded nodes. It cannot share its cluster with subscribers that must last: for a minute after
 // a transaction or script has published, the end of its node closes them.
 func TestCompatMessagesCrossReleases(t *testing.T) {
-	eachRelease(t, protocol.Collections, func(t *testing.T, r release.Release) {
-		m := startMixed(t, r)
-		for _, node := range allNodes {
-			m.restart(node, syscall.SIGTERM, true)
-			await.NoError(t, "the messages", func() error {
-				s, err := m.subscribe(allNodes)
-				if err != nil {
-					return err
-				}
-				return s.exchange(publishAlone, publishInTransaction, publishInScript)
-			})
-		}
-	})
+	t.Parallel()
+	m := startMixed(t)
+	for _, node := range allNodes {
+		m.restart(node, syscall.SIGTERM, true)
+		await.NoError(t, "the messages", func() error {
+			s, err := m.subscribe(allNodes)
+			if err != nil {
+				return err
+			}
+			return s.exchange(publishAlone, publishInTransaction, publishInScript)
+		})
+	}
 }
 
 // publisher sends a message to newsChannel. It may write the keys, which are in two partitions.

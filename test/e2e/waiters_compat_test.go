@@ -12,9 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
@@ -22,36 +20,35 @@ import (
 // TestCompatWaitersAndSubscribers takes blocking commands, waiters for locks and subscribers through
 // a rolling upgrade. Some wait while a node restarts, and others begin and end between two restarts.
 func TestCompatWaitersAndSubscribers(t *testing.T) {
-	eachRelease(t, protocol.Collections, func(t *testing.T, r release.Release) {
-		m := startMixed(t, r)
-		// The Go client keeps its place when its node ends, so these last through all restarts.
-		lastingLocks := m.queueForLocks("lasting")
-		subscribersHaveLasted := false
-		for i, step := range upgradeSteps {
-			waiters := m.block(fmt.Sprint("lasting", i), nodesExcept(step.node))
-			subscribers := m.keepSubscribers(nodesExcept(step.node))
-			m.restart(step.node, step.signal, step.upgraded)
-			if err := subscribers.exchange(publishAlone); err != nil {
-				t.Log("the subscribers have not lasted:", err)
-			} else {
-				subscribersHaveLasted = true
-			}
-			waiters.serve()
-
-			m.block(fmt.Sprint("brief", i), allNodes).serve()
-			m.expectEmptyPops()
-			for _, q := range m.queueForLocks(fmt.Sprint("brief", i)) {
-				q.expectOrder()
-			}
+	t.Parallel()
+	m := startMixed(t)
+	// The Go client keeps its place when its node ends, so these last through all restarts.
+	lastingLocks := m.queueForLocks("lasting")
+	subscribersHaveLasted := false
+	for i, step := range upgradeSteps {
+		waiters := m.block(fmt.Sprint("lasting", i), nodesExcept(step.node))
+		subscribers := m.keepSubscribers(nodesExcept(step.node))
+		m.restart(step.node, step.signal, step.upgraded)
+		if err := subscribers.exchange(publishAlone); err != nil {
+			t.Log("the subscribers have not lasted:", err)
+		} else {
+			subscribersHaveLasted = true
 		}
-		for _, q := range lastingLocks {
-			q.awaitWaiters(len(q.tokens))
+		waiters.serve()
+
+		m.block(fmt.Sprint("brief", i), allNodes).serve()
+		m.expectEmptyPops()
+		for _, q := range m.queueForLocks(fmt.Sprint("brief", i)) {
 			q.expectOrder()
 		}
-		if !subscribersHaveLasted {
-			t.Error("every restart has closed the subscribers of other nodes")
-		}
-	})
+	}
+	for _, q := range lastingLocks {
+		q.awaitWaiters(len(q.tokens))
+		q.expectOrder()
+	}
+	if !subscribersHaveLasted {
+		t.Error("every restart has closed the subscribers of other nodes")
+	}
 }
 
 // queueForLocks takes a lock in each partition, and lets a client of each node wait for it.

@@ -19,7 +19,6 @@ import (
 const (
 	withUsers         = 1 // also locks and backups
 	withTransactions  = 2 // also databases, objects, and users in backups
-	withCollections   = 3
 	withLargeRequests = 4
 	withDB            = 5
 )

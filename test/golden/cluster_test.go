@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -81,12 +80,7 @@ func (c *cluster) startAll() {
 // ctl runs kvctl, and returns its standard output.
 func (c *cluster) ctl(args ...string) string {
 	c.t.Helper()
-	cmd := exec.CommandContext(c.ctx, c.kvctl, append(args, "--timeout", "1m", "--endpoints", strings.Join(c.Endpoints(), ","))...)
-	cmd.Env = []string{"JOIN_TOKEN=" + c.joinToken}
-	cmd.Stderr = c.t.Output()
-	out, err := cmd.Output()
-	must(c.t, fmt.Sprintf("kvctl %v %s", args, out), err)
-	return strings.TrimSpace(string(out))
+	return harness.Kvctl{Program: c.kvctl, Endpoints: c.Endpoints(), Token: c.joinToken}.Run(c.t, c.ctx, args...)
 }
 
 func (c *cluster) status() *client.Status {

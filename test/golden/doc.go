@@ -19,5 +19,6 @@
 //
 //	go test ./test/golden -run TestRecord -record
 //
-// If the release stores a new kind of data, first add that to the recorder and to the checks.
+// If the release stores a new kind of data, first add that to the recorder and to the checks. The
+// recorder serves only the last release. The git history has the one that recorded the earlier ones.
 package golden

@@ -20,14 +20,15 @@ import (
 const largeRepeats = 150_000
 
 // recordStore gives one cluster a history, and saves it as a backup, after a clean stop, and after a kill.
-func recordStore(t *testing.T, r release.Release) {
-	plain := release.Build(t, r.Commit, "cmd/kvnode")
-	edited := release.EditedNode(t, r.Commit)
-	data := &storeData{Strings: map[int]contents.Strings{0: {}}}
-	if r.Protocol >= withUsers {
-		data.JoinToken = identity.NewToken()
+func recordStore(t *testing.T) {
+	plain := release.Build(t, "cmd/kvnode")
+	edited := release.EditedNode(t)
+	data := &storeData{
+		JoinToken:   identity.NewToken(),
+		Strings:     map[int]contents.Strings{0: {}, 1: {}, 15: {}},
+		Collections: []*contents.Collections{{Database: 0}, {Database: 15}},
 	}
-	c := newRecording(t, r, localcluster.Options{Binary: edited, JoinToken: data.JoinToken})
+	c := newRecording(t, localcluster.Options{Binary: edited, JoinToken: data.JoinToken})
 
 	// The edited program takes a Raft snapshot after each change. In the end, the first node has a
 	// late snapshot, the second one an early snapshot, and the third one only its log.
@@ -41,66 +42,39 @@ func recordStore(t *testing.T, r release.Release) {
 	c.Install(1, plain)
 	c.settle()
 	c.makeHistory(data)
-	switch {
-	case r.Protocol >= withTransactions:
-		c.saveBackup("store-backup", data, "--users")
-	case r.Protocol >= withUsers:
-		c.saveBackup("store-backup", data)
-	}
-	if r.Commit == release.Protocol3 {
-		c.misplacePages(data, "stopped")
-	}
+	c.saveBackup("store-backup", data, "--users")
 	must(t, "stop", c.StopAll(c.ctx))
 	c.save("store-stopped", data)
 
-	var stalled []stalledTransaction
-	if r.Protocol >= withTransactions {
-		// Any node can be the coordinator of a transaction.
-		c.Install(1, edited)
-		c.Install(2, edited)
-		stalled = []stalledTransaction{{0, "undecided", 1}, {0, "committed", 1}, {7, "undecided", 1}, {7, "committed", 1}}
-	}
-	if r.Protocol >= withLargeRequests {
-		stalled = append(stalled, stalledTransaction{0, "staged", largeRepeats})
-	}
+	// Any node can be the coordinator of a transaction.
+	c.Install(1, edited)
+	c.Install(2, edited)
 	c.settle()
-	c.growOld(data)
-	if r.Commit == release.Protocol3 {
-		c.misplacePages(data, "killed")
-	}
-	c.killUnderLoad(data, stalled)
+	c.grow(data)
+	c.killUnderLoad(data, []stalledTransaction{
+		{0, "undecided", 1}, {0, "committed", 1}, {7, "undecided", 1}, {7, "committed", 1}, {0, "staged", largeRepeats},
+	})
 	c.save("store-killed", data)
 }
 
 // recordDecided needs a cluster of its own, because large requests wait for each other.
-func recordDecided(t *testing.T, r release.Release) {
-	c := newRecording(t, r, localcluster.Options{Binary: release.EditedNode(t, r.Commit)})
+func recordDecided(t *testing.T) {
+	c := newRecording(t, localcluster.Options{Binary: release.EditedNode(t)})
 	c.settle()
 	data := &storeData{Membership: c.membership(), MinInSync: c.status().MinInSync, Strings: map[int]contents.Strings{0: {}}}
 	c.killUnderLoad(data, []stalledTransaction{{7, "committed", largeRepeats}})
 	c.save("store-decided", data)
 }
 
-// fill creates every kind of data that the release has.
+// fill creates every kind of data.
 func (c recording) fill(data *storeData) {
 	c.t.Helper()
 	data.Membership = c.membership()
 	data.MinInSync = c.status().MinInSync
-	if c.release.Protocol >= withUsers {
-		data.Users = contents.CreateUsers(c.ctl)
-		data.Strings[0].AddLarge(c.t, c.ctx, c.owner, 1<<20-1) // the limit before large requests
-	}
-	if c.release.Protocol >= withTransactions {
-		data.Strings[1] = contents.Strings{}
-		data.Strings[15] = contents.Strings{}
-	}
-	if c.release.Protocol >= withCollections {
-		data.Collections = []*contents.Collections{{Database: 0}, {Database: 15}}
-	}
-	if c.release.Protocol >= withLargeRequests {
-		data.Strings[1].AddLarge(c.t, c.ctx, c.owner.Database(1), 3<<20)
-	}
-	c.growOld(data)
+	data.Users = contents.CreateUsers(c.ctl)
+	data.Strings[0].AddLarge(c.t, c.ctx, c.owner, 1<<20-1) // the largest value of an ordinary request
+	data.Strings[1].AddLarge(c.t, c.ctx, c.owner.Database(1), 3<<20)
+	c.grow(data)
 }
 
 // makeHistory adds a failover and the commands of an operator to the Raft log.
@@ -108,34 +82,27 @@ func (c recording) makeHistory(data *storeData) {
 	c.t.Helper()
 	must(c.t, "kill", c.Kill9(c.ctx, 2))
 	must(c.t, "wait", c.WaitReady(c.ctx))
-	c.growOld(data)
+	c.grow(data)
 	c.settle()
 	c.ctl("node", "weight", "node-2", "2")
 	c.ctl("node", "weight", "node-2", "1")
-	if c.release.Protocol >= withTransactions {
-		for _, replicas := range []int{3, data.MinInSync} {
-			c.ctl("cluster", "set", "--yes", "--min-in-sync", fmt.Sprint(replicas))
-			await.True(c.t, "the new MinInSync", func() bool { return c.status().MinInSync == replicas })
-		}
+	for _, replicas := range []int{3, data.MinInSync} {
+		c.ctl("cluster", "set", "--yes", "--min-in-sync", fmt.Sprint(replicas))
+		await.True(c.t, "the new MinInSync", func() bool { return c.status().MinInSync == replicas })
 	}
 	c.settle()
-	if c.release.Protocol >= withUsers {
-		data.FencingToken = c.lockOnce()
-	}
+	data.FencingToken = c.lockOnce()
 }
 
+// awaitRaftSnapshot waits until a node has a Raft snapshot that includes the users.
 func (c recording) awaitRaftSnapshot(node int) {
 	c.t.Helper()
-	want := "reader" // one of the users
-	if c.release.Protocol < withUsers {
-		want = "node-3"
-	}
 	await.True(c.t, "a Raft snapshot", func() bool {
 		files, err := filepath.Glob(filepath.Join(c.Nodes()[node].DataDir, "raft", "snapshots", "*[0-9]", "state.bin"))
 		must(c.t, "list the snapshots", err)
 		return slices.ContainsFunc(files, func(file string) bool {
 			state, err := os.ReadFile(file)
-			return err == nil && bytes.Contains(state, []byte(want))
+			return err == nil && bytes.Contains(state, []byte("reader"))
 		})
 	})
 }
@@ -155,17 +122,14 @@ func (c recording) killUnderLoad(data *storeData, stalled []stalledTransaction) 
 		_, err := c.owner.Set(l.ctx, key, []byte(key))
 		return err
 	})
-	countIncrements := func() int64 { return 0 }
-	if c.release.Protocol >= withTransactions {
-		countIncrements = l.repeat(c.t, func(int64) error {
-			var increments []api.Command
-			for _, key := range ledgerKeys {
-				increments = append(increments, api.Command{Op: api.OpIncrement, Key: []byte(key), Delta: 1})
-			}
-			_, err := c.owner.Batch(l.ctx, increments...)
-			return err
-		}).Load
-	}
+	incremented := l.repeat(c.t, func(int64) error {
+		var increments []api.Command
+		for _, key := range ledgerKeys {
+			increments = append(increments, api.Command{Op: api.OpIncrement, Key: []byte(key), Delta: 1})
+		}
+		_, err := c.owner.Batch(l.ctx, increments...)
+		return err
+	})
 	// The large request is the last of the list and starts first. It takes long, and the nodes would
 	// resolve the others meanwhile.
 	for _, s := range slices.Backward(stalled) {
@@ -179,6 +143,6 @@ func (c recording) killUnderLoad(data *storeData, stalled []stalledTransaction) 
 	for i := range written.Load() {
 		data.Acknowledged = append(data.Acknowledged, fmt.Sprint("load/", i))
 	}
-	data.Increments = countIncrements()
+	data.Increments = incremented.Load()
 	data.Stalled = stalled
 }

@@ -28,54 +28,37 @@ const (
 	recordedRaftPort = 9744
 )
 
-// TestRecord runs the programs of the releases, and packs what they leave on disk.
+// TestRecord runs the programs of the last release, and packs what they leave on disk.
 func TestRecord(t *testing.T) {
 	if !*record {
 		t.Skip("only runs with -record")
 	}
-	for _, r := range release.All {
-		for _, recorder := range []struct {
-			name   string
-			wanted bool
-			run    func(*testing.T, release.Release)
-		}{
-			{"store", true, recordStore},
-			{"decided", r.Protocol >= withLargeRequests, recordDecided},
-			{"objects", r.Protocol >= withTransactions, recordObjects},
-			{"db", r.Protocol >= withDB, recordDB},
-			{"single", r.Protocol == 0, recordSingleNodes},
-			{"member", r.Protocol == 0, recordMembers},
-		} {
-			if recorder.wanted {
-				t.Run(r.Number+"/"+recorder.name, func(t *testing.T) { recorder.run(t, r) })
-			}
-		}
-	}
+	t.Run("store", recordStore)
+	t.Run("decided", recordDecided)
+	t.Run("objects", recordObjects)
+	t.Run("db", recordDB)
 }
 
-// recording is a cluster of a release.
-type recording struct {
-	*cluster
-	release release.Release
-}
+// recording is a cluster of the last release.
+type recording struct{ *cluster }
 
-// newRecording prepares a cluster of a release, and starts no node.
-func newRecording(t *testing.T, r release.Release, o localcluster.Options) recording {
+// newRecording prepares a cluster of the last release, and starts no node.
+func newRecording(t *testing.T, o localcluster.Options) recording {
 	t.Helper()
-	oldKvctl := release.Build(t, r.Commit, "cmd/kvctl")
+	oldKvctl := release.Build(t, "cmd/kvctl")
 	o.Dir = testdisk.TempDir(t)
 	o.HTTPPort = recordedHTTPPort
 	o.RaftPort = recordedRaftPort
 	c := newCluster(t, o)
 	c.kvctl = oldKvctl
-	return recording{c, r}
+	return recording{c}
 }
 
-// startApplication starts three nodes of a program in testdata/programs, built with a release.
-func startApplication(t *testing.T, r release.Release, name string) recording {
+// startApplication starts three nodes of a program in testdata/programs, built with the last release.
+func startApplication(t *testing.T, name string) recording {
 	t.Helper()
-	binary := release.BuildAgainst(t, r.Commit, filepath.Join("testdata", "programs", name, "main.go"))
-	c := newRecording(t, r, localcluster.Options{Binary: binary})
+	binary := release.BuildAgainst(t, filepath.Join("testdata", "programs", name, "main.go"))
+	c := newRecording(t, localcluster.Options{Binary: binary})
 	c.settle()
 	return c
 }
@@ -90,7 +73,7 @@ func (c recording) settle() {
 // save packs the data directories. No node may be running.
 func (c recording) save(name string, expected any) {
 	c.t.Helper()
-	archive{c.release, name}.pack(c.t, c.dir, expected)
+	archive{release.Last(), name}.pack(c.t, c.dir, expected)
 }
 
 // saveBackup packs a backup of the running cluster.
@@ -98,7 +81,7 @@ func (c recording) saveBackup(name string, expected any, flags ...string) {
 	c.t.Helper()
 	dir := c.t.TempDir()
 	c.ctl(append([]string{"backup", filepath.Join(dir, "backup")}, flags...)...)
-	archive{c.release, name}.pack(c.t, dir, expected)
+	archive{release.Last(), name}.pack(c.t, dir, expected)
 }
 
 // load is a set of writers that run until their nodes are killed.
@@ -135,8 +118,8 @@ func (l *load) stop() {
 	l.writers.Wait()
 }
 
-func recordObjects(t *testing.T, r release.Release) {
-	c := startApplication(t, r, "bank")
+func recordObjects(t *testing.T) {
+	c := startApplication(t, "bank")
 	data := &bankData{Membership: c.membership(), Balances: map[string]int{}}
 	c.checkBank(data)
 	c.ctl("set", api.TimersPausedKey, "1")
@@ -150,8 +133,8 @@ func recordObjects(t *testing.T, r release.Release) {
 	c.save("objects-killed", data)
 }
 
-func recordDB(t *testing.T, r release.Release) {
-	c := startApplication(t, r, "db")
+func recordDB(t *testing.T) {
+	c := startApplication(t, "db")
 	data := &dbData{Membership: c.membership(), Items: map[string]string{}}
 	c.growItems(data)
 	c.growItems(data)

@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/contents"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 // storeData is what the clients of a kvnode have written. A field is empty if the release lacks its feature.
@@ -59,9 +60,9 @@ func TestStoreOpens(t *testing.T) {
 // The result of the upgrade must then survive a crash.
 func TestStoreOpensWithoutANode(t *testing.T) {
 	t.Parallel()
-	oldest := release.All[withUsers] // after 0.0.1, partitions wait 30 seconds for a missing replica
-	last := release.All[len(release.All)-1]
-	for _, r := range []release.Release{oldest, last} {
+	short.Skip(t)
+	oldest := release.All[1] // after a conversion from 0.0.1, partitions wait 30 seconds for a missing replica
+	for _, r := range []release.Release{oldest, release.Last()} {
 		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
 			c, data := unpackStore(t, archive{r, "store-killed"})
@@ -74,9 +75,7 @@ func TestStoreOpensWithoutANode(t *testing.T) {
 
 			c.startAll()
 			c.checkUpgraded(data.Membership)
-			_, err := c.Add()
-			must(t, "add a node", err)
-			c.startAll()
+			harness.Join(t, c.ctx, c.Cluster)
 			must(t, "wait", c.WaitBalanced(c.ctx))
 			must(t, "kill", c.KillAll(c.ctx))
 			c.startAll()

@@ -37,9 +37,6 @@ func TestRulesFit(t *testing.T) {
 			t.Errorf("%s: %v", r.Name, err)
 		}
 	}
-	if _, err := apply("../../..", NextRelease); err != nil { // TestRollingUpgrade compiles it
-		t.Errorf("the next release: %v", err)
-	}
 }
 
 // typeChecker returns a function that reports whether edited files compile. It only

@@ -1,6 +1,6 @@
-// Package release lists the released commits, and builds their programs from the git
-// history for "make compat". Sources and programs stay in clusterkit/releases under
-// [os.UserCacheDir], which may be deleted between runs.
+// Package release lists the released commits, and builds the programs of the last one from the
+// git history, for "make compat" and for recording golden data. Sources and programs stay in
+// clusterkit/releases under [os.UserCacheDir], which may be deleted between runs.
 package release
 
 import (
@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,18 +17,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 )
 
-// The commits of the first releases with each protocol version.
-const (
-	Protocol0 = "d6d9e75"
-	Protocol1 = "1001d72"
-	Protocol2 = "a5935e3"
-	Protocol3 = "955e230"
-	Protocol4 = "f0b6657"
-	Protocol5 = "8106e75"
-	Protocol6 = "44e9487"
-)
+// Protocol1 is the commit of release 0.1.0.
+const Protocol1 = "1001d72"
 
-// Release is a commit whose data and whose users' programs must keep working.
+// Release is a commit whose stored data must open in every later release.
 type Release struct {
 	Number   string // as in the manual
 	Commit   string
@@ -38,30 +29,23 @@ type Release struct {
 
 // All lists the releases, oldest first.
 var All = []Release{
-	{"0.0.1", Protocol0, 0},
+	{"0.0.1", "d6d9e75", 0},
 	{"0.1.0", Protocol1, 1},
-	{"0.2.0", Protocol2, 2},
-	{"0.3.0", Protocol3, 3},
-	{"0.4.0", Protocol4, 4},
-	{"0.5.0", Protocol5, 5},
-	{"0.6.0", Protocol6, 6},
+	{"0.2.0", "a5935e3", 2},
+	{"0.3.0", "955e230", 3},
+	{"0.4.0", "f0b6657", 4},
+	{"0.5.0", "8106e75", 5},
+	{"0.6.0", "44e9487", 6},
 }
 
-// Since returns the releases with the given protocol version or a later one.
-func Since(protocol int) []Release {
-	for i, r := range All {
-		if r.Protocol >= protocol {
-			return All[i:]
-		}
-	}
-	return nil
-}
+// Last returns the last release. Only its nodes can run beside those of this tree.
+func Last() Release { return All[len(All)-1] }
 
-// Source returns the directory with the files of a release. All tests share it, so the
+// Source returns the directory with the files of the last release. All tests share it, so the
 // caller must not change it.
-func Source(t *testing.T, commit string) string {
+func Source(t *testing.T) string {
 	t.Helper()
-	skipUnlessChosen(t, commit)
+	commit := Last().Commit
 	return cached(t, commit, "source", func(dir string) {
 		archive := filepath.Join(t.TempDir(), "source.tar")
 		git := exec.CommandContext(t.Context(), "git", "archive", "--prefix", filepath.Base(dir)+"/", "--output", archive, commit)
@@ -73,25 +57,25 @@ func Source(t *testing.T, commit string) string {
 	})
 }
 
-// Build returns the path of a program of a release, such as "cmd/kvnode". The program has
+// Build returns the path of a program of the last release, such as "cmd/kvnode". The program has
 // no race detector, whatever GOFLAGS says.
-func Build(t *testing.T, commit, program string) string {
+func Build(t *testing.T, program string) string {
 	t.Helper()
-	return build(t, commit, filepath.Base(program), "./"+program)
+	return build(t, filepath.Base(program), "./"+program)
 }
 
-// BuildAgainst builds the program in one Go file with the packages of a release, and
+// BuildAgainst builds the program in one Go file with the packages of the last release, and
 // returns its path.
-func BuildAgainst(t *testing.T, commit, file string) string {
+func BuildAgainst(t *testing.T, file string) string {
 	t.Helper()
 	file, err := filepath.Abs(file)
 	must(t, err)
 	text, err := os.ReadFile(file)
 	must(t, err)
-	return build(t, commit, filepath.Base(filepath.Dir(file))+"-"+digest(text), file)
+	return build(t, filepath.Base(filepath.Dir(file))+"-"+digest(text), file)
 }
 
-// EditedNode returns a kvnode of a release that leaves data which the released one leaves
+// EditedNode returns a kvnode of the last release that leaves data which the released one leaves
 // only after a long time, or by chance:
 //
 //   - Raft takes a snapshot after every change, not after thousands.
@@ -100,67 +84,44 @@ func BuildAgainst(t *testing.T, commit, file string) string {
 //     decision if they end in "committed".
 //   - A large request whose keys end in "staged" hangs before its decision, when the participants
 //     have stored all its writes.
-func EditedNode(t *testing.T, commit string) string {
+func EditedNode(t *testing.T) string {
 	t.Helper()
-	kvnode := Build(t, commit, "cmd/kvnode")
+	kvnode := Build(t, "cmd/kvnode")
 	link := filepath.Join(t.TempDir(), editedName)
 	must(t, os.Symlink(kvnode, link))
 	return link
 }
 
-// Compile calls do with the directory and the flags for a go command on a release. With these
+// Compile calls do with the directory and the flags for a go command on the last release. With these
 // flags, all commands share one compilation. Other callers wait meanwhile, so that they do too.
 // The command also needs the environment of [Environ].
-func Compile(t *testing.T, commit string, do func(source string, flags []string)) {
+func Compile(t *testing.T, do func(source string, flags []string)) {
 	t.Helper()
-	source := Source(t, commit)
-	dir, lock, err := gobuild.Lock(filepath.Join("releases", commit, "overlay"))
+	source := Source(t)
+	dir, lock, err := gobuild.Lock(filepath.Join("releases", Last().Commit, "overlay"))
 	must(t, err)
 	defer func() { must(t, lock.Close()) }()
-	overlay, err := mutation.OverlayFor(source, dir, byCommit(t, commit).edits())
+	overlay, err := mutation.OverlayFor(source, dir, edits)
 	must(t, err)
 	do(source, []string{"-race=false", "-overlay", overlay, quickly})
 }
 
 // quickly saves a quarter of the time to compile: no inlining, and no data for debuggers. It leaves
-// out the dependencies, which the releases share with this tree in Go's build cache.
+// out the dependencies, which the release shares with this tree in Go's build cache.
 const quickly = "-gcflags=github.com/skshohagmiah/clusterkit/...=-l -dwarf=false"
 
 // build returns the path of the program with this name, and builds it from main if it is missing.
-func build(t *testing.T, commit, name, main string) string {
+func build(t *testing.T, name, main string) string {
 	t.Helper()
-	skipUnlessChosen(t, commit)
-	variant := digest(fmt.Append(nil, runtime.Version(), runtime.GOARCH, byCommit(t, commit).edits()))
+	commit := Last().Commit
+	variant := digest(fmt.Append(nil, runtime.Version(), runtime.GOARCH, edits))
 	return cached(t, filepath.Join(commit, variant, name), name, func(binary string) {
-		Compile(t, commit, func(source string, flags []string) {
+		Compile(t, func(source string, flags []string) {
 			cmd := gobuild.Command(t.Context(), binary, append(flags, main)...)
 			cmd.Env = Environ()
 			run(t, source, cmd)
 		})
 	})
-}
-
-// skipUnlessChosen skips a test of an older release if the environment has RELEASES=last.
-func skipUnlessChosen(t *testing.T, commit string) {
-	t.Helper()
-	switch chosen := os.Getenv("RELEASES"); chosen { //nolint:forbidigo // only tests call this, in several packages and modules
-	case "":
-	case "last":
-		if commit != All[len(All)-1].Commit {
-			t.Skipf("RELEASES=last leaves out release %s", byCommit(t, commit).Number)
-		}
-	default:
-		t.Fatalf("RELEASES is %q: use last, or leave it empty for all releases", chosen)
-	}
-}
-
-func byCommit(t *testing.T, commit string) Release {
-	t.Helper()
-	i := slices.IndexFunc(All, func(r Release) bool { return r.Commit == commit })
-	if i < 0 {
-		t.Fatalf("%s is no release", commit)
-	}
-	return All[i]
 }
 
 func digest(data []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(data)) }

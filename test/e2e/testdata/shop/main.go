@@ -1,4 +1,4 @@
-// Command shop is a service with a plain partition hook, which compiles with release 0.3.0. As soon as
+// Command shop is a service with a plain partition hook, which compiles with the last release. As soon as
 // its first copy begins, its servers and a timer start goroutines that have nothing to do with the hook.
 //
 // With TRACED=hook, the hook starts its copy inside pprof.Do. With TRACED=helper, a goroutine of the hook

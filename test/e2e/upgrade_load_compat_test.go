@@ -1,3 +1,5 @@
+//go:build compat
+
 package e2e
 
 import (
@@ -8,14 +10,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// upgradeLoad uses a deployment during an upgrade. It runs testdata/counters, and transactions
-// if the cluster has them. No request may fail despite its retries.
+// upgradeLoad uses a deployment during an upgrade. It runs testdata/counters and transactions.
+// No request may fail despite its retries.
 type upgradeLoad struct {
 	d        *deployment
 	counters *countersProcess
@@ -39,23 +40,19 @@ const (
 )
 
 // startLoad returns when all writers have made progress. counters is a build of testdata/counters.
-func (d *deployment) startLoad(counters string, lockTTL time.Duration) *upgradeLoad {
+func (d *deployment) startLoad(counters string) *upgradeLoad {
 	d.t.Helper()
-	l := &upgradeLoad{d: d, counters: d.startCounters(counters, lockTTL)}
+	l := &upgradeLoad{d: d, counters: d.startCounters(counters)}
 	ctx, cancel := context.WithCancel(d.ctx)
 	l.writers, l.failed = errgroup.WithContext(ctx)
-	if d.status().Protocol < protocol.Transactions {
-		d.t.Cleanup(cancel)
-		return l
-	}
-	cl, err := client.New(client.Config{Endpoints: d.Endpoints(), JoinToken: d.tokens.join, Timeout: 2 * time.Minute, RequestIDs: client.OnAllWrites})
+	cl, err := client.New(client.Config{Endpoints: d.Endpoints(), JoinToken: d.joinToken, Timeout: 2 * time.Minute, RequestIDs: client.OnAllWrites})
 	must(d.t, "client", err)
 	d.t.Cleanup(func() {
 		cancel()
 		_ = l.writers.Wait() // check and finish report the error
 		cl.Close()
 	})
-	for database := range d.data {
+	for database := range d.strings {
 		next := &ledger{client: cl.Database(database)}
 		l.ledgers = append(l.ledgers, next)
 		l.writers.Go(func() error { return next.write(ctx, &l.stopping) })
