@@ -1,7 +1,7 @@
 package protocol
 
 // StoreHeader is in each response of clusterkit's HTTP API. It tells tools whether the port also
-// serves the key-value store. Release 0.2.0 and earlier ones do not send it.
+// serves the key-value store.
 const StoreHeader = "Clusterkit-Store"
 
 // The values of [StoreHeader].
@@ -11,3 +11,7 @@ const (
 	// NoStore means that all other paths belong to an application, so tools must not use them.
 	NoStore = "none"
 )
+
+// ForwardedHeader marks the request of a client that ClusterKit.Forward has passed on. It arrives with
+// the certificate of a node, and must not get that node's permissions.
+const ForwardedHeader = "Clusterkit-Forwarded"
