@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -38,32 +38,14 @@ func blob(i int) []byte {
 	return value
 }
 
-// eachBlob calls do for the first n blobs, several at a time.
-func eachBlob(t *testing.T, n int, do func(i int) error) {
-	t.Helper()
-	next := make(chan int)
-	var wg sync.WaitGroup
-	for range 8 {
-		wg.Go(func() {
-			for i := range next {
-				if err := do(i); err != nil {
-					t.Errorf("%s: %v", blobKey(i), err)
-				}
-			}
-		})
-	}
-	for i := range n {
-		next <- i
-	}
-	close(next)
-	wg.Wait()
-}
-
 // setBlobs writes the first n blobs. Then it compares the copies of all partitions,
 // which also brings the blobs into the storage.
 func setBlobs(t *testing.T, ctx context.Context, cl *client.Client, n int) {
 	t.Helper()
-	eachBlob(t, n, func(i int) error { _, err := cl.Set(ctx, blobKey(i), blob(i)); return err })
+	must(t, "set", bench.Each(ctx, 8, n, func(ctx context.Context, _, i int) error {
+		_, err := cl.Set(ctx, blobKey(i), blob(i))
+		return err
+	}))
 	s, err := cl.Status(ctx)
 	must(t, "status", err)
 	for _, found := range check.Copies(ctx, cl, s.PartitionCount) {

@@ -45,8 +45,6 @@ func raftTerm(t *testing.T, ctx context.Context, c *localcluster.Cluster) uint64
 
 // TestNoFalseFailover keeps every processor busy while clients write. No node
 // may be declared dead.
-//
-//suite:soak
 func TestNoFalseFailover(t *testing.T) {
 	short.Skip(t)
 	ctx := harness.Within(t, *busyFor+3*time.Minute)

@@ -75,7 +75,6 @@ const each = 200
 
 var kills = flag.Int("kills", 5, "number of primaries that TestPrimaryKilled kills")
 
-//suite:soak
 func TestPrimaryKilled(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -151,7 +151,7 @@ func (r *Result) run(ctx context.Context, o Options) error {
 	defer func() { _ = witnesses.Close() }()
 
 	r.planTransactions(o, recorded)
-	h, err := newRecording(o, recorded, witnesses, r.NoTransactions == "")
+	h, err := newRecording(o, recorded, witnesses)
 	if err != nil {
 		return err
 	}
@@ -261,7 +261,7 @@ type recording struct {
 	done     chan struct{}
 }
 
-func newRecording(o Options, store, witnesses target.Target, transactions bool) (*recording, error) {
+func newRecording(o Options, store, witnesses target.Target) (*recording, error) {
 	f, err := os.Create(filepath.Join(o.Dir, "history.jsonl"))
 	if err != nil {
 		return nil, err
@@ -270,9 +270,6 @@ func newRecording(o Options, store, witnesses target.Target, transactions bool) 
 	cfg := history.Defaults(store, fmt.Sprintf("campaign-%d", time.Now().UnixNano()))
 	cfg.Think, cfg.Seed = o.Think, o.Plan.Seed
 	cfg.Witnesses = target.EachNode(witnesses)
-	if !transactions {
-		cfg = cfg.WithoutTransactions()
-	}
 	if h.load, err = history.New(cfg, store, h.recorder); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}

@@ -12,12 +12,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 )
 
@@ -83,16 +83,15 @@ func (l *Load) Steps() []Step { return l.steps }
 // Run repeats all steps until ctx ends, with pauses of think on average. It lets the last
 // calls end, because an interrupted call would excuse a lost job.
 func (l *Load) Run(ctx context.Context, seed uint64, think time.Duration) {
-	var clients sync.WaitGroup
-	for i, step := range l.steps {
-		rng := rand.New(rand.NewPCG(seed, uint64(i)))
-		clients.Go(func() {
-			for sleep.For(ctx, time.Duration(rng.Int64N(2*int64(think)+1))) == nil {
-				step(context.WithoutCancel(ctx), rng)
-			}
-		})
+	rngs := make([]*rand.Rand, len(l.steps))
+	for i := range rngs {
+		rngs[i] = rand.New(rand.NewPCG(seed, uint64(i)))
 	}
-	clients.Wait()
+	bench.Repeat(ctx, len(l.steps), func(i int) {
+		if sleep.For(ctx, time.Duration(rngs[i].Int64N(2*int64(think)+1))) == nil {
+			l.steps[i](context.WithoutCancel(ctx), rngs[i])
+		}
+	})
 }
 
 // Finish reads what is still queued, and judges the run. All steps must have ended.

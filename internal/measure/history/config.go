@@ -76,13 +76,6 @@ func Supported(t target.Target) []string {
 	return names
 }
 
-// WithoutTransactions returns the configuration without the workloads that need
-// transactions across partitions.
-func (c Config) WithoutTransactions() Config {
-	c.Workloads = slices.DeleteFunc(slices.Clone(c.Workloads), func(name string) bool { return name == Bank || name == Transactions })
-	return c
-}
-
 // Validate returns an error that names each field that is invalid or that the
 // store does not support.
 func (c Config) Validate(t target.Target) error {
