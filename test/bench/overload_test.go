@@ -57,10 +57,10 @@ func busyProcessorsWithDB(t *testing.T, ctx context.Context) overload {
 }
 
 func equallySlowDisks(t *testing.T, ctx context.Context) overload {
-	c, disks := startSlowDisks(t, ctx)
+	c := startSlowDisks(t, ctx)
 	o := newOverload(t, ctx, c, harness.TargetOf(t, c))
-	for _, disk := range disks {
-		disk.Set(*diskDelay)
+	for _, n := range c.Nodes() {
+		n.Delayer.Set(*diskDelay)
 	}
 	return o
 }

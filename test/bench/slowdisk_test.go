@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -17,23 +16,18 @@ import (
 
 var diskDelay = flag.Duration("disk-delay", 100*time.Millisecond, "the delay of a slow disk")
 
-// startSlowDisks starts three nodes, and returns their disks by node ID.
-func startSlowDisks(t *testing.T, ctx context.Context) (*localcluster.Cluster, map[string]*filefault.Delayer) {
+// startSlowDisks starts three nodes whose disks can be delayed.
+func startSlowDisks(t *testing.T, ctx context.Context) *localcluster.Cluster {
 	t.Helper()
-	c, disks := harness.NewSlowDisks(t, 3)
-	for _, n := range c.Nodes() {
-		must(t, "start", n.Start(ctx))
-	}
+	c := harness.Start(t, ctx, localcluster.Options{DelayableDisks: true})
 	must(t, "wait", c.WaitBalanced(ctx))
-	return c, disks
+	return c
 }
 
 // nodeWithRole returns the number of the Raft leader if role is "leader", and otherwise that of a follower.
 func nodeWithRole(t *testing.T, ctx context.Context, c *localcluster.Cluster, role string) int {
 	t.Helper()
-	s, err := c.Status(ctx)
-	must(t, "status", err)
-	leader, err := c.Index(s.Leader)
+	leader, err := c.Leader(ctx)
 	must(t, "leader", err)
 	if role == "leader" {
 		return leader
@@ -57,13 +51,13 @@ func measureSlowDisk(t *testing.T, role string, clients int) {
 		recovered = 0.8
 	)
 	ctx := harness.Within(t, testTimeout)
-	c, disks := startSlowDisks(t, ctx)
-	slow := c.Nodes()[nodeWithRole(t, ctx, c, role)].ID
+	c := startSlowDisks(t, ctx)
+	slow := c.Nodes()[nodeWithRole(t, ctx, c, role)]
 	writes := bench.Load{Clients: setters(t, harness.ClientOf(t, c, 0), clients, 1000*clients), Timeline: new(bench.Timeline)}
 	var fault time.Time
 	result, err := writes.During(ctx, func() {
 		fault = pause(t, ctx, time.Second+window)
-		disks[slow].Set(*diskDelay)
+		slow.Delayer.Set(*diskDelay)
 		pause(t, ctx, reactionTime+window)
 	})
 	must(t, "load", err)

@@ -53,21 +53,6 @@ func setBlobs(t *testing.T, ctx context.Context, cl *client.Client, n int) {
 	}
 }
 
-// twoCopiesBySnapshot are the settings of a cluster for [fillFirstNode].
-var twoCopiesBySnapshot = []string{"PARTITION_COUNT=1", "REPLICATION_FACTOR=2", "MIN_IN_SYNC=1", littleLog}
-
-// fillFirstNode starts only the first node, with n blobs that are no longer in its log.
-func fillFirstNode(t *testing.T, ctx context.Context, c *localcluster.Cluster, n int) {
-	t.Helper()
-	must(t, "start", c.Restart(ctx, 0))
-	must(t, "wait", c.WaitReady(ctx))
-	setBlobs(t, ctx, harness.ClientOf(t, c, 0), n)
-	// Each start begins a new segment of the log. So the node can delete those with the blobs.
-	must(t, "stop", c.Stop(ctx, 0))
-	must(t, "start", c.Restart(ctx, 0))
-	must(t, "wait", c.WaitReady(ctx))
-}
-
 // throttle limits the rate at which each node receives and sends copies. 0
 // means no limit.
 func throttle(t *testing.T, ctx context.Context, c *localcluster.Cluster, bytesPerSecond int) {

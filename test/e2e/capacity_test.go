@@ -58,7 +58,9 @@ func TestCapacityOfTheMachine(t *testing.T) {
 	if r.Disk.TotalBytes>>10 != total || r.MemoryBytes < 1<<20 || nodes[0].Zone != "rack-a" || !strings.Contains(run(kvnode, "--version"), r.Version) {
 		t.Errorf("df says %d KiB, and the node is %+v with %+v and %+v", total, nodes[0], r, r.Disk)
 	}
-	info := plainRedis(t, redis.Options{Addr: n.RESPAddr}).Info(ctx).Val()
+	plain := redis.NewClient(&redis.Options{Addr: n.RESPAddr, ReadTimeout: 30 * time.Second})
+	defer plain.Close()
+	info := plain.Info(ctx).Val()
 	if _, err := exec.LookPath("redis-cli"); err == nil {
 		host, port, _ := net.SplitHostPort(n.RESPAddr)
 		info = run("redis-cli", "-h", host, "-p", port, "info")

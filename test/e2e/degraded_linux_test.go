@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -69,5 +70,16 @@ func TestStarvedNodeLosesItsRolesAndGetsThemBack(t *testing.T) {
 	})
 	if !slices.ContainsFunc(harness.LoggedVerdicts(t, c), func(v harness.LoggedVerdict) bool { return v.Node == starved }) {
 		t.Error("no log names the starved node")
+	}
+}
+
+// writeEverywhere writes keys of several partitions.
+func writeEverywhere(t *testing.T, ctx context.Context, c *client.Client) {
+	t.Helper()
+	for i := range 6 {
+		await.True(t, "a write succeeds", func() bool {
+			_, err := c.Set(ctx, fmt.Sprint("key-", i), []byte("x"))
+			return err == nil
+		})
 	}
 }

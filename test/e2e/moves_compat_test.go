@@ -5,11 +5,13 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/contents"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 )
@@ -66,7 +68,9 @@ func moveAllToANewNode(t *testing.T, ctx context.Context, c *localcluster.Cluste
 	harness.Ctl(t, ctx, c, "migration", "resume")
 	await.Within(t, 2*time.Minute, source.ID+" to be empty", await.Check(func() bool {
 		s, err := c.Status(ctx)
-		return err == nil && len(copiesOf(s)[source.ID]) == 0
+		return err == nil && !slices.ContainsFunc(s.Partitions, func(p client.Partition) bool {
+			return slices.ContainsFunc(p.Members, func(m client.Member) bool { return m.Node == source.ID })
+		})
 	}))
 	return c.Nodes()[i]
 }

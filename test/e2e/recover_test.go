@@ -57,14 +57,12 @@ func recoverNode(t *testing.T, ctx context.Context, c *localcluster.Cluster, i i
 	}
 }
 
-func TestOneSurvivorIsRecovered(t *testing.T) { recoverOneOfThree(t, kvnode) }
-
-// recoverOneOfThree loses two nodes of a cluster with TLS and users, which the given program has made.
-func recoverOneOfThree(t *testing.T, program string) {
+// A cluster with TLS and users loses two of its three nodes.
+func TestOneSurvivorIsRecovered(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	ctx := harness.Within(t, 3*time.Minute)
-	c, token := harness.StartSecure(t, ctx, program)
+	c, token := harness.StartSecure(t, ctx, kvnode)
 	survivor := c.Nodes()[2]
 	ctl := func(args string) string {
 		return harness.Kvctl{Endpoints: []string{survivor.HTTPAddr}, Token: token}.Run(t, ctx, strings.Fields(args)...)
@@ -84,9 +82,6 @@ func recoverOneOfThree(t *testing.T, program string) {
 	oldToken := lockToken()
 	_, err = cl.SetWith(ctx, "brief", []byte("value"), client.SetOptions{TTL: time.Second})
 	must(t, "set", err)
-	for i := range c.Nodes() {
-		c.Install(i, kvnode)
-	}
 	if out, err := c.Recover(ctx, 2, "--yes"); err == nil || !strings.Contains(out, "in use by another process") {
 		t.Fatalf("a running node: %s", out)
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -15,10 +14,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
-// App is a process of examples/cache, or of a program with the same settings.
+// App is a process of an application of the library, which has the settings of the examples.
 type App struct {
 	// Binary is the program of the next start.
 	Binary string
@@ -37,14 +35,8 @@ type App struct {
 func (n *App) Start() {
 	n.t.Helper()
 	cmd := exec.Command(n.Binary)
-	// The first node lists only itself, so that it creates the cluster alone. The example of
-	// one release needs an empty list for that. The other nodes have their own in n.env.
-	alone := "JOIN_ADDR=" + n.Addr
-	if strings.Contains(n.Binary, filepath.Join("releases", release.Protocol1)) {
-		alone = "JOIN_ADDR="
-	}
 	cmd.Dir = n.Dir
-	cmd.Env = append(append(os.Environ(), alone), n.env...)
+	cmd.Env = append(os.Environ(), n.env...)
 	var err error
 	n.process, err = localcluster.Launch(cmd, n.logFile, (*exec.Cmd).Start)
 	must(n.t, "start "+n.Binary, err)
@@ -76,9 +68,9 @@ func AddApp(t *testing.T, nodes []*App, binary string, env ...string) []*App {
 	n := &App{t: t, Binary: binary, Dir: NodesDir(t), Addr: freeport.Addr(t), logFile: filepath.Join(t.TempDir(), "app.log")}
 	n.env = []string{fmt.Sprintf("NODE_ID=node-%d", len(nodes)+1), "HTTP_ADDR=" + n.Addr, "RAFT_ADDR=" + freeport.Addr(t)}
 	n.env = append(n.env, env...)
-	if len(nodes) > 0 {
-		n.env = append(n.env, "JOIN_ADDR="+nodes[0].Addr)
-	}
+	nodes = append(nodes, n)
+	// The first node lists only itself, so that it creates the cluster alone.
+	n.env = append(n.env, "JOIN_ADDR="+nodes[0].Addr)
 	n.Start()
 	t.Cleanup(func() {
 		n.End(syscall.SIGKILL)
@@ -87,7 +79,7 @@ func AddApp(t *testing.T, nodes []*App, binary string, env ...string) []*App {
 			t.Logf("the log of %s:\n%s", n.Addr, log)
 		}
 	})
-	return append(nodes, n)
+	return nodes
 }
 
 // StartApps starts three nodes and waits until they have settled.

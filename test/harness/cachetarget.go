@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 )
 
-// CacheTarget is the HTTP API of examples/cache. Each request goes to any node.
+// CacheTarget is the HTTP API of test/e2e/testdata/boltcache. Each request goes to any node.
 type CacheTarget struct {
 	HTTP  *http.Client
 	Addrs []string

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
 	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 )
 
@@ -70,16 +69,4 @@ func Suspension(c *localcluster.Cluster, node int, down, up time.Duration) Inter
 // Starvation lets a node run for 50 of every 300 ms, as on an overcommitted host.
 func Starvation(c *localcluster.Cluster, node int) Intermittent {
 	return Suspension(c, node, 250*time.Millisecond, 50*time.Millisecond)
-}
-
-// NewSlowDisks is like [NewCluster], for nodes whose disks the test can delay. It returns their disks
-// by node ID, and skips the test if this machine cannot delay them.
-func NewSlowDisks(t *testing.T, nodes int, env ...string) (*localcluster.Cluster, map[string]*filefault.Delayer) {
-	t.Helper()
-	c := New(t, localcluster.Options{Nodes: nodes, Dir: t.TempDir(), Env: env, DelayableDisks: true})
-	disks := map[string]*filefault.Delayer{}
-	for _, n := range c.Nodes() {
-		disks[n.ID] = n.Delayer
-	}
-	return c, disks
 }

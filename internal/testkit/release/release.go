@@ -17,9 +17,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 )
 
-// Protocol1 is the commit of release 0.1.0.
-const Protocol1 = "1001d72"
-
 // Release is a commit whose stored data must open in every later release.
 type Release struct {
 	Number   string // as in the manual
@@ -30,7 +27,7 @@ type Release struct {
 // All lists the releases, oldest first.
 var All = []Release{
 	{"0.0.1", "d6d9e75", 0},
-	{"0.1.0", Protocol1, 1},
+	{"0.1.0", "1001d72", 1},
 	{"0.2.0", "a5935e3", 2},
 	{"0.3.0", "955e230", 3},
 	{"0.4.0", "f0b6657", 4},

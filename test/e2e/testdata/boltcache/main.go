@@ -1,5 +1,5 @@
-// Command boltcache has the settings and routes of examples/cache, but is built on NewDB and bbolt. It
-// compiles with release 0.5.0. With TOMBSTONES=purge, its storage keeps no deleted items.
+// Command boltcache serves GET, PUT and DELETE of /cache/{key} with NewDB and bbolt. It also
+// compiles with the last release. With TOMBSTONES=purge, its storage keeps no deleted items.
 // It has a fault while the working directory has a file "slow Store", "slow Read" or "failing Store".
 package main
 
