@@ -32,8 +32,10 @@ func TestDBOpens(t *testing.T) {
 		c.checkReplicas()
 
 		c.growItems(data)
-		must(t, "kill", c.KillAll(c.ctx))
-		c.startAll()
+		if !testing.Short() { // the result of the upgrade must survive a crash
+			must(t, "kill", c.KillAll(c.ctx))
+			c.startAll()
+		}
 		c.checkItems(data)
 	}
 	eachArchive(t, "db-stopped", withDB, open)
