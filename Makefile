@@ -134,7 +134,10 @@ $(SEARCH) -tags planted ./clusterkit/internal/data/replication -v -run TestPlant
 $(SEARCH) -tags planted ./kvstore/internal/sim -run TestPlanted -table PLANTED.md
 endef
 planted.virtual = $(SEARCH) -tags convict ./test/virtual -v -run TestCampaignsConvict -table CONVICTED.md
-planted.processes = $(SEARCH) -tags convict ./test/convict -v -run TestConvict -table CONVICTED.md
+define planted.processes
+$(SEARCH) ./internal/measure/check -v -run TestWrongStores
+$(SEARCH) -tags convict ./test/convict -v -run TestConvict -table CONVICTED.md
+endef
 
 .PHONY: campaigns planted faults fuzz
 campaigns: ## seeded faults (SUITE=cluster SEED=1 SEEDS=5000)
