@@ -33,8 +33,6 @@ type Busy struct {
 	Restricted bool `json:"restricted,omitempty"`
 	// Missing are the nodes whose requests the rates lack.
 	Missing []MissingNode `json:"missing,omitempty"`
-	// ClientsMissing are further nodes whose clients are not listed, because they run an earlier release.
-	ClientsMissing []MissingNode `json:"clients_missing,omitempty"`
 }
 
 // Rates are requests per second. A command counts once for each of its keys.

@@ -48,9 +48,6 @@ func printBusyNotes(w io.Writer, busy api.Busy) {
 	for _, missing := range busy.Missing {
 		fmt.Fprintf(w, "The statistics exclude requests to %s: %s.\n", missing.Node, missing.Reason)
 	}
-	for _, missing := range busy.ClientsMissing {
-		fmt.Fprintf(w, "The clients of %s are not listed: %s.\n", missing.Node, missing.Reason)
-	}
 	if busy.Restricted {
 		fmt.Fprintln(w, "Only an admin sees the clients of other users.")
 	}

@@ -7,7 +7,7 @@ import { milliseconds, senderCells, senderTitles } from './sender.js'
 const titles = [...senderTitles, 'Connections', 'Main operation', 'Requests/s', 'Scanned keys/s', 'In/s', 'Out/s', 'Work/s', 'Share']
 
 // drawClients draws the clients in a response of /v1/busy. They are missing after a failed request.
-export function drawClients({ clients, restricted, clients_missing: missing = [] }) {
+export function drawClients({ clients, restricted }) {
   const rows = (clients ?? []).map((client) => [
     ...senderCells(client),
     client.connections,
@@ -19,7 +19,6 @@ export function drawClients({ clients, restricted, clients_missing: missing = []
     milliseconds(client.work_seconds_per_second),
     `${Math.round(100 * client.share)}%`,
   ])
-  say('#clients-missing', missing.map((m) => `The clients of ${m.node} are not included: ${m.reason}.`).join(' '))
   say('#clients-restricted', restricted ? 'Only an admin sees the clients of other users.' : '')
   update(find('#clients'), rows.length ? table(titles, rows) : note(clients ? 'No client has sent a request.' : 'No data available.'))
 }
