@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // DistributedKV is the store from the project's documentation. Set is an exact
@@ -292,8 +293,6 @@ func (s *seedCluster) check(t *testing.T) {
 
 // The documented store loses no acknowledged write, although nodes fail one
 // after the other.
-//
-//suite:documented
 func TestDocumentedStoreLosesNothing(t *testing.T) {
 	for name, inBackground := range map[string]bool{"copies in the hook": false, "copies with go": true} {
 		for event, change := range map[string]func(t *testing.T, s *seedCluster){
@@ -334,7 +333,7 @@ func TestDocumentedStoreLosesNothing(t *testing.T) {
 				s.Kill("node-3")
 			},
 		} {
-			if testing.Short() && (event != "rolling restart" || !inBackground) {
+			if short.Reduced() && (event != "rolling restart" || !inBackground) {
 				continue
 			}
 			t.Run(name+"/"+event, func(t *testing.T) {

@@ -129,8 +129,6 @@ func (p *storeProcess) awaitEmpty(id string) {
 
 // The documented store, as processes under writes, through a join, a kill -9 of a node
 // and its return, a rolling restart, a drain and a decommission.
-//
-//suite:documented
 func TestDocumentedStoreAsProcesses(t *testing.T) {
 	short.Heavy(t)
 	for name, inBackground := range map[string]bool{"copies in the hook": false, "copies with go": true} {

@@ -31,7 +31,6 @@ var bulkOperations = []struct {
 	{"asynq aggregation", asynq, "aggregate", 500},
 }
 
-//suite:backlogs
 func TestBulkOperations(t *testing.T) {
 	short.Heavy(t)
 	if !*all {

@@ -47,7 +47,6 @@ var queues = []queue{
 	{name: "asynq", program: asynq, unit: 1100, jobs: 100, key: "asynq:{default}:scheduled", workers: []string{"work"}},
 }
 
-//suite:backlogs
 func TestQueuesOutlastBacklogAndKill(t *testing.T) {
 	short.Heavy(t)
 	harness.TakeTurn(t)

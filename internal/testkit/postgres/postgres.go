@@ -13,6 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 // nobody is the user and group of the server if the test runs as root, which PostgreSQL refuses.
@@ -79,7 +80,7 @@ func programs(tb testing.TB) string {
 	}
 	initdb, err := exec.LookPath("initdb")
 	if err != nil {
-		tb.Skip("PostgreSQL is not installed")
+		need.Missing(tb, "PostgreSQL is not installed")
 	}
 	return filepath.Dir(initdb)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
@@ -44,14 +45,12 @@ const (
 // a time to live, the rights of the user, and the version of the protocol. Three nodes and Redis must give
 // the same replies, and end with the same data. After a batch of programs, kvctl makes a backup, which must
 // restore these data in another cluster.
-//
-//suite:combinations
 func TestCombinationsAgainstRedis(t *testing.T) {
 	t.Parallel()
 	count := *programCount
 	switch {
 	case count > 0:
-	case testing.Short():
+	case short.Reduced():
 		count = 60
 	default:
 		count = 1000

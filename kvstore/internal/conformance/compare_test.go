@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -39,7 +40,7 @@ func startRedis(t *testing.T) string {
 	t.Helper()
 	addr := realredis.Start(t).Addr
 	if info := rawredis.Dial(t, addr).Do(rawredis.Steps("INFO server"))[0].Text; !strings.Contains(info, "redis_version:7.0.") || runtime.GOARCH != "amd64" {
-		t.Skip("the store answers like Redis 7.0 on amd64; other builds differ in error texts, floats and patterns")
+		need.Missing(t, "the store answers like Redis 7.0 on amd64; other builds differ in error texts, floats and patterns")
 	}
 	return addr
 }

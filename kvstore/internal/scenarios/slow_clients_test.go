@@ -18,6 +18,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
@@ -246,7 +247,7 @@ var crowds = []crowd{
 
 func TestASlowClientDelaysOnlyItself(t *testing.T) {
 	tested := crowds
-	if testing.Short() {
+	if short.Reduced() {
 		tested = crowds[:1]
 	}
 	for _, crowd := range tested {

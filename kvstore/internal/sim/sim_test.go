@@ -3,7 +3,6 @@ package sim
 import (
 	"cmp"
 	"flag"
-	"fmt"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -11,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 var (
@@ -27,9 +28,9 @@ func TestMain(m *testing.M) {
 }
 
 // defaultSeeds returns the number of schedules in a test run. The race detector of
-// make test-race makes each of them ten times as slow.
+// The race detector makes each of them ten times as slow.
 func defaultSeeds() uint64 {
-	if testing.Short() {
+	if short.Reduced() {
 		return 50
 	}
 	return 1000
@@ -97,24 +98,20 @@ func runAll(from, n uint64, options func(seed uint64) Options, found func(seed u
 // schedule with a trace:
 //
 //	go test ./kvstore/internal/sim -run TestSchedules -seeds 1 -seed N -show
-//
-//suite:sim
 func TestSchedules(t *testing.T) {
 	n := cmp.Or(*seeds, defaultSeeds())
 	total := runSchedules(t, n, options)
-	t.Attr("shown", fmt.Sprintf("%d random schedules of the replication protocol, with crashes, cuts and lost disks, lost nothing", n))
+	t.Logf("%d random schedules of the replication protocol, with crashes, cuts and lost disks, lost nothing", n)
 	if n >= 50 {
 		demand(t, total, 0, transactions)
 	}
 }
 
 // TestSchedulesOfTransactions is like TestSchedules, for several partitions.
-//
-//suite:sim
 func TestSchedulesOfTransactions(t *testing.T) {
 	n := cmp.Or(*seeds, defaultSeeds()/5)
 	total := runSchedules(t, n, transactionOptions)
-	t.Attr("shown", fmt.Sprintf("%d random schedules of transactions across partitions were atomic and strictly serializable", n))
+	t.Logf("%d random schedules of transactions across partitions were atomic and strictly serializable", n)
 	if n >= 50 {
 		demand(t, total, transactions, numCounts)
 	}
@@ -162,7 +159,7 @@ func demand(t *testing.T, total Counts, from, to count) {
 // TestReplay checks that a seed always gives the same schedule.
 func TestReplay(t *testing.T) {
 	plain, withTransactions := uint64(16), uint64(3)
-	if testing.Short() {
+	if short.Reduced() {
 		plain, withTransactions = 4, 1
 	}
 	for seed := range plain {

@@ -6,15 +6,14 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 )
 
 // RunServer runs a program until the test ends, and waits until it listens at addr. It skips
 // the test if the program is not installed.
 func RunServer(t *testing.T, addr, program string, args ...string) {
 	t.Helper()
-	if _, err := exec.LookPath(program); err != nil {
-		t.Skip(err)
-	}
+	need.Program(t, program)
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Dir, cmd.Stderr = t.TempDir(), t.Output()
 	must(t, cmd.Start())

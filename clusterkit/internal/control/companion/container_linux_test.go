@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -16,9 +17,7 @@ import (
 // the end of the node, and ends with its exit code.
 func TestTheFirstProcessOfAContainerIsTheCompanion(t *testing.T) {
 	short.Skip(t)
-	if os.Getuid() != 0 {
-		t.Skip("only root can create a process ID namespace")
-	}
+	need.Root(t) // for the process ID namespace
 	nodes := startCluster(t, &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID})
 	killed, stopped, other := nodes[2], nodes[1], nodes[0]
 	// The kernel lists the children of each thread.

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 var (
@@ -23,11 +25,9 @@ var (
 // TestSchedules simulates many random schedules. To replay one, and read it:
 //
 //	go test ./clusterkit/internal/control/sim -run TestSchedules -v -seeds 1 -seed N
-//
-//suite:sim
 func TestSchedules(t *testing.T) {
 	start, seeds := time.Now(), *simSeeds
-	if testing.Short() {
+	if short.Reduced() {
 		seeds = min(seeds, 50)
 	}
 	var (
@@ -62,8 +62,8 @@ func TestSchedules(t *testing.T) {
 	wg.Wait()
 	t.Logf("%d seeds from %d, %.0f seeds/s, at rest %v after the faults at the latest: %+v",
 		seeds, *simFirst, float64(seeds)/time.Since(start).Seconds(), healed, total)
-	t.Attr("shown", fmt.Sprintf("%d random schedules of the control plane, with %d crashes, %d cuts and %d elections, broke no rule",
-		seeds, total.crashes, total.cuts, total.elections))
+	t.Logf("%d random schedules of the control plane, with %d crashes, %d cuts and %d elections, broke no rule",
+		seeds, total.crashes, total.cuts, total.elections)
 	if seeds < 100 {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 var (
@@ -23,11 +24,9 @@ var (
 
 // TestCopiesSurviveRandomFaults joins, kills, pauses, cuts off and decommissions nodes during copies, under
 // writes and deletions. At all times, each complete copy must have every acknowledged write.
-//
-//suite:copier-campaigns
 func TestCopiesSurviveRandomFaults(t *testing.T) {
 	count := *seeds
-	if testing.Short() {
+	if short.Reduced() {
 		count = 1
 	}
 	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {

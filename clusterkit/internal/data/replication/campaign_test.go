@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/measure/model"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 var (
@@ -31,11 +32,9 @@ var (
 
 // TestADBSurvivesRandomFaults checks the full history of an application, and compares its replicas
 // after each fault. scenarios_test.go has the faults.
-//
-//suite:db-campaigns
 func TestADBSurvivesRandomFaults(t *testing.T) {
 	count := uint64(*seeds)
-	if testing.Short() {
+	if short.Reduced() {
 		count = 1
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {

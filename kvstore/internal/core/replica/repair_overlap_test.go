@@ -95,7 +95,7 @@ func wantAllRepaired(t *testing.T, c *storetest.Control, nodes map[string]*store
 
 func TestTwoCorruptReplicasRepairEachOtherAndFillANewDisk(t *testing.T) {
 	for name, corrupt := range corruptions {
-		if testing.Short() && name != "logged value" && name != "block" {
+		if short.Reduced() && name != "logged value" && name != "block" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

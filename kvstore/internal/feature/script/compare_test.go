@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
@@ -36,7 +37,7 @@ func startRedis(t *testing.T) *redis.Client {
 	client := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})
 	t.Cleanup(func() { _ = client.Close() })
 	if info := client.Info(t.Context(), "server").Val(); !strings.Contains(info, "redis_version:7.") {
-		t.Skip("scripts compute like Redis 7")
+		need.Missing(t, "scripts compute like Redis 7")
 	}
 	return client
 }
