@@ -97,8 +97,8 @@ func TestPrimaryKilled(t *testing.T) {
 	})
 	must(t, "load", err)
 	mustPass(t, result)
-	t.Attr("shown", fmt.Sprintf("three kvnode processes under load, %d killed with kill -9: %d writes were acknowledged; %s",
-		*kills, result.Writes.OK, result.Finding()))
+	t.Logf("three kvnode processes under load, %d killed with kill -9: %d writes were acknowledged; %s",
+		*kills, result.Writes.OK, result.Finding())
 	for leads, took := range failovers {
 		slices.Sort(took)
 		n := len(took)
