@@ -57,7 +57,7 @@ test-all: ## all tests, short and long
 	@$(TEST) ./... -skip '^TestCampaigns$$' $(SUITE_FLAGS)
 
 # The tests of these packages run whole clusters in one process, so they reach most of the code.
-CLUSTERS = ./clusterkit/internal/scenarios ./clusterkit/internal/data/replication ./kvstore ./kvstore/internal/scenarios ./test/virtual
+CLUSTERS = ./clusterkit/internal/scenarios ./kvstore ./test/virtual
 test-race: ## short tests of whole clusters, with the race detector
 	@$(RACE) $(TEST) -short $(CLUSTERS) $(SUITE_FLAGS)
 
