@@ -91,13 +91,13 @@ func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, quest
 	if e.Lane == Shared {
 		return e.sendShared(ctx, c, addr, question, o)
 	}
-	return e.sendHTTP(ctx, c, addr, question)
+	return e.sendHTTP(ctx, c.lanes[e.Lane], c.cluster(), addr, question)
 }
 
 // sendHTTP sends the question as an HTTP request, which has a connection to itself until it ends.
-func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, c *Client, addr string, question Q) (*Response, error) {
+func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, lane *http.Client, cluster, addr string, question Q) (*Response, error) {
 	call, cancel := e.withTimeout(ctx)
-	req, err := e.newRequest(call, addr, c.cluster(), question)
+	req, err := e.newRequest(call, addr, cluster, question)
 	if err != nil {
 		cancel()
 		return nil, &NotExecuted{err}
@@ -116,7 +116,7 @@ func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, c *Client, addr string, q
 		GetConn:      func(string) { sent.Store(false) },
 		WroteHeaders: func() { sent.Store(true) },
 	})
-	resp, err := c.lanes[e.Lane].Do(req.WithContext(call)) //nolint:bodyclose // Response.Close closes it
+	resp, err := lane.Do(req.WithContext(call)) //nolint:bodyclose // Response.Close closes it
 	if err != nil {
 		cancel()
 		if !sent.Load() {

@@ -34,7 +34,7 @@ const (
 	Stream
 	// Shared is for calls that wait on behalf of one client, and for those that must keep up with them.
 	// Any number of them share one connection, see package multiplex. The endpoint is a POST with a
-	// Question, and without URL and Header.
+	// Question, and without URL and Header. A node without that server gets them as in Long.
 	Shared
 
 	// httpLanes is the number of lanes before Shared.

@@ -3,6 +3,7 @@ package peer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 
 	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
@@ -18,6 +19,8 @@ func (e *Endpoint[Q, A]) sendShared(ctx context.Context, c *Client, addr string,
 	defer cancel()
 	answer, sent, err := c.shared.Call(limited, addr, e.Path, body, o)
 	switch {
+	case errors.Is(err, multiplex.ErrUnsupported):
+		return e.sendHTTP(ctx, c.lanes[Long], c.cluster(), addr, question)
 	case err != nil && sent:
 		return nil, e.unanswered(err)
 	case err != nil:

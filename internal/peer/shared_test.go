@@ -1,7 +1,9 @@
 package peer_test
 
 import (
+	"context"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +11,34 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 )
+
+func TestSharedLaneUsesHTTPUntilTheNodeHasAServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		endpoint := newEndpoint()
+		endpoint.Lane = peer.Shared
+		routesOf := func(lane string) *http.ServeMux {
+			mux := http.NewServeMux()
+			mux.Handle(endpoint.Pattern(), endpoint.Serve(func(context.Context, string) (string, error) { return lane, nil }))
+			return mux
+		}
+		var hasServer atomic.Bool
+		plain, shared := routesOf("HTTP"), multiplex.NewServer(routesOf("shared"))
+		client, addr := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if hasServer.Load() && r.URL.Path == multiplex.Path {
+				shared.ServeHTTP(w, r)
+				return
+			}
+			plain.ServeHTTP(w, r)
+		}))
+		for _, want := range []string{"HTTP", "shared"} {
+			if got, err := endpoint.Call(t.Context(), client, addr, ""); got != want || err != nil {
+				t.Errorf("got %q, %v, want %q", got, err, want)
+			}
+			hasServer.Store(true)
+			<-time.After(3 * time.Second)
+		}
+	})
+}
 
 func TestSharedCallWithoutAnswerIsUnknownUnlessItOnlyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -2,15 +2,25 @@ package multiplex
 
 import (
 	"context"
+	"errors"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
 )
 
-// redialAfter is how long calls get the error of a dial that has failed.
-const redialAfter = 10 * time.Millisecond
+const (
+	// redialAfter is how long calls get the error of a dial that has failed.
+	redialAfter = 10 * time.Millisecond
+	// recheckAfter is the same for [ErrUnsupported]. The node may restart with a server at any time.
+	recheckAfter = 2 * time.Second
+)
+
+// ErrUnsupported is returned if the other node has no [Server]. That is so for an application without
+// a DB, and for one whose own HTTP server does not pass [Path] on.
+var ErrUnsupported = errors.New("the node accepts no calls on a shared connection")
 
 // Pool keeps one connection to each node. Its methods may be called concurrently.
 type Pool struct {
@@ -100,6 +110,9 @@ func (a *attempt) isOutdated() bool {
 func (p *Pool) connect(addr string, a *attempt) {
 	a.conn, a.err = p.open(addr)
 	a.retryAt = time.Now().Add(redialAfter)
+	if errors.Is(a.err, ErrUnsupported) {
+		a.retryAt = time.Now().Add(recheckAfter)
+	}
 	close(a.done)
 	if a.err != nil {
 		return
@@ -119,6 +132,9 @@ func (p *Pool) open(addr string) (*conn, error) {
 	}
 	if _, err := protocol.Open(ctx, socket, addr, nil); err != nil {
 		socket.Close()
+		if refusal, ok := errors.AsType[*upgrade.Refusal](err); ok && strings.HasPrefix(refusal.Status, "404") {
+			return nil, ErrUnsupported
+		}
 		return nil, err
 	}
 	return newConn(newLink(socket)), nil
