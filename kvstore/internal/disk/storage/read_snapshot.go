@@ -27,6 +27,8 @@ type ReadSnapshot struct {
 	empty      bool
 	// incomplete is set if the partition lacked keys at the start. A repair does not reach the snapshot.
 	incomplete error
+	// repairs is the store's number of repairs at the start.
+	repairs uint64
 	// bulk is set by ReadAhead.
 	bulk bool
 	// paused is where the last call of Items has stopped, or nil. A call takes it out while it runs.
@@ -50,7 +52,7 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 	if err := s.begin(); err != nil {
 		return nil, err
 	}
-	r := &ReadSnapshot{store: s, incomplete: s.incomplete(partition)}
+	r := &ReadSnapshot{store: s, repairs: s.repairs.Load(), incomplete: s.incomplete(partition)}
 	defer s.opening(r)()
 	r.view = s.acquire() // not nil: the store waits for Done before it closes
 	number, ok := r.view.generations[partition]
@@ -68,7 +70,22 @@ func (r *ReadSnapshot) Get(key []byte) (Value, error) {
 	if outdated := r.store.checkView(r.view); outdated != nil {
 		return Value{}, outdated
 	}
-	return value, r.store.notice(r.generation, err)
+	return value, r.notice(err)
+}
+
+// notice is like [Store.notice], but returns [ErrOutdated] for corruption that was repaired after the
+// snapshot was taken. Only the snapshot still has that corruption, so the partition stays intact.
+func (r *ReadSnapshot) notice(err error) error {
+	if errors.Is(err, ErrCorrupt) && r.predatesRepair() {
+		return ErrOutdated
+	}
+	return r.store.notice(r.generation, err)
+}
+
+func (r *ReadSnapshot) predatesRepair() bool {
+	r.store.mu.Lock()
+	defer r.store.mu.Unlock()
+	return r.store.lastRepair[r.generation.Partition] > r.repairs
 }
 
 // ItemError says that the value of one key is damaged. The items after it may be intact.
@@ -104,7 +121,7 @@ func (r *ReadSnapshot) Items(prefix, from []byte, maxValue int, f func(Item) boo
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
 	}
-	defer func() { err = r.store.notice(r.generation, err) }()
+	defer func() { err = r.notice(err) }()
 	w, first, err := r.windowAt(prefix, from)
 	for err == nil {
 		for i := first; i < w.len(); i++ {
@@ -193,7 +210,7 @@ func (r *ReadSnapshot) checkKeys(ctx context.Context, below []byte, pace *pacer)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	defer func() { err = r.store.notice(r.generation, err) }()
+	defer func() { err = r.notice(err) }()
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	c, unreadable := readCheckpoint(r.view.txn, r.generation.Partition)
 	it, err := r.iterator(nil)

@@ -167,6 +167,7 @@ func (r *repair) finish() error {
 	switch {
 	case intact:
 		delete(s.damaged, partition)
+		s.lastRepair[partition] = s.repairs.Add(1)
 	case isolated:
 		d.isolated = true
 		d.cause = errLostValues(partition, d.values)

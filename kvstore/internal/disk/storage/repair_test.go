@@ -279,3 +279,27 @@ func TestLogRestoresOnlyTheLastWriteOfAKey(t *testing.T) {
 	}
 	r.wantReadable(2)
 }
+
+// A scan keeps its snapshot between pages, and would otherwise fail at the same value in every retry.
+func TestASnapshotFromBeforeARepairIsOutdatedAtACorruptValue(t *testing.T) {
+	corrupt, source := newTestReplica(t, 10), newTestReplica(t, 10)
+	corrupt.loseValues()
+	snapshot, err := corrupt.ReadSnapshot(0)
+	corrupt.must(err)
+	defer snapshot.Close()
+	readAll := func() error { return snapshot.Items(nil, nil, AllValues, func(Item) bool { return true }) }
+	if err := readAll(); !errors.Is(err, ErrCorrupt) {
+		t.Fatalf("before the repair, Items returns %v", err)
+	}
+
+	corrupt.repairTo(Intact, source)
+	if err := readAll(); !errors.Is(err, ErrOutdated) {
+		t.Errorf("after the repair, Items returns %v", err)
+	}
+	if _, err := snapshot.Get(wideKey(0)); !errors.Is(err, ErrOutdated) {
+		t.Errorf("after the repair, Get returns %v", err)
+	}
+	if err := corrupt.Damaged(0); err != nil {
+		t.Errorf("the repaired replica counts as corrupt again: %v", err)
+	}
+}

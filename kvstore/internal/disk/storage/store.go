@@ -65,7 +65,7 @@ var (
 	// transaction. Nothing was written.
 	ErrTooLarge = errors.New("storage: too large for one transaction")
 	// ErrOutdated is returned by a [ReadSnapshot] that cannot be read any more, because
-	// Badger's tables were repaired. A new one can.
+	// Badger's tables or its corrupt items were repaired. A new one can.
 	ErrOutdated = guard.ErrOutdated
 	// ErrOtherStore is returned by [Open] if the directory belongs to another
 	// store.
@@ -104,6 +104,8 @@ type Store struct {
 
 	// hadDamage is set before the first partition is found to be damaged.
 	hadDamage atomic.Bool
+	// repairs counts the repairs that have made a partition intact.
+	repairs atomic.Uint64
 	// recording is held while damage is recorded and reported.
 	recording sync.Mutex
 
@@ -114,6 +116,8 @@ type Store struct {
 	nextGeneration uint64
 	cleanup        cleanupQueues
 	damaged        map[uint32]damage
+	// lastRepair has the value of repairs after the latest repair of each partition.
+	lastRepair map[uint32]uint64
 	// bounds has the bounds of the current generations that have some.
 	bounds map[uint32]*keyBounds
 	// tallies have the usage of the generations that are current or being loaded.
@@ -226,6 +230,8 @@ func Open(opts Options) (_ *Store, err error) {
 		damaged: make(map[uint32]damage),
 		loads:   make(map[uint32]*load),
 		tallies: make(map[layout.Generation]tally),
+
+		lastRepair: make(map[uint32]uint64),
 
 		publishing:  make(chan struct{}, 1),
 		rewriteLock: make(chan struct{}, 1),

@@ -35,7 +35,7 @@ import (
 
 // ErrOutdated is returned by [Guard.Check] for a transaction that may lack keys. A new
 // transaction has them.
-var ErrOutdated = errors.New("the transaction began before lost keys were restored")
+var ErrOutdated = errors.New("the transaction began before a repair")
 
 const (
 	// restoreTimeout limits the wait for lost keys. Their writes never end if Badger needs
