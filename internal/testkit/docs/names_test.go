@@ -28,6 +28,9 @@ var (
 	// codePath matches a directory or file of the repository in a code span or a command.
 	codePath = regexp.MustCompile("(?:`|\\./)((?:cmd|docker|examples|internal|kvstore|loadtest|packaging|replicatedreader|test)/[\\w/-]*\\w(?:\\.(?:go|yaml|json))?)[` ]")
 
+	// removedNames matches the section of the upgrade page about names that are gone.
+	removedNames = regexp.MustCompile(`(?s)### Removed names and settings\n.*?\n#`)
+
 	// pagesOfOtherNames name what is gone, foreign or internal.
 	pagesOfOtherNames = []string{oldReleasesPage, glossary, "docs/store/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md", "test/README.md"}
 	// Names of other projects, of HTTP, and of the manual's own examples.
@@ -44,7 +47,8 @@ func TestGoNamesOfTheManualExist(t *testing.T) {
 		if slices.Contains(pagesOfOtherNames, page) {
 			continue
 		}
-		for _, span := range codeSpan.FindAllString(prose(t, repository, page), -1) {
+		text := removedNames.ReplaceAllString(prose(t, repository, page), "")
+		for _, span := range codeSpan.FindAllString(text, -1) {
 			found := goName.FindStringSubmatch(span)
 			if found == nil || slices.Contains(foreignPackages, found[1]) || testName.MatchString(span) {
 				continue
