@@ -37,6 +37,9 @@ const (
 //	}
 func Run(ctx context.Context, ck *ClusterKit) error {
 	keepStarting := context.AfterFunc(ctx, ck.life.AbortStart)
+	if ctx.Err() != nil { // AfterFunc calls it in a goroutine, which may run only after the start
+		ck.life.AbortStart()
+	}
 	err := ck.StartInBackground()
 	if !keepStarting() && err != nil {
 		return ck.Stop()
