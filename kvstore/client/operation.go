@@ -382,7 +382,8 @@ var errNoRoute = api.Errorf(api.CodeConflict, "the node does not serve this requ
 // decodeError returns the API error in a body, or nil if there is none.
 func decodeError(body []byte) *api.Error {
 	var b api.ErrorBody
-	if err := json.Unmarshal(body, &b); err != nil || b.Error == nil || b.Error.Code == "" {
+	isJSON := json.Unmarshal(body, &b) == nil
+	if !isJSON || b.Error == nil || b.Error.Code == "" {
 		return nil
 	}
 	if b.Error.Code == api.CodeNotFound && strings.Contains(b.Error.Message, "there is no such endpoint") {

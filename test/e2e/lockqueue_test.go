@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os/exec"
 	"slices"
 	"strings"
@@ -127,23 +126,6 @@ func (q *lockQueue) expectOrder() {
 	if tokens = append(tokens, again.Token); !slices.IsSorted(tokens) {
 		q.t.Errorf("the tokens in the order of arrival are %v", tokens)
 	}
-}
-
-// primary returns the index of the node that keeps the queue.
-func (q *lockQueue) primary() int {
-	q.t.Helper()
-	for i, n := range q.c.Nodes() {
-		req, err := http.NewRequestWithContext(q.ctx, http.MethodGet, "http://"+n.HTTPAddr+api.PathKV+api.LockKey(q.name), http.NoBody)
-		must(q.t, "request", err)
-		req.Close, req.Header = true, http.Header{api.HeaderNoForward: {"1"}}
-		resp, err := http.DefaultTransport.RoundTrip(req)
-		must(q.t, "get", err)
-		if must(q.t, "close", resp.Body.Close()); resp.StatusCode == http.StatusOK {
-			return i
-		}
-	}
-	q.t.Fatal("the lock has no primary")
-	return 0
 }
 
 // checkLockQueue lets other programs wait for locks. The locks have a time to live of an hour, so a

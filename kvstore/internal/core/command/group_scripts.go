@@ -59,9 +59,7 @@ func (g *Group) Extend(incomplete *Incomplete) (*Group, error) {
 			changed[script.member].Commands = slices.Clone(member.Commands)
 		}
 		found, _ := undeclaredIn(script.err, member.Commands) // this process has made the error
-		if err := found.addTo(changed[script.member], member.permissions, i == 0); err != nil {
-			return nil, err
-		}
+		found.addTo(changed[script.member], member.permissions, i == 0)
 	}
 
 	members := slices.Clone(g.Members)

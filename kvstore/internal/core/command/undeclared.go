@@ -164,9 +164,7 @@ func Repeat(r message.Request, err error, permissions Permissions) ([]args, erro
 		return nil, err
 	}
 	r.Commands = slices.Clone(r.Commands)
-	if err := found.addTo(&r, permissions, true); err != nil {
-		return nil, err
-	}
+	found.addTo(&r, permissions, true)
 	return r.Commands, nil
 }
 
@@ -189,7 +187,7 @@ func undeclaredIn(err error, commands []args) (u undeclaredKeys, ok bool) {
 // isFirst says that no earlier script has used undeclared keys. This one has then seen correct data up
 // to its first such key, and certainly needs that. It is added in any case, and if the client may not
 // use it, the next request is rejected.
-func (u undeclaredKeys) addTo(r *message.Request, permissions Permissions, isFirst bool) error {
+func (u undeclaredKeys) addTo(r *message.Request, permissions Permissions, isFirst bool) {
 	a := r.Commands[u.command]
 	keys, _ := countedKeys(a) // cannot fail: the script has run with these arguments
 	keys = slices.Clip(keys)
@@ -199,7 +197,6 @@ func (u undeclaredKeys) addTo(r *message.Request, permissions Permissions, isFir
 		}
 	}
 	r.Commands[u.command] = repetition(a, keys, u.declared, u.seed)
-	return nil
 }
 
 // repetition returns the internal command that runs the script of the command a again, with keys in
