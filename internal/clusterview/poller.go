@@ -110,7 +110,10 @@ func (p *poller) after(run *pollerRun, delay time.Duration, work func(*View)) {
 	time.AfterFunc(delay, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if v := p.view.Value(); v != nil && p.run == run {
+		if p.run != run {
+			return // before Value, which can block during a garbage collection, and so outlast the client
+		}
+		if v := p.view.Value(); v != nil {
 			run.working.Go(func() { work(v) })
 		}
 	})
