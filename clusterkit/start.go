@@ -36,10 +36,10 @@ const (
 //		log.Fatal(err)
 //	}
 func Run(ctx context.Context, ck *ClusterKit) error {
-	keepStarting := context.AfterFunc(ctx, ck.life.AbortStart)
-	if ctx.Err() != nil { // AfterFunc calls it in a goroutine, which may run only after the start
-		ck.life.AbortStart()
+	if ctx.Err() != nil { // an aborted start interrupts only waits, so it could still create a cluster
+		return ck.Stop()
 	}
+	keepStarting := context.AfterFunc(ctx, ck.life.AbortStart)
 	err := ck.StartInBackground()
 	if !keepStarting() && err != nil {
 		return ck.Stop()
