@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
-// Of three nodes, n2 reports no figures and n3 does not answer.
+// Of three nodes, n2 reports no statistics and n3 does not respond.
 func TestUnknownFiguresAreNotZero(t *testing.T) {
 	const nodes = `"nodes":[{"id":"n1","ip":"h:1","alive":true,"zone":"z"},{"id":"n2","ip":"h:2","alive":true},{"id":"n3","ip":"h:3","alive":true}]`
 	const states = `200 {"partitions":[{"partition":"p0","usage":{"keys":7,"bytes":2048}},{"partition":"p1"},{"partition":"p2","usage":{"keys":1,"bytes":0,"behind":true}}],

@@ -14,7 +14,7 @@ import (
 type Users struct {
 	// Writer may use the keys and locks that begin with "app/".
 	Writer string
-	// Reader and Rotated are the two tokens of one user, who may read all keys.
+	// Reader and Rotated are the two tokens of one user with read access to all keys.
 	Reader, Rotated string
 	// Deleted belonged to an administrator.
 	Deleted string

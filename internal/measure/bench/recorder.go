@@ -25,7 +25,7 @@ func (c *Counts) Add(other Counts) {
 	c.Unknown += other.Unknown
 }
 
-// Statistics has the figures of a group of operations. Latencies has only the requests
+// Statistics has the counts and latencies of a group of operations. Latencies has only the requests
 // that succeeded.
 type Statistics struct {
 	Counts
@@ -64,7 +64,7 @@ func (r *Recorder) Record(client int, operations Counts, latency time.Duration) 
 	}
 }
 
-// Cut ends the current interval, and returns its figures. Clients may record meanwhile, but only one
+// Cut ends the current interval, and returns its statistics. Clients may record meanwhile, but only one
 // goroutine may cut.
 func (r *Recorder) Cut() *Statistics {
 	// Merging takes time, so it waits until all shards have begun the next interval.

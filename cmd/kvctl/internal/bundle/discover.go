@@ -19,7 +19,7 @@ import (
 // codeNoMap is the error code of a node that has no cluster map. The node has admitted the request.
 const codeNoMap api.Code = "no_cluster"
 
-// pathHealth names the node that responds, also to a user who is no administrator.
+// pathHealth names the node that responds, and needs no admin role.
 const pathHealth = "/health"
 
 // node is a member of the cluster.
