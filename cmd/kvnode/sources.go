@@ -13,7 +13,6 @@ import (
 	"text/tabwriter"
 	"unicode"
 
-	"github.com/agnivade/levenshtein"
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
@@ -189,7 +188,7 @@ func readSettings(file string, known map[string]bool) (map[string]setting.Readin
 		case !e.Assigns:
 			lineErr = fmt.Errorf("%s:%d: %q is not like NAME=value", file, e.Line, e.Name)
 		case !known[name]:
-			lineErr = fmt.Errorf("%s:%d: there is no setting %s: did you mean %s?", file, e.Line, e.Name, nearest(name, known))
+			lineErr = fmt.Errorf("%s:%d: there is no setting %s: %s", file, e.Line, e.Name, fixUnknown(name, known))
 		case before.Err != nil || before.Value != "" && before.Value != e.Value:
 			lineErr = fmt.Errorf("%s:%d: %s is there twice, with different values: keep one of them", file, e.Line, name)
 		}
@@ -205,18 +204,21 @@ func readSettings(file string, known map[string]bool) (map[string]setting.Readin
 	return settings, err
 }
 
-// likeName matches words that are too short for a token, and capitals with underscores.
-var likeName = regexp.MustCompile(`^([\w-]{1,15}|[A-Z]{1,15}(_[A-Z]{1,15}){1,5})$`)
+// likeName matches words that are too short for a token, and capitals with underscores, as in MAX_P99.
+var likeName = regexp.MustCompile(`^([\w-]{1,15}|[A-Z]{1,15}\d{0,2}(_[A-Z]{1,15}\d{0,2}){1,5})$`)
 
 // mayShow reports whether an error can repeat a wrong name. Other text may contain a token.
 func mayShow(name string, known map[string]bool) bool {
 	return likeName.MatchString(name) || known[settingName(name)]
 }
 
-func nearest(name string, known map[string]bool) string {
-	return slices.MinFunc(slices.Sorted(maps.Keys(known)), func(a, b string) int {
-		return cmp.Compare(levenshtein.ComputeDistance(name, a), levenshtein.ComputeDistance(name, b))
-	})
+// fixUnknown says what to do about a name that is no setting. It suggests only a near miss,
+// because the value of a removed setting could do harm in another one.
+func fixUnknown(name string, known map[string]bool) string {
+	if meant := meantSetting(name, slices.Sorted(maps.Keys(known))); meant != "" {
+		return "did you mean " + meant + "?"
+	}
+	return "remove the line, or use a name that \"kvnode config\" lists"
 }
 
 // defaultText matches the default that a usage text names, for settings whose zero value selects it.

@@ -46,6 +46,7 @@ func TestBadConfigFile(t *testing.T) {
 		words []string
 	}{
 		{"unknown setting", []string{"# first", "DATADIR=/data"}, []string{"kvnode.conf:2", "no setting DATADIR", "did you mean DATA_DIR?"}},
+		{"removed setting", []string{"MIGRATION_P99_MULTIPLE=3"}, []string{"kvnode.conf:1", "no setting MIGRATION_P99_MULTIPLE", "remove the line"}},
 		{"no value", []string{"BOOTSTRAP"}, []string{"kvnode.conf:1", `"BOOTSTRAP" is not like NAME=value`}},
 		{"repeated", []string{"ZONE=a", "ZONE=b"}, []string{"kvnode.conf:2", "ZONE is there twice"}},
 		{"wrong value", []string{"WEIGHT=heavy"}, []string{"WEIGHT", `"heavy"`, "use a whole number"}},
