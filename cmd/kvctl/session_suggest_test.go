@@ -40,6 +40,7 @@ func TestTyposSuggestTheRightWord(t *testing.T) {
 		"-p 6379 ping":                  "use --endpoints",
 		"--db 1 hsett a b c":            "the command is missing or misspelled",
 		"frobnicate":                    "use one of: ",
+		"migration throttle --p99 3":    "see kvctl migration throttle --help",
 		"incr k -5":                     `put "--" before`,
 	} {
 		if got := kvctlRun(t, "", strings.Fields(typed)...); got.code != session.ExitUsage || !strings.Contains(got.stderr, want) {

@@ -134,6 +134,8 @@ func FlagError(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w: %s", err, advice)
 	case cmd.Name() == "lock":
 		return fmt.Errorf(`%w (put "--" before a command that has flags, as in kvctl lock NAME -- sh -c SCRIPT)`, err)
+	case cmd.Use == cmd.Name(): // it has no arguments
+		return fmt.Errorf("%w: see %s --help", err, cmd.CommandPath())
 	default:
 		return fmt.Errorf(`%w (put "--" before a key or value that begins with "-")`, err)
 	}
