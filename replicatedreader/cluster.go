@@ -43,7 +43,7 @@ func (c *cluster) add(dataDir string) error {
 		return fmt.Errorf("it belongs to another cluster than %s: name the directories of one cluster", first.dataDir)
 	}
 	if twin := c.node(n.alone.NodeID); twin != n {
-		return fmt.Errorf("it belongs to %s, as %s does: name each node once", n.alone.NodeID, twin.dataDir)
+		return fmt.Errorf("the node %s is already in the list, with the directory %s: name each node once", n.alone.NodeID, twin.dataDir)
 	}
 	return nil
 }

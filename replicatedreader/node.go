@@ -34,24 +34,26 @@ type node struct {
 
 // open locks and verifies the directory. The caller must call close, also after an error.
 func (n *node) open() (err error) {
+	if _, err := os.Stat(n.dataDir); err != nil {
+		return fmt.Errorf("%w: name the DataDir of a node", err)
+	}
 	if _, err := os.Stat(n.path()); err != nil {
 		return fmt.Errorf("it has no data of package replicated: name the DataDir of a node: %w", err)
 	}
-	n.lock, err = os.Open(filepath.Join(n.dataDir, "clusterkit.lock"))
-	if err != nil {
+	if err := n.lockDir(); err != nil {
 		return err
-	}
-	if err := unix.Flock(int(n.lock.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil {
-		return fmt.Errorf("it cannot be locked (%w): stop its node", err)
 	}
 	if err := n.copyControlFiles(); err != nil {
-		return err
+		return fmt.Errorf("cannot copy its cluster map (%w): the reader needs the whole DataDir", err)
 	}
 	n.alone, err = clusterkit.PlanRecovery(n.controlDir)
 	if err != nil {
 		return fmt.Errorf("cannot read a copy of its cluster map (%w): %s", err, leaveOut)
 	}
 	n.log, err = logdir.OpenStopped(n.path())
+	if loss, ok := errors.AsType[*wal.LossError](err); ok { // its own fix would give up the writes
+		return fmt.Errorf("%w: %s has lost acknowledged writes (%s): copy it again, or %s", wal.ErrCorrupt, loss.Dir, loss.Reason, leaveOut)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, leaveOut)
 	}
@@ -64,6 +66,20 @@ func (n *node) open() (err error) {
 		n.assigned[id] = state.Incarnation != 0 || p.Last.LSN > 0
 	}
 	return n.checkQuarantine()
+}
+
+func (n *node) lockDir() (err error) {
+	n.lock, err = os.Open(filepath.Join(n.dataDir, "clusterkit.lock"))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil // a copy may lack the empty file, but the directory of a running node has it
+	}
+	if err != nil {
+		return err
+	}
+	if err := unix.Flock(int(n.lock.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil {
+		return fmt.Errorf("it cannot be locked (%w): stop its node", err)
+	}
+	return nil
 }
 
 func (n *node) copyControlFiles() (err error) {

@@ -74,6 +74,7 @@ func TestANodeMayBeMissingIfTheOthersProveThatTheyHaveAllData(t *testing.T) {
 func TestWrongDirectoriesAreNamed(t *testing.T) {
 	g := extract(t, "0.1.0-stopped")
 	g.expectError("no directories")
+	g.expectError("no such file or directory: name the DataDir", filepath.Join(g.root, "node-4"))
 	g.expectError("no data of package replicated", g.root)
 	g.expectError("name each node once", g.dirs[0], g.dirs[1], g.dirs[1])
 	g.expectError("another cluster", g.dirs[0], g.dirs[1], extract(t, "0.1.0-killed").dirs[2])
@@ -83,6 +84,17 @@ func TestWrongDirectoriesAreNamed(t *testing.T) {
 	defer lock.Close()
 	must(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
 	g.expectError("stop its node", g.dirs...)
+}
+
+func TestACopyNeedsAllButTheLockFile(t *testing.T) {
+	g := extract(t, "0.6.0-stopped")
+	for _, file := range g.files("*/clusterkit.lock") {
+		must(t, os.Remove(file))
+	}
+	g.expectRead(g.dirs...)
+
+	must(t, os.RemoveAll(filepath.Join(g.dirs[0], "raft")))
+	g.expectError("needs the whole DataDir", g.dirs...)
 }
 
 func TestCorruptSnapshotsAreNeverUsed(t *testing.T) {
@@ -125,6 +137,9 @@ func TestALogThatLacksWritesIsRejected(t *testing.T) {
 			g := extract(t, "0.6.0-killed")
 			corrupt(g, g.files("node-2/replicated/log/*.wal"))
 			g.expectError("wal: corrupt", g.dirs...)
+			if _, err := readAll(g.dirs...); strings.Contains(fmt.Sprint(err), "accept-loss") {
+				t.Errorf("the error advises to give up writes that the other nodes have: %v", err)
+			}
 			g.expectRead(g.dirs[0], g.dirs[2])
 		})
 	}
