@@ -97,6 +97,8 @@ test-modules: $(LINTER) ## test and lint the nested modules: browser, PostgreSQL
 
 PORTABLE = $(GO) run ./internal/testkit/portable
 OVERLAY = $(CURDIR)/bin/portable/overlay.json
+# The tests that need Linux must be skipped here. test-rest runs them.
+test-portable: export CLUSTERKIT_NO_SKIPS =
 test-portable: ## the code for other systems than Linux, such as macOS
 	@$(PORTABLE) typecheck darwin/arm64 ./...
 	@affected=$$($(PORTABLE) overlay "$(OVERLAY)") && \
