@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
@@ -176,6 +177,7 @@ func TestClientFollowsItsProxyToAnotherCluster(t *testing.T) {
 }
 
 func TestClientOutlivesItsEndpoints(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 2}}
 		first := testworld.StartCluster(t, config, testworld.WithToken(identity.NewToken()))[0]

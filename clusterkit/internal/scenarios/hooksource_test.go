@@ -15,9 +15,11 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 func TestAGoroutineThatLostItsLabelHoldsUpTheCopy(t *testing.T) {
+	short.Skip(t)
 	inSpan := func(f func()) {
 		pprof.Do(context.Background(), pprof.Labels("span", "17"), func(context.Context) { f() })
 	}

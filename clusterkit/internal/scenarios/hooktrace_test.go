@@ -18,10 +18,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // The program uses both readers of the trace, so nothing shows whether the orphan is the copy.
 func TestAReplicaWithAGoroutineOfUnknownOriginWaitsForAnAcknowledgement(t *testing.T) {
+	short.Skip(t)
 	recorder := trace.NewFlightRecorder(trace.FlightRecorderConfig{})
 	if err := errors.Join(recorder.Start(), trace.Start(io.Discard)); err != nil {
 		t.Fatal(err)
