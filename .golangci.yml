@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [compat, bench]
+  build-tags: [compat, bench, planted, convict]
 
 linters:
   default: none

@@ -46,7 +46,7 @@ clean: ## remove bin/
 
 # Test it. CONTRIBUTING.md says which target suits which change.
 
-.PHONY: test test-rest test-all test-race test-race-all test-modules test-portable compat lint vet
+.PHONY: test test-rest test-all test-race test-race-all test-modules test-portable compat lint tidy
 test: ## short tests of the library, the engine and the store
 	$(GO) test -short -vet=off $(LAYERS) -count=1
 
@@ -63,12 +63,14 @@ test-race: ## short tests of whole clusters, with the race detector
 
 # go.mod names the oldest Go, and this is the newest. Go downloads it through the module proxy.
 NEWEST_GO = go1.27.3
+# All packages take more than an hour. PART=0, 1, 2 or 3 chooses a quarter of them.
+part = $(if $(PART),$(shell $(GO) list $(1) | awk 'NR % 4 == $(PART)'),$(1))
 test-race-all: export GOTOOLCHAIN = $(NEWEST_GO)
 test-race-all: ## all packages, with the race detector and the newest Go
 	@# The programs come first, or go test and the first test would both compile them.
 	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
-	@$(RACE) $(TEST) $(LAYERS) $(SUITE_FLAGS)
-	@$(RACE) $(TEST) -short $(REST) $(SUITE_FLAGS)
+	@$(RACE) $(TEST) $(call part,$(LAYERS)) $(SUITE_FLAGS)
+	@$(RACE) $(TEST) -short $(call part,$(REST)) $(SUITE_FLAGS)
 
 LINTER_VERSION = v2.15.0
 LINTER = bin/golangci-lint-$(LINTER_VERSION)
@@ -107,10 +109,9 @@ test-portable: ## the code for other systems than Linux, such as macOS
 compat: ## upgrades from the last release, node by node
 	@$(TEST) -tags compat ./test/e2e -run '^TestCompat' $(SUITE_FLAGS)
 
-vet: ## format, tidy and vet, also of older code and tagged tests
+tidy: ## check the format of all code, and each go.mod
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
 	for module in . $(TOOL_MODULES) $(OTHER_MODULES); do $(GO) mod tidy -C $$module -diff || exit 1; done
-	$(GO) vet -tags compat,planted,convict,bench ./...
 
 # Search for faults, for longer than CI does. test/README.md describes the suites.
 
