@@ -93,7 +93,17 @@ func checkPlacement(before, now *clusterkit.Map) error {
 
 // wasRenumbered reports whether a branch has given a replica a new incarnation, which keeps its data.
 func wasRenumbered(p *clusterkit.Partition, was clusterkit.Member) bool {
-	return slices.ContainsFunc(p.Branches, func(b clusterkit.Branch) bool {
-		return p.IsMember(clusterkit.Member{Node: was.Node, Store: was.Store, Incarnation: b.Version})
-	})
+	now, ok := p.MemberOf(was.Node)
+	if !ok || now.Store != was.Store {
+		return false
+	}
+	var previous uint64
+	for _, b := range p.Branches {
+		// A merged branch has only the version of the last one that it stands for.
+		if now.Incarnation == b.Version || b.Merged && previous < now.Incarnation && now.Incarnation < b.Version {
+			return true
+		}
+		previous = b.Version
+	}
+	return false
 }
