@@ -67,7 +67,7 @@ func edited(r mutation.Rule) string {
 
 // failure matches the line that TestSchedules prints for the first failed
 // schedule.
-var failure = regexp.MustCompile(`seed (\d+): (.+), at .+: .+`)
+var failure = regexp.MustCompile(`seed (\d+): (.+?), at .+: .+`)
 
 // convict runs TestSchedules with the rule broken, and returns its row of the
 // table.
