@@ -63,8 +63,8 @@ test-race: ## short tests of whole clusters, with the race detector
 
 # go.mod names the oldest Go, and this is the newest. Go downloads it through the module proxy.
 NEWEST_GO = go1.27.3
-# All packages take more than an hour. PART=0, 1, 2 or 3 chooses a quarter of them.
-part = $(if $(PART),$(shell $(GO) list $(1) | awk 'NR % 4 == $(PART)'),$(1))
+# All packages take about an hour. PART, from 0 to 5, chooses a sixth of them.
+part = $(if $(PART),$(shell $(GO) list $(1) | awk 'NR % 6 == $(PART)'),$(1))
 test-race-all: export GOTOOLCHAIN = $(NEWEST_GO)
 test-race-all: ## all packages, with the race detector and the newest Go
 	@# The programs come first, or go test and the first test would both compile them.
