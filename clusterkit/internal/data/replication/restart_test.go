@@ -153,7 +153,12 @@ func TestTheHandoverOfALastReplicaIgnoresTheThrottle(t *testing.T) {
 		value := strings.Repeat("x", 1<<20)
 		w.must(w.put("node-1", "key", value))
 		w.slowCopies()
+		began := time.Now()
 		w.stopInTime(w.WaitPrimary("key"))
+		// Stop waits while the copy makes progress, so only its duration shows the throttle.
+		if took := time.Since(began); took > 10*time.Second {
+			w.t.Errorf("the stop took %v of virtual time, as if the throttle applied", took)
+		}
 		w.expect(w.Nodes()[0].GetMyNodeID(), "key", value)
 	})
 }
