@@ -17,8 +17,9 @@ import (
 const (
 	// beyondSample is a number of items of which the sample of a single partition has only a part.
 	beyondSample = 3000
-	// unsampled is the number of a key that no sample has.
-	unsampled = 2000
+	// unsampled is the number of a key that no sample has. A sample has the keys that follow a witness,
+	// which can be the last key of a batch of 1,000.
+	unsampled = 2200
 )
 
 // itemsRead returns how many items all disks have yielded while f ran, and until the cluster was idle again.
@@ -240,20 +241,25 @@ func TestAnOlderStorageIsFoundAfterAPause(t *testing.T) {
 }
 
 // All witnesses fit the older storage: the later values are deleted, and it lacks the last deleted keys too.
+// The seal shows the restore only to a node that restarts.
 func TestAStorageFromBeforeSomeDeletionsBringsNoKeyBack(t *testing.T) {
-	inWorld(t, setup{sealed: true, dropsTombstones: true}, func(w *world) {
-		primary, second, _ := w.roles()
-		w.fillIdle(beyondSample)
-		older := w.disk(second).copyFile()
-		w.deleteKeys(primary, "first") // it stays a witness
-		w.deleteKeys(primary, keyOf(unsampled))
-		for i := range 40 {
-			w.deleteKeys(primary, keyOf(beyondSample+i))
-		}
-		<-time.After(idleTime)
-		w.stopDuring(second, func() { w.disk(second).replaceFile(older) })
-		w.settle()
-	})
+	for name, during := range map[string]func(*world, string, func()){"stop": (*world).stopDuring, "pause": (*world).pauseDuring} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, setup{sealed: true, dropsTombstones: true}, func(w *world) {
+				primary, second, _ := w.roles()
+				w.fillIdle(beyondSample)
+				older := w.disk(second).copyFile()
+				w.deleteKeys(primary, "first") // it stays a witness
+				w.deleteKeys(primary, keyOf(unsampled))
+				for i := range 40 {
+					w.deleteKeys(primary, keyOf(beyondSample+i))
+				}
+				<-time.After(idleTime)
+				during(w, second, func() { w.disk(second).replaceFile(older) })
+				w.settle()
+			})
+		})
+	}
 }
 
 func TestASampleFindsAPartlyRestoredStorageBeforeItJoins(t *testing.T) {
