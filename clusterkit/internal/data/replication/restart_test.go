@@ -155,7 +155,7 @@ func TestTheHandoverOfALastReplicaIgnoresTheThrottle(t *testing.T) {
 		w.slowCopies()
 		began := time.Now()
 		w.stopInTime(w.WaitPrimary("key"))
-		// Stop waits while the copy makes progress, so only its duration shows the throttle.
+		// Stop waits up to a minute for a copy, so only its duration shows the throttle.
 		if took := time.Since(began); took > 10*time.Second {
 			w.t.Errorf("the stop took %v of virtual time, as if the throttle applied", took)
 		}
