@@ -38,10 +38,10 @@ linters:
     depguard:
       rules:
         badger:
-          files: ["$all", "!**/kvstore/internal/disk/storage/**", "!**/internal/testkit/libraries/**"]
+          files: ["$all", "!**/kvstore/internal/storage/**", "!**/test/libraries/**"]
           deny:
             - pkg: github.com/dgraph-io/badger
-              desc: only kvstore/internal/disk/storage may import Badger
+              desc: only kvstore/internal/storage may import Badger
         raft:
           files: ["$all", "!**/clusterkit/**"]
           deny:
@@ -52,7 +52,7 @@ linters:
           list-mode: strict
           allow: ["$gostd"]
         flags:
-          files: ["$all", "!**/cmd/**", "!**/internal/cli/notation/**", "!**/loadtest/**", "!**/test/bench/**", "!**/examples/**", "!$test"]
+          files: ["$all", "!**/cmd/**", "!**/internal/cli/**", "!**/loadtest/**", "!**/test/bench/**", "!**/examples/**", "!$test"]
           deny:
             - pkg: flag
               desc: only programs read flags
@@ -85,7 +85,7 @@ linters:
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/control/(raftnode/(log|votegate)|lease/session)|internal/scenarios/(rereplication|hooktraps|whileprimary|forward)|clustertest/(clock|cluster|seed))|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
+      - path: ^(kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/control/(raftnode/(log|votegate)|lease/session)|internal/scenarios/(rereplication|hooktraps|whileprimary|forward)|clustertest/(clock|cluster|seed))|engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails

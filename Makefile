@@ -19,7 +19,7 @@ TEST = $(RUNTIME) $(GO) test -count=1 -vet=off
 SUITE_FLAGS = -p 3 -parallel 3 -shuffle=on -timeout 30m $(ARGS)
 
 # The README's command tests the three layers. The programs, the examples and the tools are the rest.
-LAYERS = ./clusterkit/... ./internal/engine/... ./kvstore/...
+LAYERS = ./clusterkit/... ./engine/... ./kvstore/...
 REST = $(filter-out $(shell $(GO) list $(LAYERS)),$(shell $(GO) list ./...))
 
 .PHONY: help
@@ -57,7 +57,7 @@ test-all: ## all tests, short and long
 	@$(TEST) ./... -skip '^TestCampaigns$$' $(SUITE_FLAGS)
 
 # The tests of these packages run whole clusters in one process, so they reach most of the code.
-CLUSTERS = ./clusterkit/internal/scenarios ./kvstore ./test/virtual
+CLUSTERS = ./clusterkit/internal/test/clusters ./kvstore ./test/virtual
 test-race: ## short tests of whole clusters, with the race detector
 	@$(RACE) $(TEST) -short $(CLUSTERS) $(SUITE_FLAGS)
 
@@ -89,22 +89,22 @@ lint: $(LINTER) ## run the linters on the code that is new since 0.1.0
 
 # These are modules of their own, so that importers do not download what they need. Those in tools.work
 # share the compiled packages of the main module. The libraries of the others may need newer dependencies.
-TOOL_MODULES = ./clusterkit/internal/hooks/gotrace/reference ./test/browser
-OTHER_MODULES = ./examples/postgres ./internal/testkit/libraries
+TOOL_MODULES = ./clusterkit/internal/spawned/reference ./test/browser
+OTHER_MODULES = ./examples/postgres ./test/libraries
 WORK = GOWORK="$(CURDIR)/tools.work"
 test-modules: $(LINTER) ## test and lint the nested modules: browser, PostgreSQL
 	@$(WORK) $(TEST) $(TOOL_MODULES) $(SUITE_FLAGS)
 	@$(WORK) $(LINT) $(TOOL_MODULES)
 	@for module in $(OTHER_MODULES); do (cd $$module && $(RACE) $(TEST) ./... $(SUITE_FLAGS) && $(RACE) $(LINT)) || exit 1; done
 
-PORTABLE = $(GO) run ./internal/testkit/portable
+PORTABLE = $(GO) run ./test/portable
 OVERLAY = $(CURDIR)/bin/portable/overlay.json
 # The tests that need Linux must be skipped here. test-rest runs them.
 test-portable: export CLUSTERKIT_NO_SKIPS =
 test-portable: ## the code for other systems than Linux, such as macOS
 	@$(PORTABLE) typecheck darwin/arm64 ./...
 	@affected=$$($(PORTABLE) overlay "$(OVERLAY)") && \
-		GOFLAGS="$(GOFLAGS) '-overlay=$(OVERLAY)'" $(TEST) -short $$affected ./kvstore/internal/scenarios ./test/e2e $(SUITE_FLAGS)
+		GOFLAGS="$(GOFLAGS) '-overlay=$(OVERLAY)'" $(TEST) -short $$affected ./kvstore/internal/test/scenarios ./test/e2e $(SUITE_FLAGS)
 
 compat: ## upgrades from the last release, node by node
 	@$(TEST) -tags compat ./test/e2e -run '^TestCompat' $(SUITE_FLAGS)
@@ -120,25 +120,25 @@ chosen = $(or $($(1).$(or $(SUITE),$(2))),$(error SUITE is "$(SUITE)": use one o
 SEARCH = $(TEST) -p 1 -timeout 0
 
 campaigns.cluster = $(SEARCH) ./test/virtual -run '^TestCampaigns$$' -seeds $(or $(SEEDS),5000) -seed $(SEED)
-campaigns.sim = $(SEARCH) ./clusterkit/internal/control/sim ./kvstore/internal/sim -v -run '^TestSchedules' -seeds $(or $(SEEDS),100000) -seed $(SEED)
-campaigns.copier = $(SEARCH) ./clusterkit/internal/data/copier -run TestCopiesSurviveRandomFaults -seeds $(or $(SEEDS),500) -seed $(SEED)
-campaigns.db = $(SEARCH) ./clusterkit/internal/data/replication -run TestADBSurvivesRandomFaults -seeds $(or $(SEEDS),500) -seed $(SEED)
-campaigns.combinations = $(SEARCH) ./kvstore/internal/conformance -v -run TestCombinationsAgainstRedis -programs $(or $(SEEDS),100000) -seed $(SEED)
+campaigns.sim = $(SEARCH) ./clusterkit/internal/test/controlsim ./kvstore/internal/test/sim -v -run '^TestSchedules' -seeds $(or $(SEEDS),100000) -seed $(SEED)
+campaigns.copier = $(SEARCH) ./db/copier -run TestCopiesSurviveRandomFaults -seeds $(or $(SEEDS),500) -seed $(SEED)
+campaigns.db = $(SEARCH) ./db -run TestADBSurvivesRandomFaults -seeds $(or $(SEEDS),500) -seed $(SEED)
+campaigns.combinations = $(SEARCH) ./kvstore/internal/test/conformance -v -run TestCombinationsAgainstRedis -programs $(or $(SEEDS),100000) -seed $(SEED)
 campaigns.documented = $(RACE) $(SEARCH) ./clusterkit/clustertest -v -run '^TestDocumentedStore' -count $(or $(SEEDS),10)
 campaigns.backlogs = $(SEARCH) ./test/backlogs -v -all -times 10
 campaigns.soak = $(SEARCH) ./test/e2e -v -run 'TestPrimaryKilled|TestNoFalseFailover' -kills 20 -busy 10m
-campaigns.upgrade = $(MAKE) build && $(GO) run ./internal/testkit/release/buildnode $(or $(RELEASE),last) bin/kvnode-baseline && \
+campaigns.upgrade = $(MAKE) build && $(GO) run ./test/kit/release/buildnode $(or $(RELEASE),last) bin/kvnode-baseline && \
 	bin/loadtest faults --upgrade-from bin/kvnode-baseline --seed $(SEED) --faults kill,pause,partition,wipe,membership
 campaigns.redis = test/redis_suites.sh
 
 define planted.sim
-$(SEARCH) -tags planted ./clusterkit/internal/control/sim -run TestPlanted
-$(SEARCH) -tags planted ./clusterkit/internal/data/replication -v -run TestPlanted
-$(SEARCH) -tags planted ./kvstore/internal/sim -run TestPlanted -table PLANTED.md
+$(SEARCH) -tags planted ./clusterkit/internal/test/controlsim -run TestPlanted
+$(SEARCH) -tags planted ./db -v -run TestPlanted
+$(SEARCH) -tags planted ./kvstore/internal/test/sim -run TestPlanted -table PLANTED.md
 endef
 planted.virtual = $(SEARCH) -tags convict ./test/virtual -v -run TestCampaignsConvict -table CONVICTED.md
 define planted.processes
-$(SEARCH) ./internal/measure/check -v -run TestWrongStores
+$(SEARCH) ./test/measure/check -v -run TestWrongStores
 $(SEARCH) -tags convict ./test/convict -v -run TestConvict -table CONVICTED.md
 endef
 

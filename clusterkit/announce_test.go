@@ -10,15 +10,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
 )
 
 // TestAnnouncementsAreChecked sends announcements to a node over HTTP.
@@ -34,18 +33,18 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 		cluster := ck.Map().ClusterUUID
 		for _, tt := range []struct {
 			name   string
-			req    admission.AnnounceRequest
+			req    joining.AnnounceRequest
 			status int
 			answer string
 		}{
-			{"of this cluster", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, `"n9/s9"`},
-			{"with what is in the map", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, other.node.ServerID()},
-			{"with itself", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, ck.node.ServerID()},
-			{"of another cluster", admission.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
-			{"for its log", admission.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, "DataDir belongs to cluster theirs, but JoinAddr points to cluster " + cluster},
-			{"of no cluster", admission.AnnounceRequest{From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
-			{"without an address", admission.AnnounceRequest{ClusterUUID: cluster, From: announced("n8/s8", 0, 1, "")}, http.StatusBadRequest, `"bad_request"`},
-			{"told again, from before", admission.AnnounceRequest{ClusterUUID: cluster, From: old}, http.StatusOK, now},
+			{"of this cluster", joining.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, `"n9/s9"`},
+			{"with what is in the map", joining.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, other.node.ServerID()},
+			{"with itself", joining.AnnounceRequest{ClusterUUID: cluster, From: announced("n9/s9", 0, 1, "n9:1")}, http.StatusOK, ck.node.ServerID()},
+			{"of another cluster", joining.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
+			{"for its log", joining.AnnounceRequest{ClusterUUID: "theirs", From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, "DataDir belongs to cluster theirs, but JoinAddr points to cluster " + cluster},
+			{"of no cluster", joining.AnnounceRequest{From: announced("n8/s8", 0, 1, "n8:1")}, http.StatusConflict, `"another_cluster"`},
+			{"without an address", joining.AnnounceRequest{ClusterUUID: cluster, From: announced("n8/s8", 0, 1, "")}, http.StatusBadRequest, `"bad_request"`},
+			{"told again, from before", joining.AnnounceRequest{ClusterUUID: cluster, From: old}, http.StatusOK, now},
 		} {
 			w := httptest.NewRecorder()
 			ck.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, httpapi.PathAnnounceHTTP, strings.NewReader(string(statetest.JSON(tt.req)))))
@@ -71,15 +70,15 @@ func TestAnnouncementsAreChecked(t *testing.T) {
 // lost everything but its identity.
 func TestRemovedNodeIsNotLetInAgain(t *testing.T) {
 	m := statetest.Apply(t, statetest.Lose(statetest.ThreeNodes(t), t, "n3"), state.Remove{Node: "n3"})
-	if err := (admission.JoinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "s3", RaftAddr: "n3:1"}).Refusal(m); !errors.Is(err, ErrJoinRefused) || !strings.Contains(err.Error(), "was removed") {
+	if err := (joining.JoinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "s3", RaftAddr: "n3:1"}).Refusal(m); !errors.Is(err, ErrJoinRefused) || !strings.Contains(err.Error(), "was removed") {
 		t.Errorf("got %v", err)
 	}
-	if err := (admission.JoinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "new", RaftAddr: "n3:1"}).Refusal(m); err != nil {
+	if err := (joining.JoinRequest{Protocol: protocol.Latest, NodeID: "n3", Store: "new", RaftAddr: "n3:1"}).Refusal(m); err != nil {
 		t.Errorf("with an empty directory: %v", err)
 	}
 }
 
 // announced returns the announcement of a server.
-func announced(server string, incarnation, starts uint64, addr string) addresses.Announcement {
-	return addresses.Announcement{Server: server, Incarnation: incarnation, Starts: starts, RaftAddr: addr}
+func announced(server string, incarnation, starts uint64, addr string) raftnode.Announcement {
+	return raftnode.Announcement{Server: server, Incarnation: incarnation, Starts: starts, RaftAddr: addr}
 }

@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/status"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 )
 
 // apiNode is a node as the HTTP handlers see it. They are in another package, and also need some
@@ -18,10 +17,10 @@ type apiNode struct{ *ClusterKit }
 
 // These methods complete [httpapi.Node].
 
-func (n apiNode) Nameplate() httpapi.Nameplate  { return n.dialer.Nameplate() }
-func (n apiNode) LeaderNode() (id, addr string) { return n.node.Leader() }
-func (n apiNode) OwnCopies() []status.CopyStats { return n.data.OwnCopies() }
-func (n apiNode) HasCopier() bool               { return n.data.HasStorage() }
+func (n apiNode) Nameplate() httpapi.Nameplate   { return n.dialer.Nameplate() }
+func (n apiNode) LeaderNode() (id, addr string)  { return n.node.Leader() }
+func (n apiNode) OwnCopies() []httpapi.CopyStats { return n.data.OwnCopies() }
+func (n apiNode) HasCopier() bool                { return n.data.HasStorage() }
 
 // These methods complete [httpapi.Checks].
 
@@ -91,10 +90,10 @@ type apiGate struct {
 	membership *membership.Membership
 }
 
-func (g apiGate) AdmitAnywhere(ctx context.Context, req admission.JoinRequest) (admission.JoinResponse, error) {
+func (g apiGate) AdmitAnywhere(ctx context.Context, req joining.JoinRequest) (joining.JoinResponse, error) {
 	return g.membership.Admit(ctx, req)
 }
 
-func (g apiGate) HandleAnnouncement(ctx context.Context, req admission.AnnounceRequest) (admission.AnnounceResponse, error) {
+func (g apiGate) HandleAnnouncement(ctx context.Context, req joining.AnnounceRequest) (joining.AnnounceResponse, error) {
 	return g.membership.HandleAnnouncement(ctx, req)
 }

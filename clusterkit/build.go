@@ -5,38 +5,36 @@ import (
 	"context"
 	"net"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/controller"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/handover"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/health"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lifecycle"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/local"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/proposal"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/controller"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/health"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/primary"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
-	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // build creates the parts of the node, each after those that it needs. Nothing runs yet.
 func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	secret := companion.NewSecret()
-	ck := &ClusterKit{opts: opts, returning: dir.Identity().ClusterUUID != "", life: lifecycle.New()}
+	ck := &ClusterKit{opts: opts, returning: dir.Identity().ClusterUUID != "", life: local.NewLifecycle()}
 	var keyring *identity.Keyring
 	if opts.Token != "" {
 		var err error
@@ -63,7 +61,7 @@ func (ck *ClusterKit) buildNode(dir *datadir.Dir, process string) {
 		ID: opts.NodeID, StoreID: opts.storeOn(dir), Process: process,
 		DataDir: opts.DataDir, Dir: dir, Clock: opts.Clock, Log: log, Life: ck.life,
 		State:       machine,
-		AddressBook: &addresses.Book{State: machine}, Addresses: addresses.NewFile(opts.DataDir, log),
+		AddressBook: &raftnode.AddressBook{State: machine}, Addresses: raftnode.NewAddressFile(opts.DataDir, log),
 	}
 	ck.node.Watchers = state.NewWatchers(ck.node.Map)
 	_, raftPort, _ := net.SplitHostPort(opts.RaftAddr)
@@ -96,7 +94,7 @@ func (ck *ClusterKit) buildTransport(keyring *identity.Keyring) {
 	ck.ports = &transport.Ports{Node: ck.node, Dialer: ck.dialer}
 	ck.gate = &transport.Gate{
 		Keyring: keyring, Map: ck.node.Map, Hosts: hostport.Names(opts.hosts()).With(opts.joinAddrs...), Origins: opts.origins,
-		Loopback: addresses.IsLoopback(opts.HTTPAddr), ExternalHTTP: opts.ExternalHTTP, Insecure: opts.Insecure,
+		Loopback: raftnode.IsLoopback(opts.HTTPAddr), ExternalHTTP: opts.ExternalHTTP, Insecure: opts.Insecure,
 	}
 	ck.forwarder = transport.NewForwarder(ck.dialer)
 	ck.peers = peer.NewClient(ck.dialer.DialContext, ck.node.ClusterUUID)
@@ -151,8 +149,8 @@ func (ck *ClusterKit) buildHooks() {
 	}
 	node.Session.Confirm = ck.hooks.ConfirmedVersion
 	ck.events = &eventFeeds{joined: node.Joined, log: node.Log}
-	ck.jobs = primary.NewTasks(node.Log)
-	ck.terms = primary.NewTasks(node.Log)
+	ck.jobs = handover.NewTasks(node.Log)
+	ck.terms = handover.NewTasks(node.Log)
 }
 
 func (ck *ClusterKit) buildData() {

@@ -8,29 +8,27 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/controller"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/handover"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/health"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lifecycle"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/local"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/proposal"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/controller"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/health"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/primary"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
-	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/inflight"
-	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // ClusterKit is one node of a cluster. Its methods may be called concurrently.
@@ -41,7 +39,7 @@ type ClusterKit struct {
 	returning bool
 	// node is what all parts share, and life is its Life.
 	node *local.Node
-	life *lifecycle.Lifecycle
+	life *local.Lifecycle
 
 	// The connections.
 	dialer    *transport.Dialer
@@ -49,7 +47,7 @@ type ClusterKit struct {
 	gate      *transport.Gate
 	forwarder *transport.Forwarder
 	// requests has the running requests of the application's routes and endpoints.
-	requests inflight.Requests
+	requests wait.Requests
 	// peers holds the connections of endpoints.
 	peers *peer.Client
 	// certificates is nil unless clients see a certificate of Options.GetCertificate.
@@ -69,7 +67,7 @@ type ClusterKit struct {
 	fence hooks.Fence
 	// jobs runs the functions of WhilePrimary, and terms the primaries of a DB. A job ends first, so it can
 	// still write.
-	jobs, terms *primary.Tasks
+	jobs, terms *handover.Tasks
 	events      *eventFeeds
 	data        *data.Data
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 // Item is one entry of a partition, such as a row, a key with its value, or a file.

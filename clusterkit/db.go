@@ -3,8 +3,8 @@ package clusterkit
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
+	"github.com/skshohagmiah/clusterkit/db"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
 )
 
 // DB turns the local databases of all nodes into one sharded, replicated store. Its operations work
@@ -21,7 +21,7 @@ import (
 // When the context ends, the call returns. A write that has begun continues without it.
 type DB struct {
 	ck    *ClusterKit
-	inner *replication.DB
+	inner *db.DB
 }
 
 // NewDB lets the library write, read and move the data of the application. It includes

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 )
 
 // maxEndpointBytes limits the encoded request of an [Endpoint], and its response.

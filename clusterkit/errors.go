@@ -1,6 +1,6 @@
 package clusterkit
 
-import "github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+import "github.com/skshohagmiah/clusterkit/internal/fault"
 
 // Errors of [NewClusterKit] and [ClusterKit.Start], and of [ClusterKit.Err] when the
 // cluster has refused this node.

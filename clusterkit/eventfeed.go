@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // OnEvent adds a handler for changes in the cluster: nodes that join, leave and return,

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // PartitionChange describes a copy of a partition that a hook has to make.

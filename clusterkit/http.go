@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/replay"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
-	"github.com/skshohagmiah/clusterkit/internal/base/mount"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 )
 
 // Handler returns the HTTP API of this node. GET /openapi.json describes it. The
@@ -59,9 +58,9 @@ func (ck *ClusterKit) HandleFunc(pattern string, handler func(w http.ResponseWri
 			return
 		}
 		if !ck.opts.ExternalHTTP {
-			r = mount.WithoutPrefix(r)
+			r = httpkit.WithoutPrefix(r)
 		}
-		ck.requests.Serve(w, replay.Record(r), handler)
+		ck.requests.Serve(w, transport.RecordBody(r), handler)
 	})
 }
 

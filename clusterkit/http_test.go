@@ -10,10 +10,10 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/apitest"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // TestHandlerBeforeTheCluster sends requests to a node that was not started.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
 )
 
 // TestRemovedBeforeItRegisteredAsksAgain restarts a node that was removed
@@ -53,7 +53,7 @@ func TestRemovedBeforeItRegisteredAsksAgain(t *testing.T) {
 func TestJoiningAgainChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ck := startReady(t, aloneOptions(t))
-		req := admission.JoinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "s2", RaftAddr: "node-2:9001", HTTPAddr: "node-2:8080"}
+		req := joining.JoinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "s2", RaftAddr: "node-2:9001", HTTPAddr: "node-2:8080"}
 		var index uint64
 		for range 2 {
 			if _, err := ck.membership.Admit(t.Context(), req); err != nil {

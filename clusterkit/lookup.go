@@ -3,7 +3,7 @@ package clusterkit
 import (
 	"unsafe"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 

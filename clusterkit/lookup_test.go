@@ -8,13 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/handover"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lifecycle"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/local"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // TestIsPrimaryJudgesOneMapByOneLease repeatedly ends the session and the role of a
@@ -163,6 +162,6 @@ func BenchmarkHoldsLease(b *testing.B) {
 
 // kitOf returns the node n1, with only the parts that a lookup needs.
 func kitOf(machine *state.Machine, session *lease.Client) *ClusterKit {
-	node := &local.Node{ID: "n1", StoreID: "s1", State: machine, Session: session, Life: lifecycle.New()}
+	node := &local.Node{ID: "n1", StoreID: "s1", State: machine, Session: session, Life: local.NewLifecycle()}
 	return &ClusterKit{opts: settings{Options: Options{NodeID: "n1"}}, node: node, life: node.Life, handover: &handover.Handover{}}
 }

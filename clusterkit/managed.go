@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
 )
 
 // This file has the methods for an application with Options.ManagedReplication.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/proposal"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 // Drain moves the copies of a node to other nodes, and assigns it no new ones. It

@@ -11,10 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics/metricstest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
 )
 
 func TestMetricsAreWellNamed(t *testing.T) {
@@ -66,7 +65,7 @@ func TestLabelsAreBounded(t *testing.T) {
 		known[path] = true
 	}
 	found := 0
-	for name := range metricstest.Samples(t, ck.opts.Gatherer) {
+	for name := range apitest.MetricSamples(t, ck.opts.Gatherer) {
 		if !strings.HasPrefix(name, "clusterkit_http_requests_total") {
 			continue
 		}
@@ -103,7 +102,7 @@ func TestPollsAreNotSlow(t *testing.T) {
 	ck.node.State.Set(statetest.NewMap(4, 2))
 	serve(t, ck, httptest.NewRequest(http.MethodGet, "/partitions?version=9&wait=5ms", nil))
 	serve(t, ck, httptest.NewRequest(http.MethodGet, "/partitions", nil))
-	got := metricstest.Samples(t, ck.opts.Gatherer)
+	got := apitest.MetricSamples(t, ck.opts.Gatherer)
 	if got["clusterkit_http_request_duration_seconds{route=/partitions}"] != 1 {
 		t.Errorf("%v", got)
 	}

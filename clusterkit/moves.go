@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi/apitest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/apitest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // The tests inside this package cannot import clustertest. They are about single nodes, or about

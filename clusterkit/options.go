@@ -14,18 +14,16 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/machine"
-	"github.com/skshohagmiah/clusterkit/internal/base/origins"
-	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
 )
 
 // Options configure one node. NodeID, HTTPAddr, RaftAddr and DataDir are required.
@@ -232,7 +230,7 @@ type settings struct {
 	Options
 	joinAddrs []string
 	hostNames hostport.Names
-	origins   *origins.Trusted
+	origins   *httpkit.TrustedOrigins
 	// advertiseHTTP and advertiseRaft are the hosts at which other nodes reach this
 	// one.
 	advertiseHTTP, advertiseRaft string
@@ -293,7 +291,7 @@ func (o Options) resolve() (settings, error) {
 	}
 	s.hostNames, s.HostNames = names, names.String()
 	s.TrustedOrigins = slices.Clone(o.TrustedOrigins)
-	if s.origins, err = origins.Parse(o.TrustedOrigins); err != nil {
+	if s.origins, err = httpkit.ParseOrigins(o.TrustedOrigins); err != nil {
 		return s, fault.Option("TrustedOrigins", "%v", err)
 	}
 	if o.ManagedReplication && o.ExplicitAcknowledge {
@@ -317,7 +315,7 @@ func (o Options) resolve() (settings, error) {
 		return s, fault.Option("Companion", "this program cannot run as a companion: call clusterkit.RunCompanion in the first line of main")
 	}
 	if s.Network == nil {
-		s.Network = tcp.Network{}
+		s.Network = machine.TCP{}
 	}
 	if s.Clock == nil {
 		s.Clock = lease.SystemClock{}
@@ -344,10 +342,10 @@ func (s *settings) resolveAddresses() error {
 	s.RaftAddr = net.JoinHostPort(raftHost, raftPort)
 	s.HTTPAddr = net.JoinHostPort(httpHost, httpPort)
 	if !s.Insecure && s.Token == "" && s.Network == nil {
-		if !addresses.IsLoopback(s.RaftAddr) {
+		if !raftnode.IsLoopback(s.RaftAddr) {
 			return errNotLoopback("RaftAddr", s.RaftAddr)
 		}
-		if !s.ExternalHTTP && !addresses.IsLoopback(s.HTTPAddr) {
+		if !s.ExternalHTTP && !raftnode.IsLoopback(s.HTTPAddr) {
 			return errNotLoopback("HTTPAddr", s.HTTPAddr)
 		}
 	}

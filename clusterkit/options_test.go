@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/admission"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 )
 
 func TestAddresses(t *testing.T) {
@@ -165,7 +165,7 @@ func TestDataDirErrors(t *testing.T) {
 		{"no purpose", ErrNoCluster, "JoinAddr", func(_ *testing.T, o *Options) { o.Bootstrap = false }},
 		{"another cluster name", ErrOptions, "Config.ClusterName", func(t *testing.T, o *Options) {
 			ck := create(t, o.DataDir)
-			if err := ck.membership.Adopt(admission.JoinResponse{ClusterUUID: "c", Config: Config{ClusterName: "mine", PartitionCount: 16}}); err != nil {
+			if err := ck.membership.Adopt(joining.JoinResponse{ClusterUUID: "c", Config: Config{ClusterName: "mine", PartitionCount: 16}}); err != nil {
 				t.Fatal(err)
 			}
 			_ = ck.Stop()

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
 )
 
 // The report of a recovery has two types: the public one, and that of package offline.

@@ -3,7 +3,7 @@ package clusterkit
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
 )
 
 // Version orders the writes of one partition. A write that begins after another one has ended

@@ -4,8 +4,8 @@ import (
 	"context"
 	"iter"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
+	"github.com/skshohagmiah/clusterkit/db"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
 )
 
 // Range selects the keys of [DB.Scan]. A key must meet all fields that are not empty, so the zero
@@ -41,9 +41,9 @@ type Range struct {
 //
 // The loop may take any time, stop early, change the values, and call the DB. Each loop over the
 // sequence is a new scan. A scan buffers up to 16 MiB, plus one larger item and one key per partition.
-func (db *DB) Scan(ctx context.Context, keys Range) iter.Seq2[Item, error] {
+func (d *DB) Scan(ctx context.Context, keys Range) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
-		err := db.inner.Scan(ctx, replication.Range(keys), func(item appdata.Item) bool { return yield(publicItem(item), nil) })
+		err := d.inner.Scan(ctx, db.Range(keys), func(item appdata.Item) bool { return yield(publicItem(item), nil) })
 		if err != nil {
 			yield(Item{}, err)
 		}

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 // FromNode reports whether another node has sent a request to the HTTP port of this one.

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/links"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/primary"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 )
 
 const (
@@ -200,7 +200,7 @@ func (ck *ClusterKit) startGoroutines(notify <-chan bool) {
 	if ck.opts.Companion {
 		life.Go(ck.companion.Run)
 	}
-	for _, tasks := range []*primary.Tasks{ck.terms, ck.jobs} {
+	for _, tasks := range []*handover.Tasks{ck.terms, ck.jobs} {
 		if tasks.Seal() {
 			life.Go(func() { tasks.Run(node, ck.IsPrimary) })
 		}

@@ -7,10 +7,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/advice"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/health"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 )
 
 // Warnings returns the problems of [Options.GetCertificate], each with its fix. Once the node has
@@ -43,11 +43,11 @@ func (ck *ClusterKit) layoutWarnings() []string {
 		return nil
 	}
 	return slices.Concat(
-		advice.Votes(m, voters.NodeIDs(m, ck.node.AddressBook.Servers())),
-		advice.Copies(m),
-		advice.Partitions(m),
-		advice.Space(m),
-		advice.Pause(m),
+		health.AdviseOnVotes(m, voters.NodeIDs(m, ck.node.AddressBook.Servers())),
+		health.AdviseOnCopies(m),
+		health.AdviseOnPartitions(m),
+		health.AdviseOnSpace(m),
+		health.AdviseOnPause(m),
 	)
 }
 

@@ -16,7 +16,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/console"
+	"github.com/skshohagmiah/clusterkit/console/webpage"
 )
 
 // Node is a node of a cluster: a *clusterkit.ClusterKit.
@@ -35,5 +35,5 @@ func Register(node Node, path string) {
 	if !directory.MatchString(dir) {
 		panic(fmt.Sprintf(`console: Register: the path is %q: use one below /, like "/console/"`, path))
 	}
-	node.HandleFunc("GET "+dir, console.ForLibrary(dir).ServeHTTP)
+	node.HandleFunc("GET "+dir, webpage.ForLibrary(dir).ServeHTTP)
 }

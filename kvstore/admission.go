@@ -11,15 +11,15 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/console"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/console/webpage"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -33,7 +33,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 		case r.Header.Get(protocol.ForwardedHeader) != "":
 			rest.Fail(w, api.Errorf(api.CodeForbidden, "a forwarded request cannot use the API of the store: give the application's route another path"))
 			return
-		case path == "/livez", path == "/readyz", path == "/", strings.HasPrefix(path, console.Path):
+		case path == "/livez", path == "/readyz", path == "/", strings.HasPrefix(path, webpage.Path):
 			next.ServeHTTP(w, r)
 			return
 		case strings.HasPrefix(path, engine.Path), path == "/cluster/join", path == "/cluster/announce":

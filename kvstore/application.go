@@ -7,10 +7,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/inflight"
-	"github.com/skshohagmiah/clusterkit/internal/base/mount"
-	"github.com/skshohagmiah/clusterkit/internal/base/origins"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -34,10 +33,10 @@ type application struct {
 	used atomic.Bool
 
 	// origins may send changes to the routes.
-	origins *origins.Trusted
+	origins *httpkit.TrustedOrigins
 
 	stopping atomic.Bool
-	requests inflight.Requests
+	requests wait.Requests
 }
 
 func (a *application) handle(pattern string, handler http.HandlerFunc) {
@@ -82,7 +81,7 @@ func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
 			return
 		}
-		a.routes.ServeHTTP(w, mount.WithoutPrefix(r))
+		a.routes.ServeHTTP(w, httpkit.WithoutPrefix(r))
 	})
 }
 

@@ -14,15 +14,15 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // connectAs opens a binary connection, or returns why the node refuses it.

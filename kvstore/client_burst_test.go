@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 )
 
 func TestBurstNeedsFewConnections(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 )
 
 func must(t *testing.T, err error) {

@@ -2,7 +2,7 @@ package kvstore
 
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // errUnversioned is a bad request, because old clients would take a new error code for an unknown outcome.

@@ -3,8 +3,8 @@ package kvstore
 import (
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status"

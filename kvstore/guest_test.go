@@ -12,9 +12,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 )
 
 func TestAStoreLeavesNoMetricsBehind(t *testing.T) {

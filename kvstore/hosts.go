@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
 )
 
 // isForeign reports whether the header Host of a request may name a website, and not this cluster.

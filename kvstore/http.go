@@ -8,16 +8,15 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/console"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/console/webpage"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/binaryapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/server"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -95,12 +94,12 @@ func leaveRoom(conns *connlimit.Limit, fromNode func(*http.Request) bool, next h
 // request goes through them from the bottom to the top.
 func (n *Node) handler(conns *connlimit.Limit) http.Handler {
 	h := n.router()
-	h = httpapi.CheckVersion(n.checkUnversioned, h)
+	h = server.CheckVersion(n.checkUnversioned, h)
 	h = resetIfCut(n.routes, h)
-	h = binaryapi.Offer(h)
+	h = server.Offer(h)
 	h = n.admit(h)
-	h = httpapi.CheckCluster(n.ck, h)
-	h = httpapi.AwaitStart(n.core.Router, n.routes, h)
+	h = server.CheckCluster(n.ck, h)
+	h = server.AwaitStart(n.core.Router, n.routes, h)
 	h = n.application.before(h, n.checkApplicationHost)
 	h = leaveRoom(conns, n.ck.FromNode, h)
 	h = n.announceEnd(h)
@@ -114,7 +113,7 @@ func (n *Node) router() http.Handler {
 	peers := r.NewRoute().Subrouter()
 	peers.Use(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			next.ServeHTTP(w, body.KeepMoving(w, r, peerTimeout))
+			next.ServeHTTP(w, httpkit.KeepMoving(w, r, peerTimeout))
 		})
 	})
 	internal := http.NewServeMux()
@@ -126,11 +125,11 @@ func (n *Node) router() http.Handler {
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(binaryconn.Path, n.binary)
-	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
-	httpapi.RegisterUnknown(r)
-	page := console.ForStore()
+	server.RegisterOpenAPI(r, clusterkit.OpenAPI())
+	server.RegisterUnknown(r)
+	page := webpage.ForStore()
 	r.Path("/").Methods(http.MethodGet, http.MethodHead).Handler(page)
-	r.PathPrefix(console.Path).Methods(http.MethodGet, http.MethodHead).Handler(page)
+	r.PathPrefix(webpage.Path).Methods(http.MethodGet, http.MethodHead).Handler(page)
 	r.PathPrefix("/").Handler(announceStore(n.ck.Handler()))
 	return r
 }

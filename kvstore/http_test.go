@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

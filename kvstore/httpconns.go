@@ -5,10 +5,10 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 )
 
 // describedOperation is an operation of the store or the library in /openapi.json.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/offline"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
 // Intent is the part of an unfinished transaction in one partition. It locks keys until the home of
@@ -26,7 +26,7 @@ type Intent struct {
 // Intents returns the intents in the data directory of a stopped node, sorted by partition, and changes
 // nothing. If a recovery loses the decision of one, its transaction may be half applied.
 func Intents(dataDir string) ([]Intent, error) {
-	records, err := offline.Read(filepath.Join(dataDir, storeDir), txn.IntentSpace, txn.DecisionSpace)
+	records, err := storage.ReadStopped(filepath.Join(dataDir, storeDir), txn.IntentSpace, txn.DecisionSpace)
 	if err != nil {
 		return nil, err
 	}

@@ -33,37 +33,26 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
-	"github.com/skshohagmiah/clusterkit/internal/base/origins"
-	"github.com/skshohagmiah/clusterkit/internal/base/registration"
-	"github.com/skshohagmiah/clusterkit/internal/base/sysmon"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
-	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/protocol0"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/binaryapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/server"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/protocol0"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
-
-// RedisService is the name in [clusterkit.Node.Services] under which nodes publish their
-// address for Redis clients.
-const RedisService = resp.Service
-
-// RedisClusterService is the name for the address of [Node.ServeRedisCluster].
-const RedisClusterService = resp.ClusterService
 
 // Options configure a [Store] or a [Node]. Zero fields have defaults.
 type Options struct {
@@ -158,10 +147,9 @@ type Node struct {
 	// hostNames are those of both options.
 	hostNames *hostport.Names
 	http      *http.Server
-	binary    *binaryapi.Server
+	binary    *server.Binary
 	// peerCalls serves the connections that the waiters of other nodes share.
 	peerCalls *multiplex.Server
-	redis     *resp.Server
 	leaving   atomic.Bool
 	serving   sync.WaitGroup
 	served    chan error
@@ -170,7 +158,7 @@ type Node struct {
 	// assumeText is [Options.AssumeText].
 	assumeText bool
 	// metrics are those that the node has registered.
-	metrics *registration.Set
+	metrics *registrations
 }
 
 // Open recovers the data of a node whose ClusterKit has not been started. The ClusterKit
@@ -191,7 +179,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	if o.Registerer == nil {
 		o.Registerer = prometheus.NewRegistry()
 	}
-	metrics := registration.New(o.Registerer)
+	metrics := newRegistrations(o.Registerer)
 	o.Registerer = metrics
 	n, err := open(ctx, ck, o, metrics)
 	if err != nil {
@@ -201,7 +189,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	return n, err
 }
 
-func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *registration.Set) (*Node, error) {
+func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *registrations) (*Node, error) {
 	o = o.withDefaults(ck)
 	warnings, err := checkSetup(ck, o)
 	if err != nil {
@@ -214,7 +202,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *re
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := origins.Parse(ck.Options().TrustedOrigins)
+	trusted, err := httpkit.ParseOrigins(ck.Options().TrustedOrigins)
 	if err != nil {
 		return nil, err
 	}
@@ -271,7 +259,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		return nil, err
 	}
 	if ck.Converted() {
-		c := protocol0.Conversion{Dir: dir, StoreID: ck.Self().Store, FS: durable.OS, Logger: o.Logger}
+		c := protocol0.Conversion{Dir: dir, StoreID: ck.Self().Store, FS: durablefs.OS, Logger: o.Logger}
 		if err := c.Run(ctx); err != nil {
 			return nil, fmt.Errorf("cannot convert %q from release 0.0.1: %w", dir, err)
 		}
@@ -292,7 +280,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 			ScrubBytesPerSecond: o.ScrubBytesPerSecond,
 			CollectPerSecond:    o.CleanupKeysPerSecond,
 			RecentBytes:         budget.WriteCache(),
-			Stripes:             budget.Appliers(sysmon.Processors()),
+			Stripes:             budget.Appliers(machine.Processors()),
 			ReadAheadBytes:      budget.ReadAhead(),
 			MaxValueFiles:       int(min(connlimit.Descriptors()/descriptorsPerValueFile, math.MaxInt32)),
 			PageCacheBytes:      (limits.Usable - int64(budget.Caches())) / 2,
@@ -301,7 +289,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		OverlayBytes: budget.Overlay(),
 		QuotaBytes:   budget.Quota(),
 		Buffers:      budget.Buffers(limits),
-		Large:        budget.Large(sysmon.Processors()),
+		Large:        budget.Large(machine.Processors()),
 	})
 	if err != nil {
 		return nil, err
@@ -316,8 +304,7 @@ func (n *Node) openFeatures(o Options) error {
 	if err != nil {
 		return err
 	}
-	commands := httpapi.CommandRoutes(n.core.Router, n.features.keys, n.features.broker)
-	routes := slices.Concat(httpapi.KeyRoutes(n.core.Batches), commands, httpapi.UserRoutes(n.users))
+	routes := slices.Concat(server.KeyRoutes(n.core.Batches), server.UserRoutes(n.users))
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}
@@ -328,7 +315,7 @@ func (n *Node) openFeatures(o Options) error {
 // prepareHTTP creates the server for HTTP clients, binary connections and other nodes.
 func (n *Node) prepareHTTP() {
 	conns := connlimit.New(connlimit.PerPort())
-	n.binary = binaryapi.New(n.core, conns, n.ck.FromNode)
+	n.binary = server.NewBinary(n.core, conns, n.ck.FromNode)
 	tracked := httpConns{limit: conns, clients: n.core.Clients}
 	n.http = &http.Server{
 		Handler:           n.handler(conns),
@@ -344,38 +331,6 @@ func (n *Node) prepareHTTP() {
 	for _, f := range n.features.all {
 		n.http.RegisterOnShutdown(f.EndWaits)
 	}
-}
-
-// prepareRedis creates the server for Redis clients.
-func (n *Node) prepareRedis(o Options) {
-	redis := resp.Options{
-		Node:          n.ck.GetMyNodeID(),
-		Map:           n.ck.Map,
-		Primary:       n.core.Engine.LikelyPrimary,
-		Starting:      n.core.Router.Starting,
-		Now:           n.core.Engine.TimeOfDay,
-		Logger:        n.log,
-		Recovered:     n.core.Router.Recovered,
-		Clients:       n.core.Clients,
-		Store:         n.core.Router,
-		AdmitWrites:   n.core.Router.AdmitWrites,
-		Admission:     n.core.Router.Admission(),
-		BacklogMemory: int64(n.core.Buffers.Limit()),
-		Parts:         n.core.Batches,
-		Keyspace:      n.features.keys,
-		Replicas:      n.features.replicas,
-		Broker:        n.features.broker,
-		Blocking:      n.features.blocking,
-		Capacity:      n.features.status,
-		AllowFlush:    o.AllowFlush,
-		Advertised:    o.RedisAdvertiseAddr != "",
-		GatewayHost:   n.hostNames.First(),
-		Writes:        tracking.SourceOf(n.core, n.features.watches),
-		Authenticate:  func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) },
-		Anonymous:     n.anonymous,
-		HasUsers:      n.HasUsers,
-	}
-	n.redis = resp.New(redis)
 }
 
 // storeDir is the subdirectory of the data directory with the store.
@@ -409,34 +364,6 @@ func (n *Node) ServeHTTP(l net.Listener) {
 	l = n.ck.SecureHTTP(n.http, l)
 	n.serving.Go(func() { n.served <- n.http.Serve(l) })
 }
-
-// ServeRedis serves Redis clients on l until [Node.Close]. Unless the node is anonymous,
-// clients need TLS.
-func (n *Node) ServeRedis(l net.Listener) { n.serveRedis(resp.Port{Listener: l}) }
-
-// ServeRedisCluster is like [Node.ServeRedis], for a second port whose address the node publishes as
-// [RedisClusterService]. The cluster sends Redis Cluster clients there. They ask each node for its
-// keys, and other clients ask one node for all keys, so only the port tells them apart. Until all
-// nodes have this port, cluster clients see a single shard, whose node forwards their commands.
-func (n *Node) ServeRedisCluster(l net.Listener) { n.serveRedis(resp.Port{Listener: l, Cluster: true}) }
-
-func (n *Node) serveRedis(port resp.Port) {
-	if !n.anonymous {
-		port.Secure = func(conn net.Conn) net.Conn {
-			secured, _ := n.ck.Secure(accepted{port.Listener, conn}).Accept() // it cannot fail
-			return secured
-		}
-	}
-	n.serving.Go(func() { n.served <- n.redis.Serve(port) })
-}
-
-// accepted is a listener that has a connection ready.
-type accepted struct {
-	net.Listener
-	conn net.Conn
-}
-
-func (a accepted) Accept() (net.Conn, error) { return a.conn, nil }
 
 // Served returns a channel that receives an error when a server has ended.
 func (n *Node) Served() <-chan error { return n.served }
@@ -474,7 +401,7 @@ func (n *Node) close(ctx context.Context) error {
 	drain, cancel := n.core.Router.WithStopTimeout(drainTimeout, largeStopTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	n.serving.Go(func() { _ = n.redis.Shutdown(drain) }) // it ends either way
+	n.serving.Go(func() { _ = n.features.redis.server.Shutdown(drain) }) // it ends either way
 	n.serving.Go(func() { n.binary.Shutdown(drain) })
 	n.serving.Go(func() { n.peerCalls.Shutdown(drain) })
 	var err error

@@ -6,9 +6,9 @@ import (
 	"net"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
+	"github.com/skshohagmiah/clusterkit/internal/dnscache"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
 )
 
 // Listeners are the open ports of a [Store], for [Store.Serve].
@@ -91,8 +91,8 @@ func (p port) listen(control clusterkit.Options) (err error) {
 		return nil
 	}
 	network := control.Network
-	if network == nil || network == (tcp.Network{}) {
-		network = dnscache.Open(tcp.Network{}, control.DataDir, slog.New(slog.DiscardHandler))
+	if network == nil || network == (machine.TCP{}) {
+		network = dnscache.Open(machine.TCP{}, control.DataDir, slog.New(slog.DiscardHandler))
 	}
 	l, err := network.Listen("tcp", p.listenAddr(control))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/server"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -26,7 +26,7 @@ type document struct {
 func TestDescription(t *testing.T) {
 	routes := declaredRoutes(t).Routes()
 	r := rest.NewRouter()
-	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
+	server.RegisterOpenAPI(r, clusterkit.OpenAPI())
 
 	w := httptest.NewRecorder()
 	r.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // With MinInSync 3, a write waits for a paused replica as long as the pause lasts.

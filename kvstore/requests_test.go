@@ -11,13 +11,13 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 var anonymous identity.Login

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 func TestWatchEndsWithTheTokenOfTheCluster(t *testing.T) {

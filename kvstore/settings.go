@@ -3,8 +3,8 @@ package kvstore
 import (
 	"cmp"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
 )
 
 // settingsComponent is the name under which a debug bundle lists the options of the store.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 )
 
 func TestOpenRefusesWhatCannotWorkAndWarnsOfTheRest(t *testing.T) {

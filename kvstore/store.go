@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 

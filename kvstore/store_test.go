@@ -13,13 +13,12 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 )
 
 // onFreePorts returns the least options with which a test of New and Start can run a store.
@@ -68,7 +67,7 @@ func TestStoreWithoutOptionsWorksAlone(t *testing.T) {
 		t.Error("the store started twice")
 	}
 	for path, want := range map[string]string{"/v1/kv/greeting": "hello", "/metrics": "kvstore_partitions_served", "/": "<html"} {
-		if got := nodehttp.Get(s.ClusterKit().Self().IP, path); !strings.Contains(got, want) {
+		if got := await.Get(s.ClusterKit().Self().IP, path); !strings.Contains(got, want) {
 			t.Errorf("GET %s lacks %q: %.200s", path, want, got)
 		}
 	}

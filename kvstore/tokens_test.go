@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
+	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
 )
 
 // onAnonymousNodes runs a test on an anonymous node with a join token, and on one without. The node has

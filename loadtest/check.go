@@ -8,8 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // historyProblems describes each outcome that fails the command.
@@ -59,7 +58,7 @@ func checkCommand(v *verdict, stdout io.Writer) *cobra.Command {
 }
 
 func checkFile(stdout io.Writer, path string, o check.Options) (check.Outcome, error) {
-	ops, err := history.ReadFile(path)
+	ops, err := check.ReadHistoryFile(path)
 	if err != nil {
 		return "", &exitError{exitUsage, err}
 	}

@@ -6,21 +6,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
 func TestCheckExitCodes(t *testing.T) {
 	dir := t.TempDir()
-	write := func(name string, ops ...history.Operation) string {
+	write := func(name string, ops ...check.Operation) string {
 		path := filepath.Join(dir, name)
-		if err := history.WriteFile(path, ops); err != nil {
+		if err := check.WriteHistoryFile(path, ops); err != nil {
 			t.Fatal(err)
 		}
 		return path
 	}
-	set := history.Operation{Call: 1, Return: 2, Op: target.Op{Kind: target.Set, Key: "k", Value: []byte("a")}}
-	get := history.Operation{Client: 1, Call: 3, Return: 4, Op: target.Op{Kind: target.Get, Key: "k"}, Result: target.Result{Found: true, Value: []byte("a")}}
+	set := check.Operation{Call: 1, Return: 2, Op: target.Op{Kind: target.Set, Key: "k", Value: []byte("a")}}
+	get := check.Operation{Client: 1, Call: 3, Return: 4, Op: target.Op{Kind: target.Get, Key: "k"}, Result: target.Result{Found: true, Value: []byte("a")}}
 	stale := get
 	stale.Result = target.Result{}
 	good, bad, empty := write("good", set, get), write("bad", set, stale), write("empty")

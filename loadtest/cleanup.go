@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/cli/shell"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // abandonedWriteGrace is how long --cleanup waits after Ctrl-C. The store may still apply the writes
@@ -26,7 +26,7 @@ const abandonedWriteGrace = time.Second
 
 func cleanupCommand(v *verdict, getenv func(string) string, stderr io.Writer) *cobra.Command {
 	c := newConnection(getenv, stderr)
-	var keys load.KeyRange
+	var keys workload.KeyRange
 	cmd := &cobra.Command{
 		Use:   "cleanup",
 		Short: "Delete the keys that an earlier run left in a store",
@@ -56,7 +56,7 @@ touches no others, and is idempotent. It authenticates in the same way as "loadt
 }
 
 // deleteKeys deletes the keys of a run, and describes the outcome. Its error has the exit code.
-func (c *connection) deleteKeys(ctx context.Context, store target.Target, keys load.KeyRange) (outcome string, err error) {
+func (c *connection) deleteKeys(ctx context.Context, store target.Target, keys workload.KeyRange) (outcome string, err error) {
 	wasEmpty, err := keys.Delete(ctx, store, c.store.Timeout)
 	switch {
 	case err == nil && wasEmpty:
@@ -72,7 +72,7 @@ func (c *connection) deleteKeys(ctx context.Context, store target.Target, keys l
 
 // cleanUp deletes the keys of a run if --cleanup is set. Whenever keys may remain, it prints the
 // command that deletes them.
-func (r *loadRun) cleanUp(ctx context.Context, store target.Target, keys load.KeyRange, stdout io.Writer) error {
+func (r *loadRun) cleanUp(ctx context.Context, store target.Target, keys workload.KeyRange, stdout io.Writer) error {
 	if keys.Count == 0 {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (r *loadRun) cleanUp(ctx context.Context, store target.Target, keys load.Ke
 
 // printLeftovers names the keys of a run, and prints the command that deletes them. That command
 // finds its token as the run did, so it contains no secret.
-func (c *connection) printLeftovers(stdout io.Writer, keys load.KeyRange) {
+func (c *connection) printLeftovers(stdout io.Writer, keys workload.KeyRange) {
 	instruction := "To delete them, run:"
 	if c.store.Login != (identity.Login{}) {
 		instruction = "To delete them, run this with the same credentials:"
@@ -112,7 +112,7 @@ func (c *connection) printLeftovers(stdout io.Writer, keys load.KeyRange) {
 		words = append(words, "--timeout", c.store.Timeout.String())
 	}
 	fmt.Fprintf(stdout, "%-11s up to %d under %s. %s\n", "keys left", keys.Count, keys.Prefix(), instruction)
-	fmt.Fprintf(stdout, "%-11s %s\n", "", shell.Line(words...))
+	fmt.Fprintf(stdout, "%-11s %s\n", "", cli.ShellLine(words...))
 }
 
 // ownPath returns a path that starts this binary from the working directory.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/cli/shell"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 const (
@@ -123,7 +123,7 @@ func announce(stdout io.Writer, c *localcluster.Cluster, dir string) {
 		fmt.Fprintf(stdout, "  %s  http %s  redis %s  pid %d  (cluster clients go to %s)\n", n.ID, n.HTTPAddr, n.RESPAddr, n.PID(), n.RESPClusterAddr)
 	}
 	fmt.Fprintf(stdout, "\n  See the cluster in a browser: http://%s\n", c.Nodes()[0].HTTPAddr)
-	kvctl := shell.Quote(besideThis("kvctl"))
+	kvctl := cli.ShellQuote(besideThis("kvctl"))
 	fmt.Fprintf(stdout, "\nTry this in another terminal:\n\n  export KVCTL_ENDPOINTS=%s\n  %s cluster status\n  %s set greeting hello\n  %s get greeting\n",
 		strings.Join(c.Endpoints(), ","), kvctl, kvctl, kvctl)
 	fmt.Fprintf(stdout, "\nCluster is ready (nodes up: %[1]d of %[1]d). Console: http://%[2]s\n", len(c.Nodes()), c.Nodes()[0].HTTPAddr)

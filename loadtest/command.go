@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/version"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 )
 
 // Exit codes.
@@ -46,7 +46,7 @@ Every command except "cluster" ends with one line that says PASS or FAIL and giv
 
 Exit codes: 0 passed, 1 failed, 2 invalid usage, 4 cluster unavailable,
 6 authentication failed or permission denied, 130 interrupted.`,
-		Version:          version.String(),
+		Version:          diagnostic.Version(),
 		Args:             needsCommand,
 		Run:              func(*cobra.Command, []string) {},
 		SilenceErrors:    true,
@@ -67,7 +67,7 @@ Exit codes: 0 passed, 1 failed, 2 invalid usage, 4 cluster unavailable,
 	}
 	root.AddCommand(withVerdict...)
 	root.AddCommand(clusterCommand(getenv, stdout, stderr))
-	notation.ApplyAll(root)
+	cli.UseNotationInAll(root)
 	root.SetVersionTemplate("loadtest {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	root.SetArgs(args)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare"
 )
@@ -82,7 +82,7 @@ func compareCommand(v *verdict, stdout, stderr io.Writer) *cobra.Command {
 	f.StringVar(&o.Profiles, "profiles", "", "run each workload once more and write CPU profiles of the nodes and loadtest to this directory")
 	f.StringVar(&o.Plot, "plot", "", "also measure SET latency against throughput, and write the plot to this SVG file")
 	f.StringVar(&o.Dir, "dir", "", "directory for data and logs, on the disk to measure (default: a temporary directory)")
-	notation.Apply(f, "value-size")
+	cli.UseNotation(f, "value-size")
 	return cmd
 }
 
@@ -117,7 +117,7 @@ func (o *compareOptions) check() error {
 		}
 	}
 	for _, text := range o.keys {
-		count, err := notation.Int[int](text)
+		count, err := cli.ParseInt[int](text)
 		if err != nil || count < 1 || count > mostKeys {
 			return fmt.Errorf("--keys has %q: use whole numbers from 1 to %d, like 100000,1000000", text, mostKeys)
 		}

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/endpoint"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/connect"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
 const defaultTimeout = 10 * time.Second
@@ -46,7 +46,7 @@ func (c *connection) open(ctx context.Context) (store target.Target, err error) 
 	if o.Timeout <= 0 {
 		return nil, fmt.Errorf("timeout is %v: use more than 0", o.Timeout)
 	}
-	list, err := endpoint.Parse(c.endpoints)
+	list, err := hostport.ParseEndpoints(c.endpoints)
 	if err != nil {
 		return nil, err
 	}

@@ -8,12 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/report"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 const (
@@ -88,12 +87,12 @@ func (d *demo) play(ctx context.Context, options localcluster.Options) error {
 	}
 	d.say("stop", "all nodes stopped cleanly")
 	fmt.Fprintln(d.stdout)
-	all := report.Report{Load: result, Checks: report.ChecksOf(result, report.Limits{Failures: -1})}
+	all := workload.Report{Load: result, Checks: workload.ChecksOf(result, workload.CheckLimits{Failures: -1})}
 	if err := all.WriteText(d.stdout); err != nil {
 		return err
 	}
 	d.verdict.success = "a node was killed under load and no acknowledged write was lost; the longest write stall, including failover, was " +
-		load.FormatStall(result.Unavailable())
+		workload.FormatStall(result.Unavailable())
 	return verdictError(&all)
 }
 
@@ -128,15 +127,15 @@ func (d *demo) setAndGet(ctx context.Context) error {
 
 // loadAndKill kills and restarts a primary under load. The load continues until
 // shortly after the node is in sync again.
-func (d *demo) loadAndKill(ctx context.Context) (*load.Result, error) {
+func (d *demo) loadAndKill(ctx context.Context) (*workload.Result, error) {
 	store, err := target.Open(ctx, target.Client, target.Options{Endpoints: d.cluster.Endpoints()})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = store.Close() }()
-	cfg := load.Defaults()
+	cfg := workload.Defaults()
 	d.say("load", "%s", cfg.Describe())
-	result, err := load.During(ctx, cfg, store, d.killAndRestart)
+	result, err := workload.During(ctx, cfg, store, d.killAndRestart)
 	if err != nil {
 		return nil, err
 	}

@@ -12,8 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/jobdemo"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
 )
 
 // mostDemoJobs limits --jobs, because the demonstration keeps every job in memory.
@@ -42,7 +41,7 @@ const queueDemoRow = "  %-14s %12v %7v %10v %7v\n"
 
 // queueDemo has the flags of loadtest demo-queues.
 type queueDemo struct {
-	jobdemo.Options
+	workers.DemoOptions
 	scenarios     []string
 	kvnode, redis string
 	stdout        io.Writer
@@ -72,7 +71,7 @@ func queueDemoCommand(v *verdict, stdout io.Writer) *cobra.Command {
 
 func scenarioNames() []string {
 	var names []string
-	for _, s := range jobdemo.Scenarios {
+	for _, s := range workers.Scenarios {
 		names = append(names, s.Name)
 	}
 	return names
@@ -104,10 +103,10 @@ func (d *queueDemo) check(ctx context.Context) (err error) {
 
 // play prints a row for each scenario and store. It fails if this store has lost a job.
 func (d *queueDemo) play(ctx context.Context, dir string) error {
-	fmt.Fprintf(d.stdout, queueDemoSetup, d.Library, d.Jobs, jobdemo.JobsPerSecond, jobdemo.JobTime)
+	fmt.Fprintf(d.stdout, queueDemoSetup, d.Library, d.Jobs, workers.JobsPerSecond, workers.JobTime)
 	fmt.Fprintf(d.stdout, queueDemoRow, "", "acknowledged", "lost", "ran twice", "errors")
 	var losses []error
-	for _, s := range jobdemo.Scenarios {
+	for _, s := range workers.Scenarios {
 		if !slices.Contains(d.scenarios, s.Name) {
 			continue
 		}
@@ -127,10 +126,10 @@ func (d *queueDemo) play(ctx context.Context, dir string) error {
 }
 
 // playOnBoth runs a scenario on both stores, and returns the number of jobs that were lost on this one.
-func (d *queueDemo) playOnBoth(ctx context.Context, s jobdemo.Scenario, dir string) (lost int, err error) {
-	o := d.Options
+func (d *queueDemo) playOnBoth(ctx context.Context, s workers.Scenario, dir string) (lost int, err error) {
+	o := d.DemoOptions
 	o.Dir = filepath.Join(dir, "kvstore")
-	ours, err := jobdemo.OnNodes(ctx, o, s, d.kvnode)
+	ours, err := workers.OnNodes(ctx, o, s, d.kvnode)
 	if err != nil {
 		return 0, err
 	}
@@ -143,7 +142,7 @@ func (d *queueDemo) playOnBoth(ctx context.Context, s jobdemo.Scenario, dir stri
 		return ours.Missing, nil
 	}
 	o.Dir = filepath.Join(dir, "redis")
-	theirs, err := jobdemo.OnRedis(ctx, o, s, d.redis)
+	theirs, err := workers.OnRedis(ctx, o, s, d.redis)
 	if err != nil {
 		return 0, err
 	}
@@ -151,6 +150,6 @@ func (d *queueDemo) playOnBoth(ctx context.Context, s jobdemo.Scenario, dir stri
 	return ours.Missing, nil
 }
 
-func (d *queueDemo) printRow(r jobdemo.Result) {
+func (d *queueDemo) printRow(r workers.DemoResult) {
 	fmt.Fprintf(d.stdout, queueDemoRow, r.Store, r.Acknowledged, r.Missing, r.Repeated, r.Failed)
 }

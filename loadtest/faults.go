@@ -17,13 +17,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/campaign"
-	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
-	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
+	"github.com/skshohagmiah/clusterkit/test/faults/campaign"
+	"github.com/skshohagmiah/clusterkit/test/faults/driver"
+	"github.com/skshohagmiah/clusterkit/test/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // The values of --driver.
@@ -233,7 +233,7 @@ func (o *faultsOptions) start(ctx context.Context, dir string, log *slog.Logger)
 		return slices.ContainsFunc(s.Faults, func(f nemesis.Spec) bool { return f.Name == nemesis.SlowDisk })
 	})
 	where = "the loopback interface"
-	if o.driver == inNamespaces || o.driver == wherePossible && wire.Lacks(ctx) == "" {
+	if o.driver == inNamespaces || o.driver == wherePossible && cable.Lacks(ctx) == "" {
 		options.Namespaces, where = true, "network namespaces"
 	}
 	c, err = driver.Start(ctx, options)
@@ -255,7 +255,7 @@ func printFault(say func(string, string, ...any), w nemesis.Window) {
 	case w.Healed.IsZero():
 		say("fault", "%s on %s%s", w.Fault, nodes, detail)
 	default:
-		say("recovered", "from %s, %v after the fault ended%s", w.Fault, bench.Round(w.Recovered.Sub(w.Healed)), detail)
+		say("recovered", "from %s, %v after the fault ended%s", w.Fault, timing.Round(w.Recovered.Sub(w.Healed)), detail)
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os/exec"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/campaign"
-	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
+	"github.com/skshohagmiah/clusterkit/test/faults/campaign"
+	"github.com/skshohagmiah/clusterkit/test/faults/driver"
 )
 
 const upgradeFlag = "upgrade-from"

@@ -14,27 +14,26 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/version"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/report"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // loadRun has the settings of loadtest run.
 type loadRun struct {
 	connection
 	verdict  *verdict
-	cfg      load.Config
+	cfg      workload.Config
 	cleanup  bool
 	workload string
 	mix      string
-	limits   report.Limits
+	limits   workload.CheckLimits
 	// json and html are the files for the report, "" for none.
 	json, html string
 }
 
 func runCommand(v *verdict, getenv func(string) string, stdout, stderr io.Writer) *cobra.Command {
-	r := loadRun{connection: newConnection(getenv, stderr), verdict: v, cfg: load.Defaults()}
+	r := loadRun{connection: newConnection(getenv, stderr), verdict: v, cfg: workload.Defaults()}
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Benchmark a running store and verify every acknowledged write",
@@ -57,7 +56,7 @@ JOIN_TOKEN, JOIN_TOKEN_FILE, or the token saved by kvctl login. Redis targets ne
 	f.SortFlags = false
 	r.addFlags(f)
 	f.BoolVar(&r.cleanup, "cleanup", false, "delete this run's keys at the end, even after a failure or Ctrl-C")
-	f.StringVar(&r.workload, "workload", load.Custom, "workload to run: ycsb-a to ycsb-f, or custom")
+	f.StringVar(&r.workload, "workload", workload.Custom, "workload to run: ycsb-a to ycsb-f, or custom")
 	f.StringVar(&r.mix, "mix", "", "operation weights for the custom workload: read, update, insert, scan, read-modify-write (default read=50,update=50)")
 	f.StringVar((*string)(&r.cfg.Distribution), "distribution", "", "key distribution: uniform, zipfian, latest (default: set by the workload)")
 	f.IntVar(&r.cfg.Keys, "keys", r.cfg.Keys, "number of keys to preload")
@@ -89,10 +88,10 @@ func (r *loadRun) run(ctx context.Context, stdout, stderr io.Writer) error {
 	}
 	fmt.Fprintf(stdout, "%-11s %s\n", "endpoints", strings.Join(r.store.Endpoints, ", "))
 	fmt.Fprintf(stdout, "%-11s %s\n", "load", r.cfg.Describe())
-	keys := load.KeyRange{RunID: load.NewRunID()}
+	keys := workload.KeyRange{RunID: workload.NewRunID()}
 	fmt.Fprintf(stdout, "%-11s %s\n", "key prefix", keys.Prefix())
 	r.cfg.RunID = keys.RunID
-	r.cfg.Written = func(written load.KeyRange) { keys = written }
+	r.cfg.Written = func(written workload.KeyRange) { keys = written }
 	failure := r.measure(ctx, store, stdout, stderr)
 	cleanupErr := r.cleanUp(ctx, store, keys, stdout)
 	if failure != nil && cleanupErr != nil {
@@ -105,14 +104,14 @@ func (r *loadRun) run(ctx context.Context, stdout, stderr io.Writer) error {
 func (r *loadRun) measure(ctx context.Context, store target.Target, stdout, stderr io.Writer) error {
 	screen := newScreen(stderr)
 	r.cfg.Progress = screen.show
-	result, err := load.Run(ctx, r.cfg, store)
+	result, err := workload.Run(ctx, r.cfg, store)
 	screen.end()
 	switch {
-	case errors.Is(err, load.ErrUnavailable):
+	case errors.Is(err, workload.ErrUnavailable):
 		return &exitError{exitUnavailable, err}
 	case ctx.Err() != nil && result == nil:
 		return &exitError{exitInterrupted, errors.New("interrupted before the load began")}
-	case errors.Is(err, load.ErrUnsupported):
+	case errors.Is(err, workload.ErrUnsupported):
 		return &exitError{exitUsage, err}
 	case err != nil:
 		return err
@@ -123,7 +122,7 @@ func (r *loadRun) measure(ctx context.Context, store target.Target, stdout, stde
 // prepare validates and completes the settings from the flags.
 func (r *loadRun) prepare() error {
 	var err error
-	if r.cfg.Mix, err = load.FindMix(r.workload, r.mix); err != nil {
+	if r.cfg.Mix, err = workload.FindMix(r.workload, r.mix); err != nil {
 		return err
 	}
 	r.cfg.StallLimit = r.limits.Unavailable
@@ -154,13 +153,13 @@ func checkFiles(byFlag map[string]string) error {
 }
 
 // report writes the report, and returns an error unless all checks passed.
-func (r *loadRun) report(result *load.Result, stdout io.Writer) error {
-	all := report.Report{
+func (r *loadRun) report(result *workload.Result, stdout io.Writer) error {
+	all := workload.Report{
 		Title:    fmt.Sprintf("%s over %s", r.workload, r.protocol),
 		Heading:  r.heading(),
 		Settings: r.settings(),
 		Load:     result,
-		Checks:   report.ChecksOf(result, r.limits),
+		Checks:   workload.ChecksOf(result, r.limits),
 	}
 	err := errors.Join(
 		all.WriteText(stdout),
@@ -179,9 +178,9 @@ func (r *loadRun) report(result *load.Result, stdout io.Writer) error {
 
 // heading returns the title of the HTML report.
 func (r *loadRun) heading() string {
-	workload := r.cfg.Mix.Describe()
-	if r.workload != load.Custom {
-		workload = fmt.Sprintf("%s (%s)", strings.ToUpper(r.workload), workload)
+	mix := r.cfg.Mix.Describe()
+	if r.workload != workload.Custom {
+		mix = fmt.Sprintf("%s (%s)", strings.ToUpper(r.workload), mix)
 	}
 	clients := map[string]string{
 		target.Client:      "the Go client",
@@ -189,15 +188,15 @@ func (r *loadRun) heading() string {
 		target.RESP:        "a Redis client",
 		target.RESPCluster: "a Redis Cluster client",
 	}
-	return fmt.Sprintf("Load test: %s via %s", workload, clients[r.protocol])
+	return fmt.Sprintf("Load test: %s via %s", mix, clients[r.protocol])
 }
 
-func (r *loadRun) settings() []report.Setting {
-	return []report.Setting{
+func (r *loadRun) settings() []workload.Setting {
+	return []workload.Setting{
 		{Name: "load", Value: r.cfg.Describe()},
 		{Name: "target", Value: fmt.Sprintf("%s, %s", r.protocol, strings.Join(r.store.Endpoints, " "))},
 		{Name: "seed", Value: fmt.Sprint(r.cfg.Seed)},
-		{Name: "loadtest", Value: version.String()},
+		{Name: "loadtest", Value: diagnostic.Version()},
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // screen shows the progress of a load. On a terminal, it updates a single line.
@@ -37,7 +37,7 @@ const (
 	barWidth  = 20
 )
 
-func (s *screen) show(p load.Progress) {
+func (s *screen) show(p workload.Progress) {
 	if s.terminal {
 		fmt.Fprint(s.out, clearLine, line(p, true))
 		s.drawn = true
@@ -57,7 +57,7 @@ func (s *screen) end() {
 }
 
 // line returns a line of text about the progress.
-func line(p load.Progress, withBar bool) string {
+func line(p workload.Progress, withBar bool) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-11s", p.Phase)
 	share := 0.0
@@ -80,7 +80,7 @@ func line(p load.Progress, withBar bool) string {
 	}
 	l := p.Last
 	fmt.Fprintf(&b, " %3.0fs  %8.0f ops/s  p50 %-7v p99 %-7v max %-7v", p.Done.Seconds(), l.Rate(),
-		bench.Round(l.Latency.P50), bench.Round(l.Latency.P99), bench.Round(l.Latency.Max))
+		timing.Round(l.Latency.P50), timing.Round(l.Latency.P99), timing.Round(l.Latency.Max))
 	if l.Failed+l.Unknown > 0 {
 		fmt.Fprintf(&b, "  %d failed, %d unknown", l.Failed, l.Unknown)
 	}

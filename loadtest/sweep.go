@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 )
 
 const (
@@ -80,16 +80,16 @@ func (o *sweepOptions) check(ctx context.Context) (err error) {
 	if o.Axes, err = parseChoices("axes", o.axes, compare.Axes); err != nil {
 		return err
 	}
-	if o.RTTs, err = parseAscending("rtt", o.rtts, notation.Duration, 0, maxRTT); err != nil {
+	if o.RTTs, err = parseAscending("rtt", o.rtts, cli.ParseDuration, 0, maxRTT); err != nil {
 		return err
 	}
-	if o.Sizes, err = parseAscending("sizes", o.sizes, notation.Size[int], compare.MinValueBytes, maxSweepValueBytes); err != nil {
+	if o.Sizes, err = parseAscending("sizes", o.sizes, cli.ParseSize[int], compare.MinValueBytes, maxSweepValueBytes); err != nil {
 		return err
 	}
-	if o.Depths, err = parseAscending("depths", o.depths, notation.Int[int], 1, maxSweepDepth); err != nil {
+	if o.Depths, err = parseAscending("depths", o.depths, cli.ParseInt[int], 1, maxSweepDepth); err != nil {
 		return err
 	}
-	if o.Clients, err = parseAscending("clients", o.clients, notation.Int[int], 1, mostCallers); err != nil {
+	if o.Clients, err = parseAscending("clients", o.clients, cli.ParseInt[int], 1, mostCallers); err != nil {
 		return err
 	}
 	if err := checkNodeEnv(o.Env); err != nil {
@@ -99,7 +99,7 @@ func (o *sweepOptions) check(ctx context.Context) (err error) {
 		return err
 	}
 	if rtt := slices.Max(o.RTTs); rtt > 0 {
-		if reason := wire.Lacks(ctx); reason != "" {
+		if reason := cable.Lacks(ctx); reason != "" {
 			return fmt.Errorf("--rtt has %v, but %s: use --rtt 0", rtt, reason)
 		}
 	}

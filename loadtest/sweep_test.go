@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 func TestSweepUsage(t *testing.T) {

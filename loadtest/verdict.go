@@ -6,8 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/report"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // verdict is the last line of a command's output. The exit code alone chooses between PASS and
@@ -43,7 +42,7 @@ func failureReason(code int, err error) string {
 
 // checksError is returned when a report has failed checks. Its message only names them, because
 // the verdict follows with the details.
-type checksError struct{ report *report.Report }
+type checksError struct{ report *workload.Report }
 
 func (e *checksError) Error() string {
 	var labels []string
@@ -56,11 +55,11 @@ func (e *checksError) Error() string {
 }
 
 // verdictError returns nil if all checks of a load passed. Otherwise the error has the exit code.
-func verdictError(r *report.Report) error {
+func verdictError(r *workload.Report) error {
 	switch {
-	case r.Load.Verdict() == load.Interrupted:
+	case r.Load.Verdict() == workload.Interrupted:
 		return &exitError{exitInterrupted, errors.New("interrupted")}
-	case r.Load.Verdict() == load.Undecided:
+	case r.Load.Verdict() == workload.Undecided:
 		return &exitError{exitUnavailable, &checksError{r}}
 	case !r.Passed():
 		return &exitError{exitFailed, &checksError{r}}

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/varint"
+	"github.com/skshohagmiah/clusterkit/internal/varint"
 )
 
 // entry is a logged command, in one of two versions. Release 0.1.0 wrote the first:

@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/engine/quarantine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/quarantine"
+	"github.com/skshohagmiah/clusterkit/engine/wal"
 )
 
 // leaveOut is the fix for a directory that cannot be used.
@@ -50,7 +50,7 @@ func (n *node) open() (err error) {
 	if err != nil {
 		return fmt.Errorf("cannot read a copy of its cluster map (%w): %s", err, leaveOut)
 	}
-	n.log, err = logdir.OpenStopped(n.path())
+	n.log, err = engine.OpenStoppedLog(n.path())
 	if loss, ok := errors.AsType[*wal.LossError](err); ok { // its own fix would give up the writes
 		return fmt.Errorf("%w: %s has lost acknowledged writes (%s): copy it again, or %s", wal.ErrCorrupt, loss.Dir, loss.Reason, leaveOut)
 	}

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/quarantine"
+	"github.com/skshohagmiah/clusterkit/engine/quarantine"
 	"github.com/skshohagmiah/clusterkit/replicatedreader"
 )
 

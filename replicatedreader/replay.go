@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/engine/wal"
 )
 
 // idempotencyMillis is how long a request with an ID was not executed again.

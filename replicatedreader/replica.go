@@ -8,8 +8,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/wal"
 )
 
 // replica is what one node has of a partition: a snapshot, and a log of commands.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/wal"
 )
 
 // disk describes the files of a replica.

@@ -9,7 +9,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
 // snapshot is a verified file with the state of a partition after a log entry:

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 func must(t *testing.T, err error) {

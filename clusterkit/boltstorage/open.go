@@ -15,7 +15,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 )
 
 // The format marker tells a file of this package from other bbolt files. A change to what
@@ -58,7 +58,7 @@ func openFile(path string) (*file, error) {
 
 // create makes a file that appears complete or not at all. So a crash never leaves an empty one.
 func create(path string) error {
-	if err := durable.OS.MkdirAll(filepath.Dir(path)); err != nil {
+	if err := durablefs.OS.MkdirAll(filepath.Dir(path)); err != nil {
 		return err
 	}
 	// A rename would replace the file of a concurrent Open, and not all file systems have hard links.
@@ -71,7 +71,7 @@ func create(path string) error {
 		return check(path) // another process has created it meanwhile
 	}
 	leaveEmpty := func(io.Writer) error { return nil }
-	return durable.WriteWhole(path, leaveEmpty, func(temporary, path string) error {
+	return durablefs.WriteWhole(path, leaveEmpty, func(temporary, path string) error {
 		if err := initialize(temporary); err != nil {
 			return err
 		}

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/machine"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
 )
 
 // maxSkipped keeps the clocks within the range of a [time.Duration].

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // Config configures a test cluster. The zero value starts three nodes with the defaults

@@ -3,7 +3,7 @@ package clustertest
 import (
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // Disk is the disk on which a store keeps its log and its larger values. It stays the same when

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 )
 
 // answerTime returns how long a node takes to answer a client, or false after two seconds.
@@ -108,7 +108,7 @@ func TestADiskCanBeSlowFullAndBroken(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer file.Close()
-		sector := make([]byte, durable.Sector)
+		sector := make([]byte, durablefs.Sector)
 
 		disk.SetDelay(time.Second)
 		start := time.Now()

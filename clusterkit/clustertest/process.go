@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/machine"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // process is one start of a node.

@@ -3,7 +3,7 @@ package clustertest
 import (
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
 )
 
 // probeDelay is the delay of each link while round trips are counted. It is long against the

@@ -17,7 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // DistributedKV is the store from the project's documentation. Set is an exact

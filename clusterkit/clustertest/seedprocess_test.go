@@ -19,10 +19,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // If nodeOptions is set in the environment, this test binary runs one node of
@@ -123,7 +122,7 @@ func (p *storeProcess) awaitEmpty(id string) {
 	p.t.Helper()
 	await.True(p.t, "a node without copies", func() bool {
 		node := struct{ Primaries, Replicas, Learners int }{Primaries: -1}
-		return json.Unmarshal([]byte(nodehttp.Get(p.addr, "/nodes/"+id)), &node) == nil && node.Primaries+node.Replicas+node.Learners == 0
+		return json.Unmarshal([]byte(await.Get(p.addr, "/nodes/"+id)), &node) == nil && node.Primaries+node.Replicas+node.Learners == 0
 	})
 }
 
@@ -158,7 +157,7 @@ func TestDocumentedStoreAsProcesses(t *testing.T) {
 			for _, p := range nodes[:3] {
 				p.start()
 			}
-			nodehttp.AwaitSettled(t, nodes[0].addr, 3)
+			await.Settled(t, nodes[0].addr, 3)
 
 			var mu sync.Mutex
 			var acked []string
@@ -185,20 +184,20 @@ func TestDocumentedStoreAsProcesses(t *testing.T) {
 				})
 			}
 			nodes[3].start()
-			nodehttp.AwaitSettled(t, nodes[0].addr, 4)
+			await.Settled(t, nodes[0].addr, 4)
 			nodes[1].end(syscall.SIGKILL)
 			nodes[1].start()
-			nodehttp.AwaitSettled(t, nodes[1].addr, 4)
+			await.Settled(t, nodes[1].addr, 4)
 			for _, p := range nodes[:2] {
 				p.end(syscall.SIGTERM)
 				p.start()
-				nodehttp.AwaitSettled(t, p.addr, 4)
+				await.Settled(t, p.addr, 4)
 			}
 			nodes[0].post("/nodes/node-2/drain")
 			nodes[0].awaitEmpty("node-2")
 			nodes[0].post("/nodes/node-2/undrain")
 			nodes[0].post("/nodes/node-3/decommission")
-			nodehttp.AwaitSettled(t, nodes[0].addr, 3)
+			await.Settled(t, nodes[0].addr, 3)
 			stop.Store(true)
 			writers.Wait()
 
@@ -207,10 +206,10 @@ func TestDocumentedStoreAsProcesses(t *testing.T) {
 				var at struct {
 					Primary struct{ IP string }
 				}
-				if err := json.Unmarshal([]byte(nodehttp.Get(nodes[0].addr, "/partitions/key?key="+key)), &at); err != nil {
+				if err := json.Unmarshal([]byte(await.Get(nodes[0].addr, "/partitions/key?key="+key)), &at); err != nil {
 					t.Fatal(err)
 				}
-				if nodehttp.Get(at.Primary.IP, "/get?key="+key) != "value of "+key {
+				if await.Get(at.Primary.IP, "/get?key="+key) != "value of "+key {
 					missing++
 				}
 			}

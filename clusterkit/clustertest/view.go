@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
 // Node returns a running node, or nil while it is down.

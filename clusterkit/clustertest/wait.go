@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/voters"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // longestProbation is how much longer than its timeout a wait may take while a node is degraded.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bundle"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/admin"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -30,7 +30,7 @@ import (
 type unzipped struct {
 	t        *testing.T
 	files    map[string]string
-	manifest bundle.Manifest
+	manifest admin.Manifest
 	stderr   string
 }
 
@@ -58,7 +58,7 @@ func unzip(t *testing.T, run func(args ...string) result) unzipped {
 		}
 		u.files[f.Name] = string(content)
 	}
-	must(t, "decode the manifest", json.Unmarshal([]byte(u.files[bundle.ManifestName]), &u.manifest))
+	must(t, "decode the manifest", json.Unmarshal([]byte(u.files[admin.ManifestName]), &u.manifest))
 	return u
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // The commands that can overlap. SOURCE has a replica of partition-0, and TARGET has none.

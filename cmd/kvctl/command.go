@@ -11,17 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/admin"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/fromredis"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/hint"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/keys"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/version"
-	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/connect"
 )
 
 // kvctl is the session, with the root command and the completion as its methods.
@@ -30,7 +27,7 @@ type kvctl struct{ *session.Session }
 // run runs the program and returns its exit code. Data goes to stdout, and
 // everything else to stderr. dial opens the connections to nodes and buckets.
 func run(ctx context.Context, args []string, getenv func(string) string, dial identity.DialFunc, stdin io.Reader, stdout, stderr io.Writer) int {
-	stdout, stderr = terminal.Protect(stdout), terminal.Protect(stderr)
+	stdout, stderr = session.Protect(stdout), session.Protect(stderr)
 	k := &kvctl{session.New(getenv, dial, stdin, stdout, stderr)}
 	started := false
 	root := k.rootCommand()
@@ -43,8 +40,8 @@ func run(ctx context.Context, args []string, getenv func(string) string, dial id
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	k.addCompletion(root) // after SetOut, because it keeps the writer
-	if err := fromredis.Check(root, args); err != nil {
-		fmt.Fprintln(stderr, "kvctl:", cmp.Or(hint.Command(args), err))
+	if err := checkRedisSyntax(root, args); err != nil {
+		fmt.Fprintln(stderr, "kvctl:", cmp.Or(session.CommandHint(args), err))
 		return session.ExitUsage
 	}
 	// A backup or an import must not begin in one cluster and end in another.
@@ -56,7 +53,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, dial id
 		return int(status) // the command of kvctl lock has said why
 	}
 	if !started {
-		err = cmp.Or(hint.Command(args), err)
+		err = cmp.Or(session.CommandHint(args), err)
 	}
 	fmt.Fprintln(stderr, "kvctl:", strings.TrimPrefix(err.Error(), session.ErrUsage.Error()+": "))
 	stoppedWaiting := ctx.Err() != nil || errors.As(err, new(session.StoppedWaiting))
@@ -75,7 +72,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 		Use:           "kvctl",
 		Short:         "Read and write keys, and manage the cluster",
 		Long:          "Read and write keys, and manage the cluster.\n\nIf the cluster requires authentication, set KVCTL_TOKEN or run kvctl login.\n\n" + session.ExitCodeHelp,
-		Version:       version.String(),
+		Version:       diagnostic.Version(),
 		Args:          session.NeedsCommand,
 		Run:           func(*cobra.Command, []string) {},
 		SilenceErrors: true,
@@ -99,7 +96,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	root.AddCommand(versionCommand())
 	session.AddQuotedKeys(root)
 	addAliases(root)
-	notation.ApplyAll(root)
+	cli.UseNotationInAll(root)
 	return root
 }
 

@@ -13,8 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/internal/base/rediscommand"
+	"github.com/skshohagmiah/clusterkit/internal/rediscommand"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -170,7 +169,7 @@ func idsAt(ctx context.Context, a *session.Admin, addr, kind string) ([]string, 
 	}
 	var ids []string
 	for _, found := range slices.Concat(answer.Nodes, answer.Partitions) {
-		if !strings.ContainsFunc(found.ID, terminal.IsControl) {
+		if !strings.ContainsFunc(found.ID, session.IsControl) {
 			ids = append(ids, found.ID)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/base/rediscommand"
+	"github.com/skshohagmiah/clusterkit/internal/rediscommand"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
 )
 
 const loopbackHost = "127.0.0.1"

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/hint"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -55,12 +54,12 @@ func TestEveryHintIsReachable(t *testing.T) {
 			t.Errorf("kvctl %q: %+v, want %q", args, got, advice)
 		}
 	}
-	for _, row := range hint.Commands {
+	for _, row := range session.CommandHints {
 		for name := range strings.SplitSeq(row.Names, ", ") {
 			expect(row.Advice, strings.Fields(name)...)
 		}
 	}
-	for _, row := range hint.Flags {
+	for _, row := range session.FlagHints {
 		for name := range strings.SplitSeq(row.Names, ", ") {
 			command, flag, scoped := strings.Cut(name, " ")
 			if !scoped {
@@ -72,7 +71,7 @@ func TestEveryHintIsReachable(t *testing.T) {
 }
 
 func TestEveryHintSuggestsValidCommandLines(t *testing.T) {
-	for _, row := range slices.Concat(hint.Commands, hint.Flags) {
+	for _, row := range slices.Concat(session.CommandHints, session.FlagHints) {
 		for _, line := range strings.Split(row.Advice, "\n  kvctl ")[1:] {
 			k := &kvctl{session.New(noEnv, loopback.DialContext, nil, io.Discard, io.Discard)}
 			cmd, args, err := k.rootCommand().Find(strings.Fields(line))

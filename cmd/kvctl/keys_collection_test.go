@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -56,7 +56,7 @@ func TestCollectionsOnTheCommandLine(t *testing.T) {
 		o.try(t.Context(), "\x1b[2J\x00", "run", "--stdin", "LSET", "l", "0")
 		var screen strings.Builder
 		for _, args := range [][]string{{"get", "l"}, {"scan", "l"}} {
-			run(t.Context(), args, o.getenv, o.dial, nil, terminal.Terminal{Device: &screen}, io.Discard)
+			run(t.Context(), args, o.getenv, o.dial, nil, session.Terminal{Device: &screen}, io.Discard)
 		}
 		if want := "(list, 1 element)\n\"\\x1b[2J\\x00\"\nl\t(list)\n"; screen.String() != want {
 			t.Errorf("a terminal gets %q, want %q", &screen, want)

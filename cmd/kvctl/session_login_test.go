@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/connect"
 )
 
 func TestTokenFileIsReadAsTheClusterReadsIt(t *testing.T) {

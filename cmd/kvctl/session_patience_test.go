@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/connect"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // commandLines returns a valid command line for each command that needs a node. A new command

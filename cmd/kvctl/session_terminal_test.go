@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -20,7 +20,7 @@ func TestTerminalGetsNoControlCharacters(t *testing.T) {
 	})
 	args := []string{"get", "k", "--endpoints", addr}
 	var screen strings.Builder
-	run(t.Context(), args, noEnv, loopback.DialContext, nil, terminal.Terminal{Device: &screen}, io.Discard)
+	run(t.Context(), args, noEnv, loopback.DialContext, nil, session.Terminal{Device: &screen}, io.Discard)
 	if want := `ä\x1b[2J\r\u007f\u009b\x9b\u202e` + "\t\n.\n"; screen.String() != want {
 		t.Errorf("a terminal gets %q, want %q", &screen, want)
 	}
@@ -52,7 +52,7 @@ func TestTerminalShowsInvisibleCharactersInNames(t *testing.T) {
 		} {
 			args := strings.Split(tc.command, " ")
 			var screen strings.Builder
-			run(t.Context(), args, o.getenv, o.dial, nil, terminal.Terminal{Device: &screen}, io.Discard)
+			run(t.Context(), args, o.getenv, o.dial, nil, session.Terminal{Device: &screen}, io.Discard)
 			if !strings.HasSuffix(screen.String(), tc.want) {
 				t.Errorf("kvctl %+q: a terminal gets %+q, want %+q at the end", tc.command, &screen, tc.want)
 			}

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // valueInEachPartition answers each scan of database 0 with one key, whose value cannot be compressed.

@@ -17,13 +17,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // nodeForLargeRequests starts a cluster of one node, whose large requests may write dataMiB.
@@ -172,7 +172,7 @@ func TestTheLargestValueReachesABackupThroughTheLog(t *testing.T) {
 		}
 		manifest, err := os.ReadFile(filepath.Join(dir, "manifest.json"))
 		must(t, "read the manifest", err)
-		var m backup.Manifest
+		var m archive.Manifest
 		must(t, "decode the manifest", json.Unmarshal(manifest, &m))
 		if m.Keys() != 3 || !m.Files[0].LargeValues {
 			t.Errorf("the backup lacks a key of the transaction: %s", manifest)

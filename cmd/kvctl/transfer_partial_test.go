@@ -10,9 +10,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
 )
 
 // wantPartial checks that an import names what it would leave out, and writes the key "a" only with --allow-partial.
@@ -115,7 +115,7 @@ func TestImportRejectsConcatenatedFilesThatItWouldMisread(t *testing.T) {
 
 func TestImportFromRedisFailsBeforeItLeavesOutData(t *testing.T) {
 	t.Parallel()
-	addr := realredis.Start(t, "--databases", "32").Addr
+	addr := realserver.StartRedis(t, "--databases", "32").Addr
 	source := redis.NewClient(&redis.Options{Addr: addr})
 	defer source.Close()
 	o := operatorOf(t, kvtest.New(t, singleNode(1)))

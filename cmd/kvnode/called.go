@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
-	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -41,7 +41,7 @@ func isUnused(ck *clusterkit.ClusterKit, dataDir string) bool {
 	if m := ck.Map(); ck.Returning() || m != nil && len(m.Metadata) > 0 {
 		return false
 	}
-	ends, err := logdir.Ends(filepath.Join(dataDir, "kv"))
+	ends, err := engine.LogEnds(filepath.Join(dataDir, "kv"))
 	for _, end := range ends {
 		if end.Last.LSN > 1 { // a primary begins with an empty entry
 			return false
@@ -69,7 +69,7 @@ func archiveSecondCluster(dataDir string) (string, error) {
 			err = errors.Join(err, move(name))
 		}
 	}
-	if err := errors.Join(err, durable.OS.SyncDir(archive), durable.OS.SyncDir(dataDir)); err != nil {
+	if err := errors.Join(err, durablefs.OS.SyncDir(archive), durablefs.OS.SyncDir(dataDir)); err != nil {
 		return "", err
 	}
 	return archive, move(identityFile)

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
 const certificateSetting = "TLS_CERT_FILE"
@@ -37,11 +37,11 @@ func (c *certificate) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) 
 // load reads both files, and takes their certificate if it is new. It compares the contents,
 // because a copy can keep the time of a file.
 func (c *certificate) load() error {
-	certPEM, err := setting.ReadFile(c.cert)
+	certPEM, err := cli.ReadSettings(c.cert)
 	if err != nil {
 		return err
 	}
-	keyPEM, err := setting.ReadFile(c.key)
+	keyPEM, err := cli.ReadSettings(c.key)
 	if err != nil {
 		return err
 	}

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/certwatch/certtest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/kit/certtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 const day = certtest.Day

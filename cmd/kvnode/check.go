@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/dnscache"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -36,7 +36,7 @@ func (c *config) checkDataDir() error {
 		return nil // its files are not opened again, and a crash may have interrupted their archiving
 	}
 	dir, node := c.control.DataDir, c.stored
-	if err := notation.CheckPath(dir); err != nil && node == nil {
+	if err := cli.CheckPath(dir); err != nil && node == nil {
 		return fmt.Errorf("DATA_DIR: %q: %w", dir, err)
 	} else if err != nil {
 		full, _ := filepath.Abs(dir) // the working directory exists, because the node is in it
@@ -59,7 +59,7 @@ func (c *config) checkTokenFile() error {
 	if !c.createsToken || dir == filepath.Clean(c.control.DataDir) {
 		return nil
 	}
-	if err := notation.CheckPath(c.JoinTokenFile); err != nil {
+	if err := cli.CheckPath(c.JoinTokenFile); err != nil {
 		return fmt.Errorf("JOIN_TOKEN_FILE: %q: %w", c.JoinTokenFile, err)
 	}
 	if err := checkWritable(dir); err != nil {

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/base/version"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // Exit codes. exitUsage means that the operator has to fix a setting, or the
@@ -70,7 +70,7 @@ func newCommand(args []string, env environment, out *outputs) *cobra.Command {
 		Use:     "kvnode",
 		Short:   "Run one node of the distributed key-value service",
 		Long:    "Run one node of the distributed key-value service.\nWithout settings, it starts a single-node cluster on loopback, which grows to three replicas as nodes join.\nSIGTERM or Ctrl-C shuts it down gracefully.\n\nEach flag can also be set as an environment variable, or in the configuration file: --node-id is NODE_ID.\nFlags override environment variables, which override the file.\nFlags and variables are literal. A variable that seems to have a comment or quotes is rejected.\n" + reloadHelp(),
-		Version: fmt.Sprintf("%s, protocol version %d", version.String(), protocol.Latest),
+		Version: fmt.Sprintf("%s, protocol version %d", diagnostic.Version(), protocol.Latest),
 		Args: func(cmd *cobra.Command, words []string) error {
 			return commandLineError(cmd, noArgs(cmd, words))
 		},
@@ -126,7 +126,7 @@ func newCommand(args []string, env environment, out *outputs) *cobra.Command {
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if err := cobra.NoArgs(cmd, args); err != nil {
-		if _, notBool := notation.Bool(args[0]); notBool == nil {
+		if _, notBool := cli.ParseBool(args[0]); notBool == nil {
 			err = fmt.Errorf("%w: a boolean flag takes its value after =, as in --bootstrap=%s", err, args[0])
 		}
 		return usageError{err}

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -103,7 +103,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.DurationVar(&c.store.SlowRequest, "slow-request", time.Second, "log requests that take at least this long, at most one per second, and keep them for kvctl slow; 0 disables")
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")
 	f.TextVar(&c.LogFormat, "log-format", logText, "`format` of the log: text or json")
-	notation.Apply(f, "log-retain-bytes", "memory-budget", "migration-bytes-per-second", "scrub-bytes-per-second")
+	cli.UseNotation(f, "log-retain-bytes", "memory-budget", "migration-bytes-per-second", "scrub-bytes-per-second")
 	f.StringVar(&c.legacyJSON, "legacy-json", "", "only for a cluster converted from release 0.0.1: `false` confirms that no client sends base64 any more, so that JSON requests need no API version")
 	f.Lookup("legacy-json").NoOptDefVal = "true"
 }
@@ -214,7 +214,7 @@ func (c *config) validateLegacyJSON() error {
 	if c.legacyJSON == "" {
 		return nil
 	}
-	base64, err := notation.Bool(c.legacyJSON)
+	base64, err := cli.ParseBool(c.legacyJSON)
 	if err != nil {
 		return fmt.Errorf("LEGACY_JSON: %q is not valid: use false, or remove the setting", c.legacyJSON)
 	}

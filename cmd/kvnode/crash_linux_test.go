@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // nobody is the user of the node if the test runs as root, whom /proc refuses nothing.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 )
 
 func TestOnlyANodeWithoutClusterSettingsCreatesItsOwnCluster(t *testing.T) {

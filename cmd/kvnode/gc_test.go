@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
 )
 
 func TestGCPercentFollowsTheAllocationsWithinTheBudget(t *testing.T) {

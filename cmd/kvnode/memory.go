@@ -7,7 +7,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
 )
 
 // validateMemory checks MEMORY_BUDGET. Zero is the default.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // recordedConfig waits until a node has joined, and returns the configuration of its cluster.

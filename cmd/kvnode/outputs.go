@@ -9,7 +9,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 )
 
 // outputs keeps the readers of stdout and stderr from holding up or ending the node. Each has

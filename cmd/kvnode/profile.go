@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // enables the mutex and block profiles. Responses have no deadline, because the
 // client chooses the duration of a profile.
 func serveProfiles(addr string) (stop func(), err error) {
-	listener, err := listen(tcp.Network{}, "PPROF_ADDR", addr)
+	listener, err := listen(machine.TCP{}, "PPROF_ADDR", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 const (

@@ -8,8 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/cmd/kvnode/internal/recovery"
-	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
+	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -62,22 +61,22 @@ func newRecoverCommand(cfg *config, env environment) *cobra.Command {
 }
 
 // planRecovery returns the report. It refuses a directory with which the node could not start.
-func (c *config) planRecovery(survivors []string, hasID bool) (recovery.Report, error) {
+func (c *config) planRecovery(survivors []string, hasID bool) (recoveryReport, error) {
 	plan, err := clusterkit.PlanRecovery(c.control.DataDir, survivors...)
 	if err != nil {
-		return recovery.Report{}, err
+		return recoveryReport{}, err
 	}
 	if hasID && c.control.NodeID != plan.NodeID {
-		return recovery.Report{}, usageError{fmt.Errorf("DATA_DIR: %q belongs to node %q, but NODE_ID is %q: correct one of the two", c.control.DataDir, plan.NodeID, c.control.NodeID)}
+		return recoveryReport{}, usageError{fmt.Errorf("DATA_DIR: %q belongs to node %q, but NODE_ID is %q: correct one of the two", c.control.DataDir, plan.NodeID, c.control.NodeID)}
 	}
 	if err := kvstore.CheckDataDir(c.control.DataDir, true); err != nil {
-		return recovery.Report{}, err
+		return recoveryReport{}, err
 	}
-	logs, err := logdir.Ends(filepath.Join(c.control.DataDir, "kv"))
+	logs, err := engine.LogEnds(filepath.Join(c.control.DataDir, "kv"))
 	if err != nil {
-		return recovery.Report{}, usageError{fmt.Errorf("DATA_DIR: %w: recover another survivor, or restore a backup", err)}
+		return recoveryReport{}, usageError{fmt.Errorf("DATA_DIR: %w: recover another survivor, or restore a backup", err)}
 	}
-	report := recovery.Report{Recovery: plan, Logs: logs}
+	report := recoveryReport{Recovery: plan, Logs: logs}
 	report.Intents, report.IntentsErr = kvstore.Intents(c.control.DataDir) // the node may still start without them
 	return report, nil
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 

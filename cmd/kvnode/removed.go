@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 )
 
 // removedDir is a directory in DATA_DIR. It marks the node as removed from its cluster, and
@@ -27,7 +27,7 @@ func reportsRemoval(err error) bool {
 
 // markRemoved keeps the node on standby, also after a restart.
 func (c *config) markRemoved() error {
-	return durable.OS.MkdirAll(filepath.Join(c.control.DataDir, removedDir))
+	return durablefs.OS.MkdirAll(filepath.Join(c.control.DataDir, removedDir))
 }
 
 func (c *config) isRemoved() bool {
@@ -54,7 +54,7 @@ func (c *config) archiveRemoved() (string, error) {
 			return "", err
 		}
 	}
-	if err := errors.Join(durable.OS.SyncDir(removed), durable.OS.SyncDir(dataDir)); err != nil {
+	if err := errors.Join(durablefs.OS.SyncDir(removed), durablefs.OS.SyncDir(dataDir)); err != nil {
 		return "", err
 	}
 	archive := removed
@@ -64,7 +64,7 @@ func (c *config) archiveRemoved() (string, error) {
 	if err := os.Rename(removed, archive); err != nil {
 		return "", err
 	}
-	return archive, durable.OS.SyncDir(dataDir)
+	return archive, durablefs.OS.SyncDir(dataDir)
 }
 
 // outlivesNode reports whether an entry of DATA_DIR stays in place when the node joins again.

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 )
 
 // reportTo makes the settings in force part of the node's debug bundle, now and after each reload.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 )
 
 func TestReportedSettings(t *testing.T) {

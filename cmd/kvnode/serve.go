@@ -13,9 +13,9 @@ import (
 	"syscall"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
-	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/dnscache"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -185,7 +185,7 @@ func (c *config) outcome(err error, store *kvstore.Store, log *slog.Logger) erro
 // network returns the machine's network with the DNS answers of the node's last run. So the node can
 // listen on a host name while DNS is down.
 func (c *config) network() *dnscache.Cache {
-	return dnscache.Open(tcp.Network{}, c.control.DataDir, slog.New(slog.DiscardHandler))
+	return dnscache.Open(machine.TCP{}, c.control.DataDir, slog.New(slog.DiscardHandler))
 }
 
 // listen opens the listener for the address of a setting.

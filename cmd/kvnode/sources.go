@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
 // tokenSetting has no flag.
@@ -67,7 +67,7 @@ func fill(c *config, flags *pflag.FlagSet, env environment) (sources, error) {
 		}
 	})
 	var err error
-	if file := setting.FromEnv(env.getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file.Err != nil {
+	if file := cli.FromEnv(env.getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file.Err != nil {
 		err = usageError{fmt.Errorf("CONFIG_FILE: %w. If it is meant literally, use --config-file", file.Err)}
 	} else if !flags.Changed("config-file") && file.Value != "" {
 		c.ConfigFile, from["CONFIG_FILE"] = file.Value, "environment"
@@ -83,7 +83,7 @@ func fill(c *config, flags *pflag.FlagSet, env environment) (sources, error) {
 	}
 	dataDir, _ := in.read("DATA_DIR")
 	if flags.Changed("data-dir") {
-		dataDir = setting.Reading{Value: c.control.DataDir, Literal: c.control.DataDir}
+		dataDir = cli.Reading{Value: c.control.DataDir, Literal: c.control.DataDir}
 	}
 	dir := cmp.Or(dataDir.Value, defaultDataDir)
 	c.stored = readStoredNode(dir)
@@ -122,21 +122,21 @@ func fill(c *config, flags *pflag.FlagSet, env environment) (sources, error) {
 type inputs struct {
 	getenv   func(string) string
 	fileName string
-	file     map[string]setting.Reading
+	file     map[string]cli.Reading
 }
 
 // freeText are the settings that can have any text as their value.
 var freeText = []string{"NODE_NAME", "ZONE", "CLUSTER_NAME", "DATA_DIR", "JOIN_TOKEN_FILE", "TLS_CERT_FILE", "TLS_KEY_FILE"}
 
 // read returns a setting, and where it comes from.
-func (in inputs) read(name string) (r setting.Reading, from string) {
+func (in inputs) read(name string) (r cli.Reading, from string) {
 	switch {
 	case slices.Contains(freeText, name):
-		r = setting.FromEnv(in.getenv, name)
+		r = cli.FromEnv(in.getenv, name)
 	case name == tokenSetting:
-		r = setting.TrimmedFromEnv(in.getenv, name)
+		r = cli.TrimmedFromEnv(in.getenv, name)
 	default:
-		r = setting.WordFromEnv(in.getenv, name)
+		r = cli.WordFromEnv(in.getenv, name)
 	}
 	if r.Literal != "" {
 		return r, "environment"
@@ -173,13 +173,13 @@ func howToQuote(name string) string {
 
 // readSettings reads a file with lines like NODE_ID=node-1. With the error for the first bad
 // line, it returns the settings of the good lines.
-func readSettings(file string, known map[string]bool) (map[string]setting.Reading, error) {
-	text, err := setting.ReadFile(file)
+func readSettings(file string, known map[string]bool) (map[string]cli.Reading, error) {
+	text, err := cli.ReadSettings(file)
 	if err != nil {
 		return nil, err
 	}
-	settings := map[string]setting.Reading{}
-	for e := range setting.Entries(text, func(name string) bool { return known[settingName(name)] }) {
+	settings := map[string]cli.Reading{}
+	for e := range cli.Entries(text, func(name string) bool { return known[settingName(name)] }) {
 		name := settingName(e.Name)
 		var lineErr error
 		switch before := settings[name]; {

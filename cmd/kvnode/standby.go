@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // standbyMode is the value of STANDBY. It says when kvnode waits for the command join.

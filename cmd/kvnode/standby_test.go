@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 const onStandby = "this node is on standby"

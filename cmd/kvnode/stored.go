@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
 // This file compares the settings with the node that is stored in DATA_DIR. A node that reads a
@@ -34,13 +34,13 @@ func readStoredNode(dir string) *storedNode {
 	}
 	// The library reports a file that cannot be used.
 	node := new(storedNode)
-	text, _ := setting.ReadFile(name)
+	text, _ := cli.ReadSettings(name)
 	_ = json.Unmarshal([]byte(text), node)
 	return node
 }
 
 // locateData returns an error that names the node's directory if DATA_DIR does not select it beyond doubt.
-func locateData(dataDir setting.Reading) error {
+func locateData(dataDir cli.Reading) error {
 	if dataDir.Err == nil && dataDir.Literal == dataDir.Value {
 		return nil
 	}
@@ -58,7 +58,7 @@ func locateData(dataDir setting.Reading) error {
 	}
 }
 
-// errEarlyNode is the advice for a node that may depend on a [setting.Reading.Literal].
+// errEarlyNode is the advice for a node that may depend on a [cli.Reading.Literal].
 var errEarlyNode = errors.New("releases before 0.2.0 read comments and most quotes as part of a value, and this node has run with one. " +
 	"Write the value that it has used in double quotes in CONFIG_FILE, without a comment (see docs/reference/old-releases.md)")
 
@@ -70,7 +70,7 @@ func checkEarlyRelease(dir string, node *storedNode) (early bool, err error) {
 	}
 	// Releases 0.2.0 to 0.6.0 wrote this file. It has a line for its format, and one for each kept value.
 	record := filepath.Join(dir, "literal-settings")
-	text, err := setting.ReadFile(record)
+	text, err := cli.ReadSettings(record)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return node.Protocol < 2, nil
@@ -84,7 +84,7 @@ func checkEarlyRelease(dir string, node *storedNode) (early bool, err error) {
 }
 
 // valueOf returns the value of a setting, or an error if the node may have used another one.
-func (c *config) valueOf(r setting.Reading) (string, error) {
+func (c *config) valueOf(r cli.Reading) (string, error) {
 	if c.early && r.Literal != r.Value {
 		return "", fmt.Errorf("the value is ambiguous: %w", errEarlyNode)
 	}

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // tokenFile is the name of the file with the token in the data directory.
@@ -59,7 +59,7 @@ func (c *config) findToken(exposed bool) error {
 }
 
 func (c *config) readToken() (string, error) {
-	r, err := setting.FromTokenFile(c.JoinTokenFile)
+	r, err := cli.FromTokenFile(c.JoinTokenFile)
 	if err != nil {
 		return "", err
 	}
@@ -72,7 +72,7 @@ func (c *config) createToken() error {
 	if !c.createsToken {
 		return nil
 	}
-	err := saveFile(c.JoinTokenFile, c.control.Token+"\n", durable.CreateFile)
+	err := saveFile(c.JoinTokenFile, c.control.Token+"\n", durablefs.CreateFile)
 	if errors.Is(err, fs.ErrExist) {
 		c.control.Token, err = c.readToken()
 	}
@@ -86,7 +86,7 @@ func (c *config) followToken(ctx context.Context, ck *clusterkit.ClusterKit, log
 		if sleep.For(ctx, rereadToken) != nil {
 			return
 		}
-		r, err := setting.FromTokenFile(c.JoinTokenFile)
+		r, err := cli.FromTokenFile(c.JoinTokenFile)
 		if err != nil || r.Literal == "" || r.Literal == seen {
 			continue // a file that is being replaced may be missing or empty
 		}

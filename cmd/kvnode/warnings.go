@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // overridden returns warnings about settings that have no effect. The caller has not

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 func TestSettingsWithoutEffectAreNamed(t *testing.T) {

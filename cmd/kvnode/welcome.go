@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/cli/shell"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
 // welcome prints how to reach the first node and how safe its data is, once it serves.
@@ -43,14 +43,14 @@ func (c *config) redisWelcome(httpAddr string) string {
 	if net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	redisCLI := shell.Line("redis-cli", "-h", host, "-p", port)
+	redisCLI := cli.ShellLine("redis-cli", "-h", host, "-p", port)
 	if c.store.Anonymous {
 		return fmt.Sprintf("%s (try: %s ping)", addr, redisCLI)
 	}
 
 	joinToken := "JOIN_TOKEN=..."
 	if c.JoinTokenFile != "" {
-		joinToken = "JOIN_TOKEN_FILE=" + shell.Quote(c.JoinTokenFile)
+		joinToken = "JOIN_TOKEN_FILE=" + cli.ShellQuote(c.JoinTokenFile)
 	}
 	saveAuthority := "kvctl authority > ca.pem"
 	if c.TLSCertFile != "" {
@@ -58,7 +58,7 @@ func (c *config) redisWelcome(httpAddr string) string {
 	}
 	return strings.Join([]string{
 		addr + ", with TLS and a user token. To create a user and connect:",
-		"export " + joinToken + " KVCTL_ENDPOINTS=" + shell.Quote(httpAddr),
+		"export " + joinToken + " KVCTL_ENDPOINTS=" + cli.ShellQuote(httpAddr),
 		saveAuthority,
 		"TOKEN=$(kvctl user create ann --role admin)",
 		redisCLI + ` --tls --cacert ca.pem -a "$TOKEN" ping`,

@@ -7,11 +7,11 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/storagetest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/postgres"
+	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
 )
 
 func TestEntriesFollowTheContract(t *testing.T) {
-	url := postgres.Start(t).NewDatabase("node")
+	url := realserver.StartPostgres(t).NewDatabase("node")
 	db, err := openDatabase(t.Context(), url, "store-1", false)
 	must(t, err)
 	t.Cleanup(func() { db.close() })

@@ -21,10 +21,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/postgres"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
+	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
 )
 
 // TestMain lets the test binary run as a node.
@@ -117,7 +116,7 @@ func (n *node) request(method, path, body string) (status int, answer string) {
 func (c *cluster) partitions(ask *node) []clusterkit.Partition {
 	var answer struct{ Partitions []clusterkit.Partition }
 	await.NoError(c.t, "the partitions", func() error {
-		return json.Unmarshal([]byte(nodehttp.Get(ask.addr, "/partitions")), &answer)
+		return json.Unmarshal([]byte(await.Get(ask.addr, "/partitions")), &answer)
 	})
 	return answer.Partitions
 }
@@ -155,7 +154,7 @@ func oldKeys(partitions int) (keys []string) {
 }
 
 func TestNoAcknowledgedWriteIsLost(t *testing.T) {
-	server := postgres.Start(t)
+	server := realserver.StartPostgres(t)
 	c := &cluster{t: t, dir: t.TempDir()}
 	for i := 1; i <= 4; i++ {
 		id := fmt.Sprint("node-", i)
@@ -165,7 +164,7 @@ func TestNoAcknowledgedWriteIsLost(t *testing.T) {
 	c.start(first)
 	c.start(second)
 	c.start(third)
-	nodehttp.AwaitSettled(t, first.addr, 3)
+	await.Settled(t, first.addr, 3)
 
 	const deleted = "(deleted)"
 	want := map[string]string{"%ff%00": "\x00\xff", "empty": "", "large": strings.Repeat("x", maxValueBytes)}
@@ -209,7 +208,7 @@ func TestNoAcknowledgedWriteIsLost(t *testing.T) {
 	}
 
 	c.start(fourth)
-	nodehttp.AwaitSettled(t, first.addr, 4)
+	await.Settled(t, first.addr, 4)
 	awaitWrites("after the join")
 	for _, n := range c.nodes {
 		c.awaitOnlyOwnRows(n, first)
@@ -221,19 +220,19 @@ func TestNoAcknowledgedWriteIsLost(t *testing.T) {
 	})
 	awaitWrites("without node-2")
 	c.start(second)
-	nodehttp.AwaitSettled(t, second.addr, 4)
+	await.Settled(t, second.addr, 4)
 
 	if status, answer := fourth.request(http.MethodPost, "/nodes/node-1/decommission", ""); status/100 != 2 {
 		t.Fatal(status, answer)
 	}
 	c.awaitExit(first, 0)
-	nodehttp.AwaitSettled(t, fourth.addr, 3)
+	await.Settled(t, fourth.addr, 3)
 	c.awaitOnlyOwnRows(first, fourth)
 
 	// node-3 loses its database, and the others continue without it. Then it may not start on an empty one.
 	server.DropDatabase(third.id)
 	await.True(t, "a warning that names node-3", func() bool {
-		return strings.Contains(nodehttp.Get(fourth.addr, "/health/detailed?survey"), "node-3 is failing")
+		return strings.Contains(await.Get(fourth.addr, "/health/detailed?survey"), "node-3 is failing")
 	})
 	awaitWrites("without node-3")
 	third.kill()
@@ -273,7 +272,7 @@ func TestNoAcknowledgedWriteIsLost(t *testing.T) {
 }
 
 func TestDatabase(t *testing.T) {
-	url := postgres.Start(t).NewDatabase("node")
+	url := realserver.StartPostgres(t).NewDatabase("node")
 	db, err := openDatabase(t.Context(), url, "store-1", false)
 	must(t, err)
 	defer db.close()

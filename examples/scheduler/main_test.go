@@ -13,9 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 )
 
 // TestMain runs the program itself if a test has started this binary for that.
@@ -85,7 +84,7 @@ func TestSchedulerSurvivesAKill(t *testing.T) {
 		})
 		processes["scheduler on "+id] = cmd
 	}
-	nodehttp.AwaitSettled(t, addrs[0], 3)
+	await.Settled(t, addrs[0], 3)
 	await.True(t, "a call of each URL", func() bool {
 		return s.each(paths, func(path string) bool { return s.calls[path] > 0 })
 	})

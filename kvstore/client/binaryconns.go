@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	secured "github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )

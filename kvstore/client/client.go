@@ -49,10 +49,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/endpoint"
-	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	secured "github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 const (
@@ -159,7 +159,7 @@ func (c Config) withDefaults() Config {
 
 // addrs returns the endpoints as host:port. A token is what enables TLS, so https:// requires one.
 func (c Config) addrs() ([]string, error) {
-	list, err := endpoint.Parse(c.Endpoints)
+	list, err := hostport.ParseEndpoints(c.Endpoints)
 	if err != nil {
 		return nil, err
 	}

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 // Type returns the type of key, such as [api.TypeString] or [api.TypeHash], or [api.ErrNotFound].

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
 )
 
 // fakeNetwork has fake nodes in memory, for tests that wait for timeouts on virtual time.

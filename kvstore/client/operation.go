@@ -17,11 +17,10 @@ import (
 
 	"github.com/hashicorp/go-retryablehttp"
 
-	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/base/stall"
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
@@ -81,7 +80,7 @@ type operation struct {
 	// cause is the most informative failure so far, and says is its weight.
 	cause error
 	says  weight
-	stall stall.Stall[*api.Error]
+	stall clusterview.Stall[*api.Error]
 	// began is the start of the first attempt.
 	began time.Time
 }
@@ -104,7 +103,7 @@ type operationKey struct{}
 func (op *operation) begin() {
 	if op.began.IsZero() {
 		op.began = time.Now()
-		op.stall = stall.BeginAt[*api.Error](op.began)
+		op.stall = clusterview.BeginStallAt[*api.Error](op.began)
 	}
 }
 
@@ -296,7 +295,7 @@ func (op *operation) blame(a attempt, err error) {
 		says = timeUp
 	case errors.Is(err, errNoTimeLeft):
 		says = slowConnect
-	case stall.NotConnected(err):
+	case clusterview.NotConnected(err):
 		says = notConnected
 	}
 	if op.verdict != refused || a.answer.apiErr == nil {

@@ -10,8 +10,8 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 // Range selects the keys that meet all of its conditions. Keys are compared byte by byte, and an

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/rediscommand"
+	"github.com/skshohagmiah/clusterkit/internal/rediscommand"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

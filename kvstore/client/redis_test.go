@@ -3,7 +3,7 @@ package client
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // The client repeats these commands without a request ID.

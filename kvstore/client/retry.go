@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-retryablehttp"
 
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // ScanOptions are the options of [Client.Scan]. The zero value is valid.
@@ -162,8 +162,8 @@ func (c *Client) scanPage(ctx context.Context, query url.Values, o ScanOptions, 
 	}
 	query.Set(api.QueryLimit, strconv.Itoa(min(items, maxItems)))
 
-	op := &operation{want: wantBody, accept: scanpage.MediaType, maxAnswer: maxPageBytes, decode: func(body []byte) (err error) {
-		if page, err = scanpage.Decode(body); err != nil {
+	op := &operation{want: wantBody, accept: message.ScanPageType, maxAnswer: maxPageBytes, decode: func(body []byte) (err error) {
+		if page, err = message.DecodeScanPage(body); err != nil {
 			return err
 		}
 		if page.Cursor == query.Get(api.QueryCursor) && page.Cursor != "" {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 const maxStatusBytes = 64 << 20

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 // headStart is how long [Client.ledCluster] waits for one endpoint before it also asks the next.

@@ -13,11 +13,10 @@ import (
 	"net/url"
 	"time"
 
-	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/base/stall"
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 const (
@@ -64,13 +63,13 @@ type Change struct {
 func (c *Client) Watch(ctx context.Context, prefix, cursor string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx := clusterview.Pin(ctx)
-		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now(), stall: stall.Begin[*api.Error]()}
+		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now(), stall: clusterview.BeginStall[*api.Error]()}
 		for {
 			before := w.number
 			addr := c.view.Ring.Pick()
 			err := w.connect(ctx, addr)
 			if w.number != before {
-				w.heard, w.stall = time.Now(), stall.Begin[*api.Error]()
+				w.heard, w.stall = time.Now(), clusterview.BeginStall[*api.Error]()
 			}
 			if w.done {
 				return
@@ -101,7 +100,7 @@ type watcher struct {
 	heard time.Time
 	// rejections counts the consecutive attempts that ended with a [rejection].
 	rejections int
-	stall      stall.Stall[*api.Error]
+	stall      clusterview.Stall[*api.Error]
 }
 
 // rejection is a failure that another attempt at the same endpoint would repeat.

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 const (

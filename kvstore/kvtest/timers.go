@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // timers are the timers that will run, by their keys.
@@ -41,7 +41,7 @@ func readTimers(kv *client.Client) (timers, error) {
 		if err != nil {
 			return nil, err
 		}
-		due, ok := timerkey.Due([]byte(item.Key))
+		due, ok := message.TimerDue([]byte(item.Key))
 		t := timer{due: due}
 		if ok && json.Unmarshal(item.Data, &t) == nil && t.Object != "" { // the store ignores other keys too
 			found[item.Key] = t

@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 type account struct {

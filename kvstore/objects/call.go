@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // Call is one run of a method. It is valid until the method returns, and not safe for concurrent use.

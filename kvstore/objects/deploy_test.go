@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // The values of two releases of an application. The second has new fields.

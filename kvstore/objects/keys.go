@@ -13,7 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // The keys in the store:
@@ -53,7 +53,7 @@ func splitObjectKey(key string) (typ, id string) {
 
 // timerKey returns a new key in the slot of another key.
 func timerKey(due time.Time, beside string) string {
-	return timerkey.Prefix(due) + "-" + uuid.Must(uuid.NewV7()).String() + tagOf(beside)
+	return message.TimerPrefix(due) + "-" + uuid.Must(uuid.NewV7()).String() + tagOf(beside)
 }
 
 // isTimerBeside reports whether [timerKey] can have returned a key.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
 )
 
@@ -217,7 +217,7 @@ func (f *Func[A, R]) Scheduled(c *Call) ([]Timer[A], error) {
 	}
 	var timers []Timer[A]
 	for _, write := range c.writes {
-		due, isTimer := timerkey.Due([]byte(write.Key))
+		due, isTimer := message.TimerDue([]byte(write.Key))
 		if !isTimer || write.Value == nil {
 			continue
 		}

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // A named timer is a timer and a second key, its name. The value of the name is the first key of the timer.

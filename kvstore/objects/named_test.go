@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 func setTimer(name string, delay time.Duration, amount int) script {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/machine"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
 )

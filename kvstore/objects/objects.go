@@ -41,9 +41,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // App has the types and methods of an application. Define all of them, and then call [App.Open].
@@ -229,7 +229,7 @@ func (rt *runtime) Run(ctx context.Context, in command.Invocation) (command.Meth
 	if m == nil {
 		return command.MethodResult{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID, in.Method, typ)
 	}
-	c.due, _ = timerkey.Due([]byte(in.Timer))
+	c.due, _ = message.TimerDue([]byte(in.Timer))
 	result, err := c.run(m, in)
 	effects := command.MethodResult{Answer: append([]byte{answerResult}, result...), Writes: c.writes}
 	switch refused, ok := errors.AsType[*refusal](err); {

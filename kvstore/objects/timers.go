@@ -10,10 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/machine"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 const (
@@ -57,7 +57,7 @@ func newTimers(rt *runtime) *timers {
 
 // written tells the sender of a partition about a new timer or receipt.
 func (t *timers) written(partition int, key []byte) {
-	due, isTimer := timerkey.Due(key)
+	due, isTimer := message.TimerDue(key)
 	if !isTimer && !bytes.HasPrefix(key, []byte(api.ReceiptPrefix)) {
 		return
 	}
@@ -161,7 +161,7 @@ func (s *sender) search(ctx context.Context) (failure error) {
 	full := map[string]bool{} // receivers whose later timers must wait for one that did not fit
 	err := s.host.Each(ctx, s.partition, api.TimerPrefix, func(item api.ScanItem) bool {
 		key := string(item.Key)
-		if due, ok := timerkey.Due(item.Key); ok && due.After(s.host.Engine.TimeOfDay()) {
+		if due, ok := message.TimerDue(item.Key); ok && due.After(s.host.Engine.TimeOfDay()) {
 			s.searchBy(due)
 			return false
 		}

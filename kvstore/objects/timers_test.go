@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 func TestTimersAndReceiptsAreInTheSlotsOfTheirObjects(t *testing.T) {

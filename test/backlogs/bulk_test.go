@@ -3,8 +3,8 @@ package backlogs
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 )
 
 // program is a program in testdata.

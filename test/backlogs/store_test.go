@@ -6,23 +6,23 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
 // store is what the programs run on: three nodes with their default settings, or with -redis one Redis.
 type store struct {
 	cluster *localcluster.Cluster
-	redis   *realredis.Server
+	redis   *realserver.Redis
 }
 
 func startStore(t *testing.T) store {
 	if !*onRedis {
 		return store{cluster: harness.StartCluster(t, t.Context(), 3)}
 	}
-	return store{redis: realredis.Start(t)}
+	return store{redis: realserver.StartRedis(t)}
 }
 
 // place returns the node that is the primary of a key, and the Redis port of another node. It first

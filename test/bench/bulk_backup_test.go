@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // TestBackupRestoreVerify alternates with a Redis server that has the same data.

@@ -18,11 +18,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 var (

@@ -19,10 +19,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 var memoryLimit = flag.String("memory", "512m", "memory limit of each container")
@@ -101,7 +101,7 @@ func peakMemory(ctx context.Context, pids []int) float64 {
 	var samplers sync.WaitGroup
 	for i, pid := range pids {
 		samplers.Go(func() {
-			peak, _ := bench.PeakMemory(ctx, pid) // a decommissioned node ends meanwhile
+			peak, _ := timing.PeakMemory(ctx, pid) // a decommissioned node ends meanwhile
 			peaks[i] = peak.Anonymous
 		})
 	}

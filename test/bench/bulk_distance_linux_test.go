@@ -16,10 +16,10 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 var roundTrip = flag.Duration("round-trip", 80*time.Millisecond, "round-trip time between distant nodes")
@@ -41,7 +41,7 @@ func measureDistantMove(t *testing.T, data harness.Dataset) {
 			host, enter, err := network.Attach(t.Context(), id)
 			if err == nil && id == "node-2" {
 				// The delay must precede the first connection, because TCP remembers its shortest round trip.
-				delay := wire.Shape{Delay: *roundTrip / 2}
+				delay := cable.Shape{Delay: *roundTrip / 2}
 				err = errors.Join(network.Shape("node-1", id, delay), network.Shape(id, "node-1", delay))
 			}
 			return localcluster.Place{Host: host, Enter: enter}, err
@@ -58,7 +58,7 @@ func measureDistantMove(t *testing.T, data harness.Dataset) {
 }
 
 // plainStreamRate returns the MiB per second of a new TCP connection between the namespaces of two nodes.
-func plainStreamRate(t *testing.T, network *wire.Network, from, to *localcluster.Node, mebibytes float64) float64 {
+func plainStreamRate(t *testing.T, network *cable.Network, from, to *localcluster.Node, mebibytes float64) float64 {
 	t.Helper()
 	host, _, err := net.SplitHostPort(from.HTTPAddr)
 	must(t, "address", err)

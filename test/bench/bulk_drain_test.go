@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // TestDrain moves all data of a node to a second one. Each round writes its own data, because

@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
-	"github.com/skshohagmiah/clusterkit/internal/faults/disk"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/inject"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -56,12 +56,12 @@ func TestFourthNodeRelievesFullDisks(t *testing.T) {
 }
 
 // newDisks returns a file system for each node, by its ID.
-func newDisks(t *testing.T, nodes int) map[string]*disk.Disk {
+func newDisks(t *testing.T, nodes int) map[string]*inject.Disk {
 	t.Helper()
-	need.Met(t, disk.Lacks(t.Context()))
-	disks := map[string]*disk.Disk{}
+	need.Met(t, inject.LacksForDisks(t.Context()))
+	disks := map[string]*inject.Disk{}
 	for i := range nodes {
-		d, err := disk.New(t.Context(), t.TempDir(), t.TempDir(), diskBytes)
+		d, err := inject.NewDisk(t.Context(), t.TempDir(), t.TempDir(), diskBytes)
 		must(t, "disk", err)
 		t.Cleanup(func() { must(t, "close", d.Close()) })
 		disks[fmt.Sprint("node-", i+1)] = d
@@ -71,7 +71,7 @@ func newDisks(t *testing.T, nodes int) map[string]*disk.Disk {
 
 func diskSpace(t *testing.T, n *localcluster.Node) (total, free float64) {
 	t.Helper()
-	space, err := durable.SpaceOf(n.DataDir)
+	space, err := durablefs.SpaceOf(n.DataDir)
 	must(t, "disk space", err)
 	return float64(space.Total), float64(space.Free)
 }
@@ -93,7 +93,7 @@ func (c *cluster) underWrites(step func()) {
 	must(c.t, "client", err)
 	defer strict.Close()
 	var written atomic.Int64
-	writes := bench.Load{Rate: 300, Clients: bench.Clients(8, func() error {
+	writes := timing.Load{Rate: 300, Clients: timing.Clients(8, func() error {
 		_, err := strict.Set(c.ctx, fmt.Sprint("new:", written.Add(1)), make([]byte, 256))
 		return err
 	})}

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 const (
@@ -85,7 +85,7 @@ func TestJoinFinishesUnderASaturatingLoad(t *testing.T) {
 	added := c.addPaused()
 	rest := c.underLoad(0, c.rest)
 	join := c.underLoad(0, func() { c.rebalance(added) })
-	throughput := func(r *load.Result) float64 { return float64(r.All.OK) / r.Measured.Seconds() }
+	throughput := func(r *workload.Result) float64 { return float64(r.All.OK) / r.Measured.Seconds() }
 	record(t, "join under a saturating load", join.Measured.Seconds(), "s")
 	compare(t, "throughput during that join", throughput(join), "requests/s", "before", throughput(rest))
 	c.checkData(data)
@@ -116,13 +116,13 @@ func (c *cluster) p99During(step func()) (p99 tailLatency, took float64) {
 	p99.overall = result.All.Latencies.Summary().P99.Seconds() * 1000
 	p99.medianSecond = p99.overall
 	if len(eachSecond) > 0 {
-		p99.medianSecond = bench.Median(eachSecond)
+		p99.medianSecond = timing.Median(eachSecond)
 	}
 	return p99, took
 }
 
 // underLoad sends reads and writes during a step, and fails the test if a write is lost. A rate of 0 is unlimited.
-func (c *cluster) underLoad(rate float64, step func()) *load.Result {
+func (c *cluster) underLoad(rate float64, step func()) *workload.Result {
 	c.t.Helper()
 	return underCheckedLoad(c.t, c.ctx, checkedLoad(rate), harness.TargetOf(c.t, c.Cluster), step)
 }

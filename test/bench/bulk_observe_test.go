@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // request returns the body of a node's response.

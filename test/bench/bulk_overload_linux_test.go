@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestJoinWhileTheStorageIsBehind adds a second node to one that has a single core, and whose clients
@@ -27,7 +27,7 @@ func TestJoinWhileTheStorageIsBehind(t *testing.T) {
 	first := c.Nodes()[0]
 	added := c.addPaused()
 	ctx := context.WithoutCancel(c.ctx)
-	writes := bench.Load{Clients: bench.Clients(clients, func() error {
+	writes := timing.Load{Clients: timing.Clients(clients, func() error {
 		tag := rand.N(1000)
 		commands := make([]api.Command, keysPerWrite)
 		for i := range commands {

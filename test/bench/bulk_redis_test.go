@@ -8,9 +8,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // redisServer is the baseline of backups and restores. Like a default Redis, it has no append-only file.
@@ -21,7 +21,7 @@ type redisServer struct {
 
 func startRedis(t *testing.T) redisServer {
 	t.Helper()
-	server, err := localcluster.StartRedis(harness.Within(t, stepTimeout), realredis.Path(t), t.TempDir())
+	server, err := localcluster.StartRedis(harness.Within(t, stepTimeout), realserver.Path(t), t.TempDir())
 	must(t, "start Redis", err)
 	t.Cleanup(server.Close)
 	r := redisServer{server, redis.NewClient(&redis.Options{Addr: server.Addr(), Protocol: 2})}

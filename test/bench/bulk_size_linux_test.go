@@ -7,8 +7,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestGrowingNode measures what grows with the data of one node: open files, memory and the start. It
@@ -38,7 +38,7 @@ func (c *cluster) measureNode(name string) {
 	})
 	record(t, name+"start until ready", ready, "s")
 
-	memory, err := bench.MemoryOf(node.PID())
+	memory, err := timing.MemoryOf(node.PID())
 	must(t, "memory", err)
 	record(t, name+"memory afterwards", float64(memory.Anonymous)/mib, "MiB")
 	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", node.PID()))

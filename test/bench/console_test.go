@@ -6,17 +6,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestCostOfTheConsole measures the CPU time of writes while an open console requests the state of
 // all partitions each second.
 func TestCostOfTheConsole(t *testing.T) {
 	ctx, c := startBalanced(t, 3)
-	writes := bench.Load{Clients: setters(t, harness.ClientOf(t, c, 0), 64, 100_000), Servers: pidsOf(c)}
-	console := bench.Load{Rate: 1, Clients: bench.Clients(1, func() error {
+	writes := timing.Load{Clients: setters(t, harness.ClientOf(t, c, 0), 64, 100_000), Servers: pidsOf(c)}
+	console := timing.Load{Rate: 1, Clients: timing.Clients(1, func() error {
 		_, err := harness.Get(ctx, "http://"+c.Nodes()[0].HTTPAddr+api.PathPartitionStates)
 		return err
 	})}
@@ -26,7 +26,7 @@ func TestCostOfTheConsole(t *testing.T) {
 	}
 	cost() // to warm up
 	costs := map[string][]float64{}
-	for _, state := range bench.Alternate(rounds(5), "closed", "open") {
+	for _, state := range timing.Alternate(rounds(5), "closed", "open") {
 		measure := func() { costs[state] = append(costs[state], cost()) }
 		if state == "open" {
 			measureDuring(t, console, measure)

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -66,8 +66,8 @@ func loseCoordinator(t *testing.T, ctx context.Context, c *localcluster.Cluster,
 	kv := harness.ClientOf(t, c, (i+1)%len(c.Nodes()))
 
 	running, cancel := context.WithCancel(ctx)
-	runs := []*bench.Run{transfers(running, kv).Start(running)}
-	timelines := make([]*bench.Timeline, probedAccounts)
+	runs := []*timing.Run{transfers(running, kv).Start(running)}
+	timelines := make([]*timing.Timeline, probedAccounts)
 	for n := range timelines {
 		l := probe(running, kv, account(n))
 		timelines[n] = l.Timeline
@@ -107,8 +107,8 @@ func loseCoordinator(t *testing.T, ctx context.Context, c *localcluster.Cluster,
 }
 
 // transfers returns a load that moves amounts between the accounts.
-func transfers(ctx context.Context, kv *client.Client) bench.Load {
-	return bench.Load{Clients: bench.Clients(tellers, func() error {
+func transfers(ctx context.Context, kv *client.Client) timing.Load {
+	return timing.Load{Clients: timing.Clients(tellers, func() error {
 		pair := rand.Perm(probedAccounts)
 		_, err := kv.Batch(ctx,
 			api.Command{Op: api.OpIncrement, Key: []byte(account(pair[0])), Delta: -1},
@@ -118,8 +118,8 @@ func transfers(ctx context.Context, kv *client.Client) bench.Load {
 }
 
 // probe returns a load that records when writes to a key succeed. They do not change its number.
-func probe(ctx context.Context, kv *client.Client, key string) bench.Load {
-	return bench.Load{Timeline: new(bench.Timeline), Clients: bench.Clients(1, func() error {
+func probe(ctx context.Context, kv *client.Client, key string) timing.Load {
+	return timing.Load{Timeline: new(timing.Timeline), Clients: timing.Clients(1, func() error {
 		if err := sleep.For(ctx, probeEvery); err != nil {
 			return err
 		}

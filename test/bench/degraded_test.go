@@ -13,20 +13,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
-	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
+	"github.com/skshohagmiah/clusterkit/test/faults/driver"
+	"github.com/skshohagmiah/clusterkit/test/faults/inject"
+	"github.com/skshohagmiah/clusterkit/test/faults/nemesis"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 const (
@@ -63,7 +62,7 @@ type testbed struct {
 // startKVTestbed gives each node its own disk and network namespace, as far as this machine can.
 func startKVTestbed(t *testing.T, ctx context.Context) *testbed {
 	t.Helper()
-	p := harness.StartFaultable(t, ctx, localcluster.Options{DelayableDisks: filefault.Lacks() == "", Namespaces: wire.Lacks(ctx) == ""})
+	p := harness.StartFaultable(t, ctx, localcluster.Options{DelayableDisks: inject.LacksForFileFaults() == "", Namespaces: cable.Lacks(ctx) == ""})
 	return &testbed{Cluster: p.Cluster(), t: t, ctx: ctx, processes: p, open: openHTTP, rate: kvRate}
 }
 
@@ -108,7 +107,7 @@ func (b *testbed) chooseVictim(role string) {
 func (b *testbed) roles() *client.Status {
 	var s client.Status
 	for _, path := range []string{"/cluster", "/partitions"} {
-		must(b.t, path, json.Unmarshal([]byte(nodehttp.Get(b.others[0].HTTPAddr, path)), &s))
+		must(b.t, path, json.Unmarshal([]byte(await.Get(b.others[0].HTTPAddr, path)), &s))
 	}
 	return &s
 }
@@ -159,13 +158,13 @@ var (
 	}}
 	slowLinks = nodeFault{"slow links", func(b *testbed) func() {
 		b.skipWithout(nemesis.Shaping)
-		must(b.t, "shape", b.Shape(wire.Shape{Delay: 50 * time.Millisecond}, []*localcluster.Node{b.victim}, b.others))
+		must(b.t, "shape", b.Shape(cable.Shape{Delay: 50 * time.Millisecond}, []*localcluster.Node{b.victim}, b.others))
 		return b.mend
 	}}
 	narrowLinks = nodeFault{"1 Mbit inbound", func(b *testbed) func() {
 		b.skipWithout(nemesis.Shaping)
 		for _, n := range b.others {
-			must(b.t, "throttle", b.Network.Shape(n.ID, b.victim.ID, wire.Shape{Rate: 1e6 / 8 / len(b.others)}))
+			must(b.t, "throttle", b.Network.Shape(n.ID, b.victim.ID, cable.Shape{Rate: 1e6 / 8 / len(b.others)}))
 		}
 		return b.mend
 	}}
@@ -227,11 +226,11 @@ func (b *testbed) measure(fault nodeFault) (m impact) {
 }
 
 // underLoad runs do while clients of the healthy nodes read and write. It logs each second of the load.
-func (b *testbed) underLoad(warmup time.Duration, do func()) *load.Result {
+func (b *testbed) underLoad(warmup time.Duration, do func()) *workload.Result {
 	cfg := checkedLoad(b.rate)
 	cfg.Clients = 256
 	cfg.Keys = 200
-	cfg.ValueSize = load.Fixed(degradedValueBytes)
+	cfg.ValueSize = workload.Fixed(degradedValueBytes)
 	cfg.Warmup = warmup
 	store := b.open(b.t, []string{b.others[0].HTTPAddr, b.others[1].HTTPAddr})
 	r := underCheckedLoad(b.t, b.ctx, cfg, store, do)

@@ -4,7 +4,7 @@
 //	make bench NAME=failover ARGS="-rounds 100"
 //
 // The script run has that list. main_test.go has the common flags, and package
-// internal/measure/bench is the driver.
+// test/measure/timing is the driver.
 //
 // A benchmark starts a cluster with package harness, puts a load on it, and disturbs it. It passes each
 // result to record or compare, which log it at once. A table of the medians follows the last benchmark.

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestExpiryDelay measures how late a watch reports expiries among a million keys, after several disturbances.
@@ -50,7 +50,7 @@ func TestExpiryWave(t *testing.T) {
 
 	config := checkedLoad(400)
 	config.Warmup = time.Second
-	latencyDuring := func(step func()) bench.Summary {
+	latencyDuring := func(step func()) timing.Summary {
 		return underCheckedLoad(t, ctx, config, harness.TargetOf(t, c), step).All.Latencies.Summary()
 	}
 	before := latencyDuring(func() { pause(t, ctx, time.Until(wave)) })
@@ -66,7 +66,7 @@ func TestExpiryWave(t *testing.T) {
 // setMillion writes a million keys in batches. ttl returns the TTL of each.
 func setMillion(t *testing.T, ctx context.Context, c *client.Client, prefix string, ttl func() time.Duration) {
 	const batch = 500
-	must(t, "set", bench.Each(ctx, 8, million/batch, func(ctx context.Context, _, b int) error {
+	must(t, "set", timing.Each(ctx, 8, million/batch, func(ctx context.Context, _, b int) error {
 		commands := make([]api.Command, batch)
 		for i := range commands {
 			commands[i] = api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "%s{%d}%d", prefix, b, i), Value: []byte("value"), TTL: ttl().Milliseconds()}

@@ -11,24 +11,24 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // aside is the pause before and after a disturbance.
 const aside = 300 * time.Millisecond
 
 // steadyWrites returns an open loop that writes one key.
-func steadyWrites(ctx context.Context, kv *client.Client, key string, rate float64, inFlight int) bench.Load {
+func steadyWrites(ctx context.Context, kv *client.Client, key string, rate float64, inFlight int) timing.Load {
 	var written atomic.Int64
 	write := func() error {
 		_, err := kv.Set(ctx, key, fmt.Append(nil, written.Add(1)))
 		return err
 	}
-	return bench.Load{Clients: bench.Clients(inFlight, write), Rate: rate, Timeline: new(bench.Timeline)}
+	return timing.Load{Clients: timing.Clients(inFlight, write), Rate: rate, Timeline: new(timing.Timeline)}
 }
 
 // TestFailoverGap kills each node in turn while a key of that node is written every
@@ -54,7 +54,7 @@ func TestFailoverGap(t *testing.T) {
 					return
 				}
 			}
-			record(t, name+", p99", bench.Quantile(gaps, 0.99), "s")
+			record(t, name+", p99", timing.Quantile(gaps, 0.99), "s")
 		})
 	}
 }

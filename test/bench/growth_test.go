@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestGrowthCost measures the CPU time of clusters of several sizes, idle and for SETs.
@@ -28,7 +28,7 @@ func TestGrowthCost(t *testing.T) {
 			kv := harness.ClientOf(t, c, 0)
 			for _, clientsPerNode := range []int{21, 128} {
 				name := fmt.Sprintf("%d nodes, %d clients for each: ", nodes, clientsPerNode)
-				writes := bench.Load{Clients: setters(t, kv, clientsPerNode*nodes, keys), Servers: pidsOf(c), ToCompletion: true}
+				writes := timing.Load{Clients: setters(t, kv, clientsPerNode*nodes, keys), Servers: pidsOf(c), ToCompletion: true}
 				measureFor(t, writes, 0, d/4) // to warm up
 				for range rounds(3) {
 					r := measureFor(t, writes, 0, d)
@@ -52,14 +52,14 @@ func TestOneClusterAgainstFour(t *testing.T) {
 		small = append(small, harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=64"))
 	}
 	for _, clientsPerNode := range []int{21, 128} {
-		one := bench.Load{Servers: pidsOf(large), ToCompletion: true}
+		one := timing.Load{Servers: pidsOf(large), ToCompletion: true}
 		one.Clients = setters(t, harness.ClientOf(t, large, 0), clientsPerNode*3*parts, keys)
-		four := bench.Load{ToCompletion: true}
+		four := timing.Load{ToCompletion: true}
 		for _, c := range small {
 			four.Servers = append(four.Servers, pidsOf(c)...)
 			four.Clients = append(four.Clients, setters(t, harness.ClientOf(t, c, 0), clientsPerNode*3, keys/parts)...)
 		}
-		cost := func(l bench.Load) float64 {
+		cost := func(l timing.Load) float64 {
 			r := measureFor(t, l, 0, d)
 			return r.Per100k(r.ServerCPU)
 		}

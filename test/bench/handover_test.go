@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // TestHandovers repeatedly moves the primary of a partition while one of its

@@ -14,9 +14,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // largeCase is a request whose size grows with n, up to the size full. prepare and request return the
@@ -197,13 +197,13 @@ func awaitIdle(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
 }
 
 // otherKeys returns a load that sets and gets keys of all partitions through each node, about every 5 ms.
-func otherKeys(t *testing.T, ctx context.Context, c *localcluster.Cluster) bench.Load {
-	l := bench.Load{Rate: 200 * float64(len(c.Nodes())), ToCompletion: true}
+func otherKeys(t *testing.T, ctx context.Context, c *localcluster.Cluster) timing.Load {
+	l := timing.Load{Rate: 200 * float64(len(c.Nodes())), ToCompletion: true}
 	for _, node := range c.Nodes() {
 		cl := redis.NewClient(&redis.Options{Addr: node.RESPAddr, MaxRetries: -1, PoolSize: otherClients})
 		t.Cleanup(func() { must(t, "close", cl.Close()) })
 		var sent atomic.Int64
-		l.Clients = append(l.Clients, bench.Clients(otherClients, func() error {
+		l.Clients = append(l.Clients, timing.Clients(otherClients, func() error {
 			n := sent.Add(1) - 1
 			key := fmt.Sprint("other", n/2%100)
 			if n%2 == 0 {
@@ -233,7 +233,7 @@ func sumOfEpochs(t *testing.T, ctx context.Context, c *localcluster.Cluster) (su
 // mostAnonymousMemory returns the most memory that a node has now, without mapped files.
 func mostAnonymousMemory(t *testing.T, c *localcluster.Cluster) (bytes uint64) {
 	for _, n := range c.Nodes() {
-		memory, err := bench.MemoryOf(n.PID())
+		memory, err := timing.MemoryOf(n.PID())
 		must(t, "memory", err)
 		bytes = max(bytes, memory.Anonymous)
 	}

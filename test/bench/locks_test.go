@@ -11,18 +11,18 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestLockThroughput lets three clients on three nodes compete for one lock.
 func TestLockThroughput(t *testing.T) {
 	ctx, c := startBalanced(t, 3)
 	acquired := make([]int, len(c.Nodes()))
-	var l bench.Load
+	var l timing.Load
 	for i := range acquired {
 		kv := harness.ClientOf(t, c, i)
 		l.Clients = append(l.Clients, func() (int, error) {

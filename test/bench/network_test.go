@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // These benchmarks drop and delay packets between nodes in network namespaces.
@@ -54,7 +54,7 @@ func TestNetworkCutBetweenFollowers(t *testing.T) {
 	const name = "a cut from one follower to the other: "
 	w := startThreeWired(t)
 	leader, followers := w.Roles()
-	must(t, "shape", w.Network.Shape(followers[0].ID, followers[1].ID, wire.Shape{Cut: true}))
+	must(t, "shape", w.Network.Shape(followers[0].ID, followers[1].ID, cable.Shape{Cut: true}))
 	timed(t, name+"all keys are served after", servedAgain, func() error { return w.CheckService(w.Nodes(), 2) })
 	w.WantWarning(leader, "the network is cut", followers[0].ID, followers[1].ID)
 	for _, n := range w.Nodes() {
@@ -69,7 +69,7 @@ func TestNetworkIsolatedNode(t *testing.T) {
 	w := startThreeWired(t)
 	setAll := w.RedisClusterWriter()
 	await.NoError(t, "writes", setAll)
-	w.Shape(wire.Shape{Cut: true}, w.Nodes()[:1], w.Nodes())
+	w.Shape(cable.Shape{Cut: true}, w.Nodes()[:1], w.Nodes())
 	timed(t, name+"it writes all keys after", servedAgain, setAll)
 	timed(t, name+"writing them again takes", time.Second, setAll)
 }
@@ -84,11 +84,11 @@ func TestNetworkOutages(t *testing.T) {
 
 // TestNetworkSlowLink gives the Raft leader bad links. One client must get its latency back.
 func TestNetworkSlowLink(t *testing.T) {
-	for name, shape := range map[string]wire.Shape{"delay": {Delay: 50 * time.Millisecond}, "loss": {Loss: 0.05}} {
+	for name, shape := range map[string]cable.Shape{"delay": {Delay: 50 * time.Millisecond}, "loss": {Loss: 0.05}} {
 		t.Run(name, func(t *testing.T) {
 			w := startThreeWired(t)
 			slow, others := w.Roles()
-			writes := bench.Load{Clients: setters(t, harness.ClientOf(t, w.Cluster, 0), 1, 1000)}
+			writes := timing.Load{Clients: setters(t, harness.ClientOf(t, w.Cluster, 0), 1, 1000)}
 			before := measureFor(t, writes, 0, 5*time.Second).Latency
 			w.Shape(shape, []*localcluster.Node{slow}, others)
 			timed(t, name+" on one node: it has no role after", 20*time.Second, func() error {
@@ -119,12 +119,12 @@ func TestNetworkSlowLink(t *testing.T) {
 func TestNetworkEqualDelay(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
-		shape wire.Shape
+		shape cable.Shape
 		lease string
 	}{
-		{"round trips of 200 ms", wire.Shape{Delay: 100 * time.Millisecond}, "1s"},
-		{"round trips of 400 ms", wire.Shape{Delay: 200 * time.Millisecond}, "3s"},
-		{"5 % loss", wire.Shape{Loss: 0.05}, "1s"},
+		{"round trips of 200 ms", cable.Shape{Delay: 100 * time.Millisecond}, "1s"},
+		{"round trips of 400 ms", cable.Shape{Delay: 200 * time.Millisecond}, "3s"},
+		{"5 % loss", cable.Shape{Loss: 0.05}, "1s"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			ctx := harness.Within(t, testTimeout)
@@ -133,9 +133,9 @@ func TestNetworkEqualDelay(t *testing.T) {
 			must(t, "status", err)
 			w.Shape(tc.shape, w.Nodes(), w.Nodes())
 			pause(t, ctx, 3*time.Second)
-			probes := bench.Load{Rate: 50}
+			probes := timing.Load{Rate: 50}
 			for _, n := range w.Nodes() {
-				probes.Clients = append(probes.Clients, bench.Clients(1, func() error { return w.Ask(n, http.MethodGet, "/readyz") })...)
+				probes.Clients = append(probes.Clients, timing.Clients(1, func() error { return w.Ask(n, http.MethodGet, "/readyz") })...)
 			}
 			result := measureFor(t, probes, 0, duration(30*time.Second))
 			w.Network.Mend()
@@ -168,7 +168,7 @@ func TestNetworkLostZone(t *testing.T) {
 				others = append(others, n)
 			}
 		}
-		w.Shape(wire.Shape{Cut: true}, lost, others)
+		w.Shape(cable.Shape{Cut: true}, lost, others)
 		timed(t, "one of three zones fails: all keys are served after", servedAgain, func() error { return w.CheckService(others, 6) })
 		w.Network.Mend()
 	}

@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const objectCallers = 63 // a third of them in each node
@@ -32,10 +32,10 @@ func TestObjectCalls(t *testing.T) {
 	writeInNodes(t, nodes, "keys", count, 0)
 
 	rates := map[string][]float64{}
-	for _, kind := range bench.Alternate(rounds(7), "objects", "outside", "keys") {
+	for _, kind := range timing.Alternate(rounds(7), "objects", "outside", "keys") {
 		var rate float64
 		if kind == "outside" {
-			rate = measureFor(t, bench.Load{Clients: setters(t, outside, objectCallers, count)}, 0, d).Rate()
+			rate = measureFor(t, timing.Load{Clients: setters(t, outside, objectCallers, count)}, 0, d).Rate()
 		} else {
 			rate = float64(writeInNodes(t, nodes, kind, count, d)) / d.Seconds()
 		}
@@ -50,11 +50,11 @@ func TestObjectCalls(t *testing.T) {
 // TestObjectMemory compares the memory of three nodes after a million objects and after a million keys.
 func TestObjectMemory(t *testing.T) {
 	binary := gobuild.Program(t, "test/bench/testdata/objectload")
-	memories := map[string][]bench.Memory{}
-	for _, kind := range bench.Alternate(rounds(3), "objects", "keys") {
+	memories := map[string][]timing.Memory{}
+	for _, kind := range timing.Alternate(rounds(3), "objects", "keys") {
 		nodes, _ := harness.StartApps(t, binary)
 		writeInNodes(t, nodes, kind, million, 0)
-		memory, err := bench.MemoryOf(nodes[0].PID(), nodes[1].PID(), nodes[2].PID())
+		memory, err := timing.MemoryOf(nodes[0].PID(), nodes[1].PID(), nodes[2].PID())
 		must(t, "memory", err)
 		memories[kind] = append(memories[kind], memory)
 		for _, n := range nodes {

@@ -10,18 +10,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // overload is a load for which no node is to blame.
 type overload struct {
 	cluster *localcluster.Cluster
 	store   target.Target
-	config  load.Config
+	config  workload.Config
 	// meanwhile is called again and again during the load.
 	meanwhile func()
 }
@@ -31,8 +31,8 @@ func newOverload(t *testing.T, ctx context.Context, c *localcluster.Cluster, sto
 	t.Helper()
 	must(t, "wait", c.WaitEven(ctx))
 	config := checkedLoad(0)
-	config.Mix.Shares = map[load.Operation]float64{load.Update: 1}
-	config.ValueSize = load.Fixed(100)
+	config.Mix.Shares = map[workload.Operation]float64{workload.Update: 1}
+	config.ValueSize = workload.Fixed(100)
 	idle := func() { pause(t, ctx, time.Second) }
 	return overload{cluster: c, store: store, config: config, meanwhile: idle}
 }
@@ -51,7 +51,7 @@ func busyProcessors(t *testing.T, ctx context.Context) overload {
 func busyProcessorsWithDB(t *testing.T, ctx context.Context) overload {
 	c := startBoltcaches(t, ctx)
 	o := newOverload(t, ctx, c, openCache(t, c.Endpoints()))
-	o.config.Mix = load.Even // the DB also times its reads
+	o.config.Mix = workload.Even // the DB also times its reads
 	harness.KeepBusy(t)
 	return o
 }
@@ -69,7 +69,7 @@ func hotKey(nodes, valueBytes int) func(*testing.T, context.Context) overload {
 	return func(t *testing.T, ctx context.Context) overload {
 		o := newKVOverload(t, ctx, nodes)
 		o.config.Keys = 1
-		o.config.ValueSize = load.Fixed(valueBytes)
+		o.config.ValueSize = workload.Fixed(valueBytes)
 		return o
 	}
 }

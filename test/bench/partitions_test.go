@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestManyPartitions measures what changes all partitions of three nodes at once: the first start, the
@@ -60,7 +60,7 @@ func measureFailover(t *testing.T, ctx context.Context, c *localcluster.Cluster,
 		sample = append(sample, keys[i])
 	}
 	before := entries()
-	failover := measureDuring(t, bench.Load{Servers: survivors}, func() {
+	failover := measureDuring(t, timing.Load{Servers: survivors}, func() {
 		must(t, "kill", c.Kill9(ctx, victim))
 		writeAll(t, ctx, kv, sample)
 	})
@@ -93,7 +93,7 @@ func keysOfPartitions(count int) []string {
 
 func writeAll(t *testing.T, ctx context.Context, kv *client.Client, keys []string) {
 	t.Helper()
-	must(t, "write", bench.Each(ctx, 64, len(keys), func(ctx context.Context, _, i int) error {
+	must(t, "write", timing.Each(ctx, 64, len(keys), func(ctx context.Context, _, i int) error {
 		_, err := kv.Set(ctx, keys[i], []byte("value"))
 		return err
 	}))

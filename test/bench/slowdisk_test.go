@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 var diskDelay = flag.Duration("disk-delay", 100*time.Millisecond, "the delay of a slow disk")
@@ -53,7 +53,7 @@ func measureSlowDisk(t *testing.T, role string, clients int) {
 	ctx := harness.Within(t, testTimeout)
 	c := startSlowDisks(t, ctx)
 	slow := c.Nodes()[nodeWithRole(t, ctx, c, role)]
-	writes := bench.Load{Clients: setters(t, harness.ClientOf(t, c, 0), clients, 1000*clients), Timeline: new(bench.Timeline)}
+	writes := timing.Load{Clients: setters(t, harness.ClientOf(t, c, 0), clients, 1000*clients), Timeline: new(timing.Timeline)}
 	var fault time.Time
 	result, err := writes.During(ctx, func() {
 		fault = pause(t, ctx, time.Second+window)

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // TestSortedPages measures a sorted page of 10 keys on two clusters, of which one has a hundred
@@ -47,7 +47,7 @@ func TestSortedPages(t *testing.T) {
 
 func comparePages(t *testing.T, name string, many, few *client.Client, o client.ScanOptions) {
 	took := map[*client.Client][]float64{}
-	for _, kv := range bench.Alternate(rounds(101), many, few) {
+	for _, kv := range timing.Alternate(rounds(101), many, few) {
 		var keys []string
 		took[kv] = append(took[kv], 1000*seconds(func() { keys = harness.ScanKeys(t, t.Context(), kv, "k/", o) }))
 		if len(keys) != o.Limit {

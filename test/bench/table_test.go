@@ -6,23 +6,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // results collects the measurements of all benchmarks.
-var results bench.Table
+var results timing.Table
 
 // record adds a run of a measurement that has no baseline.
 func record(t *testing.T, name string, value float64, unit string) {
 	t.Helper()
-	t.Logf("%s: %s", name, bench.Format(value, unit))
+	t.Logf("%s: %s", name, timing.Format(value, unit))
 	results.Add(name, value, unit)
 }
 
 // compare adds a run of a measurement and of its baseline.
 func compare(t *testing.T, name string, value float64, unit, baseline string, baselineValue float64) {
 	t.Helper()
-	t.Logf("%s: %s; %s: %s", name, bench.Format(value, unit), baseline, bench.Format(baselineValue, unit))
+	t.Logf("%s: %s; %s: %s", name, timing.Format(value, unit), baseline, timing.Format(baselineValue, unit))
 	results.Compare(name, value, unit, baseline, baselineValue)
 }
 

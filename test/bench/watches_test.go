@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const watches = 1000
@@ -20,8 +20,8 @@ const watches = 1000
 // TestWritesBesideWatches measures writes while there are a thousand watches of other prefixes.
 func TestWritesBesideWatches(t *testing.T) {
 	ctx, c := startBalanced(t, 3)
-	writes := bench.Load{Clients: setters(t, harness.ClientOf(t, c, 0), 63, 10_000), Servers: pidsOf(c)}
-	write := func() bench.Result { return measureFor(t, writes, 0, duration(2*time.Second)) }
+	writes := timing.Load{Clients: setters(t, harness.ClientOf(t, c, 0), 63, 10_000), Servers: pidsOf(c)}
+	write := func() timing.Result { return measureFor(t, writes, 0, duration(2*time.Second)) }
 	for range rounds(7) {
 		write() // the watches of the last round end
 		alone := write()

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // hasFocus waits until an element has the focus.

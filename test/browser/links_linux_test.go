@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 func TestConsoleShowsACutBetweenFollowers(t *testing.T) {
@@ -15,7 +15,7 @@ func TestConsoleShowsACutBetweenFollowers(t *testing.T) {
 	ctx := harness.Within(t, 5*time.Minute)
 	c := harness.StartWired(t, ctx, []string{"", "", ""})
 	leader, followers := c.Roles()
-	must(t, "shape", c.Network.Shape(followers[0].ID, followers[1].ID, wire.Shape{Cut: true}))
+	must(t, "shape", c.Network.Shape(followers[0].ID, followers[1].ID, cable.Shape{Cut: true}))
 
 	page := browser(t, ctx, "http://"+leader.HTTPAddr)
 	sees(t, page, "#summary", "network partition between")

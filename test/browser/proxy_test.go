@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // consoleProxy stands before a node, and answers some requests in its place. The page cannot go

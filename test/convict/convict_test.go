@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 var table = flag.String("table", "", "file to write the table of convictions to")

@@ -10,18 +10,18 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/mutation"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // brokenNodes returns the trial of a kvnode that breaks a rule of package mutation. Each round is a run
 // of "loadtest faults", so it tests the command that users run.
 func brokenNodes(rule string) func(*testing.T) trial {
 	return func(t *testing.T) trial {
-		need.Met(t, wire.Lacks(t.Context()))
+		need.Met(t, cable.Lacks(t.Context()))
 		loadtest := gobuild.Program(t, "loadtest")
 		kvnode := buildBroken(t, rule)
 		return func(t *testing.T, round int) *check.Verdict { return cutOff(t, loadtest, kvnode, round) }

@@ -17,25 +17,24 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/faults/jobs"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/realredis"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // redisServers is a Redis Cluster, or a single server.
 type redisServers struct {
-	servers []*realredis.Server
+	servers []*realserver.Redis
 	// clustered is true if the servers form a cluster.
 	clustered bool
 	// act injects a fault into a primary.
 	act redisAct
 }
 
-type redisAct func(ctx context.Context, primary *realredis.Server) error
+type redisAct func(ctx context.Context, primary *realserver.Redis) error
 
 const (
 	// redisNodes is the number of servers in a cluster.
@@ -53,9 +52,9 @@ func startRedis(t *testing.T, nodes int, act redisAct) *redisServers {
 	for range nodes {
 		var settings []string
 		if c.clustered {
-			settings = append(realredis.ClusterSettings(t), "--cluster-node-timeout", "1500")
+			settings = append(realserver.ClusterSettings(t), "--cluster-node-timeout", "1500")
 		}
-		c.servers = append(c.servers, realredis.StartWithSnapshots(t, settings...))
+		c.servers = append(c.servers, realserver.StartWithSnapshots(t, settings...))
 	}
 	if c.clustered {
 		args := slices.Concat([]string{"--cluster", "create"}, c.redisAddrs(), []string{"--cluster-replicas", "1", "--cluster-yes"})
@@ -70,7 +69,7 @@ func startRedis(t *testing.T, nodes int, act redisAct) *redisServers {
 }
 
 // ask connects to a server and returns the result of question.
-func (c *redisServers) ask(ctx context.Context, server *realredis.Server, question func(*redis.Client) bool) bool {
+func (c *redisServers) ask(ctx context.Context, server *realserver.Redis, question func(*redis.Client) bool) bool {
 	redis.SetLogger(silent{}) // errors are expected while nodes are down
 	cl := redis.NewClient(&redis.Options{Addr: server.Addr, MaxRetries: -1, ReadTimeout: time.Second, Protocol: 2, DisableIdentity: true})
 	defer func() { _ = cl.Close() }()
@@ -117,14 +116,14 @@ func (c *redisServers) hurt(ctx context.Context) error {
 	return errors.New("no Redis server is a primary")
 }
 
-func spareRedis(context.Context, *realredis.Server) error { return nil }
+func spareRedis(context.Context, *realserver.Redis) error { return nil }
 
-func restartRedis(_ context.Context, primary *realredis.Server) error {
+func restartRedis(_ context.Context, primary *realserver.Redis) error {
 	primary.Restart()
 	return nil
 }
 
-func pauseRedis(ctx context.Context, primary *realredis.Server) error {
+func pauseRedis(ctx context.Context, primary *realserver.Redis) error {
 	if err := primary.Signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
@@ -165,19 +164,19 @@ func (c *redisServers) historyRound(t *testing.T, round int) *check.Verdict {
 	must(t, "connect", err)
 	defer store.Close()
 	var lines bytes.Buffer
-	recorder := history.NewRecorder(&lines)
-	cfg := history.Defaults(store, fmt.Sprint("round-", round))
+	recorder := check.NewRecorder(&lines)
+	cfg := check.Defaults(store, fmt.Sprint("round-", round))
 	cfg.Clients = 5 * len(cfg.Workloads)
 	cfg.Keys = 4
 	cfg.Think = 2 * time.Millisecond
 	cfg.Seed = uint64(round)
 	cfg.Witnesses = target.EachNode(store)
-	load, err := history.New(cfg, store, recorder)
+	load, err := check.NewLoad(cfg, store, recorder)
 	must(t, "prepare the load", err)
 	c.underLoad(t, ctx, load.Run)
 	unread := load.ReadBack(ctx)
 	must(t, "record", recorder.Close())
-	ops, err := history.Read(&lines)
+	ops, err := check.ReadHistory(&lines)
 	must(t, "read the history", err)
 	v, err := check.History(ops, check.Options{})
 	must(t, "check the history", err)
@@ -189,9 +188,9 @@ func (c *redisServers) historyRound(t *testing.T, round int) *check.Verdict {
 func (c *redisServers) queueRound(t *testing.T, round int) *check.Verdict {
 	ctx, cancel := context.WithTimeout(t.Context(), roundTimeout)
 	defer cancel()
-	nodes := jobs.NewNodes(c.redisAddrs)
+	nodes := workload.NewJobNodes(c.redisAddrs)
 	defer nodes.Close()
-	load := jobs.New(fmt.Sprintf("round-%d/", round), nodes.Clients)
+	load := workload.NewJobs(fmt.Sprintf("round-%d/", round), nodes.Clients)
 	c.underLoad(t, ctx, func(loading context.Context) { load.Run(loading, uint64(round), 2*time.Millisecond) })
 	result := load.Finish(ctx)
 	v := &check.Verdict{OK: result.Acknowledged + result.Taken}

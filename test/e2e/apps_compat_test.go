@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
 )
 
 // upgradeApps takes three nodes of an application through upgradeSteps. It calls check after each restart.
@@ -25,7 +25,7 @@ func upgradeApps(nodes []*harness.App, today string, check func(restarted *harne
 			n.Binary = today
 		}
 		n.Start()
-		nodehttp.AwaitSettled(n.Test(), n.Addr, len(nodes))
+		await.Settled(n.Test(), n.Addr, len(nodes))
 		check(n)
 	}
 }

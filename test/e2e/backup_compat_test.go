@@ -6,9 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/test/contents"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // In the middle of an upgrade, the kvctl of either release makes a backup. With it, an operator can
@@ -19,10 +18,10 @@ func TestCompatBackupOfAMixedCluster(t *testing.T) {
 	m := startMixed(t)
 	m.restart(0, syscall.SIGTERM, true)
 	cl := harness.ClientOf(t, m.Cluster, 0)
-	keys := contents.Strings{}
+	keys := harness.Strings{}
 	keys.Grow(t, m.ctx, cl)
 	keys.AddLarge(t, m.ctx, cl, 3<<20)
-	collections := contents.Collections{Database: 3}
+	collections := harness.Collections{Database: 3}
 	collections.Grow(t, m.ctx, cl)
 
 	for name, program := range map[string]string{"old kvctl": old.kvctl, "new kvctl": kvctl} {

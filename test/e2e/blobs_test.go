@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -42,7 +42,7 @@ func blob(i int) []byte {
 // which also brings the blobs into the storage.
 func setBlobs(t *testing.T, ctx context.Context, cl *client.Client, n int) {
 	t.Helper()
-	must(t, "set", bench.Each(ctx, 8, n, func(ctx context.Context, _, i int) error {
+	must(t, "set", timing.Each(ctx, 8, n, func(ctx context.Context, _, i int) error {
 		_, err := cl.Set(ctx, blobKey(i), blob(i))
 		return err
 	}))

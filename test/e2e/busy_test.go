@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 var busyFor = flag.Duration("busy", 4*time.Second, "how long TestNoFalseFailover keeps the machine busy")
@@ -55,7 +55,7 @@ func TestNoFalseFailover(t *testing.T) {
 	term := raftTerm(t, ctx, c)
 	harness.KeepBusy(t)
 	p := new(progress)
-	result, err := load.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
+	result, err := workload.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wallclock"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/inject"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // clockStory is a cluster with TLS whose nodes start with wrong clocks.
@@ -91,7 +91,7 @@ func TestWrongClockOfKvctlLosesNothingInABackup(t *testing.T) {
 	run := func(by time.Duration, args ...string) {
 		cmd := exec.CommandContext(s.ctx, kvctl, append(args, "--endpoints", s.Endpoints()[0])...)
 		cmd.Stderr = t.Output()
-		_, err := wallclock.Start(cmd, 0, by)
+		_, err := inject.StartWithClock(cmd, 0, by)
 		must(t, "start kvctl", err)
 		must(t, args[0], cmd.Wait())
 	}

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // config is the environment of a node.

@@ -8,10 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
 )
 
 // kvContents is what examples/kv must hold, by key. A deleted key has the value "".
@@ -38,7 +37,7 @@ func (c kvContents) check(n *harness.App) {
 			awaitKV(n, http.MethodGet, key, "", http.StatusNotFound)
 			continue
 		}
-		await.True(n.Test(), "the value of "+key, func() bool { return nodehttp.Get(n.Addr, "/kv/"+key) == want })
+		await.True(n.Test(), "the value of "+key, func() bool { return await.Get(n.Addr, "/kv/"+key) == want })
 	}
 }
 

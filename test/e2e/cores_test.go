@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // With 16 processors, a node has eight appliers and as many event loops. Tests on virtual time cannot
@@ -16,9 +16,9 @@ import (
 func TestNodesWithSixteenProcessors(t *testing.T) {
 	ctx := harness.Within(t, 5*time.Minute)
 	c := harness.StartCluster(t, ctx, 3, "GOMAXPROCS=16", "MEMORY_BUDGET=1GiB")
-	config := load.Defaults()
+	config := workload.Defaults()
 	config.Rate = 200
-	result, err := load.During(ctx, config, harness.TargetOf(t, c), func(context.Context) error {
+	result, err := workload.During(ctx, config, harness.TargetOf(t, c), func(context.Context) error {
 		harness.Ctl(t, ctx, c, "partition", "verify", "--all") // it makes all replicas store their writes
 		harness.Join(t, ctx, c)
 		harness.WaitBalanced(t, ctx, c)
@@ -28,7 +28,7 @@ func TestNodesWithSixteenProcessors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if result.Verdict() != load.Passed {
+	if result.Verdict() != workload.Passed {
 		t.Error(result.Finding())
 	}
 	for _, n := range c.Nodes() {

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // counting is a load in which each write adds one to a counter. So the final
@@ -136,7 +136,7 @@ func underLoad(t *testing.T, ctx context.Context, c *localcluster.Cluster, do fu
 	t.Helper()
 	n := startCounting(t, ctx, c)
 	p := new(progress)
-	result, err := load.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
+	result, err := workload.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
 		if err := p.wait(ctx, each); err != nil {
 			return err
 		}

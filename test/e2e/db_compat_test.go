@@ -14,15 +14,13 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
 // TestCompatDBRollingUpgrade upgrades the library in testdata/boltcache, an application on NewDB, under load.
@@ -48,7 +46,7 @@ func TestCompatDBRollingUpgrade(t *testing.T) {
 					Protocol int
 					Config   topology.Config
 				}
-				err := json.Unmarshal([]byte(nodehttp.Get(nodes[0].Addr, "/cluster")), &cluster)
+				err := json.Unmarshal([]byte(await.Get(nodes[0].Addr, "/cluster")), &cluster)
 				return err == nil && cluster.Protocol == protocol.Latest && cluster.Config.MinInSync == 2
 			})
 			items.check()
@@ -103,12 +101,12 @@ func checkHistory(t *testing.T, store harness.CacheTarget, do func(answered func
 	file, err := os.Create(filepath.Join(t.TempDir(), "history"))
 	must(t, "create the history", err)
 	defer file.Close()
-	recorder := history.NewRecorder(file)
-	config := history.Defaults(store, "cache")
+	recorder := check.NewRecorder(file)
+	config := check.Defaults(store, "cache")
 	config.Clients = 8
 	config.Keys = 4
 	config.Think = 50 * time.Millisecond
-	load, err := history.New(config, store, recorder)
+	load, err := check.NewLoad(config, store, recorder)
 	must(t, "prepare the load", err)
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -126,7 +124,7 @@ func checkHistory(t *testing.T, store harness.CacheTarget, do func(answered func
 
 	unread := load.ReadBack(harness.Within(t, time.Minute))
 	must(t, "close the history", recorder.Close())
-	ops, err := history.ReadFile(file.Name())
+	ops, err := check.ReadHistoryFile(file.Name())
 	must(t, "read the history", err)
 	verdict, err := check.History(ops, check.Options{})
 	must(t, "check the history", err)

@@ -11,13 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // checkNamed returns an error unless the status, a warning and the metric all name a node and the reason.
@@ -56,7 +55,7 @@ func TestStarvedNodeLosesItsRolesAndGetsThemBack(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		return checkNamed(s, nodehttp.Get(c.Nodes()[other].HTTPAddr, "/metrics"), starved, degraded.Starved)
+		return checkNamed(s, await.Get(c.Nodes()[other].HTTPAddr, "/metrics"), starved, degraded.Starved)
 	})
 	await.True(t, "the starved node has no role", func() bool {
 		writeEverywhere(t, ctx, kv) // a partition without writes keeps its in-sync set

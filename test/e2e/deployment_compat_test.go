@@ -15,11 +15,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/test/contents"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // deployment is a cluster of three nodes with TLS, users and data. The last release has created it,
@@ -31,9 +30,9 @@ type deployment struct {
 	kvctl string
 	owner *client.Client
 	// strings has the keys of each database that is in use.
-	strings     map[int]contents.Strings
-	collections *contents.Collections
-	users       contents.Users
+	strings     map[int]harness.Strings
+	collections *harness.Collections
+	users       harness.Users
 	joinToken   string
 	// members is the first result of membership.
 	members string
@@ -45,8 +44,8 @@ func startDeployment(t *testing.T, old programs) *deployment {
 		t:           t,
 		ctx:         harness.Within(t, 8*time.Minute),
 		kvctl:       old.kvctl,
-		strings:     map[int]contents.Strings{0: {}, 15: {}},
-		collections: &contents.Collections{Database: 15},
+		strings:     map[int]harness.Strings{0: {}, 15: {}},
+		collections: &harness.Collections{Database: 15},
 	}
 	d.Cluster, d.joinToken = harness.StartSecure(t, d.ctx, old.kvnode)
 	var err error
@@ -54,7 +53,7 @@ func startDeployment(t *testing.T, old programs) *deployment {
 	must(t, "client", err)
 	t.Cleanup(d.owner.Close)
 	d.settle()
-	d.users = contents.CreateUsers(d.ctl)
+	d.users = harness.CreateUsers(d.ctl)
 	d.members = d.membership()
 	d.grow()
 	d.strings[0].AddLarge(t, d.ctx, d.owner, 3<<20)

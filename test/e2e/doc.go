@@ -3,7 +3,7 @@
 //
 // They check what only processes show: signals, flags, files, sockets and upgrades.
 // A test that only waits for elections, copies or clocks belongs into
-// kvstore/internal/scenarios, where time is virtual. Failing file operations are in
+// kvstore/internal/test/scenarios, where time is virtual. Failing file operations are in
 // package filefaults, the manifests for Kubernetes in package kubernetes, and the
 // console in package browser.
 package e2e

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/test/contents"
+	"github.com/skshohagmiah/clusterkit/test/harness"
 )
 
 func TestUnknownFormatIsRefusedUntouched(t *testing.T) {
@@ -25,12 +25,12 @@ func TestUnknownFormatIsRefusedUntouched(t *testing.T) {
 			dir := t.TempDir()
 			must(t, "mkdir", os.MkdirAll(filepath.Dir(filepath.Join(dir, tc.file)), 0o700))
 			must(t, "write", os.WriteFile(filepath.Join(dir, tc.file), []byte(tc.content), 0o600))
-			before := contents.Files(t, dir)
+			before := harness.Files(t, dir)
 			settings := valid(t).with("DATA_DIR", dir, "JOIN_TOKEN_FILE", filepath.Join(dir, "token"))
 			for _, args := range [][]string{nil, {"fork", "--name", "copy", dir}} {
 				code, stderr := settings.refused(t, args...)
 				wantRefusal(t, code, stderr, tc.reason)
-				if after := contents.Files(t, dir); !maps.Equal(before, after) {
+				if after := harness.Files(t, dir); !maps.Equal(before, after) {
 					t.Errorf("kvnode %v has changed %v to %v", args, before, after)
 				}
 			}

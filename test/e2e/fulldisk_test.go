@@ -11,15 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // The disks of package scenarios only report a figure. On these, the figure follows the files,
@@ -104,7 +104,7 @@ func TestDrainFreesADiskThatWritesHaveFilled(t *testing.T) {
 	c := startOnOwnDisks(t, ctx, 4)
 	node := c.Nodes()[0]
 	free := func() uint64 {
-		free, err := durable.OS.Free(node.DataDir)
+		free, err := durablefs.OS.Free(node.DataDir)
 		must(t, "free space", err)
 		return free
 	}

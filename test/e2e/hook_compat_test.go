@@ -5,11 +5,10 @@ package e2e
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
 )
 
 // TestCompatPlainHookInABusyService joins two nodes of testdata/shop to one of the last release.
@@ -22,12 +21,12 @@ func TestCompatPlainHookInABusyService(t *testing.T) {
 		t.Run(tracer, func(t *testing.T) {
 			t.Parallel()
 			nodes := harness.AddApp(t, nil, old)
-			await.True(t, "the first node", func() bool { return nodehttp.Get(nodes[0].Addr, "/readyz") != "" })
+			await.True(t, "the first node", func() bool { return await.Get(nodes[0].Addr, "/readyz") != "" })
 			nodes = harness.AddApp(t, nodes, today, tracer)
 			nodes = harness.AddApp(t, nodes, today, tracer)
-			nodehttp.AwaitSettled(t, nodes[0].Addr, 3)
+			await.Settled(t, nodes[0].Addr, 3)
 			for _, n := range nodes[1:] {
-				if got := nodehttp.Get(n.Addr, "/copied"); got != "16" {
+				if got := await.Get(n.Addr, "/copied"); got != "16" {
 					t.Errorf("%q of 16 copies had their data when they counted as complete", got)
 				}
 			}

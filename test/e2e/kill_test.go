@@ -9,21 +9,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/report"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // writers returns a load of 16 clients, with 90 % writes. It has a fixed rate, because most tests
 // only wait while it runs.
-func writers() load.Config {
-	cfg := load.Defaults()
-	cfg.Mix = load.Mix{Name: load.Custom, Shares: map[load.Operation]float64{load.Read: 10, load.Update: 90}, Distribution: load.Uniform}
+func writers() workload.Config {
+	cfg := workload.Defaults()
+	cfg.Mix = workload.Mix{Name: workload.Custom, Shares: map[workload.Operation]float64{workload.Read: 10, workload.Update: 90}, Distribution: workload.Uniform}
 	cfg.Rate = 400
 	cfg.Keys = 400
 	cfg.VerifyTimeout = 2 * time.Minute
@@ -31,10 +30,10 @@ func writers() load.Config {
 }
 
 // mustPass prints the result of a load and fails the test if data was lost.
-func mustPass(t *testing.T, r *load.Result) {
+func mustPass(t *testing.T, r *workload.Result) {
 	t.Helper()
-	must(t, "report", (&report.Report{Load: r}).WriteText(t.Output()))
-	if r.Verdict() != load.Passed {
+	must(t, "report", (&workload.Report{Load: r}).WriteText(t.Output()))
+	if r.Verdict() != workload.Passed {
 		t.Error("acknowledged writes were lost, or could not be read back")
 	}
 }
@@ -84,7 +83,7 @@ func TestPrimaryKilled(t *testing.T) {
 	c := harness.StartCluster(t, ctx, 3)
 	p := new(progress)
 	failovers := make(map[bool][]time.Duration)
-	result, err := load.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
+	result, err := workload.During(ctx, writers(), p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
 		for i := range *kills {
 			leads := i%2 == 1
 			failover, err := killPrimary(ctx, t, c, p, leads)
@@ -156,7 +155,7 @@ func TestAllKilledAtOnce(t *testing.T) {
 	must(t, "set", err)
 	p, busy := new(progress), writers()
 	busy.Rate = 2000 // so that each kill meets writes in flight
-	result, err := load.During(ctx, busy, p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
+	result, err := workload.During(ctx, busy, p.over(harness.TargetOf(t, c)), func(ctx context.Context) error {
 		for _, writes := range []int64{0, 2 * each, 2 * each} {
 			if err := p.wait(ctx, writes); err != nil {
 				return err

@@ -8,10 +8,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // This test demands no time limits, because a busy machine could miss them. The benchmark network has
@@ -21,7 +21,7 @@ func TestACutBetweenFollowers(t *testing.T) {
 	short.Skip(t)
 	w := harness.StartWired(t, harness.Within(t, 5*time.Minute), make([]string, 3))
 	leader, followers := w.Roles()
-	must(t, "shape", w.Network.Shape(followers[0].ID, followers[1].ID, wire.Shape{Cut: true}))
+	must(t, "shape", w.Network.Shape(followers[0].ID, followers[1].ID, cable.Shape{Cut: true}))
 	await.NoError(t, "the ready nodes serve", func() error { return w.CheckService(w.Nodes(), 2) })
 	w.WantWarning(leader, "the network is cut", followers[0].ID, followers[1].ID)
 	for _, n := range w.Nodes() {

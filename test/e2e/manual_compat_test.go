@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
 )
 
 // The tests in this file check that a program which follows the last release's manual still compiles.

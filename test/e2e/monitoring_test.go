@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestDiskAlertsFireBeforeWritesAreRefused(t *testing.T) {

@@ -9,11 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/test/contents"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // TestCompatPartitionsMoveInBothDirections moves the only replica of each partition to a node of this
@@ -28,10 +27,10 @@ func TestCompatPartitionsMoveInBothDirections(t *testing.T) {
 	cl := harness.ClientOf(t, c, 0)
 	bulk := harness.Dataset{Keys: 20_000, ValueBytes: 256}
 	bulk.Write(t, ctx, cl, partitions, 0, bulk.Keys)
-	keys := contents.Strings{}
+	keys := harness.Strings{}
 	keys.Grow(t, ctx, cl)
 	keys.AddLarge(t, ctx, cl, 16<<20)
-	collections := contents.Collections{Database: 3}
+	collections := harness.Collections{Database: 3}
 	collections.Grow(t, ctx, cl)
 	// Each start begins a new segment of the log. So the node can delete those with the data.
 	must(t, "stop", c.Stop(ctx, 0))

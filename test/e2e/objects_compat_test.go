@@ -8,9 +8,9 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
 )
 
 // bank is a cluster of examples/bank. A transfer debits at once, and credits with a timer.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // Nodes that join can start before the node that creates the cluster. SIGTERM

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // A node may close a subscriber that might have missed a message, and a busy machine gives it reasons.

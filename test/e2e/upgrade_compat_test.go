@@ -7,11 +7,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // No test of an upgrade cuts the power, so none needs to wait for a disk.

@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/test/faults/inject"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 var wideSweep = flag.Bool("wide-sweep", false, "TestFileFaults runs every fault with every error, on one node and on three")
@@ -163,7 +163,7 @@ func fileKind(name string) string {
 type fileOperation struct {
 	phase phase
 	file  string
-	op    filefault.Op
+	op    inject.Op
 }
 
 func (o fileOperation) String() string { return fmt.Sprintf("%s,%s,%s", o.phase, o.file, o.op) }
@@ -178,11 +178,11 @@ type fileFault struct {
 }
 
 // otherErrors are those with which an operation can fail, besides EIO.
-var otherErrors = map[filefault.Op][]syscall.Errno{
-	filefault.Create: {syscall.ENOSPC, syscall.EMFILE},
-	filefault.Open:   {syscall.EMFILE},
-	filefault.Write:  {syscall.ENOSPC},
-	filefault.Sync:   {syscall.ENOSPC},
+var otherErrors = map[inject.Op][]syscall.Errno{
+	inject.Create: {syscall.ENOSPC, syscall.EMFILE},
+	inject.Open:   {syscall.EMFILE},
+	inject.Write:  {syscall.ENOSPC},
+	inject.Sync:   {syscall.ENOSPC},
 }
 
 // fileFaults returns the faults of the sweep for a cluster of this size.
@@ -198,7 +198,7 @@ func fileFaults(nodes int, wide bool) (faults []fileFault) {
 		for _, op := range slices.Compact(slices.Sorted(strings.FieldsSeq(ops))) {
 			op, number, _ := strings.Cut(op, "+")
 			after, _ := strconv.Atoi(number) // 0 without a number
-			o := fileOperation{row.phase, row.file, filefault.Op(op)}
+			o := fileOperation{row.phase, row.file, inject.Op(op)}
 			faults = append(faults, fileFault{o, syscall.EIO, nodes, after})
 			for _, errno := range otherErrors[o.op] {
 				if wide {
@@ -217,7 +217,7 @@ var sweepClusters = map[int]int{1: 6, 3: 2}
 // may go on, rebuild its copy, or end and be started again. It must lose nothing.
 func TestFileFaults(t *testing.T) {
 	short.Heavy(t)
-	need.Met(t, filefault.Lacks())
+	need.Met(t, inject.LacksForFileFaults())
 	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	var (
 		seen     sync.Map

@@ -10,33 +10,33 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/failedtable"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/driver"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/mutation"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // smallFiles lets a node fill, compact and remove its files after a few hundred writes.
 var smallFiles = []mutation.Edit{
-	{File: "internal/engine/wal/log.go", Old: "defaultSegmentBytes = 16 << 20", New: "defaultSegmentBytes = 1 << 20"},
-	{File: "internal/engine/partition/config.go", Old: "MaxBatchBytes: 1 << 20, MaxInflightBytes: 8 << 20", New: "MaxBatchBytes: 64 << 10, MaxInflightBytes: 128 << 10"},
-	{File: "internal/engine/partition/config.go", Old: "TailBytes:     1 << 20", New: "TailBytes: 1"},
-	{File: "internal/engine/commitlog.go", Old: "maxAppend = 4 << 20", New: "maxAppend = 64 << 10"},
-	{File: "kvstore/internal/disk/valuelog/valuelog.go", Old: "defaultFileBytes = 128 << 20", New: "defaultFileBytes = 128 << 10"},
-	{File: "kvstore/internal/disk/storage/store.go", Old: "= 16 << 20", New: "= 1 << 20"},
-	{File: "kvstore/internal/disk/storage/store.go", Old: "= 8 << 20", New: "= 1 << 20"},
-	{File: "kvstore/internal/disk/storage/badger.go", Old: "inlineLimit = 1 << 20", New: "inlineLimit = 64 << 10"},
-	{File: "kvstore/internal/disk/storage/badger.go", Old: "numLevelZeroTables = 8", New: "numLevelZeroTables = 2"},
-	{File: "kvstore/internal/disk/storage/badger.go", Old: " 2 << 20", New: " 128 << 10"},
-	{File: "kvstore/internal/disk/storage/badger.go", Old: "baseLevelBytes = 128 << 20", New: "baseLevelBytes = 4 << 20"},
-	{File: "internal/base/memory/budget.go", Old: "return b.Caches() - b.WriteCache()", New: "return 1 << 10"},
-	{File: "clusterkit/internal/control/raftnode/store.go", Old: "c.SnapshotThreshold = snapshotThreshold", New: "c.SnapshotThreshold, c.SnapshotInterval = 4, 100*time.Millisecond"},
-	{File: "clusterkit/internal/control/raftnode/store.go", Old: "c.TrailingLogs = trailingLogs", New: "c.TrailingLogs = 2"},
+	{File: "engine/wal/log.go", Old: "defaultSegmentBytes = 16 << 20", New: "defaultSegmentBytes = 1 << 20"},
+	{File: "engine/partition/config.go", Old: "MaxBatchBytes: 1 << 20, MaxInflightBytes: 8 << 20", New: "MaxBatchBytes: 64 << 10, MaxInflightBytes: 128 << 10"},
+	{File: "engine/partition/config.go", Old: "TailBytes:     1 << 20", New: "TailBytes: 1"},
+	{File: "engine/commitlog.go", Old: "maxAppend = 4 << 20", New: "maxAppend = 64 << 10"},
+	{File: "kvstore/internal/storage/valuelog/valuelog.go", Old: "defaultFileBytes = 128 << 20", New: "defaultFileBytes = 128 << 10"},
+	{File: "kvstore/internal/storage/store.go", Old: "= 16 << 20", New: "= 1 << 20"},
+	{File: "kvstore/internal/storage/store.go", Old: "= 8 << 20", New: "= 1 << 20"},
+	{File: "kvstore/internal/storage/badger.go", Old: "inlineLimit = 1 << 20", New: "inlineLimit = 64 << 10"},
+	{File: "kvstore/internal/storage/badger.go", Old: "numLevelZeroTables = 8", New: "numLevelZeroTables = 2"},
+	{File: "kvstore/internal/storage/badger.go", Old: " 2 << 20", New: " 128 << 10"},
+	{File: "kvstore/internal/storage/badger.go", Old: "baseLevelBytes = 128 << 20", New: "baseLevelBytes = 4 << 20"},
+	{File: "internal/memory/budget.go", Old: "return b.Caches() - b.WriteCache()", New: "return 1 << 10"},
+	{File: "clusterkit/internal/raftnode/store.go", Old: "c.SnapshotThreshold = snapshotThreshold", New: "c.SnapshotThreshold, c.SnapshotInterval = 4, 100*time.Millisecond"},
+	{File: "clusterkit/internal/raftnode/store.go", Old: "c.TrailingLogs = trailingLogs", New: "c.TrailingLogs = 2"},
 }
 
 // smallKeyBytes is the length of keys that fill a memtable of smallFiles.
@@ -60,7 +60,7 @@ func TestFailedTable(t *testing.T) {
 			lead := func(ctx context.Context) error { return leadFirstPartition(ctx, c, c.Nodes()[0].ID) }
 			await.True(t, "the first node is the primary", func() bool { return lead(ctx) == nil })
 			cl := harness.ClientOf(t, c, 0)
-			f, err := failedtable.Inject(ctx, c, 0, cl, smallKeyBytes)
+			f, err := driver.InjectFailedTable(ctx, c, 0, cl, smallKeyBytes)
 			must(t, "fail a table", err)
 
 			dir := t.TempDir()
@@ -92,8 +92,8 @@ func wantIncrements(t *testing.T, ctx context.Context, cl *client.Client, counte
 		results, err := cl.Batch(ctx, batch...)
 		must(t, "increment", err)
 		for i, r := range results {
-			if strconv.FormatInt(r.Number-1, 10) != failedtable.Count {
-				t.Fatalf("%s was %s, and an increment gives %d", keys[i], failedtable.Count, r.Number)
+			if strconv.FormatInt(r.Number-1, 10) != driver.FailedTableCount {
+				t.Fatalf("%s was %s, and an increment gives %d", keys[i], driver.FailedTableCount, r.Number)
 			}
 		}
 	}

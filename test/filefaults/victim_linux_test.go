@@ -19,14 +19,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/disk"
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/inject"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // victim is the first node of a cluster with one partition. It suffers one file fault
@@ -34,7 +33,7 @@ import (
 type victim struct {
 	*localcluster.Node
 	cluster  *localcluster.Cluster
-	injector *filefault.Injector
+	injector *inject.Injector
 	client   *client.Client
 	random   *rand.Rand
 	// acknowledged has the value of each key that was written, nil after a delete.
@@ -65,13 +64,13 @@ func newVictim(t *testing.T, binary string, nodes int, seen *sync.Map) *victim {
 	// Files in memory are cheaper, but only a real disk has direct I/O.
 	parent := os.TempDir()
 	if !*wideSweep {
-		parent = disk.ImageDir(parent, 1<<30)
+		parent = inject.ImageDir(parent, 1<<30)
 	}
 	dir, err := os.MkdirTemp(parent, "sweep-") //nolint:usetesting // the cluster outlives this subtest
 	must(t, "directory", err)
 	dir, err = filepath.EvalSymlinks(dir)
 	must(t, "directory", err)
-	v.injector, err = filefault.New(func(c filefault.Call) syscall.Errno { return v.decide(filepath.Join(dir, "node-1"), c) })
+	v.injector, err = inject.NewInjector(func(c inject.Call) syscall.Errno { return v.decide(filepath.Join(dir, "node-1"), c) })
 	must(t, "injector", err)
 	places := map[string]localcluster.Place{"node-1": {Enter: v.injector.Enter()}}
 	v.cluster, err = localcluster.New(localcluster.Options{
@@ -94,7 +93,7 @@ func (v *victim) close(t *testing.T) {
 }
 
 // decide fails the first call that matches the fault.
-func (v *victim) decide(dataDir string, c filefault.Call) syscall.Errno {
+func (v *victim) decide(dataDir string, c inject.Call) syscall.Errno {
 	name, err := filepath.Rel(dataDir, c.Path)
 	if err != nil || !filepath.IsLocal(name) {
 		return 0
@@ -103,9 +102,9 @@ func (v *victim) decide(dataDir string, c filefault.Call) syscall.Errno {
 	defer v.mu.Unlock()
 	o := fileOperation{v.phase, fileKind(name), c.Op}
 	switch {
-	case o.op == filefault.Create && o.file == "memtable":
+	case o.op == inject.Create && o.file == "memtable":
 		v.tables = 0
-	case o.op == filefault.Create && o.file == "table":
+	case o.op == inject.Create && o.file == "table":
 		v.tables++
 	}
 	if o.phase == "" || v.hit != "" {

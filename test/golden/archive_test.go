@@ -11,8 +11,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // The first protocol versions whose releases have each feature.

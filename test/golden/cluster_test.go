@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // cluster is a set of processes of a release or of this tree, and their operator.

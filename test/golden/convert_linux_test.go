@@ -12,13 +12,12 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/disk"
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/test/contents"
+	"github.com/skshohagmiah/clusterkit/test/faults/inject"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // interrupter hits one change of a file in each start: the first of a kind that it has not hit.
@@ -35,19 +34,19 @@ var (
 	numbered       = regexp.MustCompile(`[0-9][0-9a-f]*`)
 )
 
-func (in *interrupter) decide(c filefault.Call) syscall.Errno {
+func (in *interrupter) decide(c inject.Call) syscall.Errno {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	kind := string(c.Op) + " " + numbered.ReplaceAllString(c.Path, "N")
-	if c.Op == filefault.Remove {
+	if c.Op == inject.Remove {
 		kind = filepath.Dir(kind)
 	}
-	changes := []filefault.Op{filefault.Write, filefault.Rename, filefault.Remove}
+	changes := []inject.Op{inject.Write, inject.Rename, inject.Remove}
 	if in.node == nil || !slices.Contains(changes, c.Op) || !conversionFile.MatchString(c.Path) || slices.Contains(in.hit, kind) {
 		return 0
 	}
 	// The node survives these errors and finishes, so later steps would get no turn.
-	if in.errno != 0 && (c.Op == filefault.Remove || badgerFile.MatchString(c.Path)) {
+	if in.errno != 0 && (c.Op == inject.Remove || badgerFile.MatchString(c.Path)) {
 		return 0
 	}
 	node := in.node
@@ -72,12 +71,12 @@ func (in *interrupter) arm(n *localcluster.Node) []string {
 func TestConversionIsInterruptedAtEveryStep(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	need.Met(t, filefault.Lacks())
+	need.Met(t, inject.LacksForFileFaults())
 	for name, errno := range map[string]syscall.Errno{"SIGKILL": 0, "ENOSPC": syscall.ENOSPC} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			in := &interrupter{errno: errno}
-			injector, err := filefault.New(in.decide)
+			injector, err := inject.NewInjector(in.decide)
 			must(t, "injector", err)
 			t.Cleanup(func() { must(t, "close the injector", injector.Close()) })
 			c, data := unpackSingle(t, "single-killed", t.TempDir(), "2", localcluster.Place{Enter: injector.Enter()})
@@ -109,19 +108,19 @@ func TestConversionIsInterruptedAtEveryStep(t *testing.T) {
 func TestConversionOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	need.Met(t, disk.Lacks(t.Context()))
+	need.Met(t, inject.LacksForDisks(t.Context()))
 	const size = 800 << 20
 	dir := filepath.Join(t.TempDir(), "disk")
-	d, err := disk.New(t.Context(), dir, disk.ImageDir(t.TempDir(), size), size)
+	d, err := inject.NewDisk(t.Context(), dir, inject.ImageDir(t.TempDir(), size), size)
 	must(t, "disk", err)
 	t.Cleanup(func() { must(t, "close the disk", d.Close()) })
 	c, data := unpackSingle(t, "single-killed", dir, "2", localcluster.Place{})
 	dataDir := c.Nodes()[0].DataDir
-	before := contents.Files(t, dataDir)
+	before := harness.Files(t, dataDir)
 	for _, free := range []int64{140 << 20, 20 << 20, 0} {
 		must(t, "fill", d.Fill(free))
 		c.wantExit(0, "MiB free")
-		if !maps.Equal(before, contents.Files(t, dataDir)) {
+		if !maps.Equal(before, harness.Files(t, dataDir)) {
 			t.Fatalf("with %d bytes free, the node has changed its directory", free)
 		}
 		must(t, "free", d.Free())

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // The tests in this file are about release 0.0.1, whose directories a node converts at its first start.

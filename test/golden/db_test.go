@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/test/contents"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // dbData is what the clients of testdata/programs/db have written.
@@ -48,7 +48,7 @@ func (c *cluster) growItems(data *dbData) {
 	put := func(round, i int, value string) {
 		key := fmt.Sprint(round, "-", i, "%00%FF")
 		c.request(c.Nodes()[0], http.MethodPut, "/items/"+key, value)
-		data.Items[key] = contents.Fingerprint([]byte(value))
+		data.Items[key] = harness.Fingerprint([]byte(value))
 	}
 	for i := range 16 {
 		put(data.Rounds+1, i, strings.Repeat(fmt.Sprint(data.Rounds, i), 1<<i))
@@ -64,7 +64,7 @@ func (c *cluster) checkItems(data *dbData) {
 	c.t.Helper()
 	for key, want := range data.Items {
 		value := c.request(c.Nodes()[0], http.MethodGet, "/items/"+key, "")
-		if got := contents.Fingerprint([]byte(value)); got != want {
+		if got := harness.Fingerprint([]byte(value)); got != want {
 			c.t.Errorf("%s is %.20q (%s), want %s", key, value, got, want)
 		}
 	}

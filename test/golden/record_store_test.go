@@ -8,12 +8,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/test/contents"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // largeRepeats makes a [stalledTransaction] a large request, with several log entries in each partition.
@@ -25,8 +25,8 @@ func recordStore(t *testing.T) {
 	edited := release.EditedNode(t)
 	data := &storeData{
 		JoinToken:   identity.NewToken(),
-		Strings:     map[int]contents.Strings{0: {}, 1: {}, 15: {}},
-		Collections: []*contents.Collections{{Database: 0}, {Database: 15}},
+		Strings:     map[int]harness.Strings{0: {}, 1: {}, 15: {}},
+		Collections: []*harness.Collections{{Database: 0}, {Database: 15}},
 	}
 	c := newRecording(t, localcluster.Options{Binary: edited, JoinToken: data.JoinToken})
 
@@ -61,7 +61,7 @@ func recordStore(t *testing.T) {
 func recordDecided(t *testing.T) {
 	c := newRecording(t, localcluster.Options{Binary: release.EditedNode(t)})
 	c.settle()
-	data := &storeData{Membership: c.membership(), MinInSync: c.status().MinInSync, Strings: map[int]contents.Strings{0: {}}}
+	data := &storeData{Membership: c.membership(), MinInSync: c.status().MinInSync, Strings: map[int]harness.Strings{0: {}}}
 	c.killUnderLoad(data, []stalledTransaction{{7, "committed", largeRepeats}})
 	c.save("store-decided", data)
 }
@@ -71,7 +71,7 @@ func (c recording) fill(data *storeData) {
 	c.t.Helper()
 	data.Membership = c.membership()
 	data.MinInSync = c.status().MinInSync
-	data.Users = contents.CreateUsers(c.ctl)
+	data.Users = harness.CreateUsers(c.ctl)
 	data.Strings[0].AddLarge(c.t, c.ctx, c.owner, 1<<20-1) // the largest value of an ordinary request
 	data.Strings[1].AddLarge(c.t, c.ctx, c.owner.Database(1), 3<<20)
 	c.grow(data)

@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/test/contents"
+	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 var record = flag.Bool("record", false, "let TestRecord write the archives")
@@ -155,7 +155,7 @@ func recordDB(t *testing.T) {
 	l.stop()
 	for i := range written.Load() {
 		key := fmt.Sprint("load-", i)
-		data.Items[key] = contents.Fingerprint([]byte(key))
+		data.Items[key] = harness.Fingerprint([]byte(key))
 	}
 	c.save("db-killed", data)
 }

@@ -10,15 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/test/contents"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/release"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // storeData is what the clients of a kvnode have written. A field is empty if the release lacks its feature.
@@ -26,10 +25,10 @@ type storeData struct {
 	Membership string
 	MinInSync  int
 	JoinToken  string
-	Users      contents.Users
+	Users      harness.Users
 	// Strings has the keys of each database that is in use.
-	Strings     map[int]contents.Strings
-	Collections []*contents.Collections
+	Strings     map[int]harness.Strings
+	Collections []*harness.Collections
 	// FencingToken is that of the last holder of lockName.
 	FencingToken uint64
 	// Acknowledged has the keys that were written just before a kill. Each is its own value.
@@ -317,7 +316,7 @@ func (c *cluster) readScripted(ctx context.Context, prefix string) error {
 		if len(reply.Items) != scriptedElements {
 			return fmt.Errorf("%s returns %d elements, want %d", command, len(reply.Items), scriptedElements)
 		}
-		texts := contents.Texts(reply)
+		texts := harness.Texts(reply)
 		for i := 1; i <= scriptedElements; i++ {
 			if !slices.Contains(texts, strconv.Itoa(i)) {
 				return fmt.Errorf("%s does not return %d", command, i)

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // App is a process of an application of the library, which has the settings of the examples.
@@ -90,6 +90,6 @@ func StartApps(t *testing.T, binary string, env ...string) (nodes []*App, store 
 		nodes = AddApp(t, nodes, binary, env...)
 		store.Addrs = append(store.Addrs, nodes[i].Addr)
 	}
-	nodehttp.AwaitSettled(t, nodes[0].Addr, 3)
+	await.Settled(t, nodes[0].Addr, 3)
 	return nodes, store
 }

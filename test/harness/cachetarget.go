@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
 // CacheTarget is the HTTP API of test/e2e/testdata/boltcache. Each request goes to any node.

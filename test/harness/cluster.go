@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/driver"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
+	"github.com/skshohagmiah/clusterkit/test/faults/driver"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // Within returns a context with a timeout for the test.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // KeepBusy runs twice as many busy processes as there are processors, until the

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // Kvctl runs kvctl against some nodes.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/filefault"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/faults/inject"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 )
 
 // PromptExit keeps a program with the race detector from sleeping for a second at its end.
@@ -36,7 +36,7 @@ func Program(t *testing.T, name string) string {
 // The test binary also serves as a helper program, for example to inject faults into the files of a node.
 // In such a process, Prepare does not return.
 func Prepare() (kvnode, kvctl string) {
-	if err := filefault.Launch(); err != nil {
+	if err := inject.Launch(); err != nil {
 		log.Fatal(err)
 	}
 	if os.Getenv(spinVariable) != "" {

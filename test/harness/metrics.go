@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // Metric returns the value of a node's counter. It returns the sum over all

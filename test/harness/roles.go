@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // InSyncSets returns the number of in-sync sets that contain a node.

@@ -3,7 +3,7 @@ package harness
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 )
 
 // TakeTurn waits until no other test that has called it is running, in any package. A test calls it

@@ -13,13 +13,13 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // Wired is a cluster with a network namespace for each node.
@@ -30,10 +30,10 @@ type Wired struct {
 }
 
 // NewNetwork returns a network for nodes in namespaces. It skips the test if this machine cannot create them.
-func NewNetwork(t *testing.T, ctx context.Context) *wire.Network {
+func NewNetwork(t *testing.T, ctx context.Context) *cable.Network {
 	t.Helper()
-	need.Met(t, wire.Lacks(ctx))
-	network, err := wire.New(ctx, 1)
+	need.Met(t, cable.Lacks(ctx))
+	network, err := cable.New(ctx, 1)
 	must(t, "network", err)
 	t.Cleanup(func() { must(t, "close", network.Close()) })
 	return network
@@ -66,7 +66,7 @@ func (w *Wired) Roles() (leader *localcluster.Node, followers []*localcluster.No
 }
 
 // Shape changes the links between two groups of nodes, in both directions.
-func (w *Wired) Shape(s wire.Shape, group, others []*localcluster.Node) {
+func (w *Wired) Shape(s cable.Shape, group, others []*localcluster.Node) {
 	must(w.t, "shape", w.Cluster.Shape(s, group, others))
 }
 
@@ -135,7 +135,7 @@ func (w *Wired) WantWarning(through *localcluster.Node, words ...string) {
 func (w *Wired) ClosePorts(ports ...uint16) (check func() error) {
 	leader, followers := w.Roles()
 	for _, n := range followers {
-		must(w.t, "shape", w.Network.Shape(n.ID, leader.ID, wire.Shape{ClosedPorts: ports}))
+		must(w.t, "shape", w.Network.Shape(n.ID, leader.ID, cable.Shape{ClosedPorts: ports}))
 	}
 	return func() error {
 		if w.Ask(leader, http.MethodGet, "/readyz") == nil {
@@ -149,7 +149,7 @@ func (w *Wired) ClosePorts(ports ...uint16) (check func() error) {
 func (w *Wired) Outage(duration time.Duration) {
 	w.t.Helper()
 	await.NoError(w.t, "writes", func() error { return w.CheckService(w.Nodes(), len(w.Nodes())) })
-	w.Shape(wire.Shape{Cut: true}, w.Nodes(), w.Nodes())
+	w.Shape(cable.Shape{Cut: true}, w.Nodes(), w.Nodes())
 	end := time.After(duration)
 	if w.Serves(w.Nodes()...) == nil {
 		w.t.Fatal("writes succeed without a network")

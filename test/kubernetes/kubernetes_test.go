@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // TestKubernetesManifests checks whether the manifests fit together, and whether they fit kvnode.

@@ -21,17 +21,17 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/load"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/need"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/harness"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // pods runs the pods of the StatefulSet as Kubernetes does. Each pod has a network namespace,
@@ -42,7 +42,7 @@ type pods struct {
 	set     statefulSet
 	image   string // has the programs of the image
 	token   string
-	network *wire.Network
+	network *cable.Network
 	names   *nameServer
 	all     []*pod
 }
@@ -62,7 +62,7 @@ func newPods(t *testing.T) *pods {
 	t.Helper()
 	k := &pods{t: t, set: ReadManifests(t).Set, image: t.TempDir(), token: identity.NewToken()}
 	var err error
-	k.network, err = wire.New(t.Context(), 1)
+	k.network, err = cable.New(t.Context(), 1)
 	must(t, "network", err)
 	t.Cleanup(func() {
 		for _, p := range k.all {
@@ -410,7 +410,7 @@ func (s *nameServer) answer(query []byte, from net.Addr) ([]byte, error) {
 // TestKubernetesPods runs the StatefulSet from its first start to the loss of a volume.
 func TestKubernetesPods(t *testing.T) {
 	short.Skip(t)
-	need.Met(t, wire.Lacks(t.Context()))
+	need.Met(t, cable.Lacks(t.Context()))
 	k := newPods(t)
 	ctx := harness.Within(t, 3*time.Minute)
 
@@ -436,9 +436,9 @@ func TestKubernetesPods(t *testing.T) {
 	store, err := target.Open(ctx, target.Client, target.Options{Endpoints: []string{k.serve()}, Login: identity.Login{JoinToken: k.token}})
 	must(t, "open", err)
 	defer store.Close()
-	light := load.Defaults()
+	light := workload.Defaults()
 	light.Clients, light.Keys, light.Rate = 4, 200, 200
-	result, err := load.During(ctx, light, store, func(ctx context.Context) error {
+	result, err := workload.During(ctx, light, store, func(ctx context.Context) error {
 		for _, p := range slices.Backward(k.all) {
 			k.delete(ctx, p)
 			k.start(ctx, p)
@@ -448,7 +448,7 @@ func TestKubernetesPods(t *testing.T) {
 	})
 	must(t, "load", err)
 	t.Logf("rolling update: %s; %+v, no writes for at most %v", result.Finding(), result.All.Counts, result.Unavailable())
-	if result.Verdict() != load.Passed {
+	if result.Verdict() != workload.Passed {
 		t.Error("the rolling update has lost writes")
 	}
 

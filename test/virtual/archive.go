@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
+	"github.com/skshohagmiah/clusterkit/test/kit/mutation"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // disaster is the last episode of a compound campaign. All nodes go down, up to two lose data, and

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/nemesis"
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
+	"github.com/skshohagmiah/clusterkit/test/faults/nemesis"
 )
 
 // driver carries out the faults of package nemesis on virtual time. Its methods return no errors,
@@ -50,7 +50,7 @@ func (d driver) Jump(id string, by time.Duration) error {
 }
 
 // Shape cuts or delays links. This network has no packets that it could lose or reorder.
-func (d driver) Shape(s wire.Shape, links ...nemesis.Link) error {
+func (d driver) Shape(s cable.Shape, links ...nemesis.Link) error {
 	for _, l := range links {
 		if s.Cut {
 			d.e.cluster.CutOneWay(l.From, l.To)

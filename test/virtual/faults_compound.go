@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // compoundFaults returns the faults that hit several nodes. One of them begins each episode of a

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // corruptKeys flips bits in different keys on different replicas of a partition. Another replica

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // degradedDelay is less than any degradation of this file adds to a request that waits for its node.

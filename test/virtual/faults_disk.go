@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 )
 
 // takeDisk returns a node that will lose its data.
@@ -77,7 +77,7 @@ func (e *episode) flipBits(id string, sectors int) (repair func()) {
 func writtenSectors(name string, sectors int) (offsets []int64, err error) {
 	content, err := os.ReadFile(name)
 	end := int64(len(bytes.TrimRight(content, "\x00")))
-	for at := durable.Align(end) - durable.Sector; at >= 0 && len(offsets) < sectors; at -= durable.Sector {
+	for at := durablefs.Align(end) - durablefs.Sector; at >= 0 && len(offsets) < sectors; at -= durablefs.Sector {
 		offsets = append(offsets, at)
 	}
 	return offsets, err

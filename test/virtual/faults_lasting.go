@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // steadyFor is how long an episode watches the roles while the links stay bad.

@@ -4,7 +4,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // rollBackDisk restores a node from a snapshot of its volume, which lacks the latest writes.

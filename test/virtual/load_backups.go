@@ -7,9 +7,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // backup follows the accounts of the history from one cut to the next, with the routes of kvctl
@@ -81,7 +80,7 @@ func (b *backup) advance(ctx context.Context, id string) error {
 
 func applyToAccounts(changes []api.Change, balances map[string][]byte) {
 	for _, change := range changes {
-		if key := string(change.Key); history.IsAccount(key) {
+		if key := string(change.Key); check.IsAccount(key) {
 			balances[key] = change.Value
 		}
 	}

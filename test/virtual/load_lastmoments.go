@@ -9,10 +9,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 const (
@@ -34,7 +33,7 @@ func startLastMoments(c *campaign) {
 	l := &lastMoments{story: c.story}
 	for _, id := range c.members {
 		options := c.redisOptions(kvtest.RedisAddr(id))
-		options.ReadTimeout = history.WitnessTimeout
+		options.ReadTimeout = check.WitnessTimeout
 		l.nodes = append(l.nodes, c.cluster.RedisWith(options))
 	}
 	c.repeat(l.watchOne)

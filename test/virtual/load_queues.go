@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/jobs"
+	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
 // startQueues runs the producers and consumers of package jobs.
@@ -15,7 +15,7 @@ func startQueues(c *campaign) {
 	for _, id := range c.members {
 		nodes = append(nodes, c.newRedis(id))
 	}
-	load := jobs.New("queues/", func() []*redis.Client { return nodes })
+	load := workload.NewJobs("queues/", func() []*redis.Client { return nodes })
 	for i, step := range load.Steps() {
 		// These take no number from the campaign, so the faults of a seed do not depend on the queues.
 		c.repeatWith(rand.New(rand.NewPCG(c.seed, uint64(i+1))), step)

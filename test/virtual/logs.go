@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // logs has the logs of all processes of a campaign. Its methods may be called concurrently.

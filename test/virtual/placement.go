@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 const (

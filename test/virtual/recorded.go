@@ -5,10 +5,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
 const (
@@ -22,17 +21,17 @@ const (
 type recordedLoad struct {
 	campaign *campaign
 	ways     *ways
-	load     *history.Load
-	recorder *history.Recorder
+	load     *check.Load
+	recorder *check.Recorder
 	lines    bytes.Buffer
 	done     chan struct{}
 }
 
 func newRecordedLoad(c *campaign) *recordedLoad {
 	r := &recordedLoad{campaign: c, done: make(chan struct{})}
-	r.recorder = history.NewRecorder(&r.lines)
+	r.recorder = check.NewRecorder(&r.lines)
 	r.ways = openWays(c)
-	config := history.Defaults(r.ways, "history")
+	config := check.Defaults(r.ways, "history")
 	config.Clients = recordedClients
 	config.Keys = 1
 	config.PerKey = opsPerKey
@@ -40,7 +39,7 @@ func newRecordedLoad(c *campaign) *recordedLoad {
 	config.Seed = c.seed
 	config.Witnesses = openWitnesses(c)
 	var err error
-	r.load, err = history.New(config, r.ways, r.recorder)
+	r.load, err = check.NewLoad(config, r.ways, r.recorder)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -79,7 +78,7 @@ func (r *recordedLoad) check() (*check.Verdict, error) {
 	if err := r.recorder.Close(); err != nil {
 		return nil, err
 	}
-	ops, err := history.Read(&r.lines)
+	ops, err := check.ReadHistory(&r.lines)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
 
 // The findings of a campaign, besides those of package check.

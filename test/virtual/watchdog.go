@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // watchdog notices from outside a bubble that its time stands still. No timeout inside could.

@@ -7,10 +7,10 @@ import (
 	"math/rand/v2"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/history"
-	"github.com/skshohagmiah/clusterkit/internal/measure/target"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/test/measure/check"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
 // way is one way into the store.
@@ -63,8 +63,8 @@ func openWay(c *campaign, name, protocol string, addressOf func(string) string, 
 
 // openWitnesses returns a store for each node, with the ways in that a client can send there.
 func openWitnesses(c *campaign) []target.Target {
-	quick := target.Options{Timeout: history.WitnessTimeout}
-	scripts := target.Options{Timeout: history.WitnessTimeout, Scripts: true}
+	quick := target.Options{Timeout: check.WitnessTimeout}
+	scripts := target.Options{Timeout: check.WitnessTimeout, Scripts: true}
 	toAll := []way{
 		openWay(c, "HTTP", target.HTTP, kvtest.HTTPAddr, quick),
 		openWay(c, "Redis", target.RESP, kvtest.RedisAddr, quick),

@@ -7,16 +7,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/status"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 // OwnCopies returns the copies on this node that hooks are called for, in the
 // order of the partitions.
-func (d *Data) OwnCopies() []status.CopyStats {
-	copies := []status.CopyStats{}
+func (d *Data) OwnCopies() []httpapi.CopyStats {
+	copies := []httpapi.CopyStats{}
 	m := d.Map()
 	if m == nil {
 		return copies
@@ -30,14 +30,14 @@ func (d *Data) OwnCopies() []status.CopyStats {
 }
 
 // OwnCopy returns false unless hooks are called for a copy of the partition on this node.
-func (d *Data) OwnCopy(p *topology.Partition) (status.CopyStats, bool) {
+func (d *Data) OwnCopy(p *topology.Partition) (httpapi.CopyStats, bool) {
 	member, ok := state.CopyOn(p, d.ID, d.StoreID)
 	if !ok {
-		return status.CopyStats{}, false
+		return httpapi.CopyStats{}, false
 	}
 	progress, ok := d.Hooks.Progress(p.Index, member)
 	if !ok {
-		return status.CopyStats{}, false
+		return httpapi.CopyStats{}, false
 	}
 	report := migration.Report{Partition: p.ID, Node: d.ID, Phase: phaseWaiting, Failures: max(0, progress.Attempt-1)}
 	if c := d.copier.Load(); c != nil {
@@ -56,7 +56,7 @@ func (d *Data) OwnCopy(p *topology.Partition) (status.CopyStats, bool) {
 	report.Reason = progress.Reason
 	report.Waiting = cmp.Or(progress.Waiting, report.Waiting)
 
-	stats := status.CopyStats{Partition: p.ID, Phase: string(progress.Phase), Since: progress.Since, Attempt: progress.Attempt, Waiting: report.Waiting}
+	stats := httpapi.CopyStats{Partition: p.ID, Phase: string(progress.Phase), Since: progress.Since, Attempt: progress.Attempt, Waiting: report.Waiting}
 	if !d.Managed { // otherwise only the application knows the source and the progress
 		stats.Report = report
 	}

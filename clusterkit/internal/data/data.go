@@ -17,21 +17,21 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/local"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/proposal"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/transport"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/copier"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/failures"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
+	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/machine"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/db"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
+	"github.com/skshohagmiah/clusterkit/db/copier"
+	"github.com/skshohagmiah/clusterkit/db/follower"
+	"github.com/skshohagmiah/clusterkit/db/ledger"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // Config is what the data of a node needs from the control plane and the hooks.
@@ -66,11 +66,11 @@ type Config struct {
 type Data struct {
 	Config
 	// Failures has the replicas on which writes fail, and Losses the partitions that have restarted empty.
-	Failures *failures.Tracker
-	Losses   *failures.Losses
+	Failures *appdata.Failures
+	Losses   *appdata.Losses
 
 	// sequencer serves the writes of both Replicate and a DB.
-	sequencer replica.Sequencer
+	sequencer follower.Sequencer
 	// storageCalls counts the goroutines that use the application's Storage outside of hooks.
 	storageCalls wait.Group
 	// caughtUp is set once the node has had its data after the start.
@@ -82,15 +82,15 @@ type Data struct {
 	swapSeal SealFunc
 	// copier and host are nil unless the application has called NewDB or CopyPartitions.
 	copier atomic.Pointer[copier.Copier]
-	host   atomic.Pointer[replica.Host]
+	host   atomic.Pointer[follower.Host]
 	// db is nil unless the application has called NewDB, and ledger unless that DB has durable storage.
-	db     atomic.Pointer[replication.DB]
+	db     atomic.Pointer[db.DB]
 	ledger atomic.Pointer[ledger.Ledger]
 }
 
 // New returns the data of a node, which has no storage yet.
 func New(config Config) *Data {
-	d := &Data{Config: config, Failures: failures.NewTracker(config.Log), Losses: failures.NewLosses(config.Log)}
+	d := &Data{Config: config, Failures: appdata.NewFailures(config.Log), Losses: appdata.NewLosses(config.Log)}
 	d.resolve = d.minInSyncCommand()
 	return d
 }
@@ -135,5 +135,5 @@ func (d *Data) CheckSetMetadata(key, value string) error { return d.checkThrottl
 
 // CheckDeleteMetadata rejects the deletion of an entry that a DB still needs.
 func (d *Data) CheckDeleteMetadata(key string) error {
-	return replication.CheckDeleteMetadata(d.Map(), key)
+	return db.CheckDeleteMetadata(d.Map(), key)
 }

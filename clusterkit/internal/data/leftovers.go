@@ -3,7 +3,7 @@ package data
 import (
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 // RefuseLeftovers keeps a new node out of a cluster if the storage of its DB has items. They would be

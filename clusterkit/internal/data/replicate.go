@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 // WriteFunc stores one write on a node.
@@ -23,7 +22,7 @@ func (d *Data) Replicate(ctx context.Context, partition *topology.Partition, sel
 		return fault.ErrNotPrimary
 	}
 	ctx = context.WithoutCancel(ctx)
-	deadline := time.Now().Add(hooks.RequestTime)
+	deadline := time.Now().Add(state.RequestTime)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	if err := d.resolveMinInSync(ctx); err != nil {
@@ -65,7 +64,7 @@ func (d *Data) Replicate(ctx context.Context, partition *topology.Partition, sel
 		return fault.UnknownWrite{Cause: errors.New("the primary has changed")}
 	}
 	if time.Now().After(deadline) {
-		return fault.UnknownWrite{Cause: fmt.Errorf("it took more than %s", hooks.RequestTime)}
+		return fault.UnknownWrite{Cause: fmt.Errorf("it took more than %s", state.RequestTime)}
 	}
 	return nil
 }
@@ -83,7 +82,7 @@ func (d *Data) recordWrite(p *topology.Partition, nodeID string, err error) {
 // failedWrite names the time limit if that has ended the write.
 func failedWrite(err error, deadline time.Time) error {
 	if !time.Now().Before(deadline) {
-		err = fmt.Errorf("it took more than %s: %w", hooks.RequestTime, err)
+		err = fmt.Errorf("it took more than %s: %w", state.RequestTime, err)
 	}
 	return fault.UnknownWrite{Cause: err}
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
+	"github.com/skshohagmiah/clusterkit/db/follower"
+	"github.com/skshohagmiah/clusterkit/db/ledger"
 )
 
 // SealFunc is clusterkit.Storage.Seal.
@@ -41,7 +41,7 @@ func (d *Data) keepSealed(l *ledger.Ledger, first string) {
 }
 
 func (d *Data) swapSealInTime(ctx context.Context, next string) (previous string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
+	ctx, cancel := context.WithTimeout(ctx, follower.StallTime)
 	defer cancel()
-	return replica.Detached(ctx, d.host.Load(), func() (string, error) { return d.swapSeal(ctx, next) })
+	return follower.Detached(ctx, d.host.Load(), func() (string, error) { return d.swapSeal(ctx, next) })
 }

@@ -6,13 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // This file makes a node hand over its last replicas before it stops.
@@ -63,7 +62,7 @@ func (d *Data) Evacuate(ctx context.Context) error {
 		consequence = "data loss, unless the data is on disk"
 	}
 	loss := fmt.Errorf("%s: %w of %s, which no other node has taken in time: "+
-		"unless the whole cluster stops, drain a node first, or give Shutdown more time", consequence, fault.ErrLastReplica, hooks.ListSome(last))
+		"unless the whole cluster stops, drain a node first, or give Shutdown more time", consequence, fault.ErrLastReplica, state.ListSome(last))
 	d.Log.Error(loss.Error())
 	if timedOut {
 		return loss

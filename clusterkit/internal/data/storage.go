@@ -3,17 +3,15 @@ package data
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/copier"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/latecommit"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/salvage"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/verify"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/db"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
+	"github.com/skshohagmiah/clusterkit/db/copier"
+	"github.com/skshohagmiah/clusterkit/db/follower"
+	"github.com/skshohagmiah/clusterkit/db/latecommit"
+	"github.com/skshohagmiah/clusterkit/db/ledger"
 )
 
 // CopyPartitions lets the copier move the partitions of a storage.
@@ -21,18 +19,18 @@ func (d *Data) CopyPartitions(storage appdata.Storage) {
 	c, host := d.useStorage(storage, copier.KeepsTombstones)
 	d.Hooks.SetCopier(func(ctx context.Context, change hooks.Change) error {
 		report := func(err error) { d.Failures.Record(host.Partition(change.Index), change.Member, err) }
-		if err := replication.AwaitCopyWithoutDB(ctx, host, change.Index, report); err != nil {
+		if err := db.AwaitCopyWithoutDB(ctx, host, change.Index, report); err != nil {
 			return err
 		}
 		return host.Copying(ctx, host.Partition(change.Index), func() error { return c.Copy(ctx, change.Index, change.Member) })
 	})
 }
 
-// NewDB replicates and moves the partitions of a storage. The caller must run [replication.DB.Lead]
+// NewDB replicates and moves the partitions of a storage. The caller must run [db.DB.Lead]
 // for each partition that this node leads.
-func (d *Data) NewDB(storage appdata.Storage) *replication.DB {
+func (d *Data) NewDB(storage appdata.Storage) *db.DB {
 	c, host := d.useStorage(storage, copier.DropsTombstones)
-	db := replication.NewDB(host, replication.Cluster{
+	db := db.NewDB(host, db.Cluster{
 		Changed:    d.Life.Changed,
 		CanRoute:   d.canRoute,
 		IsStarting: d.isStarting,
@@ -67,12 +65,12 @@ func (d *Data) GroupCommit(storeAll ledger.StoreAll) {
 
 // AddVerify adds the route of "kvctl partition verify" to the API of a node with a storage.
 func (d *Data) AddVerify(api *httpapi.API) {
-	httpapi.AddVerify(api, verify.Path, verify.New(d.host.Load(), d.copier.Load().Pace).Verify)
+	httpapi.AddVerify(api, db.VerifyPath, db.NewVerifier(d.host.Load(), d.copier.Load().Pace).Verify)
 }
 
 // useStorage adds what CopyPartitions and NewDB have in common: the source's side of a copy, the
 // replicas, and the release hook.
-func (d *Data) useStorage(data appdata.Storage, tombstones copier.Tombstones) (*copier.Copier, *replica.Host) {
+func (d *Data) useStorage(data appdata.Storage, tombstones copier.Tombstones) (*copier.Copier, *follower.Host) {
 	data, guard := d.guardStorage(data, tombstones)
 	copied := data
 	var l *ledger.Ledger
@@ -81,12 +79,12 @@ func (d *Data) useStorage(data appdata.Storage, tombstones copier.Tombstones) (*
 		data = l.ForReplicas()
 		copied = l.ForCopier()
 	}
-	saved := salvage.New(d.DataDir, d.Log)
+	saved := follower.NewSalvage(d.DataDir, d.Log)
 	c := copier.New(copier.Node{
 		Map: d.Map, Watch: d.Watch, HoldsLease: d.HoldsLease, ID: d.ID, Store: d.StoreID,
 		Peers: d.Peers, Progressed: d.Hooks.Progressed, SaveLost: saved.SaveLost, Tombstones: tombstones, Log: d.Log,
 	}, copied)
-	host := replica.NewHost(replica.Node{
+	host := follower.NewHost(follower.Node{
 		ID: d.ID, Store: d.StoreID, Context: d.Life.Running(), Map: d.Map, Joined: d.Joined, IsPrimary: d.IsPrimary,
 		Sequencer: &d.sequencer, Peers: d.Peers, Handle: d.HandleForNodes, HandleUpgrade: d.HandleUpgrade,
 		ExternalHTTP: d.ExternalHTTP, Calls: &d.storageCalls, Ledger: l, Salvage: saved, Throttle: c, Log: d.Log,

@@ -3,14 +3,14 @@ package data
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/appdata"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replication"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/db"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
+	"github.com/skshohagmiah/clusterkit/db/follower"
+	"github.com/skshohagmiah/clusterkit/db/ledger"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // A node has no witnesses at its first start after an upgrade or a fork. It can still notice the most
@@ -21,7 +21,7 @@ func (c *storageCheck) blankReplicas(ctx context.Context) []string {
 	if c.d.Dir.Identity().Starts <= 1 || c.ledger.HasHistory() || !c.awaitLeader(ctx) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
+	ctx, cancel := context.WithTimeout(ctx, follower.StallTime)
 	defer cancel()
 	m := c.replayedMap(ctx)
 	if m == nil {
@@ -41,7 +41,7 @@ func (c *storageCheck) blankReplicas(ctx context.Context) []string {
 		partitionIDs = append(partitionIDs, p.ID)
 		positions[p.ID] = appdata.Version{}
 	}
-	if len(c.behindPeers(ctx, positions)) == 0 || replication.HasDeletions(c.d.Map()) {
+	if len(c.behindPeers(ctx, positions)) == 0 || db.HasDeletions(c.d.Map()) {
 		return nil
 	}
 	return partitionIDs
@@ -64,7 +64,7 @@ func (c *storageCheck) replayedMap(ctx context.Context) *topology.Map {
 }
 
 func (c *storageCheck) isEmpty(ctx context.Context, partitionID string) bool {
-	listing, err := replica.Detached(ctx, c.host, func() (replica.Listing, error) {
+	listing, err := follower.Detached(ctx, c.host, func() (follower.Listing, error) {
 		return c.host.ListLocal(ctx, partitionID, firstItem)
 	})
 	return err == nil && listing.Extent.Items == 0

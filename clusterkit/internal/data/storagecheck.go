@@ -8,21 +8,20 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/db/follower"
+	"github.com/skshohagmiah/clusterkit/db/ledger"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // storageCheck tells the cluster whether the storage of a DB still has what this node has
 // acknowledged. Without it, an empty database could become the primary and erase the other replicas.
 type storageCheck struct {
 	d       *Data
-	host    *replica.Host
+	host    *follower.Host
 	ledger  *ledger.Ledger
 	logOnce sync.Once
 }
@@ -60,7 +59,7 @@ func (c *storageCheck) tracksWrites() bool { return !c.d.Hooks.HasPlainHooks() }
 func (c *storageCheck) amend(ctx context.Context, r *state.Register) error {
 	select {
 	case <-c.ledger.Attempted():
-	case <-time.After(replica.StallTime):
+	case <-time.After(follower.StallTime):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -118,11 +117,11 @@ func (d *Data) StorageWarnings() (warnings []string) {
 		warnings = append(warnings, describeFaults(faults))
 	}
 	if waiting := d.waitingUnproven(l); len(waiting) > 0 {
-		warnings = append(warnings, "the replicas of "+hooks.ListSome(waiting)+" on this node may be older than the others, and wait for an intact one: "+
+		warnings = append(warnings, "the replicas of "+state.ListSome(waiting)+" on this node may be older than the others, and wait for an intact one: "+
 			"start the other nodes, or accept the data loss")
 	}
 	if waived := l.Waived(); len(waived) > 0 {
-		warnings = append(warnings, "data loss: all replicas of "+hooks.ListSome(waived)+" have lost items, and continue with the rest: "+
+		warnings = append(warnings, "data loss: all replicas of "+state.ListSome(waived)+" have lost items, and continue with the rest: "+
 			"check the application's databases, or set VolatileStore if they are in memory")
 	}
 	return warnings
@@ -141,5 +140,5 @@ func describeFaults(faults map[string]error) string {
 	partitionIDs := slices.Sorted(maps.Keys(faults))
 	return fmt.Sprintf("the replicas of %s on this node have failed their check (%v), and are rebuilt from other nodes: "+
 		"if no complete replica is left, restore the application's database and restart this node, or accept the data loss",
-		hooks.ListSome(partitionIDs), faults[partitionIDs[0]])
+		state.ListSome(partitionIDs), faults[partitionIDs[0]])
 }

@@ -10,11 +10,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/replica"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/db/follower"
+	"github.com/skshohagmiah/clusterkit/db/ledger"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // This file exchanges witnesses between the ledgers of the nodes, before they have sessions.
@@ -41,7 +41,7 @@ func (d *Data) serveEvidence(w http.ResponseWriter, r *http.Request) {
 	case <-r.Context().Done():
 		return
 	}
-	evidence, err := replica.Detached(r.Context(), d.host.Load(), func() (ledger.Evidence, error) {
+	evidence, err := follower.Detached(r.Context(), d.host.Load(), func() (ledger.Evidence, error) {
 		return l.EvidenceAfter(r.Context(), positions), nil
 	})
 	if err == nil { // otherwise the caller has given up
@@ -55,7 +55,7 @@ func (c *storageCheck) behindPeers(ctx context.Context, positions ledger.Positio
 	if len(positions) == 0 || !c.awaitLeader(ctx) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, replica.StallTime)
+	ctx, cancel := context.WithTimeout(ctx, follower.StallTime)
 	defer cancel()
 
 	var mu sync.Mutex

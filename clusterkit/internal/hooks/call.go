@@ -9,9 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // A hook that failed is called again after a delay, which doubles.
@@ -87,9 +88,6 @@ func (h *Runner) complete(j *copyJob) bool {
 	}
 }
 
-// RequestTime is how long a request that started with an earlier map may take.
-const RequestTime = time.Second
-
 const writersPoll = 20 * time.Millisecond
 
 // awaitWriters waits until every write reaches a new copy on this node: all nodes know
@@ -107,7 +105,7 @@ func (h *Runner) awaitWriters(j *copyJob) bool {
 		}
 	}
 	if !j.initial {
-		_ = sleep.For(j.ctx, RequestTime)
+		_ = sleep.For(j.ctx, state.RequestTime)
 	}
 	return j.ctx.Err() == nil
 }

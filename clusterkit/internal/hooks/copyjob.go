@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // Cursor records on disk which hooks have returned for partitions that started empty. The
@@ -154,7 +154,7 @@ func (c *Cursor) write() error {
 	c.mu.Unlock()
 	data, err := s.encode()
 	if err == nil {
-		err = datadir.ReplaceFile(c.path, data)
+		err = durablefs.WriteFile(c.path, data)
 	}
 	if err != nil {
 		return fault.DataDir("%q cannot be written: %w: check free space and access", c.path, err)

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 func openTestCursor(t *testing.T, dir, store string) *Cursor {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // ReleaseHook deletes this node's data of a partition. After an error, it is called again.
@@ -149,7 +149,7 @@ func (h *Runner) poll() bool {
 	h.clearFences(confirmed)
 	for partition, r := range h.releases {
 		if r.due.IsZero() && (left || r.version <= confirmed) {
-			r.due = time.Now().Add(RequestTime)
+			r.due = time.Now().Add(state.RequestTime)
 		}
 		if h.releaseIsDue(partition) {
 			h.startWork(partition)

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -136,7 +136,7 @@ func TestReleaseWaitsForOlderRequestsAndIsRepeatedUntilItSucceeds(t *testing.T) 
 			return nil
 		})
 		r.start()
-		r.expect(RequestTime-time.Millisecond, 0, "while requests may run")
+		r.expect(state.RequestTime-time.Millisecond, 0, "while requests may run")
 		r.expect(10*time.Second, 4, "after three failures")
 		r.assign("n2")
 		r.cancel("n2")
@@ -159,7 +159,7 @@ func TestCopyOfAReturningPartitionBeginsASecondAfterItsRelease(t *testing.T) {
 		after(t, 10*time.Second)
 		close(finish)
 		// The release may have deleted a write that the primary has not stored yet.
-		after(t, RequestTime-time.Millisecond)
+		after(t, state.RequestTime-time.Millisecond)
 		copies.want(t, "before all writes have ended")
 		r.expect(10*time.Second, 1, "while the node has a copy")
 		copies.want(t, "afterwards", "partition-0: n2 from n1")

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // releaseCall is one call of the release hooks of a partition.

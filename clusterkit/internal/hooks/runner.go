@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // Runner finds the copies that have to be made and calls the hooks. The map records

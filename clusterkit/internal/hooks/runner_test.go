@@ -17,10 +17,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // hookLog records the calls of a hook.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -102,7 +103,7 @@ func (h *Runner) sourceWarnings() (warnings []string) {
 		}
 	}
 	for _, fate := range slices.Sorted(maps.Keys(partitions)) {
-		warnings = append(warnings, fmt.Sprintf("the hook is still running for %s, although its source %s: %s", ListSome(partitions[fate]), fate, deadSourceFix))
+		warnings = append(warnings, fmt.Sprintf("the hook is still running for %s, although its source %s: %s", state.ListSome(partitions[fate]), fate, deadSourceFix))
 	}
 	return warnings
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks/spawned"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // goroutineWarning is how long a copy may wait for a goroutine before the node warns.

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 )
 
 // callsBeforeWarning is how often a hook is called in vain before the node warns. The delays
@@ -35,17 +37,7 @@ func (f *failing) warnings(hook string) []string {
 	if f.err == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s keeps failing for %s, and will be retried: %s", hook, ListSome(f.partitionIDs), firstLine(f.err))}
-}
-
-// ListSome names the first partitions, and counts the others.
-func ListSome(partitionIDs []string) string {
-	const shown = 8
-	list := strings.Join(partitionIDs[:min(shown, len(partitionIDs))], ", ")
-	if more := len(partitionIDs) - shown; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return list
+	return []string{fmt.Sprintf("%s keeps failing for %s, and will be retried: %s", hook, state.ListSome(f.partitionIDs), firstLine(f.err))}
 }
 
 func (h *Runner) failureWarnings() []string {

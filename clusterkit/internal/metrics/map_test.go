@@ -6,9 +6,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state/statetest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics/metricstest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/apitest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -81,14 +81,14 @@ func TestMapCountersBeginWhenTheNodeHasJoined(t *testing.T) {
 	c.Observe(nil, m)
 	dead := statetest.Lose(m, t, "n1")
 	c.Observe(m, dead)
-	if got := metricstest.Samples(t, registry)["clusterkit_map_changes_total{}"]; got != 0 {
+	if got := apitest.MetricSamples(t, registry)["clusterkit_map_changes_total{}"]; got != 0 {
 		t.Errorf("history counts: %v", got)
 	}
 	joined = true
 	c.Observe(m, dead)
 	joined = false
 	c.Observe(m, dead)
-	if got := metricstest.Samples(t, registry)["clusterkit_map_changes_total{}"]; got != 2 {
+	if got := apitest.MetricSamples(t, registry)["clusterkit_map_changes_total{}"]; got != 2 {
 		t.Errorf("two changes after it has joined: %v", got)
 	}
 }

@@ -9,18 +9,18 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/links"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/status"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/failures"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
-	"github.com/skshohagmiah/clusterkit/internal/degraded"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 )
 
 // Metrics are those of one node. What is not counted is read at the moment of
@@ -36,16 +36,16 @@ type Metrics struct {
 	// A scrape reads these parts of the node. Certificates may be nil.
 	Map          func() *topology.Map
 	HoldsLease   func() bool
-	OwnCopies    func() []status.CopyStats
+	OwnCopies    func() []httpapi.CopyStats
 	Session      *lease.Client
-	AddressBook  *addresses.Book
+	AddressBook  *raftnode.AddressBook
 	Links        *links.Monitor
 	Degraded     *degraded.Monitor
 	Hooks        *hooks.Runner
 	Certificates *certwatch.Watcher
 	Logs         *logqueue.Queue
-	Failures     *failures.Tracker
-	Losses       *failures.Losses
+	Failures     *appdata.Failures
+	Losses       *appdata.Losses
 }
 
 var (
@@ -194,7 +194,7 @@ func (s scrape) raft(r *raft.Raft) {
 }
 
 func (s scrape) cluster(m *topology.Map, self string) {
-	stats := status.Summarize(m)
+	stats := httpapi.Summarize(m)
 	s.gauge(metricMapVersion, float64(m.Version))
 	s.gauge(metricNodes, float64(stats.AliveNodes), "alive")
 	s.gauge(metricNodes, float64(len(m.Nodes)-stats.AliveNodes), "dead")
@@ -214,7 +214,7 @@ func (s scrape) cluster(m *topology.Map, self string) {
 		forced += m.Partitions[i].Forced
 	}
 	s.counter(metricForced, forced)
-	own := status.RolesOf(m, self)
+	own := httpapi.RolesOf(m, self)
 	s.gauge(metricPartitions, float64(own.Primaries), "primary")
 	s.gauge(metricPartitions, float64(own.Replicas), "replica")
 	s.gauge(metricPartitions, float64(own.Learners), "learner")
@@ -236,7 +236,7 @@ func (s scrape) moves(m *topology.Map) {
 	}
 }
 
-func (s scrape) copies(copies []status.CopyStats) {
+func (s scrape) copies(copies []httpapi.CopyStats) {
 	phases := make(map[hooks.Phase]int)
 	for _, c := range copies {
 		phases[hooks.Phase(c.Phase)]++

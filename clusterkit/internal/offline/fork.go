@@ -9,14 +9,12 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/protocol0"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data/ledger"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/db/ledger"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 // ForkOptions is clusterkit.ForkOptions.
@@ -85,7 +83,7 @@ func fork(dir *datadir.Dir, o ForkOptions, cluster string) (err error) {
 	if err := dir.CheckUnshared(); err != nil {
 		return err
 	}
-	if err := protocol0.Convert(dir); err != nil {
+	if err := ConvertProtocol0(dir); err != nil {
 		return err
 	}
 	store, err := raftnode.OpenStore(dir.RaftDir(), func(error) {}, hclog.NewNullLogger())
@@ -104,10 +102,10 @@ func fork(dir *datadir.Dir, o ForkOptions, cluster string) (err error) {
 	if err := dir.Update(begin); err != nil {
 		return err
 	}
-	history := state.Fork{ClusterUUID: cluster, Address: addresses.Erase}
-	err = store.Rewrite(raftnode.Edits{Command: history.Entry, Snapshot: history.Snapshot, Address: addresses.Erase})
+	history := state.Fork{ClusterUUID: cluster, Address: raftnode.EraseAddress}
+	err = store.Rewrite(raftnode.Edits{Command: history.Entry, Snapshot: history.Snapshot, Address: raftnode.EraseAddress})
 	// The application's database may have been copied at another moment than the ledger.
-	if err = errors.Join(err, addresses.RemoveFile(dir.Path), ledger.Remove(dir.Path)); err != nil {
+	if err = errors.Join(err, raftnode.RemoveAddressFile(dir.Path), ledger.Remove(dir.Path)); err != nil {
 		return fmt.Errorf("%w, after this is corrected: %w", errForkInterrupted(dir), err)
 	}
 	return dir.Update(func(id *datadir.Identity) { id.Forking = "" })

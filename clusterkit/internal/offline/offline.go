@@ -6,7 +6,7 @@
 // does not start on a marked directory, so an interrupted call can be repeated.
 package offline
 
-import "github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
+import "github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 
 // CheckFinished returns an error if a fork or a recovery of the directory was interrupted.
 func CheckFinished(path string, id datadir.Identity) error {

@@ -12,13 +12,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/addresses"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/raftnode"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // recoveryFile keeps the report of the last recovery in the data directory. The recovered map
@@ -106,7 +106,7 @@ func (s *survivor) plan() (*Recovery, error) {
 	switch {
 	case interrupted && !slices.Equal(id.Recovering, s.all):
 		return nil, errPartlyRecovered(s.dir.Path, id)
-	case s.last == nil || s.last.Node(id.NodeID) == nil || s.last.Node(id.NodeID).RaftID != raftnode.ServerID(id.NodeID, id.Store):
+	case s.last == nil || s.last.Node(id.NodeID) == nil || s.last.Node(id.NodeID).RaftID != state.ServerID(id.NodeID, id.Store):
 		return nil, fault.DataDir("%q belongs to a node that was removed from its cluster, or has never completed a join: recover another survivor", s.dir.Path)
 	}
 	if err := checkSurvivors(s.last, id.NodeID, s.all); err != nil {
@@ -176,7 +176,7 @@ func (s *survivor) begin(r *Recovery) error {
 	name := filepath.Join(s.dir.Path, recoveryFile)
 	report, err := json.MarshalIndent(r, "", "  ")
 	if err == nil {
-		err = datadir.ReplaceFile(name, append(report, '\n'))
+		err = durablefs.WriteFile(name, append(report, '\n'))
 	}
 	if err != nil {
 		return fault.DataDir("%q cannot be written: %w: check free space and access", name, err)
@@ -203,7 +203,7 @@ func (s *survivor) finish(r *Recovery) error {
 			return err
 		}
 	}
-	if err := errors.Join(s.store.DropLog(), addresses.RemoveFile(s.dir.Path)); err != nil {
+	if err := errors.Join(s.store.DropLog(), raftnode.RemoveAddressFile(s.dir.Path)); err != nil {
 		return err
 	}
 	return s.dir.Update(func(id *datadir.Identity) { id.Recovering = nil })

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/control/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
 // Recovery is the report of [Recover] and [PlanRecovery], as the data directory keeps it. Package

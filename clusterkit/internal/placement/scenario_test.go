@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/golden"
+	"github.com/skshohagmiah/clusterkit/test/kit/goldenfile"
 )
 
 var update = flag.Bool("update", false, "rewrite the answers in testdata")
@@ -27,7 +27,7 @@ var update = flag.Bool("update", false, "rewrite the answers in testdata")
 //	the plan, with + for a new copy and * for a new primary, and its
 //	effect on the nodes; ends at an empty line
 func TestScenarios(t *testing.T) {
-	golden.Run(t, *update, func(t *testing.T) golden.Interpreter {
+	goldenfile.Run(t, *update, func(t *testing.T) goldenfile.Interpreter {
 		var req placement.Request
 		return func(out io.Writer, words []string) error {
 			runStep(t, out, &req, words)

@@ -6,7 +6,7 @@
 // The core imports no feature. ARCHITECTURE.md lists what it has for particular ones, such as the
 // transaction of a script. A feature gets a [Core], and builds on these parts of it:
 //
-//	to run commands on any keys       [route.Router.Do], [route.Router.Place], [batch.Runner.Execute]
+//	to run commands on any keys       [route.Router.Do], [route.Router.Place], [route.Runner.Execute]
 //	to read many keys of a partition  [replica.View], which [replica.Replica.Settle] returns
 //	to wake up after a write          [replica.Node.OnCommit]
 //	to read the log from a position   [engine.Replica.After]
@@ -22,14 +22,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/memory"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
@@ -52,7 +51,7 @@ type Core struct {
 	Cluster Cluster
 
 	Router   *route.Router
-	Batches  *batch.Runner
+	Batches  *route.Runner
 	Replicas *replica.Node
 	Engine   *engine.Node
 	// Clients observes the requests of this node's clients, in all APIs.
@@ -111,7 +110,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	}
 	c.Clients = clients.New(clients.Options{Node: c.ID, Logger: c.Log, Partition: c.Router.Partition})
 	c.Buffers = opts.Buffers
-	c.Batches = batch.New(c.Router)
+	c.Batches = route.NewRunner(c.Router)
 	return c, nil
 }
 

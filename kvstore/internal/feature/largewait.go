@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
 // UntilCanceled is the limit of a [LargeWait] that only its contexts end.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
 func TestAWaitForALargeRequestEndsWithItsLimitOrAContext(t *testing.T) {

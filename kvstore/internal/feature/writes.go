@@ -3,10 +3,10 @@ package feature
 import (
 	"iter"
 
-	"github.com/skshohagmiah/clusterkit/internal/collection"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )

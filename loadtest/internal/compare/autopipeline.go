@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // autoPipeliner reaches Valkey through the automatic pipelining of go-redis, which

@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	etcdclient "github.com/skshohagmiah/clusterkit/internal/measure/etcd"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -66,7 +66,7 @@ func (a accounts) inParts(ctx context.Context, s *servers, do func(ctx context.C
 		return err
 	}
 	defer b.Close()
-	return bench.InBatches(ctx, fillWriters, len(a), accountsAtOnce, func(ctx context.Context, _, first, end int) error {
+	return timing.InBatches(ctx, fillWriters, len(a), accountsAtOnce, func(ctx context.Context, _, first, end int) error {
 		return do(ctx, b, first, a[first:end])
 	})
 }
@@ -160,9 +160,9 @@ func (c kvClient) swap(ctx context.Context, from, to string) error {
 }
 
 func (c etcdClient) open(ctx context.Context, keys []string) error {
-	entries := make([]etcdclient.Entry, len(keys))
+	entries := make([]localcluster.EtcdEntry, len(keys))
 	for i, key := range keys {
-		entries[i] = etcdclient.Entry{Key: key, Value: []byte(strconv.Itoa(openingBalance))}
+		entries[i] = localcluster.EtcdEntry{Key: key, Value: []byte(strconv.Itoa(openingBalance))}
 	}
 	created, err := c.Swap(ctx, entries)
 	if err == nil && !created {

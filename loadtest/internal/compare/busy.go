@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // Both scripts count a job, and store it in a new key. They differ only in who names that key.
@@ -109,7 +109,7 @@ func jobKey(id int) string { return jobPrefix + strconv.Itoa(id) }
 
 // audit deletes the keys that a turn has written. It returns an error unless each
 // acknowledged operation took effect once, and each failed one completely or not at all.
-func (b busyKeys) audit(c *conn, cmd command, t bench.Result) error {
+func (b busyKeys) audit(c *conn, cmd command, t timing.Result) error {
 	var counts []int
 	for _, key := range b.counters(cmd) {
 		count, err := c.number("GETDEL", key)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 func TestBusyKeysAreOnTheOtherNodes(t *testing.T) {
@@ -31,7 +31,7 @@ func TestBusyKeysAreOnTheOtherNodes(t *testing.T) {
 }
 
 func TestBusyKeysMustCountEachOperationOnce(t *testing.T) {
-	sent := bench.Result{Totals: bench.Totals{Acknowledged: 5, Failed: 1}}
+	sent := timing.Result{Totals: timing.Totals{Acknowledged: 5, Failed: 1}}
 	for _, tc := range []struct {
 		name    string
 		command command

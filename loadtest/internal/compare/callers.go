@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // caller executes one request of a load, and checks the reply.
-type caller = bench.Client
+type caller = timing.Client
 
 // connect returns the callers of a load. Their connections close when ctx ends.
 func connect(ctx context.Context, l load, count int, s *servers, keys *keySpace) ([]caller, error) {
@@ -25,7 +25,7 @@ const concurrentDials = 64
 
 func newCallers(ctx context.Context, count int, newCaller func() (caller, error)) ([]caller, error) {
 	callers := make([]caller, count)
-	err := bench.Each(ctx, concurrentDials, count, func(_ context.Context, _, i int) (err error) {
+	err := timing.Each(ctx, concurrentDials, count, func(_ context.Context, _, i int) (err error) {
 		callers[i], err = newCaller()
 		return err
 	})

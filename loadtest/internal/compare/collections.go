@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -107,20 +107,20 @@ func (c command) collections() *collections {
 }
 
 // collectionTurn is like [comparison.turn] for a load on collections.
-func (c *comparison) collectionTurn(ctx context.Context, l load, all *collections, d time.Duration) (bench.Result, error) {
+func (c *comparison) collectionTurn(ctx context.Context, l load, all *collections, d time.Duration) (timing.Result, error) {
 	s := c.servers[l.system]
 	r, err := s.primaries(ctx)
 	if err != nil {
-		return bench.Result{}, err
+		return timing.Result{}, err
 	}
 	bytesBefore, err := s.storedBytes(ctx)
 	if err != nil {
-		return bench.Result{}, err
+		return timing.Result{}, err
 	}
 	if all.pops {
 		pops := int(c.popsPerSecond()*(c.WarmUp+d).Seconds()) + 2*c.Callers
 		if err := all.fillEvenly(ctx, s, r, pops, c.keys); err != nil {
-			return bench.Result{}, err
+			return timing.Result{}, err
 		}
 	}
 	var requests atomic.Int64
@@ -131,7 +131,7 @@ func (c *comparison) collectionTurn(ctx context.Context, l load, all *collection
 		})
 	})
 	if err := all.audit(ctx, s, r, t); err != nil {
-		t.Add(bench.Totals{Failed: 1, FirstError: err})
+		t.Add(timing.Totals{Failed: 1, FirstError: err})
 	}
 	if err != nil {
 		return t, err
@@ -155,7 +155,7 @@ func (all *collections) each(ctx context.Context, s *servers, r routes, elements
 	ctx, cancel := context.WithTimeout(ctx, answerWithin+time.Duration(elements)*fillPerKey)
 	defer cancel()
 	share := len(all.keys)/fillWriters + 1
-	return bench.InBatches(ctx, fillWriters, len(all.keys), share, func(ctx context.Context, _, first, end int) error {
+	return timing.InBatches(ctx, fillWriters, len(all.keys), share, func(ctx context.Context, _, first, end int) error {
 		conns, err := s.dialAll(ctx, r)
 		for i := first; i < end && err == nil; i++ {
 			err = do(conns[r.of(all.keys[i])], all.keys[i])
@@ -206,7 +206,7 @@ func popValue(c *conn, key string, values valueBuffer) error {
 }
 
 // audit deletes the collections, and checks their lengths.
-func (all *collections) audit(ctx context.Context, s *servers, r routes, t bench.Result) error {
+func (all *collections) audit(ctx context.Context, s *servers, r routes, t timing.Result) error {
 	var total atomic.Int64
 	err := all.each(ctx, s, r, 0, func(c *conn, key string) error {
 		length, err := c.number(all.length, key)
@@ -224,7 +224,7 @@ func (all *collections) audit(ctx context.Context, s *servers, r routes, t bench
 }
 
 // checkLength returns an error unless each acknowledged operation has added or removed one element.
-func (all *collections) checkLength(length int, t bench.Result) error {
+func (all *collections) checkLength(length int, t timing.Result) error {
 	changed := length
 	if all.pops {
 		changed = all.filled - length

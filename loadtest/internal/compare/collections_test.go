@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 func TestCollectionsMustChangeOnceForEachOperation(t *testing.T) {
-	sent := bench.Result{Totals: bench.Totals{Acknowledged: 5, Failed: 1}}
+	sent := timing.Result{Totals: timing.Totals{Acknowledged: 5, Failed: 1}}
 	for length, holds := range map[int]bool{4: false, 5: true, 6: true, 7: false} {
 		if err := command("HSET").collections().checkLength(length, sent); (err == nil) != holds {
 			t.Errorf("%d fields: %v", length, err)

@@ -18,8 +18,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // Options configure a comparison.
@@ -153,7 +153,7 @@ func (c *comparison) rounds(ctx context.Context, loads []load) error {
 		return c.recordMemory()
 	}
 	turns := 0
-	for round, l := range bench.Alternate(c.Rounds, loads...) {
+	for round, l := range timing.Alternate(c.Rounds, loads...) {
 		t, err := c.turn(ctx, l, c.Duration)
 		if err != nil {
 			return fmt.Errorf("%s: %w", l, err)
@@ -279,7 +279,7 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 // recordMemory records the memory that each system has now.
 func (c *comparison) recordMemory() error {
 	for sys, s := range c.servers {
-		m, err := bench.MemoryOf(s.pids...)
+		m, err := timing.MemoryOf(s.pids...)
 		if err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}

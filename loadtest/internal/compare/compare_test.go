@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // sink is a socket that accepts all commands.
@@ -27,9 +27,9 @@ func scripted(replies string, needsWait bool) func(string) *conn {
 }
 
 // untilBroken repeats a caller until its connection ends.
-func untilBroken(t *testing.T, call caller) bench.Result {
+func untilBroken(t *testing.T, call caller) timing.Result {
 	t.Helper()
-	result, err := bench.Load{Clients: []caller{call}, ToCompletion: true}.Start(t.Context()).Wait()
+	result, err := timing.Load{Clients: []caller{call}, ToCompletion: true}.Start(t.Context()).Wait()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	r := newResult(Options{Groups: []string{"pipeline", "valkey", "plain-valkey", "etcd", "counter"}, Rounds: 3}, 1)
 	record := func(l load, rates ...int) {
 		for _, rate := range rates {
-			r.turns[l] = append(r.turns[l], bench.Result{Totals: bench.Totals{Measured: rate, Acknowledged: rate}, Elapsed: time.Second, ServerCPU: 1})
+			r.turns[l] = append(r.turns[l], timing.Result{Totals: timing.Totals{Measured: rate, Acknowledged: rate}, Elapsed: time.Second, ServerCPU: 1})
 		}
 	}
 	record(load{kvstore, pipelined, set}, 9000, 1000, 5000)
@@ -88,7 +88,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	record(load{kvstore, oneConnection, get}, 1, 1, 1)
 	record(load{kvstore, clusterClient, incr}, 100, 100, 100)
 	record(load{kvstore, clusterClient, incrByFloat}, 100, 100, 100)
-	r.turns[load{kvstore, clusterClient, incrByFloat}][2].Add(bench.Totals{Failed: 7, FirstError: errors.New("TRYAGAIN")})
+	r.turns[load{kvstore, clusterClient, incrByFloat}][2].Add(timing.Totals{Failed: 7, FirstError: errors.New("TRYAGAIN")})
 	if !r.Failed() {
 		t.Error("the result has not failed")
 	}
@@ -103,11 +103,11 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 
 func TestMemoryAndLatencyFollowTheTable(t *testing.T) {
 	r := newResult(Options{Groups: []string{memoryGroup, latencyGroup}}, 1)
-	r.memory[kvstore] = []bench.Memory{{Resident: 300 << 20, Anonymous: 200 << 20}}
-	r.memory[valkey] = []bench.Memory{{Resident: 600 << 20, Anonymous: 500 << 20}}
+	r.memory[kvstore] = []timing.Memory{{Resident: 300 << 20, Anonymous: 200 << 20}}
+	r.memory[valkey] = []timing.Memory{{Resident: 600 << 20, Anonymous: 500 << 20}}
 	for _, d := range []time.Duration{time.Millisecond, 3 * time.Millisecond, 2 * time.Millisecond} {
 		l := load{kvstore, goClient, get}
-		r.turns[l] = append(r.turns[l], bench.Result{Latency: bench.Summary{P50: d, P999: 10 * d, Max: 100 * d}})
+		r.turns[l] = append(r.turns[l], timing.Result{Latency: timing.Summary{P50: d, P999: 10 * d, Max: 100 * d}})
 	}
 	checkText(t, r,
 		"kvstore-go-GET 2ms 20ms 300ms",

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -133,7 +133,7 @@ func (c *conn) commit(keys *keySpace) error {
 		return err
 	}
 	failure := c.checkReplies(keys, awaited)
-	if waits && !errors.Is(failure, bench.ErrBroken) {
+	if waits && !errors.Is(failure, timing.ErrBroken) {
 		return cmp.Or(c.readWait(), failure)
 	}
 	return failure
@@ -148,7 +148,7 @@ func (c *conn) checkReplies(keys *keySpace, awaited []string) (failure error) {
 		} else {
 			err = c.checkReply(keys, key)
 		}
-		if errors.Is(err, bench.ErrBroken) {
+		if errors.Is(err, timing.ErrBroken) {
 			return err
 		}
 		failure = cmp.Or(failure, err)
@@ -272,14 +272,14 @@ func (c *conn) replyLine() (text []byte, size int, err error) {
 		}
 		return nil, size, nil
 	default:
-		return nil, -1, fmt.Errorf("%w: the reply %.40q is invalid", bench.ErrBroken, line)
+		return nil, -1, fmt.Errorf("%w: the reply %.40q is invalid", timing.ErrBroken, line)
 	}
 }
 
-// broken marks an error with [bench.ErrBroken]. It returns nil for nil.
+// broken marks an error with [timing.ErrBroken]. It returns nil for nil.
 func broken(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", bench.ErrBroken, err)
+	return fmt.Errorf("%w: %w", timing.ErrBroken, err)
 }

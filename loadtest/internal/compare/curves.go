@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // curveCallers has the number of callers at each point of a curve.
@@ -19,7 +19,7 @@ type curve struct {
 	color string
 	load  load
 	// turns has the rounds for each entry of curveCallers.
-	turns [len(curveCallers)][]bench.Result
+	turns [len(curveCallers)][]timing.Result
 }
 
 // newCurves returns an empty curve for each store of the plot.

@@ -3,17 +3,17 @@ package compare
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	etcdclient "github.com/skshohagmiah/clusterkit/internal/measure/etcd"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // etcdClient is a client of etcd as a [keyClient] and as a [bank]. Its gets are linearizable.
-type etcdClient struct{ *etcdclient.Client }
+type etcdClient struct{ *localcluster.EtcdClient }
 
 // etcdClient returns a client of the leader, because the other members would forward each write.
 func (s *servers) etcdClient(ctx context.Context) (etcdClient, error) {
 	leader, err := s.etcd.Leader(ctx)
-	return etcdClient{etcdclient.New(leader)}, err
+	return etcdClient{localcluster.NewEtcdClient(leader)}, err
 }
 
 func (c etcdClient) set(ctx context.Context, key string, value []byte) error {
@@ -36,11 +36,11 @@ func fillEtcd(ctx context.Context, s *servers, keys *keySpace) error {
 	}
 	defer c.Close()
 	batchSize := min(keysAtOnce, 1+fillBytesAtOnce/keys.valueBytes)
-	return bench.InBatches(ctx, fillWriters, keys.count(), batchSize, func(ctx context.Context, _, first, end int) error {
-		var entries []etcdclient.Entry
+	return timing.InBatches(ctx, fillWriters, keys.count(), batchSize, func(ctx context.Context, _, first, end int) error {
+		var entries []localcluster.EtcdEntry
 		for i := first; i < end; i++ {
 			key := keys.at(i)
-			entries = append(entries, etcdclient.Entry{Key: key, Value: keys.newValueBuffer().of(key)})
+			entries = append(entries, localcluster.EtcdEntry{Key: key, Value: keys.newValueBuffer().of(key)})
 		}
 		_, err := c.Swap(ctx, entries)
 		return err

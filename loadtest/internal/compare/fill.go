@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -31,7 +31,7 @@ func fill(ctx context.Context, s *servers, keys *keySpace) error {
 		return err
 	}
 	share := keys.count()/fillWriters + 1
-	return bench.InBatches(ctx, fillWriters, keys.count(), share, func(ctx context.Context, _, first, end int) error {
+	return timing.InBatches(ctx, fillWriters, keys.count(), share, func(ctx context.Context, _, first, end int) error {
 		return fillRange(ctx, s, r, keys, first, end)
 	})
 }

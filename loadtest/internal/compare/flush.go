@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // backlogMetric is the size of a node's committed writes that are not in its storage yet.
@@ -37,11 +37,11 @@ func measureFlush(ctx context.Context, s *servers, writes int) (requestCost, err
 		return requestCost{}, nil
 	}
 
-	cpuBefore, errBefore := bench.CPUSeconds(s.pids...)
+	cpuBefore, errBefore := timing.CPUSeconds(s.pids...)
 	began := time.Now()
 	_, errFlush := c.do(string(dbSize))
 	elapsed := time.Since(began)
-	cpuAfter, errAfter := bench.CPUSeconds(s.pids...)
+	cpuAfter, errAfter := timing.CPUSeconds(s.pids...)
 	remaining, errBacklog := s.totalBacklog(ctx)
 	if err := cmp.Or(errBefore, errFlush, errAfter, errBacklog); err != nil {
 		return requestCost{}, err

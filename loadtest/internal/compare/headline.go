@@ -6,7 +6,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // headlineRows returns the rows of the published benchmarks for a command.
@@ -52,7 +52,7 @@ type turnSummary struct {
 	cpuMicros float64
 }
 
-func summarizeTurns(turns []bench.Result) turnSummary {
+func summarizeTurns(turns []timing.Result) turnSummary {
 	var rates, p50s, p99s, cpuMicros []float64
 	for _, t := range turns {
 		rates = append(rates, t.Rate())
@@ -61,9 +61,9 @@ func summarizeTurns(turns []bench.Result) turnSummary {
 		cpuMicros = append(cpuMicros, 1e6*t.ServerCPU/float64(t.Measured))
 	}
 	return turnSummary{
-		rate:      bench.Median(rates),
-		p50:       bench.Round(time.Duration(bench.Median(p50s))),
-		p99:       bench.Round(time.Duration(bench.Median(p99s))),
-		cpuMicros: bench.Median(cpuMicros),
+		rate:      timing.Median(rates),
+		p50:       timing.Round(time.Duration(timing.Median(p50s))),
+		p99:       timing.Round(time.Duration(timing.Median(p99s))),
+		cpuMicros: timing.Median(cpuMicros),
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // library returns the library whose jobs a command runs, or nil.
@@ -42,24 +42,24 @@ type foundLibrary struct {
 
 // libraryTurn is like [comparison.turn] for the jobs of a library. Each caller has the producer
 // enqueue an empty job, and waits until the worker has run it.
-func (c *comparison) libraryTurn(ctx context.Context, l load, d time.Duration) (bench.Result, error) {
+func (c *comparison) libraryTurn(ctx context.Context, l load, d time.Duration) (timing.Result, error) {
 	dir, err := os.MkdirTemp(c.dir, l.String()+"-")
 	if err != nil {
-		return bench.Result{}, err
+		return timing.Result{}, err
 	}
 	starting, cancel := context.WithTimeout(ctx, startWithin)
 	defer cancel()
 	library := c.result.libraries[l.command.library()].Installed
 	queue, err := workers.Start(starting, workers.Options{Library: library, Addr: c.servers[l.system].redisAddr, Dir: dir})
 	if err != nil {
-		return bench.Result{}, err
+		return timing.Result{}, err
 	}
 	defer queue.Close()
 	t, err := c.drive(ctx, l, d, func(connected context.Context) ([]caller, error) {
 		return slices.Repeat([]caller{jobCaller(connected, queue)}, c.Callers), nil
 	})
 	if repeated := queue.Tally().Repeated; repeated > 0 {
-		t.Add(bench.Totals{Failed: repeated, FirstError: fmt.Errorf("%d jobs have run twice", repeated)})
+		t.Add(timing.Totals{Failed: repeated, FirstError: fmt.Errorf("%d jobs have run twice", repeated)})
 	}
 	return t, err
 }

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -58,7 +58,7 @@ func RunPaired(ctx context.Context, o PairedOptions) (*PairedResult, error) {
 	}
 	baseline := side{"baseline", o.Baseline, &result.baseline}
 	candidate := side{"candidate", o.Candidate, &result.candidate}
-	for round, side := range bench.Alternate(o.Pairs, baseline, candidate) {
+	for round, side := range timing.Alternate(o.Pairs, baseline, candidate) {
 		pair := round + 1
 		costs, err := o.runOnce(ctx, side.binary)
 		if err != nil {
@@ -107,7 +107,7 @@ func (o PairedOptions) measureCluster(ctx context.Context, s *servers) (runCosts
 }
 
 // measureLoad runs Redis Cluster clients with one command. It returns an error if a request fails.
-func (o PairedOptions) measureLoad(ctx context.Context, s *servers, cmd command, keys *keySpace) (bench.Result, error) {
+func (o PairedOptions) measureLoad(ctx context.Context, s *servers, cmd command, keys *keySpace) (timing.Result, error) {
 	c := comparison{
 		Options: Options{Callers: pairedClients, WarmUp: o.Duration / 5},
 		keys:    keys,
@@ -126,7 +126,7 @@ func (o PairedOptions) measureLoad(ctx context.Context, s *servers, cmd command,
 	}
 }
 
-func requestCostOf(t bench.Result) requestCost {
+func requestCostOf(t timing.Result) requestCost {
 	return costPerRequest(t.Elapsed, t.ServerCPU, float64(t.Measured))
 }
 

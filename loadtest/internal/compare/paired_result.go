@@ -5,7 +5,7 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // PairedResult is the result of [RunPaired].
@@ -50,7 +50,7 @@ func (r *PairedResult) WriteText(w io.Writer) error {
 		baseline := m.values(r.baseline)
 		candidate := m.values(r.candidate)
 		ratio := estimateRatio(baseline, candidate)
-		fmt.Fprintf(table, "%s\t%s\t%s\t", m.name, number(bench.Median(baseline)), number(bench.Median(candidate)))
+		fmt.Fprintf(table, "%s\t%s\t%s\t", m.name, number(timing.Median(baseline)), number(timing.Median(candidate)))
 		fmt.Fprintf(table, "%.3f\t%.3f to %.3f\t%s\n", ratio.mean, ratio.low, ratio.high, ratio.verdict(m.higherIsBetter))
 	}
 	fmt.Fprintln(table, "\nCPU is the sum of all nodes. \"With storage\" adds the deferred move of the writes to Badger,")

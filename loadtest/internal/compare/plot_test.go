@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 func TestPlotHasLinearThroughputAndLogarithmicLatency(t *testing.T) {
 	r := newResult(Options{Plot: "plot.svg"}, 1)
 	for i := range curveCallers {
-		times := bench.Summary{P50: 10 * time.Millisecond, P99: 100 * time.Millisecond}
-		r.curves[0].turns[i] = []bench.Result{{Totals: bench.Totals{Measured: 1000 * (i + 1)}, Latency: times, Elapsed: time.Second}}
+		times := timing.Summary{P50: 10 * time.Millisecond, P99: 100 * time.Millisecond}
+		r.curves[0].turns[i] = []timing.Result{{Totals: timing.Totals{Measured: 1000 * (i + 1)}, Latency: times, Elapsed: time.Second}}
 	}
 	var svg struct {
 		Lines []struct {

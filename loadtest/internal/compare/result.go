@@ -14,8 +14,8 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // Result has the measurements for one number of keys.
@@ -24,8 +24,8 @@ type Result struct {
 	keys    int
 	rows    []row
 	// turns and memory have one entry for each round.
-	turns  map[load][]bench.Result
-	memory map[system][]bench.Memory
+	turns  map[load][]timing.Result
+	memory map[system][]timing.Memory
 	// idleCores is the CPU use of kvstore without requests.
 	idleCores float64
 	// valkeyVersion is empty unless Valkey has run.
@@ -47,7 +47,7 @@ func newResult(o Options, keys int) *Result {
 	}
 	return &Result{
 		options: o, keys: keys, rows: selected, curves: newCurves(o),
-		turns: map[load][]bench.Result{}, memory: map[system][]bench.Memory{}, libraries: map[*workers.Library]foundLibrary{},
+		turns: map[load][]timing.Result{}, memory: map[system][]timing.Memory{}, libraries: map[*workers.Library]foundLibrary{},
 	}
 }
 
@@ -89,8 +89,8 @@ func (r *Result) failures() []string {
 }
 
 // total returns the operations of a load in all rounds.
-func (r *Result) total(l load) bench.Totals {
-	var sum bench.Totals
+func (r *Result) total(l load) timing.Totals {
+	var sum timing.Totals
 	for _, t := range r.turns[l] {
 		sum.Add(t.Totals)
 	}
@@ -173,19 +173,19 @@ func (r *Result) conditions() []string {
 
 // cells returns the figures of a row. A row with failures has no ratio.
 func (r *Result) cells(row row) []string {
-	a, b := r.each(row.load, bench.Result.Rate), r.each(row.baseline, bench.Result.Rate)
+	a, b := r.each(row.load, timing.Result.Rate), r.each(row.baseline, timing.Result.Rate)
 	ratio, spread := "FAILED", "-"
 	if r.total(row.load).Failed+r.total(row.baseline).Failed == 0 {
 		ratios := make([]float64, len(a))
 		for i := range a {
 			ratios[i] = a[i] / b[i]
 		}
-		ratio, spread = format("%.2f", bench.Median(a)/bench.Median(b)), format("%.2f", slices.Min(ratios))+" to "+format("%.2f", slices.Max(ratios))
+		ratio, spread = format("%.2f", timing.Median(a)/timing.Median(b)), format("%.2f", slices.Min(ratios))+" to "+format("%.2f", slices.Max(ratios))
 	}
-	cpu := func(t bench.Result) float64 { return t.Per100k(t.ServerCPU) }
-	cpuA := bench.Median(r.each(row.load, cpu))
-	cpuB := bench.Median(r.each(row.baseline, cpu))
-	return []string{number(bench.Median(a)), number(bench.Median(b)), ratio, spread, seconds(cpuA), seconds(cpuB), format("%.2f", cpuA/cpuB)}
+	cpu := func(t timing.Result) float64 { return t.Per100k(t.ServerCPU) }
+	cpuA := timing.Median(r.each(row.load, cpu))
+	cpuB := timing.Median(r.each(row.baseline, cpu))
+	return []string{number(timing.Median(a)), number(timing.Median(b)), ratio, spread, seconds(cpuA), seconds(cpuB), format("%.2f", cpuA/cpuB)}
 }
 
 // meanTime returns the mean time of an operation of a load with one caller.
@@ -193,7 +193,7 @@ func (r *Result) meanTime(l load) string {
 	if r.total(l).Failed > 0 {
 		return "FAILED"
 	}
-	return bench.Round(time.Duration(float64(time.Second) / bench.Median(r.each(l, bench.Result.Rate)))).String()
+	return timing.Round(time.Duration(float64(time.Second) / timing.Median(r.each(l, timing.Result.Rate)))).String()
 }
 
 // writeLatencies writes a table with the times of the requests of each load.
@@ -201,11 +201,11 @@ func (r *Result) writeLatencies(b *strings.Builder) {
 	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nrequest latency\tp50\tp99.9\tmax")
 	byName := func(a, b load) int { return cmp.Compare(a.String(), b.String()) }
-	round := func(nanos float64) time.Duration { return bench.Round(time.Duration(nanos)) }
+	round := func(nanos float64) time.Duration { return timing.Round(time.Duration(nanos)) }
 	for _, l := range slices.SortedFunc(maps.Keys(r.turns), byName) {
-		p50 := bench.Median(r.each(l, func(t bench.Result) float64 { return float64(t.Latency.P50) }))
-		p999 := bench.Median(r.each(l, func(t bench.Result) float64 { return float64(t.Latency.P999) }))
-		longest := slices.Max(r.each(l, func(t bench.Result) float64 { return float64(t.Latency.Max) }))
+		p50 := timing.Median(r.each(l, func(t timing.Result) float64 { return float64(t.Latency.P50) }))
+		p999 := timing.Median(r.each(l, func(t timing.Result) float64 { return float64(t.Latency.P999) }))
+		longest := slices.Max(r.each(l, func(t timing.Result) float64 { return float64(t.Latency.Max) }))
 		fmt.Fprintf(table, "%s\t%v\t%v\t%v\n", l, round(p50), round(p999), round(longest))
 	}
 	_ = table.Flush() // writing to memory cannot fail
@@ -219,7 +219,7 @@ func (r *Result) memoryLines() []string {
 	for _, sys := range []system{kvstore, secured, valkey} {
 		if resident, anonymous := r.mebibytes(sys); len(resident) > 0 {
 			lines = append(lines, printer.Sprintf("resident memory of %s: %.0f MiB (%.0f to %.0f), %.0f MiB without mapped files",
-				sys, bench.Median(resident), slices.Min(resident), slices.Max(resident), bench.Median(anonymous)))
+				sys, timing.Median(resident), slices.Min(resident), slices.Max(resident), timing.Median(anonymous)))
 		}
 	}
 	ours, _ := r.mebibytes(kvstore)
@@ -227,7 +227,7 @@ func (r *Result) memoryLines() []string {
 	if len(theirs) == 0 {
 		return append(lines, "resident memory of valkey: "+noValkey)
 	}
-	return append(lines, "resident memory, kvstore to valkey: "+format("%.2f", bench.Median(ours)/bench.Median(theirs)))
+	return append(lines, "resident memory, kvstore to valkey: "+format("%.2f", timing.Median(ours)/timing.Median(theirs)))
 }
 
 // mebibytes returns the memory of a system after each round.
@@ -240,7 +240,7 @@ func (r *Result) mebibytes(sys system) (resident, anonymous []float64) {
 }
 
 // each returns a figure of each turn of a load.
-func (r *Result) each(l load, figure func(bench.Result) float64) []float64 {
+func (r *Result) each(l load, figure func(timing.Result) float64) []float64 {
 	var figures []float64
 	for _, t := range r.turns[l] {
 		figures = append(figures, figure(t))

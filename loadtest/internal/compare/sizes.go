@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // smallElements is the size of the collection with which a large one is compared.
@@ -162,10 +162,10 @@ func (r *Result) writeSizes(b *strings.Builder) {
 	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprint(table, printer.Sprintf("\nmedian time with\t%d elements\t%d elements\tratio\tsamples\n", smallElements, r.options.Elements))
 	for _, row := range r.sizes {
-		small := bench.Median(row.times[0])
-		large := bench.Median(row.times[1])
+		small := timing.Median(row.times[0])
+		large := timing.Median(row.times[1])
 		fmt.Fprintf(table, "%s\t%v\t%v\t%s\t%d\n", row.title,
-			bench.Round(time.Duration(small)), bench.Round(time.Duration(large)), format("%.2f", large/small), len(row.times[1]))
+			timing.Round(time.Duration(small)), timing.Round(time.Duration(large)), format("%.2f", large/small), len(row.times[1]))
 	}
 	_ = table.Flush() // writing to memory cannot fail
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -149,7 +149,7 @@ func (w *sweep) remeasure(ctx context.Context, s series, best, current *scoredPo
 				return err
 			}
 			scores[i] = append(scores[i], score)
-			p.score = bench.Median(scores[i])
+			p.score = timing.Median(scores[i])
 		}
 	}
 	return nil
@@ -171,8 +171,8 @@ func (w *sweep) runPoint(ctx context.Context, s series, p point, prefix string) 
 	// In an open loop, a node may shed load, and the time of a caller includes its wait for the schedule.
 	p50, p99 := "-", "-"
 	if p.offeredRate == 0 {
-		p50 = bench.Round(m.Latency.P50).String()
-		p99 = bench.Round(m.Latency.P99).String()
+		p50 = timing.Round(m.Latency.P50).String()
+		p99 = timing.Round(m.Latency.P99).String()
 		if m.Failed > 0 {
 			w.findings = append(w.findings, fmt.Sprintf("FAILED %s: %s%s", s.title, p.label, failures))
 		}

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -39,8 +39,8 @@ type point struct {
 
 // sample is one measurement of a point.
 type sample struct {
-	bench.Result
-	peak bench.Memory
+	timing.Result
+	peak timing.Memory
 }
 
 // overloaded returns the same load as an open loop at twice a peak throughput.
@@ -78,7 +78,7 @@ func (p point) run(ctx context.Context, s *servers) (sample, error) {
 	if err != nil {
 		return sample{}, err
 	}
-	m, err := runToCompletion(ctx, s, bench.Load{Clients: callers, Rate: p.offeredRate}, p.duration)
+	m, err := runToCompletion(ctx, s, timing.Load{Clients: callers, Rate: p.offeredRate}, p.duration)
 	warmUp.Measured = 0 // but its failures count
 	m.Add(warmUp)
 	return m, err
@@ -86,10 +86,10 @@ func (p point) run(ctx context.Context, s *servers) (sample, error) {
 
 // warmUp runs the load for a quarter of its duration. Slow reads need up to four such periods, until the heaps
 // and socket buffers have grown to their size.
-func (p point) warmUp(ctx context.Context, s *servers, callers []caller) (counts bench.Totals, err error) {
+func (p point) warmUp(ctx context.Context, s *servers, callers []caller) (counts timing.Totals, err error) {
 	const periods, readsPerCaller = 4, 8
 	for range periods {
-		m, err := runToCompletion(ctx, s, bench.Load{Clients: callers}, p.duration/4)
+		m, err := runToCompletion(ctx, s, timing.Load{Clients: callers}, p.duration/4)
 		counts.Add(m.Totals)
 		if err != nil || p.command == set || counts.Measured >= readsPerCaller*len(callers)*p.depth {
 			return counts, err
@@ -122,12 +122,12 @@ func (p point) connect(ctx context.Context, s *servers, keys *keySpace) ([]calle
 
 // runToCompletion starts requests for d, and measures until the last one has completed. A fixed
 // window would be imprecise, because a large batch can take longer than d.
-func runToCompletion(ctx context.Context, s *servers, l bench.Load, d time.Duration) (sample, error) {
+func runToCompletion(ctx context.Context, s *servers, l timing.Load, d time.Duration) (sample, error) {
 	var m sample
 	var sampler errgroup.Group
 	running, completed := context.WithCancel(ctx)
 	sampler.Go(func() (err error) {
-		m.peak, err = bench.PeakMemory(running, s.pids...)
+		m.peak, err = timing.PeakMemory(running, s.pids...)
 		return err
 	})
 	l.ToCompletion = true

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 func TestSweepReportsOnlyConfirmedCliffs(t *testing.T) {
@@ -33,10 +33,10 @@ func TestSweepReportsOnlyConfirmedCliffs(t *testing.T) {
 	} {
 		runs := 0
 		w := sweep{out: io.Discard, measure: func(context.Context, point) (sample, error) {
-			result := bench.Result{Totals: bench.Totals{Measured: tc.rates[runs], Acknowledged: tc.rates[runs]}, Elapsed: time.Second}
+			result := timing.Result{Totals: timing.Totals{Measured: tc.rates[runs], Acknowledged: tc.rates[runs]}, Elapsed: time.Second}
 			runs++
 			if runs == tc.failedRun {
-				result.Add(bench.Totals{Failed: 1, FirstError: errors.New("rejected")})
+				result.Add(timing.Totals{Failed: 1, FirstError: errors.New("rejected")})
 			}
 			return sample{Result: result}, nil
 		}}

@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/faults/wire"
-	"github.com/skshohagmiah/clusterkit/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/faults/cable"
+	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // withCluster calls use with a new cluster, and then stops the cluster. It keeps the data and logs in
@@ -23,9 +23,9 @@ func withCluster(ctx context.Context, o Options, rtt time.Duration, use func(*se
 			err = os.RemoveAll(dir)
 		}
 	}()
-	var network *wire.Network
+	var network *cable.Network
 	if rtt > 0 {
-		if network, err = wire.New(ctx, 0); err != nil {
+		if network, err = cable.New(ctx, 0); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, network.Close()) }()
@@ -49,9 +49,9 @@ func withCluster(ctx context.Context, o Options, rtt time.Duration, use func(*se
 }
 
 // delayLinks delays each direction of each link by half of rtt.
-func delayLinks(network *wire.Network, nodes []*localcluster.Node, rtt time.Duration) error {
-	shape := wire.Shape{Delay: rtt / 2}
-	peers := []string{wire.Host}
+func delayLinks(network *cable.Network, nodes []*localcluster.Node, rtt time.Duration) error {
+	shape := cable.Shape{Delay: rtt / 2}
+	peers := []string{cable.Host}
 	for _, n := range nodes {
 		for _, peer := range peers {
 			if err := errors.Join(network.Shape(n.ID, peer, shape), network.Shape(peer, n.ID, shape)); err != nil {

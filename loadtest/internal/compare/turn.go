@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -18,9 +18,9 @@ const (
 )
 
 // describe returns the line of progress for a turn, which is one run of a load.
-func describe(t bench.Result) string {
+func describe(t timing.Result) string {
 	s := fmt.Sprintf("%8s/s  CPU s per 100,000: servers %s, generator %s  longest request %v",
-		number(t.Rate()), seconds(t.Per100k(t.ServerCPU)), seconds(t.Per100k(t.GeneratorCPU)), bench.Round(t.Latency.Max))
+		number(t.Rate()), seconds(t.Per100k(t.ServerCPU)), seconds(t.Per100k(t.GeneratorCPU)), timing.Round(t.Latency.Max))
 	if t.Failed > 0 {
 		s += fmt.Sprintf("  %d FAILED: %v", t.Failed, t.FirstError)
 	}
@@ -28,7 +28,7 @@ func describe(t bench.Result) string {
 }
 
 // turn connects the callers of a load, measures them for d, and checks what they wrote.
-func (c *comparison) turn(ctx context.Context, l load, d time.Duration) (bench.Result, error) {
+func (c *comparison) turn(ctx context.Context, l load, d time.Duration) (timing.Result, error) {
 	if all := l.command.collections(); all != nil {
 		return c.collectionTurn(ctx, l, all, d)
 	}
@@ -43,24 +43,24 @@ func (c *comparison) turn(ctx context.Context, l load, d time.Duration) (bench.R
 		return t, err
 	}
 	if err := audit(ctx, l, s, t); err != nil {
-		t.Add(bench.Totals{Failed: 1, FirstError: err})
+		t.Add(timing.Totals{Failed: 1, FirstError: err})
 	}
 	return t, context.Cause(ctx)
 }
 
 // drive waits for idle servers, and measures the callers that connect returns. Their connections
 // must close when its context ends.
-func (c *comparison) drive(ctx context.Context, l load, d time.Duration, connect func(context.Context) ([]caller, error)) (bench.Result, error) {
+func (c *comparison) drive(ctx context.Context, l load, d time.Duration, connect func(context.Context) ([]caller, error)) (timing.Result, error) {
 	if err := c.settle(ctx); err != nil {
-		return bench.Result{}, err
+		return timing.Result{}, err
 	}
 	connected, disconnect := context.WithTimeout(ctx, c.WarmUp+d+answerWithin)
 	defer disconnect()
 	callers, err := connect(connected)
 	if err != nil {
-		return bench.Result{}, err
+		return timing.Result{}, err
 	}
-	return bench.Load{
+	return timing.Load{
 		Clients: callers,
 		// One DBSIZE can take longer than the turn. So all of them count, with all their time.
 		ToCompletion: l.command == dbSize,
@@ -70,7 +70,7 @@ func (c *comparison) drive(ctx context.Context, l load, d time.Duration, connect
 }
 
 // audit returns an error if the accounts or the busy keys are wrong after a turn.
-func audit(ctx context.Context, l load, s *servers, t bench.Result) error {
+func audit(ctx context.Context, l load, s *servers, t timing.Result) error {
 	if l.command.transfers() {
 		return s.accounts.audit(ctx, s)
 	}
@@ -89,10 +89,10 @@ func audit(ctx context.Context, l load, s *servers, t bench.Result) error {
 // idleCores returns the CPU use of servers without requests, over the time of a turn.
 func (c *comparison) idleCores(ctx context.Context, s *servers) (float64, error) {
 	err1 := sleep.ForCause(ctx, c.WarmUp)
-	before, err2 := bench.CPUSeconds(s.pids...)
+	before, err2 := timing.CPUSeconds(s.pids...)
 	began := time.Now()
 	err3 := sleep.ForCause(ctx, c.Duration)
-	after, err4 := bench.CPUSeconds(s.pids...)
+	after, err4 := timing.CPUSeconds(s.pids...)
 	return (after - before) / time.Since(began).Seconds(), cmp.Or(err1, err2, err3, err4)
 }
 
@@ -105,9 +105,9 @@ func (c *comparison) settle(ctx context.Context) error {
 		pids = append(pids, s.pids...)
 	}
 	for range c.Duration / sample {
-		before, err1 := bench.CPUSeconds(pids...)
+		before, err1 := timing.CPUSeconds(pids...)
 		err2 := sleep.ForCause(ctx, sample)
-		after, err3 := bench.CPUSeconds(pids...)
+		after, err3 := timing.CPUSeconds(pids...)
 		if err := cmp.Or(err1, err2, err3); err != nil || after-before < quietCores*sample.Seconds() {
 			return err
 		}

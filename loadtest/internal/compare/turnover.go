@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 const (
@@ -44,7 +44,7 @@ func (c *comparison) passJobs(ctx context.Context, s *servers) (err error) {
 	}
 	began := time.Now()
 	share := c.Jobs/turnoverCallers + 1
-	err = bench.InBatches(ctx, turnoverCallers, c.Jobs, share, func(ctx context.Context, _, first, end int) error {
+	err = timing.InBatches(ctx, turnoverCallers, c.Jobs, share, func(ctx context.Context, _, first, end int) error {
 		return passBatches(ctx, s, end-first, c.keys.newValueBuffer())
 	})
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -94,7 +93,7 @@ func printBusyKeys(w, destination io.Writer, keys []api.BusyKey, all api.Rates) 
 	}
 	fmt.Fprintln(w, "\nPARTITION\tDB\t"+rateTitles+"\tKEY")
 	for _, key := range keys {
-		name := terminal.Name(destination, keyCell(string(key.Key), key.Truncated))
+		name := session.PrintableName(destination, keyCell(string(key.Key), key.Truncated))
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", key.Partition, key.Database, rateCells(key.Rates, all), name)
 	}
 }

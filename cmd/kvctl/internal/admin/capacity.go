@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -22,7 +22,7 @@ const resourceTitles = "DISK USED\tDISK FREE\tMEMORY\tUPTIME\tVERSION"
 func resourceCells(w io.Writer, r *api.Resources) string {
 	used, free, memory, up, version := unknown, unknown, unknown, unknown, unknown
 	if r != nil {
-		memory, up, version = size(float64(r.MemoryBytes)), uptime(time.Duration(r.UptimeSeconds)*time.Second), terminal.Cell(w, r.Version)
+		memory, up, version = size(float64(r.MemoryBytes)), uptime(time.Duration(r.UptimeSeconds)*time.Second), session.Cell(w, r.Version)
 	}
 	if r != nil && r.Disk != nil {
 		used, free = size(float64(r.Disk.UsedBytes)), size(float64(r.Disk.FreeBytes))+mark(r.Disk.Low(), " LOW", "")

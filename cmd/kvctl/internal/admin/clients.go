@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -124,7 +123,7 @@ func printBusyClients(w, destination io.Writer, busy api.Busy) {
 func senderCells(destination io.Writer, sender api.Sender) string {
 	name := "-"
 	if sender.Name != "" {
-		name = terminal.Name(destination, keyCell(sender.Name, false))
+		name = session.PrintableName(destination, keyCell(sender.Name, false))
 	}
 	return strings.TrimSpace(sender.API+" "+sender.Address) + "\t" + orDash(sender.User) + "\t" + name
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 )
 
 // copyRules say how many copies a partition has, and how many of them a write needs.
@@ -103,7 +102,7 @@ func (k *kvctl) clusterSetCommand() *cobra.Command {
 
 // confirm asks at the terminal whether to continue. Without a terminal the answer is no.
 func (k *kvctl) confirm(ctx context.Context) bool {
-	if !terminal.IsDevice(k.Stdin) || !terminal.IsTerminal(k.Stdout) {
+	if !session.IsDevice(k.Stdin) || !session.IsTerminal(k.Stdout) {
 		return false
 	}
 	fmt.Fprint(k.Stdout, "Continue? [y/N] ")

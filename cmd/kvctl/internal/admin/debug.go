@@ -13,9 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bundle"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -49,11 +48,11 @@ func (k *kvctl) writeBundle(ctx context.Context, file string) error {
 	if err != nil {
 		return fmt.Errorf("%w: FILE is %q: %w", session.ErrUsage, file, err)
 	}
-	var manifest bundle.Manifest
+	var manifest Manifest
 	err = k.AsAdmin(ctx, func(ctx context.Context, a *session.Admin) error {
 		defer k.Notices.During(ctx, "still collecting; waiting for slow or silent nodes")()
-		return durable.ReplaceFile(target, func(w io.Writer) (err error) {
-			manifest, err = bundle.Write(ctx, w, bundle.Config{
+		return durablefs.ReplaceFile(target, func(w io.Writer) (err error) {
+			manifest, err = WriteBundle(ctx, w, BundleConfig{
 				Admin:       a,
 				Timeout:     k.Timeout,
 				Status:      k.statusForBundle,
@@ -93,7 +92,7 @@ func (k *kvctl) statusForBundle(ctx context.Context) (*client.Status, error) {
 }
 
 // printManifest says what the bundle lacks. Files of one folder that have the same reason share a line.
-func printManifest(w io.Writer, file string, m bundle.Manifest) {
+func printManifest(w io.Writer, file string, m Manifest) {
 	files := session.CountOf(len(m.Files), "file")
 	if m.LibraryOnly {
 		fmt.Fprintln(w, "A library-only application has no events, slow requests or clients to collect.")
@@ -113,7 +112,7 @@ func printManifest(w io.Writer, file string, m bundle.Manifest) {
 		}
 		names[l] = append(names[l], cmp.Or(name, "*"))
 	}
-	fmt.Fprintf(w, "Wrote %s with %s, but it is incomplete. Its %s has this list too:\n", file, files, bundle.ManifestName)
+	fmt.Fprintf(w, "Wrote %s with %s, but it is incomplete. Its %s has this list too:\n", file, files, ManifestName)
 	for _, l := range lines {
 		fmt.Fprintf(w, "  %s%s: %s\n", l.folder, strings.Join(names[l], ", "), oneLine(l.reason))
 	}

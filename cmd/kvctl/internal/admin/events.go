@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -126,7 +125,7 @@ func printEventNotes(w io.Writer, history api.History, since time.Duration) {
 
 // oneLine quotes a text that has control characters, also for a pipe: it could forge a line there.
 func oneLine(text string) string {
-	if strings.ContainsFunc(text, terminal.IsControl) {
+	if strings.ContainsFunc(text, session.IsControl) {
 		return strconv.Quote(text)
 	}
 	return text

@@ -14,7 +14,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -207,7 +206,7 @@ func (r *ranking) print(w io.Writer) error {
 		if key.Elements != nil {
 			elements = strconv.FormatInt(*key.Elements, 10)
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\t%s\n", size(float64(key.Bytes)), key.Type, elements, key.Database, terminal.Name(w, keyCell(key.name, false)))
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\t%s\n", size(float64(key.Bytes)), key.Type, elements, key.Database, session.PrintableName(w, keyCell(key.name, false)))
 	}
 	return tw.Flush()
 }

@@ -15,9 +15,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -257,7 +256,7 @@ func (l *migrations) print(w io.Writer) error {
 	fmt.Fprintln(tw, "PARTITION\tMOVE\tNODE\tFROM\tPHASE\tPROGRESS\tRATE\tETA\tWAITING BECAUSE")
 	for _, r := range rows {
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-			r.Partition, r.Kind, r.Node, orDash(r.From), r.phase(), r.progress(), r.rate(), r.eta(), orDash(terminal.Cell(w, r.why())))
+			r.Partition, r.Kind, r.Node, orDash(r.From), r.phase(), r.progress(), r.rate(), r.eta(), orDash(session.Cell(w, r.why())))
 	}
 	return tw.Flush()
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -26,8 +25,8 @@ func (k *kvctl) migrationWatchCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return k.asAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 				show := showLines(k.Stdout)
-				if terminal.IsTerminal(k.Stdout) {
-					show = showScreen(terminal.Unprotected(k.Stdout))
+				if session.IsTerminal(k.Stdout) {
+					show = showScreen(session.Unprotected(k.Stdout))
 				} else {
 					defer k.Notices.During(ctx, "waiting for pending moves to finish; see kvctl migration ls for details")()
 				}
@@ -80,7 +79,7 @@ func showScreen(w io.Writer) func(*migrations) error {
 		if err := l.incomplete(); err != nil {
 			fmt.Fprintln(&b, err)
 		}
-		screen := bytes.ReplaceAll(terminal.Escape(b.Bytes()), []byte("\n"), []byte(clearLine))
+		screen := bytes.ReplaceAll(session.Escape(b.Bytes()), []byte("\n"), []byte(clearLine))
 		_, err := fmt.Fprintf(w, "%s%s%s", home, screen, clearRest)
 		return err
 	}

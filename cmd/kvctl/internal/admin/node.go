@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -234,13 +234,13 @@ func (k *kvctl) weightCommand() *cobra.Command {
 			if err := session.Named("NODE", "WEIGHT")(cmd, args); err != nil {
 				return err
 			}
-			if _, err := notation.Int[int](args[1]); err != nil {
+			if _, err := cli.ParseInt[int](args[1]); err != nil {
 				return fmt.Errorf("WEIGHT is %q: %w", args[1], err)
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			weight, _ := notation.Int[int](args[1])
+			weight, _ := cli.ParseInt[int](args[1])
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 				return confirmed(a.Call(ctx, http.MethodPut, nodePath(args[0])+"/weight", map[string]int{"weight": weight}, nil))
 			})

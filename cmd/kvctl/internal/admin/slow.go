@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -181,7 +180,7 @@ func agoOf(request api.SlowRequest) time.Duration {
 func slowRow(destination io.Writer, r api.SlowRequest) string {
 	key := "-"
 	if len(r.Key) > 0 {
-		key = terminal.Name(destination, keyCell(string(r.Key), r.Truncated))
+		key = session.PrintableName(destination, keyCell(string(r.Key), r.Truncated))
 	}
 	return strings.Join([]string{
 		agoOf(r).String(),

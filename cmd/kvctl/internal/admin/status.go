@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -89,7 +88,7 @@ func printTable(w io.Writer, s *client.Status) error {
 	nodes := slices.SortedFunc(slices.Values(s.Nodes), func(a, b client.Node) int { return session.CompareIDs(a.ID, b.ID) })
 	for _, n := range nodes {
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%s%s\n",
-			n.ID, n.IP, aliveCell(s, n), mark(n.ID == s.Leader, "yes", "-"), t.primaries[n.ID], t.replicas[n.ID], orDash(terminal.Cell(w, n.Zone)), storeColumns(s.LibraryOnly, resourceCells(w, n.Resources)))
+			n.ID, n.IP, aliveCell(s, n), mark(n.ID == s.Leader, "yes", "-"), t.primaries[n.ID], t.replicas[n.ID], orDash(session.Cell(w, n.Zone)), storeColumns(s.LibraryOnly, resourceCells(w, n.Resources)))
 	}
 	if err := tw.Flush(); err != nil {
 		return err

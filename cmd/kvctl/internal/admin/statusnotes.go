@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -135,8 +134,8 @@ func blockedNotes(partitions []client.Partition) (notes []string) {
 
 // printNote prints a paragraph. It wraps only on a terminal, so that scripts find a note in one line.
 func printNote(w io.Writer, note string) {
-	if terminal.IsTerminal(w) {
-		note = wrap(terminal.Cell(w, note), noteWidth)
+	if session.IsTerminal(w) {
+		note = wrap(session.Cell(w, note), noteWidth)
 	}
 	fmt.Fprintf(w, "\n%s\n", note)
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -51,7 +51,7 @@ func TestStatusOfALargeClusterStaysShort(t *testing.T) {
 		t.Errorf("the status has %d lines:\n%s", lines, &piped)
 	}
 
-	if err := printTable(terminal.Terminal{Device: &shown}, s); err != nil {
+	if err := printTable(session.Terminal{Device: &shown}, s); err != nil {
 		t.Fatalf("print: %v", err)
 	}
 	if strings.Contains(shown.String(), long) || !strings.Contains(strings.ReplaceAll(shown.String(), "\n  ", " "), long) {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -39,7 +39,7 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var change api.Throttle
 		if f.Changed("bytes-per-second") {
-			n, err := notation.Size[int64](rate)
+			n, err := cli.ParseSize[int64](rate)
 			if n < 0 {
 				err = errors.New("use 0 for no limit")
 			}

@@ -16,8 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -61,7 +60,7 @@ func printUsers(w io.Writer, users []api.User) error {
 		if len(u.Prefixes) > 0 {
 			keys = strings.Join(u.Prefixes, "*, ") + "*"
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", u.Name, u.Role, terminal.Cell(w, keys), databasesOf(u))
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", u.Name, u.Role, session.Cell(w, keys), databasesOf(u))
 	}
 	return tw.Flush()
 }

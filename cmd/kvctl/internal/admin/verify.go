@@ -16,9 +16,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 // verifyTimeout limits the verification of one partition, unless --timeout is
@@ -170,7 +170,7 @@ func (v *verifier) verify(ctx context.Context, id string) (api.Verification, err
 // canContinue reports whether other partitions may be verified after one has failed. It
 // records which of them are unavailable too.
 func (v *verifier) canContinue(ctx context.Context, id string, err error) bool {
-	if ctx.Err() != nil || errors.Is(err, api.ErrNotFound) || session.Denied(err) || stall.NotConnected(err) {
+	if ctx.Err() != nil || errors.Is(err, api.ErrNotFound) || session.Denied(err) || clusterview.NotConnected(err) {
 		return false
 	}
 	if !errors.Is(err, api.ErrUnavailable) || v.outages[id] != nil {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/majority"
+	"github.com/skshohagmiah/clusterkit/internal/majority"
 )
 
 // votes returns the nodes and their votes in Raft.

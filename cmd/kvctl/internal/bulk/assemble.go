@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // Piece is the head or a page of a collection, as the nodes store it.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // listInPieces returns the head and the pages of a list. Each element consists of its position.

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 func TestSpoolReturnsTheLastRecordOfEachKeyAndLeavesNoFile(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )

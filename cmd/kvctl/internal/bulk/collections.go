@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // This file writes batches of collections that have one part each, and compares collections of any

@@ -10,9 +10,9 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // This file has the elements of a part in JSON. If one of them is not text, all their strings are

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // gathered says where a bucket has the parts of one collection. They may be in any order, because a

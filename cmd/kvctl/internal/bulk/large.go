@@ -3,8 +3,8 @@ package bulk
 import (
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // These are the largest string and the largest element that fit into one WAL entry.

@@ -3,8 +3,8 @@ package bulk
 import (
 	"iter"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // A collection may be larger than memory, so it travels as several records. Each has the key, the

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

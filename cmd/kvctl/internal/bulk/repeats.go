@@ -3,7 +3,7 @@ package bulk
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 )
 
 // maxRememberedNames bounds the memory of [Repeats].

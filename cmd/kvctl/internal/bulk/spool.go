@@ -13,8 +13,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 const (

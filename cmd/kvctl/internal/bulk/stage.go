@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // stepBytes limits the elements of one step, by [elementSize].

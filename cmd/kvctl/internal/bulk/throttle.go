@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

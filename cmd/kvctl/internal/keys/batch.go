@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/cli/textfile"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -30,10 +30,10 @@ nothing is written.`,
 			if err != nil {
 				return fmt.Errorf("read the batch from standard input: %w", err)
 			}
-			if input, err = textfile.Decode(input); err != nil {
+			if input, err = cli.DecodeText(input); err != nil {
 				return session.Usage(fmt.Errorf("standard input: %w", err))
 			}
-			if err := body.CheckLists(input, api.MaxLargeBatchCommands); err != nil {
+			if err := httpkit.CheckLists(input, api.MaxLargeBatchCommands); err != nil {
 				return session.Usage(err)
 			}
 			var b api.Batch

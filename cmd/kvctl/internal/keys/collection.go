@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -78,12 +77,12 @@ func elementColumns(w io.Writer, kind string, e api.Element) (columns []string) 
 		columns = append(columns, e.ID)
 	}
 	if e.Field != nil {
-		columns = append(columns, terminal.Name(w, column(string(e.Field))))
+		columns = append(columns, session.PrintableName(w, column(string(e.Field))))
 	}
 	if e.Value != nil {
 		value := column(string(e.Value))
 		if kind == api.TypeSet || kind == api.TypeSortedSet {
-			value = terminal.Name(w, value)
+			value = session.PrintableName(w, value)
 		}
 		columns = append(columns, value)
 	}

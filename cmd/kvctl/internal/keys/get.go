@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -39,7 +38,7 @@ func (k *kvctl) getCommand() *cobra.Command {
 				if output == "json" {
 					return k.printEntry(args[0], true, "", value)
 				}
-				if terminal.IsTerminal(k.Stdout) {
+				if session.IsTerminal(k.Stdout) {
 					value.Data = append(value.Data, '\n')
 				}
 				_, err = k.Stdout.Write(value.Data)

@@ -10,9 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/keys/job"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -49,14 +47,14 @@ the command exits. SIGKILL follows 5 seconds later, or sooner if the lock would 
 			result, err := k.runLocked(cmd.Context(), lock, ttl, args[1:])
 			unlock := lock.Unlock(context.WithoutCancel(cmd.Context()))
 			switch result.Stopped {
-			case job.Expiring:
+			case Expiring:
 				fmt.Fprintln(k.Stderr, "kvctl: the job was stopped, because the lock was lost or could not be renewed in time")
 				if unlock == nil {
 					unlock = api.Errorf(api.CodeConditionFailed, "the lock %q was about to expire: use a longer --ttl", lock.Name)
 				}
-			case job.Signaled:
+			case Signaled:
 				err = session.ErrSignal
-			case job.LeftBehind:
+			case LeftBehind:
 				fmt.Fprintln(k.Stderr, `kvctl: processes that the command left running were stopped; to let them finish, end the script with "wait"`)
 			}
 			if result.ExitCode > 0 {
@@ -98,10 +96,10 @@ func (k *kvctl) takeLock(ctx context.Context, c *client.Client, name string, ttl
 }
 
 // runLocked runs the command, and returns when all its processes have ended.
-func (k *kvctl) runLocked(ctx context.Context, lock *client.Lock, ttl time.Duration, command []string) (job.Result, error) {
-	return job.Job{
+func (k *kvctl) runLocked(ctx context.Context, lock *client.Lock, ttl time.Duration, command []string) (JobResult, error) {
+	return Job{
 		Command: command, Env: append(os.Environ(), "LOCK_TOKEN="+strconv.FormatUint(lock.Token, 10)),
-		Stdin: k.Stdin, Stdout: terminal.Unprotected(k.Stdout), Stderr: terminal.Unprotected(k.Stderr),
+		Stdin: k.Stdin, Stdout: session.Unprotected(k.Stdout), Stderr: session.Unprotected(k.Stderr),
 		Lease: lock, TTL: ttl,
 	}.Run(ctx)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -56,7 +55,7 @@ func (k *kvctl) mgetCommand() *cobra.Command {
 func printValues(w io.Writer, keys []string, results []api.Result) error {
 	readable := func(b []byte) string {
 		if text, _ := api.Text(b); text != nil && !strings.Contains(*text, "\n") {
-			return terminal.Cell(w, *text)
+			return session.Cell(w, *text)
 		}
 		return strconv.Quote(string(b))
 	}
@@ -68,7 +67,7 @@ func printValues(w io.Writer, keys []string, results []api.Result) error {
 		} else if results[i].Found {
 			value = readable(results[i].Value)
 		}
-		fmt.Fprintf(tw, "%s\t%s\n", terminal.Name(w, readable([]byte(key))), value)
+		fmt.Fprintf(tw, "%s\t%s\n", session.PrintableName(w, readable([]byte(key))), value)
 	}
 	return tw.Flush()
 }

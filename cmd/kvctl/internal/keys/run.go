@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -144,7 +143,7 @@ func (k *kvctl) printReply(reply api.Reply) error {
 func (k *kvctl) nameLine(reply api.Reply) string {
 	cells := strings.Split(replyLine(reply), "\t") // a tab within a cell is escaped
 	for i, cell := range cells {
-		cells[i] = terminal.Name(k.Stdout, cell)
+		cells[i] = session.PrintableName(k.Stdout, cell)
 	}
 	return strings.Join(cells, "\t")
 }
@@ -169,7 +168,7 @@ func replyLine(replies ...api.Reply) string {
 
 // column quotes a text that is empty, would break its line or column, or looks quoted.
 func column(text string) string {
-	if text == "" || text[0] == '"' || !utf8.ValidString(text) || strings.ContainsFunc(text, terminal.IsControl) {
+	if text == "" || text[0] == '"' || !utf8.ValidString(text) || strings.ContainsFunc(text, session.IsControl) {
 		return strconv.Quote(text)
 	}
 	return text

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -82,13 +81,13 @@ func (k *kvctl) explainEmptyScan(prefix string) {
 // printItem prints a key of a scan. Only on a terminal does the plain list mark collections, because
 // programs take each line for a key.
 func (k *kvctl) printItem(item client.Item, output string) (err error) {
-	name := terminal.Name(k.Stdout, session.Plain(item.Key))
+	name := session.PrintableName(k.Stdout, session.Plain(item.Key))
 	switch {
 	case output == "json":
 		err = k.printEntry(item.Key, true, item.Type, item.Value)
 	case output == "types":
 		_, err = fmt.Fprintf(k.Stdout, "%s\t%s\n", cmp.Or(item.Type, api.TypeString), name)
-	case item.Type != "" && terminal.IsTerminal(k.Stdout):
+	case item.Type != "" && session.IsTerminal(k.Stdout):
 		_, err = fmt.Fprintf(k.Stdout, "%s\t(%s)\n", name, item.Type)
 	default:
 		_, err = fmt.Fprintln(k.Stdout, name)

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -31,7 +31,7 @@ func (k *kvctl) incrCommand() *cobra.Command {
 			delta := int64(1)
 			if len(args) == 2 {
 				var err error
-				if delta, err = notation.Int[int64](args[1]); err != nil {
+				if delta, err = cli.ParseInt[int64](args[1]); err != nil {
 					return fmt.Errorf("%w: DELTA is %q, not a 64-bit integer: %w", session.ErrUsage, args[1], err)
 				}
 			}
@@ -74,7 +74,7 @@ func (k *kvctl) expireCommand() *cobra.Command {
 			if err := session.Usage(client.CheckKey(args[0])); err != nil {
 				return err
 			}
-			ttl, err := notation.Duration(args[1])
+			ttl, err := cli.ParseDuration(args[1])
 			if err != nil || ttl < 0 || ttl > 0 && ttl < time.Millisecond {
 				return fmt.Errorf("%w: TTL is %q: use a duration of 1ms or more with its unit, like 90s, 30m or 7d, or 0", session.ErrUsage, args[1])
 			}

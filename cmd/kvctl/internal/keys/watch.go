@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -96,7 +95,7 @@ func firstOutage(s *client.Status, err error) error {
 // printChanges prints a line of text for each change of an event.
 func (k *kvctl) printChanges(event client.Event) (err error) {
 	for _, change := range event.Changes {
-		name := terminal.Name(k.Stdout, strconv.Quote(change.Key))
+		name := session.PrintableName(k.Stdout, strconv.Quote(change.Key))
 		switch {
 		case change.Deleted:
 			_, err = fmt.Fprintf(k.Stdout, "deleted %s\n", name)

@@ -11,12 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/base/stall"
-	"github.com/skshohagmiah/clusterkit/internal/clusterview"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 const (
@@ -111,7 +110,7 @@ func (a *Admin) Once(ctx context.Context, method, path string, body, to any) err
 			return err
 		}
 		_, err := a.Ask(ctx, addr, method, path, encoded, to)
-		if errors.Is(err, errAskAgain) && !client.IsCertain(err) && !stall.NotConnected(err) {
+		if errors.Is(err, errAskAgain) && !client.IsCertain(err) && !clusterview.NotConnected(err) {
 			return api.Errorf(api.CodeOutcomeUnknown, "the change may have been made: %v", err)
 		}
 		return err
@@ -135,7 +134,7 @@ func (a *Admin) Call(ctx context.Context, method, path string, body, to any) (st
 		return err
 	})
 	wasInterrupted := errors.Is(err, api.ErrUnavailable) && errors.Is(ctx.Err(), context.Canceled)
-	if wasInterrupted && method != http.MethodGet && !stall.NotConnected(err) {
+	if wasInterrupted && method != http.MethodGet && !clusterview.NotConnected(err) {
 		return 0, api.Errorf(api.CodeOutcomeUnknown, "interrupted: the cluster may still execute the request")
 	}
 	return status, err
@@ -154,7 +153,7 @@ func (a *Admin) CallSlow(ctx context.Context, method, path string, to any) error
 
 // retry calls try with one endpoint after the other, while it returns [errAskAgain].
 func (a *Admin) retry(ctx context.Context, try func(addr string) error) error {
-	failed := stall.Begin[*api.Error]()
+	failed := clusterview.BeginStall[*api.Error]()
 	for attempts := 1; ; attempts++ {
 		addr := a.Endpoint()
 		err := try(addr)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/connect"
 )
 
 // Exit codes.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // An application that imports clusterkit alone has nodes, partitions and moves, but no store.

@@ -11,10 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
-	"github.com/skshohagmiah/clusterkit/internal/cli/textfile"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
 // LoginCommands returns login, logout, token and authority.
@@ -31,14 +29,14 @@ func (k *Session) credentials() (identity.Login, error) {
 
 // readToken returns the value of the first line that is not a comment.
 func readToken(stdin io.Reader) (string, error) {
-	typed := terminal.IsDevice(stdin)
+	typed := IsDevice(stdin)
 	lines := bufio.NewScanner(stdin)
 	if !typed { // the decoder waits for three bytes, which an empty line lacks
-		lines = bufio.NewScanner(textfile.NewReader(stdin, nil))
+		lines = bufio.NewScanner(cli.NewTextReader(stdin, nil))
 	}
 	for lines.Scan() && lines.Err() == nil { // after an error, the line is incomplete
 		for line := range strings.SplitSeq(lines.Text(), "\r") {
-			if r := setting.FromLine(line); !setting.IsComment(line) && (r.Value != "" || r.Err != nil) {
+			if r := cli.FromLine(line); !cli.IsComment(line) && (r.Value != "" || r.Err != nil) {
 				return r.Value, r.Err
 			}
 		}

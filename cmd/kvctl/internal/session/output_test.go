@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 )
 
 func TestEscapedJSONMeansTheSame(t *testing.T) {
 	const text = "\x1b\r\x7f\\\u009b\u202e"
 	var screen strings.Builder
-	if err := (&Session{Stdout: terminal.Terminal{Device: &screen}}).PrintJSON(text); err != nil {
+	if err := (&Session{Stdout: Terminal{Device: &screen}}).PrintJSON(text); err != nil {
 		t.Fatal(err)
 	}
 	var got string

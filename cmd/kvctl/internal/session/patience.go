@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )

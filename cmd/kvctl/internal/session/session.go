@@ -23,11 +23,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/dnscache"
-	"github.com/skshohagmiah/clusterkit/internal/base/endpoint"
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
-	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
+	"github.com/skshohagmiah/clusterkit/internal/dnscache"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/connect"
 )
 
 // DefaultTimeout is the default of --timeout. It is longer than a failover.
@@ -68,7 +68,7 @@ type Session struct {
 func New(getenv func(string) string, dial identity.DialFunc, stdin io.Reader, stdout, stderr io.Writer) *Session {
 	k := &Session{Getenv: getenv, Dial: dial, Stdin: stdin, Stdout: stdout, Stderr: stderr, Notices: newNotices(stderr), customDial: dial}
 	if dial == nil {
-		k.Dial = dnscache.New(tcp.Network{}, slog.New(slog.DiscardHandler)).DialContext
+		k.Dial = dnscache.New(machine.TCP{}, slog.New(slog.DiscardHandler)).DialContext
 	}
 	return k
 }
@@ -77,7 +77,7 @@ func New(getenv func(string) string, dial identity.DialFunc, stdin io.Reader, st
 // so that commands without a connection, such as logout, work even if the endpoints are invalid.
 func (k *Session) parseEndpoints() error {
 	k.parsed.once.Do(func() {
-		list, err := endpoint.Parse(k.Endpoints)
+		list, err := hostport.ParseEndpoints(k.Endpoints)
 		k.Endpoints = list.Addrs
 		k.parsed.requireTLS = list.RequireTLS
 		k.parsed.err = err

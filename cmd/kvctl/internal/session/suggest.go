@@ -11,8 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/hint"
-	"github.com/skshohagmiah/clusterkit/internal/base/rediscommand"
+	"github.com/skshohagmiah/clusterkit/internal/rediscommand"
 )
 
 // NeedsCommand returns an error for a command line without a valid subcommand.
@@ -119,12 +118,12 @@ func FlagError(cmd *cobra.Command, err error) error {
 	if letters := missing.GetSpecifiedShortnames(); letters != "" { // as in -ttl
 		name, _, _ = strings.Cut(letters, "=")
 		dashes = "-"
-		if cmd.Flags().Changed("help") && hint.Flag(cmd, "h"+name) != "" {
+		if cmd.Flags().Changed("help") && FlagHint(cmd, "h"+name) != "" {
 			name = "h" + name // pflag has read the first letter of -http-addr as -h
 		}
 	}
 	advice := cmp.Or(flagAdvice(cmd, name), similarFlags(cmd, name))
-	equivalent := hint.Flag(cmd, name)
+	equivalent := FlagHint(cmd, name)
 	switch {
 	case equivalent != "" && advice != "":
 		return fmt.Errorf("unknown flag: %s%s: %s\nComing from etcdctl or Consul? %s", dashes, name, advice, equivalent)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -32,19 +32,19 @@ AWS_ENDPOINT_URL_S3.`,
 		Example: "  kvctl backup /backups/monday --rate 20MiB\n  kvctl backup verify /backups/monday\n  kvctl restore /backups/monday",
 		Args:    session.NotACommand(session.Named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			bytesPerSecond, err := notation.Size[int64](rate)
+			bytesPerSecond, err := cli.ParseSize[int64](rate)
 			if err != nil {
 				return session.Usage(fmt.Errorf("--rate is %q: %w", rate, err))
 			}
-			if bytesPerSecond != 0 && bytesPerSecond < backup.MinRate {
+			if bytesPerSecond != 0 && bytesPerSecond < archive.MinRate {
 				return session.Usage(fmt.Errorf("--rate is %q: use 64KiB or more, because the nodes do not keep a snapshot for a slower reader", rate))
 			}
-			place, err := backup.PlaceAt(args[0], k.Getenv, k.Dial)
+			place, err := archive.PlaceAt(args[0], k.Getenv, k.Dial)
 			if err != nil {
 				return session.Usage(err)
 			}
-			err = k.withBackup(cmd.Context(), func(c backup.Cluster) error {
-				return backup.Create(cmd.Context(), c, place, backup.Options{BytesPerSecond: bytesPerSecond, Continue: resume, Users: users, SplitTransactions: split, Warn: k.Environment().Warn, Progress: func(m backup.Manifest) {
+			err = k.withBackup(cmd.Context(), func(c archive.Cluster) error {
+				return archive.Create(cmd.Context(), c, place, archive.Options{BytesPerSecond: bytesPerSecond, Continue: resume, Users: users, SplitTransactions: split, Warn: k.Environment().Warn, Progress: func(m archive.Manifest) {
 					fmt.Fprintf(k.Stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
 				}})
 			})
@@ -67,7 +67,7 @@ AWS_ENDPOINT_URL_S3.`,
 			if err != nil {
 				return session.Usage(err)
 			}
-			m, err := backup.Verify(cmd.Context(), place)
+			m, err := archive.Verify(cmd.Context(), place)
 			if err != nil {
 				return err
 			}
@@ -82,12 +82,12 @@ AWS_ENDPOINT_URL_S3.`,
 				k.Environment().Warn(line)
 				verdict = "The files of the backup are intact, but it lacks data."
 			}
-			fmt.Fprintf(k.Stdout, "%s It has %d keys in %d partitions, from %s.\n", verdict, m.Keys(), m.Partitions, backup.LocalTime(m.Taken()))
+			fmt.Fprintf(k.Stdout, "%s It has %d keys in %d partitions, from %s.\n", verdict, m.Keys(), m.Partitions, archive.LocalTime(m.Taken()))
 			if m.Users != nil {
 				fmt.Fprintf(k.Stdout, "It has %d users.\n", m.Users.Count)
 			}
 			if m.Epoch == 0 {
-				k.Environment().Warn(backup.NoTokensWarning)
+				k.Environment().Warn(archive.NoTokensWarning)
 			}
 			return m.CheckWhole()
 		},
@@ -97,23 +97,23 @@ AWS_ENDPOINT_URL_S3.`,
 
 // withSplitAdvice adds the last resort to the error of a backup or an export that has got no cut.
 func withSplitAdvice(err error) error {
-	if errors.Is(err, backup.ErrNoCut) {
+	if errors.Is(err, archive.ErrNoCut) {
 		return fmt.Errorf("%w; --split-transactions needs no such snapshot, but its result may contain partial transactions", err)
 	}
 	return err
 }
 
 // placeToRead returns the place of an existing backup.
-func (k *kvctl) placeToRead(name string) (backup.Place, error) {
-	if place, ok := backup.Misplaced(name); ok {
+func (k *kvctl) placeToRead(name string) (archive.Place, error) {
+	if place, ok := archive.Misplaced(name); ok {
 		fmt.Fprintf(k.Stderr, "kvctl: warning: this backup is on this machine, in %q: move it to its intended location\n", place)
 		return place, nil
 	}
-	return backup.PlaceAt(name, k.Getenv, k.Dial)
+	return archive.PlaceAt(name, k.Getenv, k.Dial)
 }
 
 // withBackup is withCluster for a backup or a restore.
-func (k *kvctl) withBackup(ctx context.Context, do func(backup.Cluster) error) error {
+func (k *kvctl) withBackup(ctx context.Context, do func(archive.Cluster) error) error {
 	err := k.withCluster(ctx, do)
 	if errors.Is(err, api.ErrForbidden) {
 		return fmt.Errorf("a backup requires permission to read all keys, and --users requires the admin role: %w", err)

@@ -3,14 +3,14 @@ package transfer
 import (
 	"context"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // withCluster calls do with the cluster. --timeout limits each request.
-func (k *kvctl) withCluster(ctx context.Context, do func(backup.Cluster) error) error {
+func (k *kvctl) withCluster(ctx context.Context, do func(archive.Cluster) error) error {
 	c, err := k.NewClient(k.Timeout)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (k *kvctl) withCluster(ctx context.Context, do func(backup.Cluster) error) 
 				return err
 			})
 		}
-		return do(backup.Cluster{Client: c, Authority: authority, Call: call, OutlastLarge: k.OutlastLarge})
+		return do(archive.Cluster{Client: c, Authority: authority, Call: call, OutlastLarge: k.OutlastLarge})
 	})
 }
 

@@ -13,13 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -57,7 +56,7 @@ Users and held locks are not exported. --timeout applies to each request.`,
 type exporter struct {
 	*kvctl
 	// open returns the keys to export.
-	open           func(context.Context, backup.Cluster) (exportSource, error)
+	open           func(context.Context, archive.Cluster) (exportSource, error)
 	prefix, format string
 	split          bool
 	report         keyReport
@@ -90,7 +89,7 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 	if err != nil {
 		return session.Usage(err)
 	}
-	err = ex.withCluster(ctx, func(c backup.Cluster) error {
+	err = ex.withCluster(ctx, func(c archive.Cluster) error {
 		file, err = ex.create(file, func(w io.Writer) error { return ex.write(ctx, c, w, format) })
 		return err
 	})
@@ -120,14 +119,14 @@ func (ex *exporter) formatFor(file string) (exchange.Format, error) {
 	ending := strings.TrimPrefix(strings.ToLower(filepath.Ext(file)), ".")
 	format := fileFormats[cmp.Or(strings.ToLower(ex.format), ending)]
 	info, err := os.Stat(file)
-	notLocal := notation.CheckPath(file)
-	if notLocal != nil && !errors.Is(notLocal, notation.ErrRemote) {
+	notLocal := cli.CheckPath(file)
+	if notLocal != nil && !errors.Is(notLocal, cli.ErrRemote) {
 		ex.report.say(fmt.Sprintf("FILE is taken literally as %q, because %v", file, notLocal))
 	}
 	switch {
 	case urlStart.MatchString(file):
 		return "", errors.New("FILE is a URL: export to a file or a pipe")
-	case errors.Is(notLocal, notation.ErrRemote):
+	case errors.Is(notLocal, cli.ErrRemote):
 		return "", fmt.Errorf("FILE is %q: %w", file, notLocal)
 	case strings.HasSuffix(file, "/"), err == nil && info.IsDir():
 		return "", fmt.Errorf("FILE is the directory %q: specify a file; --prefix chooses the keys", file)
@@ -153,12 +152,12 @@ func (ex *exporter) create(file string, write func(io.Writer) error) (written st
 		if err != nil {
 			return file, err
 		}
-		return file, cmp.Or(write(terminal.Protect(target)), target.Close())
+		return file, cmp.Or(write(session.Protect(target)), target.Close())
 	}
 	if target, err := filepath.EvalSymlinks(file); err == nil {
 		file = target
 	}
-	err = durable.WriteWhole(file, write, func(temporary, _ string) error {
+	err = durablefs.WriteWhole(file, write, func(temporary, _ string) error {
 		written = ex.nameFor(file)
 		return os.Rename(temporary, written)
 	})
@@ -176,7 +175,7 @@ func (ex *exporter) nameFor(file string) string {
 }
 
 // write writes the keys of the cluster in a format.
-func (ex *exporter) write(ctx context.Context, c backup.Cluster, w io.Writer, format exchange.Format) error {
+func (ex *exporter) write(ctx context.Context, c archive.Cluster, w io.Writer, format exchange.Format) error {
 	fail := func(err error) error {
 		return exchange.Write(w, format, exchange.Columns{}, func(func(bulk.Record) error) error { return err })
 	}
@@ -191,7 +190,7 @@ func (ex *exporter) write(ctx context.Context, c backup.Cluster, w io.Writer, fo
 			return fail(err)
 		}
 	}
-	showProgress := !terminal.IsTerminal(w)
+	showProgress := !session.IsTerminal(w)
 	ex.report.clear()
 	ex.report.begin("exporting", 0)
 	return exchange.Write(w, format, columns, func(use func(bulk.Record) error) error {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// exportSource has the keys of an export. It is a [backup.Copy], a [directScan] or a [quarantineSource].
+// exportSource has the keys of an export. It is a [archive.Copy], a [directScan] or a [quarantineSource].
 type exportSource interface {
 	// HasDatabases reports whether some keys may be outside database 0.
 	HasDatabases() bool
@@ -21,7 +21,7 @@ type exportSource interface {
 }
 
 // openSource returns the keys of one moment, unless the user has allowed partial transactions.
-func (ex *exporter) openSource(ctx context.Context, c backup.Cluster) (exportSource, error) {
+func (ex *exporter) openSource(ctx context.Context, c archive.Cluster) (exportSource, error) {
 	cluster, err := ex.connectBulk(ctx, c.Client)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (ex *exporter) openSource(ctx context.Context, c backup.Cluster) (exportSou
 		return newDirectScan(ctx, cluster, keys)
 	}
 	ex.report.begin("reading", 0)
-	whole, err := backup.TakeCopy(ctx, c, cluster, backup.CopyOptions{Keys: keys, Advance: ex.report.advance, Warn: ex.warn})
+	whole, err := archive.TakeCopy(ctx, c, cluster, archive.CopyOptions{Keys: keys, Advance: ex.report.advance, Warn: ex.warn})
 	if err != nil {
 		return nil, withSplitAdvice(err)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
-	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
 // fileFormats are the values of --format, which are also the endings of file names.
@@ -61,7 +61,7 @@ func (f *fileFlags) options() (exchange.Options, error) {
 		}
 	}
 	if f.leaseTTL != "" {
-		ttl, err := notation.Duration(f.leaseTTL)
+		ttl, err := cli.ParseDuration(f.leaseTTL)
 		if err != nil || !exchange.ValidTTL(ttl) {
 			return o, fmt.Errorf("--lease-ttl is %q: use a duration from 1ms to 100 years, like 1h, or 0 for no expiry", f.leaseTTL)
 		}

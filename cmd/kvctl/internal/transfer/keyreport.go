@@ -11,7 +11,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 )
 
 // namedKeys is the number of keys that a report names for each topic, unless it is verbose.
@@ -60,7 +59,7 @@ func (p *keyReport) advance() {
 	if p.total > 0 {
 		line = fmt.Sprintf("%s: %d of %d rows (%d%%)", p.step, p.done, p.total, 100*p.done/p.total)
 	}
-	if p.erase(); terminal.IsTerminal(p.to) {
+	if p.erase(); session.IsTerminal(p.to) {
 		p.onScreen, _ = fmt.Fprint(p.to, line)
 	} else {
 		fmt.Fprintln(p.to, line)
@@ -69,7 +68,7 @@ func (p *keyReport) advance() {
 
 func (p *keyReport) erase() {
 	if p.onScreen > 0 {
-		fmt.Fprintf(terminal.Unprotected(p.to), "\r%*s\r", p.onScreen, "")
+		fmt.Fprintf(session.Unprotected(p.to), "\r%*s\r", p.onScreen, "")
 		p.onScreen = 0
 	}
 }

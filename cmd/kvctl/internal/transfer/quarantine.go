@@ -15,9 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -48,7 +47,7 @@ certain, possible, or unlikely for writes that were in flight during a crash.`,
 	}
 	output := session.OutputOf(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return k.withCluster(cmd.Context(), func(c backup.Cluster) error {
+		return k.withCluster(cmd.Context(), func(c archive.Cluster) error {
 			all, err := fetchQuarantine(cmd.Context(), c)
 			if err != nil {
 				return err
@@ -66,8 +65,8 @@ func printQuarantined(w io.Writer, replicas []api.QuarantinedReplica) error {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "ID\tLOSS\tFOUND\tBYTES\tPROBLEM")
 	for _, r := range replicas {
-		problem := terminal.Cell(w, cmp.Or(r.Problem, "-"))
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\n", terminal.Cell(w, r.ID), r.Loss, r.Time.Format(time.RFC3339), r.Bytes, problem)
+		problem := session.Cell(w, cmp.Or(r.Problem, "-"))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\n", session.Cell(w, r.ID), r.Loss, r.Time.Format(time.RFC3339), r.Bytes, problem)
 	}
 	return table.Flush()
 }
@@ -116,7 +115,7 @@ func (k *kvctl) quarantineDismissCommand() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, ids []string) error {
-			return k.withCluster(cmd.Context(), func(c backup.Cluster) error { return k.dismiss(cmd.Context(), c, ids) })
+			return k.withCluster(cmd.Context(), func(c archive.Cluster) error { return k.dismiss(cmd.Context(), c, ids) })
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "dismiss the replicas of all nodes")
@@ -124,7 +123,7 @@ func (k *kvctl) quarantineDismissCommand() *cobra.Command {
 	return cmd
 }
 
-func (k *kvctl) dismiss(ctx context.Context, c backup.Cluster, ids []string) error {
+func (k *kvctl) dismiss(ctx context.Context, c archive.Cluster, ids []string) error {
 	replicas, err := selectQuarantined(ctx, c, ids)
 	if err != nil {
 		return err
@@ -138,7 +137,7 @@ func (k *kvctl) dismiss(ctx context.Context, c backup.Cluster, ids []string) err
 	return err
 }
 
-func fetchQuarantine(ctx context.Context, c backup.Cluster) (api.Quarantine, error) {
+func fetchQuarantine(ctx context.Context, c archive.Cluster) (api.Quarantine, error) {
 	var all api.Quarantine
 	err := c.Call(ctx, http.MethodGet, api.PathQuarantine, nil, &all)
 	return all, err
@@ -154,7 +153,7 @@ func checkComplete(all api.Quarantine) error {
 }
 
 // selectQuarantined returns the replicas with these IDs, or all replicas if there is no ID.
-func selectQuarantined(ctx context.Context, c backup.Cluster, ids []string) ([]api.QuarantinedReplica, error) {
+func selectQuarantined(ctx context.Context, c archive.Cluster, ids []string) ([]api.QuarantinedReplica, error) {
 	all, err := fetchQuarantine(ctx, c)
 	if err != nil {
 		return nil, err

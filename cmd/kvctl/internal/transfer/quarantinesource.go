@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -22,7 +22,7 @@ type quarantineSource struct {
 	ids     []string
 	changed bool
 
-	cluster  backup.Cluster
+	cluster  archive.Cluster
 	clock    *bulk.Cluster
 	replicas []api.QuarantinedReplica
 
@@ -46,7 +46,7 @@ func itemIDOf(c api.Change) itemID {
 	return id
 }
 
-func (s *quarantineSource) open(ctx context.Context, c backup.Cluster) (_ exportSource, err error) {
+func (s *quarantineSource) open(ctx context.Context, c archive.Cluster) (_ exportSource, err error) {
 	s.cluster = c
 	if s.clock, err = s.exporter.connectBulk(ctx, c.Client); err != nil {
 		return nil, err

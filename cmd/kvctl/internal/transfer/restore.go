@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 )
 
 func (k *kvctl) restoreCommand() *cobra.Command {
-	o := backup.RestoreOptions{Warn: k.Environment().Warn}
+	o := archive.RestoreOptions{Warn: k.Environment().Warn}
 	cmd := &cobra.Command{
 		Use:   "restore DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Restore a backup into an empty cluster, or recover a deleted prefix",
@@ -30,8 +30,8 @@ If the cluster rejects a key, the other keys are still restored. The command the
 		Example: "  kvctl restore /backups/monday --users\n  kvctl restore /backups/monday --prefix user/",
 		Args:    session.NotACommand(session.Named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.TokensAbove > backup.MaxTokensAbove {
-				return session.Usage(fmt.Errorf("--tokens-above is %d: use a fencing token, at most %d", o.TokensAbove, backup.MaxTokensAbove))
+			if o.TokensAbove > archive.MaxTokensAbove {
+				return session.Usage(fmt.Errorf("--tokens-above is %d: use a fencing token, at most %d", o.TokensAbove, archive.MaxTokensAbove))
 			}
 			if err := checkPrefixFlags(cmd, o); err != nil {
 				return session.Usage(err)
@@ -45,15 +45,15 @@ If the cluster rejects a key, the other keys are still restored. The command the
 			if o.Keys.Prefix != "" {
 				connect = k.withCluster // the user needs no permissions for other keys
 			}
-			return connect(cmd.Context(), func(c backup.Cluster) error {
-				done, err := backup.Restore(cmd.Context(), c, place, o)
+			return connect(cmd.Context(), func(c archive.Cluster) error {
+				done, err := archive.Restore(cmd.Context(), c, place, o)
 				if done.Users+done.KeptUsers > 0 {
 					fmt.Fprintf(k.Stdout, "%d users restored, %d existed already\n", done.Users, done.KeptUsers)
 				}
 				if done.Written+done.Kept+done.Expired > 0 || err == nil && o.Keys.Prefix != "" {
 					fmt.Fprintf(k.Stdout, "%d keys restored, %d existed already, %d had expired\n", done.Written, done.Kept, done.Expired)
 				}
-				if errors.Is(err, backup.ErrNoMatch) {
+				if errors.Is(err, archive.ErrNoMatch) {
 					k.WarnOfPattern(o.Keys.Prefix)
 				}
 				return err
@@ -71,7 +71,7 @@ If the cluster rejects a key, the other keys are still restored. The command the
 
 // checkPrefixFlags checks the flags that select keys. An unset variable in a script must not widen the restore.
 // With quotes it leaves an empty value, and without them the next flag becomes the value.
-func checkPrefixFlags(cmd *cobra.Command, o backup.RestoreOptions) error {
+func checkPrefixFlags(cmd *cobra.Command, o archive.RestoreOptions) error {
 	flags := cmd.Flags()
 	name, _, _ := strings.Cut(o.Keys.Prefix, "=")
 	isFlag := strings.HasPrefix(name, "--") && flags.Lookup(name[2:]) != nil

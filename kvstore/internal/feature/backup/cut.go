@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
 // Service serves the cuts and changes of one node. Its errors are those of package api.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -4,10 +4,9 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -23,17 +22,17 @@ func (s *Service) Routes() []rest.Route {
 		},
 		{
 			Path:    api.PathChanges,
-			Methods: []rest.Method{rest.Post(s.postChanges).With(httpcheck.ReadOnly)},
+			Methods: []rest.Method{rest.Post(s.postChanges).With(httpkit.ReadOnly)},
 			Role:    api.RoleReadOnly, // it only reads, although it is a POST
 		},
 		{
 			Path:    api.PathLoad,
-			Methods: []rest.Method{rest.Post(s.postLoad, api.QueryDatabase).With(httpcheck.Idempotent)},
+			Methods: []rest.Method{rest.Post(s.postLoad, api.QueryDatabase).With(httpkit.Idempotent)},
 			Role:    api.RoleReadOnly, // the router checks the rights for each key
 		},
 		{
 			Path:    api.PathDigests,
-			Methods: []rest.Method{rest.Post(s.postDigests, api.QueryDatabase).With(httpcheck.ReadOnly)},
+			Methods: []rest.Method{rest.Post(s.postDigests, api.QueryDatabase).With(httpkit.ReadOnly)},
 			Role:    api.RoleReadOnly,
 		},
 	}
@@ -67,7 +66,7 @@ func (s *Service) postChanges(w http.ResponseWriter, r *http.Request) {
 
 func decodeChangesRequest(text []byte) (api.ChangesRequest, error) {
 	var req api.ChangesRequest
-	if err := body.CheckLists(text, topology.MaxPartitions); err != nil {
+	if err := httpkit.CheckLists(text, topology.MaxPartitions); err != nil {
 		return req, err
 	}
 	err := api.Unmarshal(text, &req)

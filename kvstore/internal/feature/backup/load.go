@@ -6,9 +6,8 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/load"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -36,7 +35,7 @@ func (s *Service) load(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := message.Request{ID: access.From(r.Context()).Scope(id)}
 	for _, part := range body.Parts {
-		request.Commands = append(request.Commands, message.Args{[]byte(command.Load), part.Key, load.Argument(part)})
+		request.Commands = append(request.Commands, message.Args{[]byte(command.Load), part.Key, command.LoadArgument(part)})
 	}
 	_, err = s.execute(r, request)
 	return err

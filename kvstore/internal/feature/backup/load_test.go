@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 )
 
 // checkSelection returns an error unless the user may read all keys that a request selects. Leaving out the

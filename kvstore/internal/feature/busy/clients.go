@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 )
 
 // keptClients is the number of clients that a node keeps of each second, and that it reports.

@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 

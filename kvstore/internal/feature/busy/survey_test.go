@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 )
 
 // start starts the nodes a, b and c, and fills their windows. Those that are named lack the feature.

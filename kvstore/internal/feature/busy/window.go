@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 )
 
 func TestMain(m *testing.M) { storetest.Main(m) }

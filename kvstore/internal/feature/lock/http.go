@@ -7,26 +7,26 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // Routes returns the route of [api.PathLocks]. Every user may send its requests, because the handlers
 // check the rights for the lock.
 func (l *Locks) Routes() []rest.Route {
-	const lease = httpcheck.Expiring | httpcheck.Idempotent | httpcheck.Bodyless
+	const lease = httpkit.Expiring | httpkit.Idempotent | httpkit.Bodyless
 	h := handlers{l}
 	return []rest.Route{{
 		Path:    api.PathLocks,
 		Subtree: true,
 		Methods: []rest.Method{
 			rest.Get(withName(h.get)),
-			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket).With(lease | httpcheck.OnlyCreates),
-			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken).With(lease | httpcheck.NeverCreates),
-			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket).With(httpcheck.Idempotent | httpcheck.NeverCreates),
+			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket).With(lease | httpkit.OnlyCreates),
+			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken).With(lease | httpkit.NeverCreates),
+			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket).With(httpkit.Idempotent | httpkit.NeverCreates),
 		},
 		Role:    api.RoleReadOnly,
 		Lasts:   func(r *http.Request) bool { return r.URL.Query().Has(api.QueryWait) },

@@ -17,11 +17,11 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/gate"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -47,7 +47,7 @@ type Locks struct {
 	endWaits     context.CancelFunc
 	// requests counts the running requests that may go on after their client has disconnected.
 	// following counts the goroutine of [openings.follow]. Close waits for both.
-	requests  gate.Gate
+	requests  wait.Gate
 	following sync.WaitGroup
 }
 

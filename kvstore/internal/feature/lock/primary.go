@@ -5,13 +5,13 @@ import (
 	"errors"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
 // This file answers each [question] about a lock's waiters, on the node that keeps their queue.

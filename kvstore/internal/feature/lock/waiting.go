@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -26,7 +26,7 @@ func (s *Service) Routes() []rest.Route {
 		},
 		{
 			Path:    replicaPath + api.QuarantineDismiss,
-			Methods: []rest.Method{rest.Post(s.postDismiss).With(httpcheck.Idempotent | httpcheck.Bodyless)},
+			Methods: []rest.Method{rest.Post(s.postDismiss).With(httpkit.Idempotent | httpkit.Bodyless)},
 			Role:    api.RoleAdmin,
 			AllKeys: true,
 		},

@@ -3,13 +3,13 @@ package lostwrites
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/engine/quarantine"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/quarantine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 

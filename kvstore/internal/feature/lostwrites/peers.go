@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )

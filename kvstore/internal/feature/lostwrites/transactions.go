@@ -1,10 +1,10 @@
 package lostwrites
 
 import (
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -36,7 +36,7 @@ func (m migrationRoutes) routes() []rest.Route {
 		},
 		{
 			Path:    api.PathThrottle,
-			Methods: []rest.Method{rest.Put(m.throttle).With(httpcheck.Action), rest.Delete(m.reset).With(httpcheck.Action)},
+			Methods: []rest.Method{rest.Put(m.throttle).With(httpkit.Action), rest.Delete(m.reset).With(httpkit.Action)},
 			Timeout: rest.NodeTimeout,
 		},
 	}

@@ -7,9 +7,9 @@ import (
 	"log/slog"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/migration"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // Limits returns the function from which the engine takes the limits for copies. own are those of

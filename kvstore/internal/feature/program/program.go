@@ -5,18 +5,18 @@ import (
 	"context"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/gate"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // Program is the code of an application.
@@ -43,7 +43,7 @@ type Host struct {
 	program  Program
 	running  context.Context
 	stop     context.CancelFunc
-	requests gate.Gate
+	requests wait.Gate
 }
 
 // NewHost returns the host of a node. The caller must close it.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 )
 
 // A backup reads a partition again after api.ErrSnapshotGone, and gives up after other errors.

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"hash/crc32"
 
-	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 

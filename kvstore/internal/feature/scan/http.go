@@ -10,9 +10,9 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
 )
 
 // sortedStreamItems is the size of the pages of a sorted stream. Each page opens all partitions.
@@ -81,12 +81,12 @@ func (h scanHandler) scan(w http.ResponseWriter, r *http.Request) {
 // writePage responds with a page, in the encoding that the request accepts.
 func writePage(w http.ResponseWriter, r *http.Request, page api.ScanAnswer) {
 	w.Header().Add("Vary", "Accept")
-	if r.Header.Get("Accept") != scanpage.MediaType {
+	if r.Header.Get("Accept") != message.ScanPageType {
 		rest.WriteJSON(w, page)
 		return
 	}
-	body := scanpage.Encode(page)
-	w.Header().Set("Content-Type", scanpage.MediaType)
+	body := message.EncodeScanPage(page)
+	w.Header().Set("Content-Type", message.ScanPageType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	_, _ = w.Write(body) // it fails only if the client has disconnected
 }

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
 )
 
 // fakePages answers every scan with one item and err. It records the queries.
@@ -130,11 +130,11 @@ func TestScanStream(t *testing.T) {
 }
 
 func TestAPageIsBinaryOnlyOnRequest(t *testing.T) {
-	for accept, want := range map[string]string{"*/*": "application/json", scanpage.MediaType: scanpage.MediaType} {
+	for accept, want := range map[string]string{"*/*": "application/json", message.ScanPageType: message.ScanPageType} {
 		request := httptest.NewRequest(http.MethodGet, api.PathScan, nil)
 		request.Header.Set("Accept", accept)
 		response := new(fakePages).serve(request)
-		page, err := scanpage.Decode(response.Body.Bytes())
+		page, err := message.DecodeScanPage(response.Body.Bytes())
 		if got := response.Header().Get("Content-Type"); got != want || err != nil || len(page.Items) != 1 {
 			t.Errorf("Accept %s: got %s with %+v, %v", accept, got, page, err)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // Range selects the keys to count or delete, like a [Query]. Both follow a sorted scan page by page,
@@ -25,7 +25,7 @@ type Range struct {
 	Permissions *access.Session
 }
 
-// keyDeleter deletes keys. [batch.Runner] implements it.
+// keyDeleter deletes keys. [route.Runner] implements it.
 type keyDeleter interface {
 	DeleteKeys(ctx context.Context, client route.Client, keys [][]byte) (int64, error)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // failingStore has endless keys, and becomes unavailable after it has deleted some.

@@ -3,7 +3,7 @@ package scan_test
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 )
 
 func TestMain(m *testing.M) { storetest.Main(m) }

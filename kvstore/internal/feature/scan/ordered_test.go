@@ -11,11 +11,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // sortedInTurns reads a sorted scan, with each page from the next node.

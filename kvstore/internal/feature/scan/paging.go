@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
 )
 
 // This file finds the node for each page of a scan that is not sorted. The first page of a partition

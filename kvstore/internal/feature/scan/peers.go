@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/scanpage"
 )
 
 // After these timeouts the call is retried, perhaps with another primary.
@@ -43,8 +43,8 @@ var pageEndpoint = askingForClient(route.Forwarding(peer.Endpoint[Query, api.Sca
 	Method:         http.MethodGet,
 	Path:           api.PathScan,
 	URL:            pageURL,
-	Accept:         scanpage.MediaType,
-	Answer:         peer.Encoding[api.ScanAnswer]{Decode: scanpage.Decode},
+	Accept:         message.ScanPageType,
+	Answer:         peer.Encoding[api.ScanAnswer]{Decode: message.DecodeScanPage},
 	MaxAnswerBytes: maxPageBytes,
 	Timeout:        forwardTimeout,
 	LongAnswer:     true,

@@ -6,8 +6,8 @@ import (
 	"iter"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 

@@ -3,7 +3,7 @@ package scan
 import (
 	"bytes"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 )
 
 // pager reads one page of a scan, without a check of rights. [Scanner] implements it.

@@ -8,12 +8,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
 
 // A run ends early after runTime, or at runExpired expired values, so that its request does not

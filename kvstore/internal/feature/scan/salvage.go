@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
 
 // A scan fails at damaged data, because another replica will repair them. If there is none, or

@@ -12,12 +12,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 func all(prefix string) scan.Query {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // Scanner serves the scans of one node. Its errors are those of package api.

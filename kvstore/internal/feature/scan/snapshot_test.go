@@ -10,13 +10,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // For each key with the prefix, a scan shows the newest write, whether it is in

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
 // A snapshot is kept as long as its client reads new pages. The storage cannot be

@@ -2,7 +2,7 @@ package slow
 
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 

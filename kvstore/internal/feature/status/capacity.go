@@ -5,10 +5,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
 
 // Resources describes the process and the disk of this node.
@@ -22,9 +21,9 @@ func (s *Service) Resources() api.Resources {
 
 // report returns the figures of this node, and the states of the partitions that it leads
 // according to the map, which may be nil.
-func (s *Service) report(ctx context.Context, m *clusterkit.Map) capacity.Report {
+func (s *Service) report(ctx context.Context, m *clusterkit.Map) Capacity {
 	c := s.core
-	report := capacity.Report{
+	report := Capacity{
 		Node:       c.ID,
 		Zone:       c.Cluster.Self().Zone,
 		Resources:  s.Resources(),
@@ -34,7 +33,7 @@ func (s *Service) report(ctx context.Context, m *clusterkit.Map) capacity.Report
 		return report
 	}
 
-	led := map[int]capacity.Partition{}
+	led := map[int]MeteredPartition{}
 	for i := range m.Partitions {
 		r := c.Replicas.Replica(i)
 		// Until a primary serves, it may not have applied its log, and would count too few keys.
@@ -58,13 +57,13 @@ func (s *Service) report(ctx context.Context, m *clusterkit.Map) capacity.Report
 	return report
 }
 
-// metered implements [capacity.Partition].
+// metered implements [MeteredPartition].
 type metered struct {
 	replica *replica.Replica
 	storage *storage.Store
 }
 
-func (m metered) Stored() (capacity.Figure, bool) {
+func (m metered) Stored() (Figure, bool) {
 	usage, lsn, known := m.storage.Usage(m.replica.ID())
 	return figureOf(usage, lsn), known
 }
@@ -73,12 +72,12 @@ func (m metered) Recent() (lsn uint64, keys int) { return m.replica.Unstored() }
 
 // Measure may be overtaken by the storage. The stored figure then has the higher LSN, and the meter
 // prefers it.
-func (m metered) Measure(ctx context.Context) (capacity.Figure, error) {
+func (m metered) Measure(ctx context.Context) (Figure, error) {
 	usage, lsn, err := m.replica.Usage(ctx)
 	return figureOf(usage, lsn), err
 }
 
-func figureOf(spaces storage.Usages, lsn uint64) capacity.Figure {
+func figureOf(spaces storage.Usages, lsn uint64) Figure {
 	var total api.Usage
 	var shares [api.Databases]api.Usage
 	for database := range shares {
@@ -90,5 +89,5 @@ func figureOf(spaces storage.Usages, lsn uint64) capacity.Figure {
 	if total != shares[0] {
 		total.Databases = new(shares)
 	}
-	return capacity.Figure{Usage: total, LSN: lsn}
+	return Figure{Usage: total, LSN: lsn}
 }

@@ -4,11 +4,10 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -22,12 +21,12 @@ var acceptLossEndpoint = route.Forwarding(peer.Endpoint[string, peer.None]{
 
 func (s *Service) acceptLossRoute() rest.Route {
 	accept := func(w http.ResponseWriter, r *http.Request) {
-		r = body.KeepMoving(w, r, rest.AnswerTimeout)
+		r = httpkit.KeepMoving(w, r, rest.AnswerTimeout)
 		rest.RespondEmpty(w, s.acceptLoss(r.Context(), rest.PathValue(r, "id"), rest.NoForward(r)))
 	}
 	return rest.Route{
 		Path:    acceptLossEndpoint.Path,
-		Methods: []rest.Method{rest.Post(accept).With(httpcheck.Idempotent | httpcheck.Bodyless)},
+		Methods: []rest.Method{rest.Post(accept).With(httpkit.Idempotent | httpkit.Bodyless)},
 		Timeout: rest.NoTimeout,
 		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },
 	}

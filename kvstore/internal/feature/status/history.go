@@ -5,23 +5,22 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/history"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // historyEndpoint returns a node's share of the history.
-var historyEndpoint = route.Forwarding(peer.Endpoint[peer.None, history.Share]{
+var historyEndpoint = route.Forwarding(peer.Endpoint[peer.None, HistoryShare]{
 	Method: http.MethodGet,
 	Path:   engine.Path + "history",
-	Answer: peer.JSON[history.Share](),
+	Answer: peer.JSON[HistoryShare](),
 })
 
 // PeerRoutes adds the route on which other nodes ask for this node's share of the history.
 func (s *Service) PeerRoutes(mux *http.ServeMux) {
-	share := func(context.Context, peer.None) (history.Share, error) { return s.history.Share(), nil }
+	share := func(context.Context, peer.None) (HistoryShare, error) { return s.history.Share(), nil }
 	mux.Handle(historyEndpoint.Pattern(), historyEndpoint.Serve(share))
 }
 
@@ -35,14 +34,14 @@ func (s *Service) History(ctx context.Context, ofCluster bool) api.History {
 	if !ofCluster || m == nil {
 		return s.history.Hour()
 	}
-	shares := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (history.Share, error) {
+	shares := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (HistoryShare, error) {
 		if n.ID == c.ID {
 			return s.history.Share(), nil
 		}
 		return historyEndpoint.Call(ctx, c.Engine.Peers(), n.IP, peer.None{})
 	})
 	var missing []string
-	var answers []history.Share
+	var answers []HistoryShare
 	for _, share := range shares {
 		if share.Err != nil {
 			missing = append(missing, share.Node.ID)
@@ -54,7 +53,7 @@ func (s *Service) History(ctx context.Context, ofCluster bool) api.History {
 		}
 	}
 	hour := s.history.ClusterHour()
-	hour.Events = history.EventsOf(answers)
+	hour.Events = EventsOf(answers)
 	hour.Cluster = true
 	hour.Missing = missing
 	return hour

@@ -6,10 +6,9 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -76,14 +75,14 @@ func verifyRoute(v verifier) rest.Route {
 			rest.Fail(w, api.Errorf(api.CodeBadRequest, "body: a verify request must not have one"))
 			return
 		}
-		r = body.KeepMoving(w, r, rest.AnswerTimeout)
+		r = httpkit.KeepMoving(w, r, rest.AnswerTimeout)
 		verdict, err := v.Verify(r.Context(), rest.PathValue(r, "id"), rest.NoForward(r))
 		verdict.Damaged = readableBy(access.From(r.Context()), verdict.Damaged)
 		rest.Respond(w, verdict, err)
 	}
 	return rest.Route{
 		Path:    api.PathPartitions + "{id}" + api.Verify,
-		Methods: []rest.Method{rest.Post(verify).With(httpcheck.Action | httpcheck.Bodyless)},
+		Methods: []rest.Method{rest.Post(verify).With(httpkit.Action | httpkit.Bodyless)},
 		Timeout: rest.NoTimeout,
 		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },
 	}

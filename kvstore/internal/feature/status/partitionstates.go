@@ -8,11 +8,9 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/refusals"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // statesAnswer is the answer on [api.PathPartitionStates].
@@ -20,15 +18,15 @@ type statesAnswer struct {
 	api.PartitionStates
 	// Refusals are set if a node reports only on itself. The node that collects the reports makes warnings
 	// of those whose keys its user may read. They travel apart from the other warnings, which any user may see.
-	Refusals []refusals.Repeated `json:"refusals,omitempty"`
+	Refusals []Repeated `json:"refusals,omitempty"`
 }
 
 // keyCheck returns an error if a user may not use the keys with a prefix.
 type keyCheck func(role api.Role, database int, prefix []byte) error
 
 // readable returns the refusals whose keys pass the check.
-func (check keyCheck) readable(all []refusals.Repeated) []refusals.Repeated {
-	return slices.DeleteFunc(all, func(r refusals.Repeated) bool { return check(api.RoleReadOnly, r.Database, r.Key) != nil })
+func (check keyCheck) readable(all []Repeated) []Repeated {
+	return slices.DeleteFunc(all, func(r Repeated) bool { return check(api.RoleReadOnly, r.Database, r.Key) != nil })
 }
 
 var statesEndpoint = route.Forwarding(peer.Endpoint[peer.None, statesAnswer]{
@@ -121,7 +119,7 @@ func (s *Service) ownStates(ctx context.Context, m *clusterkit.Map) statesAnswer
 	report := s.report(ctx, m)
 	own := api.PartitionStates{Partitions: report.Partitions, Nodes: []api.NodeState{{Node: s.core.ID, Answers: true, Resources: &report.Resources}}}
 	messages := s.core.Engine.Warnings()
-	if low := capacity.Warning(report.Resources.Disk); low != "" && !s.core.Engine.DiskFull() { // the engine warns of a full disk
+	if low := DiskWarning(report.Resources.Disk); low != "" && !s.core.Engine.DiskFull() { // the engine warns of a full disk
 		messages = append(messages, low)
 	}
 	for _, message := range messages {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 )
 
 // While Raft replays its log after a restart, the map can be older than the node's own join.

@@ -12,13 +12,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/history"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/refusals"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
 )
 
 // Service answers for one node, and asks the others. Its errors are of package api.
@@ -26,10 +23,10 @@ type Service struct {
 	feature.Base
 
 	core     *core.Core
-	machine  *capacity.Machine
-	meter    *capacity.Meter
-	history  history.Recorder
-	refusals refusals.Tally
+	machine  *Machine
+	meter    *Meter
+	history  Recorder
+	refusals RefusalTally
 	// verifying has one slot, because a verification reads all data of a partition.
 	verifying chan struct{}
 
@@ -41,8 +38,8 @@ type Service struct {
 func New(c *core.Core) (*Service, error) {
 	s := &Service{
 		core:      c,
-		machine:   capacity.NewMachine(replica.DataDir(c.Dir), filepath.Join(c.Dir, "log")),
-		meter:     capacity.NewMeter(),
+		machine:   NewMachine(replica.DataDir(c.Dir), filepath.Join(c.Dir, "log")),
+		meter:     NewMeter(),
 		verifying: make(chan struct{}, 1),
 	}
 	s.history.Node = c.ID
@@ -61,7 +58,7 @@ func New(c *core.Core) (*Service, error) {
 }
 
 func (s *Service) registerMetrics() error {
-	figures := capacity.Collector(func() capacity.Report {
+	figures := CapacityCollector(func() Capacity {
 		return s.report(context.Background(), s.core.Cluster.Map())
 	})
 	requests := prometheus.NewCounterFunc(prometheus.CounterOpts{

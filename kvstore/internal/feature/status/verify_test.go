@@ -5,10 +5,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
+	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
 // verify asks a node to verify the only partition. It repeats this while the

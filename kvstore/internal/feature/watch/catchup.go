@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 

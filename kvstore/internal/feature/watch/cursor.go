@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/varint"
+	"github.com/skshohagmiah/clusterkit/internal/varint"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

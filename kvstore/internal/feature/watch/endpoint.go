@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -68,7 +68,7 @@ type changesQuestion struct {
 
 func decodeQuestion(text []byte) (changesQuestion, error) {
 	var q changesQuestion
-	if err := body.CheckLists(text, maxPrefixes); err != nil {
+	if err := httpkit.CheckLists(text, maxPrefixes); err != nil {
 		return q, err
 	}
 	err := json.Unmarshal(text, &q)

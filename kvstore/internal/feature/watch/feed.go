@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // replanPause is the shortest time between two changes of the feeds. Each may cost a connection

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 

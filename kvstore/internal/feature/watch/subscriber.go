@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
 // Written has the clients' keys that one entry of a log sets or deletes, encoded as in the log.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
+	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // follower is a watch that collects its changes until it sees a deletion.

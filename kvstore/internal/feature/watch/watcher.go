@@ -10,8 +10,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
 // Watcher serves the watches and tails of one node, and answers the other nodes for the partitions

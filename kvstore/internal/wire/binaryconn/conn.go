@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 

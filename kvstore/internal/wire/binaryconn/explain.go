@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
-	"github.com/skshohagmiah/clusterkit/internal/base/varint"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
+	"github.com/skshohagmiah/clusterkit/internal/varint"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 )
 
 func TestWaitsSurviveTheirEncoding(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 )
 
 const (
@@ -23,10 +23,10 @@ const (
 	headerNode    = "Clusterkit-Node"
 	headerCluster = "Clusterkit-Cluster"
 
-	handshakeTimeout = upgrade.Timeout
+	handshakeTimeout = httpkit.UpgradeTimeout
 )
 
-var binaryProtocol = upgrade.Protocol{Name: Protocol, Method: http.MethodGet, Path: Path}
+var binaryProtocol = httpkit.Upgrade{Name: Protocol, Method: http.MethodGet, Path: Path}
 
 // Identity names the node at the end of a binary connection.
 type Identity struct{ Cluster, Node string }
@@ -65,7 +65,7 @@ type Node struct {
 // nothing after its response until it gets a frame.
 func handshake(ctx context.Context, conn net.Conn, addr string, header http.Header) (Identity, error) {
 	answer, err := binaryProtocol.Open(ctx, conn, addr, header)
-	if refusal, ok := errors.AsType[*upgrade.Refusal](err); ok {
+	if refusal, ok := errors.AsType[*httpkit.UpgradeRefusal](err); ok {
 		return Identity{}, fmt.Errorf("%s opens no binary connection: %s %s", addr, refusal.Status, refusal.Reason)
 	}
 	if err != nil {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 )
 
 // A message that does not fit into one frame is sent in parts. Other messages pass between the parts,
@@ -88,7 +88,7 @@ func (a *assembler) add(part []byte) error {
 func (a *assembler) join(last []byte) []byte {
 	whole := make([]byte, 0, a.bytes+len(last))
 	for _, part := range append(a.parts, last) {
-		whole = longcopy.Append(whole, part)
+		whole = memory.AppendLong(whole, part)
 	}
 	a.parts = nil
 	a.bytes = 0

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 )
 
 // Options say how a node executes a request.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
 // This file keeps a client that sends or reads slowly from delaying the other clients of its node.

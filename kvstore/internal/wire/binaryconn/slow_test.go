@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 const mib = 1 << 20

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 )
 
 // writer collects messages and writes them together. It is safe for concurrent use. After an error

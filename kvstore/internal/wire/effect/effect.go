@@ -24,9 +24,9 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 )
 
 // Kind is what an effect does to its key.
@@ -264,7 +264,7 @@ func next(b []byte) (o Effect, rest []byte, err error) {
 
 func appendBytes(dst, s []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(s)))
-	return longcopy.Append(dst, s)
+	return memory.AppendLong(dst, s)
 }
 
 func cutNumber(b []byte) (number uint64, rest []byte, err error) {

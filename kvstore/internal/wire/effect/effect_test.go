@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
 func equal(a, b Effect) bool {

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
-	"github.com/skshohagmiah/clusterkit/internal/base/varint"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
+	"github.com/skshohagmiah/clusterkit/internal/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/varint"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -25,7 +25,7 @@ var ErrInvalid = errors.New("the message is damaged or has too many items")
 // AppendBytes appends bytes with their length.
 func AppendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
 	dst = appendCount(dst, len(b))
-	return longcopy.Append(dst, b)
+	return memory.AppendLong(dst, b)
 }
 
 func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, uint64(n)) }
@@ -44,7 +44,7 @@ const (
 // AppendRequest appends the encoding of a request.
 func AppendRequest(dst []byte, r Request) []byte {
 	if r.Large {
-		dst = longcopy.Grow(dst, RequestBytes(r))
+		dst = memory.GrowLong(dst, RequestBytes(r))
 	}
 	flagsAt := len(dst)
 	dst = append(dst, 0)
@@ -171,7 +171,7 @@ const (
 // that is not of package api leaves the outcome unknown.
 func AppendResponse(dst []byte, replies []Reply, err error) []byte {
 	if err == nil {
-		dst = longcopy.Grow(dst, encodedBytes(replies))
+		dst = memory.GrowLong(dst, encodedBytes(replies))
 		dst = append(dst, answerReplies)
 		return appendReplies(dst, replies)
 	}

@@ -5,7 +5,7 @@ package message
 import (
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -58,15 +58,15 @@ func (r Request) Clone() Request {
 		}
 	}
 	lists := make(Args, 0, args)
-	memory := make([]byte, 0, size)
+	buffer := make([]byte, 0, size)
 	clone := r
 	clone.Commands = make([]Args, len(r.Commands))
 	for i, command := range r.Commands {
 		first := len(lists)
 		for _, arg := range command {
-			begin := len(memory)
-			memory = longcopy.Append(memory, arg)
-			lists = append(lists, slices.Clip(memory[begin:]))
+			begin := len(buffer)
+			buffer = memory.AppendLong(buffer, arg)
+			lists = append(lists, slices.Clip(buffer[begin:]))
 		}
 		clone.Commands[i] = slices.Clip(lists[first:])
 	}

@@ -17,7 +17,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
 
 // The key spaces: the first byte of a stored key says what kind of key it is.

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/base/longcopy"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -161,7 +161,7 @@ func (b *arrivingBody) grow() error {
 	if err := b.ticket.admitInput(size, isLarge); err != nil {
 		return err
 	}
-	b.data = longcopy.Append(make([]byte, 0, size), b.data)
+	b.data = memory.AppendLong(make([]byte, 0, size), b.data)
 	return nil
 }
 
@@ -216,7 +216,7 @@ func (b *arrivingBody) readSome() (int, error) {
 }
 
 // timedReader is a body that must arrive by a deadline. A client that sends a byte now and then would
-// never run into [body.Timeout].
+// never run into [httpkit.BodyTimeout].
 type timedReader struct {
 	io.Reader
 	deadline time.Time
@@ -238,8 +238,16 @@ func CutShort(what string, err error) error {
 	case errors.As(err, new(*api.Error)):
 		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return api.Errorf(api.CodeTimeout, "%s: no more of the body arrived for %v; the request was not executed", what, body.Timeout)
+		return api.Errorf(api.CodeTimeout, "%s: no more of the body arrived for %v; the request was not executed", what, httpkit.BodyTimeout)
 	default:
 		return api.Errorf(api.CodeBadRequest, "%s: the body ended early: %v", what, err)
 	}
+}
+
+// WithExample adds an example of a valid body to an error of JSON, which may be nil.
+func WithExample(err error, example string) error {
+	if refused := (*api.Error)(nil); err == nil || errors.As(err, &refused) {
+		return err
+	}
+	return api.Errorf(api.CodeBadRequest, "body: %v: send JSON like %s", err, example)
 }

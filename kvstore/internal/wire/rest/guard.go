@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 )
 
 // SenderFunc returns the sender of a request. isClient is false if another node has sent it.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -22,7 +22,7 @@ func (m Method) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m Method) check(r *http.Request) error {
-	if err := httpcheck.Request(r, m.Traits); err != nil {
+	if err := httpkit.CheckRequest(r, m.Traits); err != nil {
 		return badRequest(err)
 	}
 	if err := m.checkDatabaseHeader(r); err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/httpcheck"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -62,11 +62,11 @@ type Method struct {
 	Handle     http.HandlerFunc
 	Parameters []string
 	// Traits are the optional headers that the handler implements. A request with others is rejected.
-	Traits httpcheck.Traits
+	Traits httpkit.Traits
 }
 
 // With returns the method with these traits.
-func (m Method) With(traits httpcheck.Traits) Method {
+func (m Method) With(traits httpkit.Traits) Method {
 	m.Traits = traits
 	return m
 }

@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/trace"
+	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/admission"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // ErrRetryAsLarge refuses a large request of a client that has sent [api.LargeAsk].

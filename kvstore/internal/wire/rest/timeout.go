@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -50,7 +50,7 @@ func LimitTime(next http.Handler) http.Handler {
 		if RenewDeadline(w) != nil {
 			return // the connection is closed
 		}
-		next.ServeHTTP(w, body.KeepMoving(w, r, AnswerTimeout))
+		next.ServeHTTP(w, httpkit.KeepMoving(w, r, AnswerTimeout))
 	})
 }
 

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/measure/bench"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects"
+	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
 // profile has 256 bytes as JSON, with one digit for Visits.
@@ -58,11 +58,11 @@ func main() {
 		}
 		callers := int(number("callers"))
 		if duration == 0 {
-			err := bench.Each(r.Context(), callers, int(count), func(_ context.Context, _, i int) error { return write(int64(i)) })
+			err := timing.Each(r.Context(), callers, int(count), func(_ context.Context, _, i int) error { return write(int64(i)) })
 			objects.WriteHTTP(w, count, err)
 			return
 		}
-		load := bench.Load{Clients: bench.Clients(callers, func() error { return write(rand.N(count)) })}
+		load := timing.Load{Clients: timing.Clients(callers, func() error { return write(rand.N(count)) })}
 		result, err := load.For(r.Context(), 0, duration)
 		objects.WriteHTTP(w, result.Measured, cmp.Or(err, result.FirstError))
 	})

@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"runtime"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/fault"
+)
+
+// forwardReportTimeout limits the request for the report of another node. It leaves time to send the error.
+const forwardReportTimeout = answerTimeout - time.Second
+
+// debug returns one report of this node, or of the node that the request names.
+func (a *API) debug(w *Responder, r *http.Request) error {
+	report := diagnostic.Report(PathVar(r, "report"))
+	serveOwn, known := a.reports()[report]
+	if !known {
+		return Error{Code: fault.CodeNotFound, Message: fmt.Sprintf("there is no report %.40q: GET /openapi.json lists the reports", report)}
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	nodeID := r.URL.Query().Get(diagnostic.QueryNode)
+	if nodeID == "" || nodeID == a.nodeID {
+		return serveOwn(w, r)
+	}
+	return a.forwardReport(w, r, nodeID, report)
+}
+
+func (a *API) reports() map[diagnostic.Report]Endpoint {
+	return map[diagnostic.Report]Endpoint{
+		diagnostic.Ping:       a.health,
+		diagnostic.Health:     a.healthDetailed,
+		diagnostic.Raft:       a.consensusStats,
+		diagnostic.Metrics:    a.metrics,
+		diagnostic.Map:        a.mapReport,
+		diagnostic.Config:     a.settingsReport,
+		diagnostic.Goroutines: goroutineReport,
+	}
+}
+
+// mapReport returns the map without its metadata, which has the application's values and the store's token hashes.
+func (a *API) mapReport(w *Responder, _ *http.Request) error {
+	m := a.node.Map()
+	if m == nil {
+		return a.errNoMap()
+	}
+	report := *m
+	report.Metadata = nil
+	return w.JSON(http.StatusOK, &report)
+}
+
+type settingsAnswer struct {
+	Version  string                       `json:"version"`
+	Go       string                       `json:"go"`
+	Platform string                       `json:"platform"`
+	Time     time.Time                    `json:"time"`
+	Settings map[string]map[string]string `json:"settings"`
+}
+
+func (a *API) settingsReport(w *Responder, _ *http.Request) error {
+	return w.JSON(http.StatusOK, settingsAnswer{
+		Version:  diagnostic.Version(),
+		Go:       runtime.Version(),
+		Platform: runtime.GOOS + "/" + runtime.GOARCH,
+		Time:     time.Now(),
+		Settings: a.settings.All(),
+	})
+}
+
+func goroutineReport(w *Responder, _ *http.Request) error {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = w.Write(diagnostic.GoroutineProfile()) // it fails only if the client has disconnected
+	return nil
+}
+
+// forwardReport passes on the response of another node. It also asks a node that is down according to
+// the map, because that node may only have lost its session.
+func (a *API) forwardReport(w *Responder, r *http.Request, nodeID string, report diagnostic.Report) error {
+	m := a.node.Map()
+	if m == nil {
+		return a.errNoMap()
+	}
+	n, unknown := state.NodeAt(m, nodeID)
+	if n == nil {
+		return unknown.Err()
+	}
+	path := diagnostic.Path + string(report)
+
+	ctx, cancel := context.WithTimeout(r.Context(), forwardReportTimeout)
+	defer cancel()
+	resp, err := a.getFromMember(ctx, m, n, path)
+	if err != nil {
+		return Error{Code: fault.CodeNotReady, Message: fmt.Sprintf("%s cannot reach %s: %v", a.nodeID, n.ID, err)}
+	}
+	defer resp.Body.Close()
+	w.Header().Set("Content-Type", resp.Header.Get("Content-Type"))
+	w.WriteHeader(resp.StatusCode)
+	if _, err := io.Copy(w, resp.Body); err != nil {
+		panic(http.ErrAbortHandler) // otherwise the client would take a part for the whole
+	}
+	return nil
+}
+
+// getFromMember sends a GET request to a node, after it has checked that no other server has taken its address.
+func (a *API) getFromMember(ctx context.Context, m *topology.Map, n *topology.Node, path string) (*http.Response, error) {
+	resp, err := a.get(ctx, n, identifyPath, http.Header{identifyHeader: {"1"}})
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	var found Nameplate
+	_ = json.NewDecoder(io.LimitReader(resp.Body, maxHealthBytes)).Decode(&found) // Check rejects an empty nameplate
+	if err := found.Check(m.ClusterUUID, []topology.Node{*n}); err != nil {
+		return nil, fmt.Errorf("%s: %w", n.IP, err)
+	}
+	return a.get(ctx, n, path, http.Header{})
+}

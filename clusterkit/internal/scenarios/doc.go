@@ -1,2 +1,0 @@
-// Package scenarios has the tests of whole clusters of the library. Most run on virtual time.
-package scenarios

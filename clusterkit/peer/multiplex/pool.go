@@ -1,0 +1,149 @@
+package multiplex
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+)
+
+const (
+	// redialAfter is how long calls get the error of a dial that has failed.
+	redialAfter = 10 * time.Millisecond
+	// recheckAfter is the same for [ErrUnsupported]. The node may restart with a server at any time.
+	recheckAfter = 2 * time.Second
+)
+
+// ErrUnsupported is returned if the other node has no [Server]. That is so for an application without
+// a DB, and for one whose own HTTP server does not pass [Path] on.
+var ErrUnsupported = errors.New("the node accepts no calls on a shared connection")
+
+// Pool keeps one connection to each node. Its methods may be called concurrently.
+type Pool struct {
+	dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// running ends with Close. serving counts the goroutines of the connections.
+	running context.Context
+	stop    context.CancelFunc
+	serving sync.WaitGroup
+
+	mu sync.Mutex
+	// attempts has the latest one for each address.
+	attempts map[string]*attempt
+}
+
+// attempt is one dial. All calls to the address share its result, which is set before done is closed.
+type attempt struct {
+	done chan struct{}
+	conn *conn
+	err  error
+	// retryAt is when the next attempt may follow an error.
+	retryAt time.Time
+}
+
+// NewPool returns a pool that opens its connections with dial.
+func NewPool(dial func(ctx context.Context, network, address string) (net.Conn, error)) *Pool {
+	p := &Pool{dial: dial, attempts: map[string]*attempt{}}
+	p.running, p.stop = context.WithCancel(context.Background())
+	return p
+}
+
+// Call sends a question to the route with a path on the node at addr, once, and returns the answer.
+// After an error, sent reports whether that node may have received the question.
+func (p *Pool) Call(ctx context.Context, addr, path string, question []byte, o Options) (a Answer, sent bool, err error) {
+	c, err := p.connTo(ctx, addr)
+	if err != nil {
+		return Answer{}, false, err
+	}
+	return c.call(ctx, path, question, o)
+}
+
+// connTo returns the connection to an address, and waits for a dial if necessary.
+func (p *Pool) connTo(ctx context.Context, addr string) (*conn, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	a, err := p.currentAttempt(addr)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-a.done:
+		return a.conn, a.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// currentAttempt returns the latest attempt for an address. It begins a new one if that is outdated.
+func (p *Pool) currentAttempt(addr string) (*attempt, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.running.Err() != nil {
+		return nil, errClosed
+	}
+	if latest := p.attempts[addr]; latest != nil && !latest.isOutdated() {
+		return latest, nil
+	}
+	a := &attempt{done: make(chan struct{})}
+	p.attempts[addr] = a
+	p.serving.Go(func() { p.connect(addr, a) })
+	return a, nil
+}
+
+func (a *attempt) isOutdated() bool {
+	select {
+	case <-a.done:
+	default:
+		return false
+	}
+	if a.err != nil {
+		return !time.Now().Before(a.retryAt)
+	}
+	return !a.conn.isOpen()
+}
+
+// connect makes an attempt, and serves its connection.
+func (p *Pool) connect(addr string, a *attempt) {
+	a.conn, a.err = p.open(addr)
+	a.retryAt = time.Now().Add(redialAfter)
+	if errors.Is(a.err, ErrUnsupported) {
+		a.retryAt = time.Now().Add(recheckAfter)
+	}
+	close(a.done)
+	if a.err != nil {
+		return
+	}
+	keepOpen := context.AfterFunc(p.running, a.conn.link.close)
+	defer keepOpen()
+	a.conn.run()
+}
+
+// open dials an address, and makes the handshake.
+func (p *Pool) open(addr string) (*conn, error) {
+	ctx, cancel := context.WithTimeout(p.running, httpkit.UpgradeTimeout)
+	defer cancel()
+	socket, err := p.dial(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := protocol.Open(ctx, socket, addr, nil); err != nil {
+		socket.Close()
+		if refusal, ok := errors.AsType[*httpkit.UpgradeRefusal](err); ok && strings.HasPrefix(refusal.Status, "404") {
+			return nil, ErrUnsupported
+		}
+		return nil, err
+	}
+	return newConn(newLink(socket)), nil
+}
+
+// Close closes the connections, which ends their calls. Later calls fail.
+func (p *Pool) Close() {
+	p.mu.Lock()
+	p.stop()
+	p.mu.Unlock()
+	p.serving.Wait()
+}

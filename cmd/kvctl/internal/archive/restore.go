@@ -1,0 +1,127 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Restored says what a restore has done.
+type Restored struct {
+	// Written keys were stored. Kept existed already, and Expired had expired.
+	Written, Kept, Expired int
+	// Users were created. KeptUsers existed already.
+	Users, KeptUsers int
+}
+
+func (r *Restored) addKeys(n bulk.Counts) {
+	r.Written += n[bulk.Created]
+	r.Kept += n[bulk.Unchanged] + n[bulk.Kept] + n[bulk.Locked]
+	r.Expired += n[bulk.Expired]
+}
+
+// RestoreOptions are the options of [Restore].
+type RestoreOptions struct {
+	// Keys, if it has a prefix, restores only these keys of one database. It excludes Users and TokensAbove.
+	Keys bulk.Selection
+	// Continue accepts a cluster that has keys.
+	Continue bool
+	// AllowPartial accepts a backup that fails [Manifest.CheckWhole], and a prefix whose timers are skipped.
+	// With Continue, it also accepts keys that have other values than in the backup.
+	AllowPartial bool
+	// Users also creates the users of the backup.
+	Users bool
+	// TokensAbove is a token that those of all future locks must exceed, or 0.
+	TokensAbove uint64
+	// Warn receives what the restore leaves to the operator.
+	Warn func(message string)
+}
+
+// Restore writes a backup into a cluster. It first verifies the backup. It refuses a cluster that
+// has keys, unless it continues an earlier restore or restores a prefix. It never overwrites a key or a user.
+func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done Restored, err error) {
+	m, err := verifyFor(ctx, from, o)
+	if err != nil {
+		return done, err
+	}
+	if o.Users && m.Users == nil {
+		return done, fmt.Errorf("%s has no users, because it was made without --users: omit --users, and create them with kvctl user create", from)
+	}
+	cluster, err := bulk.Connect(ctx, c.Client)
+	if err != nil {
+		return done, err
+	}
+	if err := checkTarget(ctx, cluster, o); err != nil {
+		return done, err
+	}
+	records := readRecords(ctx, from, m.Files...)
+	if o.Keys.Prefix != "" {
+		return restorePrefix(ctx, cluster, records, o)
+	}
+	if o.Users {
+		if done.Users, done.KeptUsers, err = restoreUsers(ctx, c, from, *m.Users, o.Warn); err != nil {
+			return done, err
+		}
+	} else if m.Users != nil && m.Users.Count > 0 {
+		o.Warn("the backup's users are not restored: to restore them, rerun the command with --users --continue")
+	}
+	if err := continueTokens(ctx, c, m, o); err != nil {
+		return done, err
+	}
+	n, err := cluster.Write(ctx, records, bulk.WriteOptions{})
+	done.addKeys(n)
+	switch {
+	case err != nil:
+		o.Warn("the restore is incomplete: keep clients away from the cluster, and rerun the command with --continue")
+	case n[bulk.Kept] > 0 && (!o.Continue || !o.AllowPartial):
+		err = fmt.Errorf("%w: clients wrote keys of the backup, which keep their values (keys: %d). The other keys were restored. "+
+			"Restore into an empty cluster that no client uses, or accept these values with --continue --allow-partial", bulk.ErrPartial, n[bulk.Kept])
+	}
+	return done, err
+}
+
+// verifyFor verifies a backup, and returns an error if its restore would leave out data without permission.
+func verifyFor(ctx context.Context, from Place, o RestoreOptions) (Manifest, error) {
+	var skipsTimers atomic.Bool
+	m, err := verify(ctx, from, o.Users, func(r bulk.Record) {
+		if o.Keys.Prefix != "" && o.Keys.Has(r) && r.IsTimerState() && strings.HasPrefix(r.Key, api.TimerPrefix) {
+			skipsTimers.Store(true)
+		}
+	})
+	if err != nil {
+		return m, err
+	}
+	if gaps := m.Gaps(); gaps != "" {
+		o.Warn(gaps)
+	}
+	for _, line := range m.Damage().Lines() {
+		o.Warn("the backup omits data that was corrupted: " + line)
+	}
+	partial := m.CheckWhole()
+	switch {
+	case partial != nil && o.AllowPartial:
+		o.Warn(partial.Error())
+	case partial != nil:
+		return m, fmt.Errorf("%w. Nothing was restored: use another backup, or add --allow-partial", partial)
+	case skipsTimers.Load() && !o.AllowPartial:
+		return m, fmt.Errorf("%w: the prefix includes object timers, which cannot be restored because they may have fired since the backup. "+
+			"Nothing was restored: add --allow-partial to restore the other keys", bulk.ErrPartial)
+	}
+	return m, nil
+}
+
+// checkTarget returns an error if the cluster must be empty, and is not.
+func checkTarget(ctx context.Context, cluster *bulk.Cluster, o RestoreOptions) error {
+	if o.Continue || o.Keys.Prefix != "" {
+		return nil
+	}
+	keys, err := cluster.FirstKeys(ctx, "")
+	if len(keys) > 0 {
+		return fmt.Errorf("the cluster has keys, such as %v: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist; to bring back deleted keys, use --prefix", keys[0])
+	}
+	return err
+}

@@ -1,0 +1,117 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+)
+
+const (
+	// downloadAttempts is how many answers in a row may break before their first byte.
+	downloadAttempts = 5
+	// downloadBackoff is the wait after the second of them. It doubles with each further one.
+	downloadBackoff = 200 * time.Millisecond
+	// stallTimeout is how long an answer may send nothing before it counts as broken.
+	stallTimeout = time.Minute
+)
+
+// download reads an object. When an answer breaks, it asks for the rest.
+type download struct {
+	ctx context.Context
+	// request sends a GET. It retries until the header of an answer arrives.
+	request func(context.Context, minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error)
+
+	// object is from the first answer, and offset counts the bytes that Read has returned.
+	object minio.ObjectInfo
+	offset int64
+
+	// body is the current answer, and cancel ends its request.
+	body   io.ReadCloser
+	cancel context.CancelFunc
+	// skip counts the next bytes of body that Read has returned before.
+	skip int64
+}
+
+// connect asks for the object from the offset on.
+func (d *download) connect() error {
+	var options minio.GetObjectOptions
+	if d.offset > 0 {
+		options.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
+	}
+	ctx, cancel := context.WithCancel(d.ctx)
+	body, object, header, err := d.request(ctx, options)
+	if err != nil {
+		cancel()
+		return err
+	}
+	d.body = body
+	d.cancel = cancel
+	d.skip = 0
+	switch {
+	case d.offset == 0:
+		d.object = object
+	case object.ETag != d.object.ETag:
+		return errors.New("it was replaced during the download: rerun the command")
+	case header.Get("Content-Range") == "": // the service has ignored the range
+		d.skip = d.offset
+	}
+	return nil
+}
+
+// Read must not be called again after an error. Its errors wrap no cause, because that may be [io.EOF].
+func (d *download) Read(p []byte) (int, error) {
+	for attempt := 1; ; attempt++ {
+		n, err := d.readAnswer(p)
+		d.offset += int64(n)
+		switch {
+		case n > 0 || err == nil:
+			return n, nil // the body repeats its error
+		case d.offset == d.object.Size, d.object.Size < 0 && errors.Is(err, io.EOF):
+			return 0, io.EOF
+		case attempt == downloadAttempts:
+			return 0, fmt.Errorf("the download was interrupted %d times after %d bytes: %s: check the network, and rerun the command", attempt, d.offset, err.Error())
+		}
+		_ = d.Close()
+		if err := d.backOff(attempt); err != nil {
+			return 0, err
+		}
+		if err := d.connect(); err != nil {
+			return 0, fmt.Errorf("the download was interrupted after %d bytes, and could not be resumed: %s", d.offset, err.Error())
+		}
+	}
+}
+
+// readAnswer reads the next new bytes of the current answer.
+func (d *download) readAnswer(p []byte) (int, error) {
+	stalled := time.AfterFunc(stallTimeout, d.cancel)
+	defer stalled.Stop()
+	for d.skip > 0 {
+		n, err := d.body.Read(p[:min(int64(len(p)), d.skip)])
+		d.skip -= int64(n)
+		if err != nil {
+			return 0, err
+		}
+		stalled.Reset(stallTimeout)
+	}
+	return d.body.Read(p)
+}
+
+// backOff waits after an attempt. The first one is repeated at once.
+func (d *download) backOff(attempt int) error {
+	if attempt > 1 {
+		return sleep.For(d.ctx, downloadBackoff<<(attempt-2))
+	}
+	return d.ctx.Err()
+}
+
+func (d *download) Close() error {
+	defer d.cancel()
+	return d.body.Close()
+}

@@ -1,0 +1,139 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Unfinished is what [Options.Continue] needs to continue a backup.
+type Unfinished struct {
+	// Last is the file of the last partition. It joins [Manifest.Files] only at the end, because
+	// all releases take a manifest with all files for complete.
+	Last *File `json:"last,omitempty"`
+	// Logs has an element for each partition, as far as they are known.
+	Logs []Log `json:"logs"`
+	// Changes are the files with changes, oldest first.
+	Changes []File `json:"changes,omitempty"`
+	// AtCut is set when the changes end at a cut. All that remains is to merge them.
+	AtCut bool `json:"at_cut,omitempty"`
+}
+
+// Log says which changes belong to the file of a partition.
+type Log struct {
+	// First is the index of the first file in [Unfinished.Changes] that counts. Earlier ones are
+	// merged already, or are for an earlier copy of the partition.
+	First int `json:"first,omitempty"`
+	// Stored is the position up to which the backup has all changes. It is zero if some are lost.
+	Stored api.LogPosition `json:"stored,omitzero"`
+}
+
+// load takes the state of the run from a manifest. One of a release has no positions in the logs.
+func (r *run) load(m Manifest) error {
+	r.unfinished = Unfinished{}
+	if m.Unfinished != nil {
+		r.unfinished, m.Unfinished = *m.Unfinished, nil
+	}
+	u := &r.unfinished
+	if u.Last != nil {
+		m.Files, u.Last = append(m.Files, *u.Last), nil
+	}
+	if len(u.Logs) > len(m.Files) || u.AtCut && len(m.Files) != m.Partitions {
+		return fmt.Errorf(`%s in %s is corrupted: "unfinished" does not fit its files: choose another location`, manifestName, r.to)
+	}
+	u.Logs = append(u.Logs, make([]Log, m.Partitions-len(u.Logs))...)
+	r.manifest = m
+	for _, name := range r.fileNames() {
+		if !ownName.MatchString(name) { // the run may delete it
+			return fmt.Errorf("%s in %s is corrupted: %q is not a file of a backup: choose another location", manifestName, r.to, name)
+		}
+	}
+	return nil
+}
+
+// ownName matches the names of the files with keys, changes and users.
+var ownName = regexp.MustCompile(`^([^/\\]*` + regexp.QuoteMeta(fileEnding) + `|users-\w+\.json)$`)
+
+// save writes the manifest of the unfinished backup.
+func (r *run) save(ctx context.Context) error {
+	if _, temporary := r.to.(temporaryPlace); temporary {
+		return nil // no later run can continue it
+	}
+	m, u := r.manifest, r.unfinished
+	u.Logs = slices.Clone(u.Logs[:len(m.Files)])
+	if r.copying >= 0 && r.copying < len(u.Logs) {
+		u.Logs[r.copying] = Log{} // it belongs to the next file of this partition
+	}
+	if last := m.Partitions - 1; len(m.Files) > last {
+		m.Files, u.Last = m.Files[:last], &m.Files[last]
+	}
+	m.Unfinished = &u
+	return r.write(ctx, m)
+}
+
+// write replaces the manifest. A run deletes files, so it must be the only one in its place.
+func (r *run) write(ctx context.Context, m Manifest) error {
+	sum, err := manifestSum(ctx, r.to)
+	if err != nil {
+		return err
+	}
+	if sum != r.saved {
+		return fmt.Errorf("another backup is writing to %s: wait for it, or choose another location", r.to)
+	}
+	m.Format = r.formatOf(m)
+	text, err := m.encode()
+	if err != nil {
+		return err
+	}
+	r.saved = checksum(text)
+	return r.to.create(ctx, manifestName, writing(text))
+}
+
+// formatOf returns the lowest format that a manifest of the run can have, so that the most releases read it.
+func (r *run) formatOf(m Manifest) int {
+	switch {
+	case slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.LargeValues }):
+		return formatWithLargeValues
+	case r.manifest.Damage().Count > 0:
+		return formatWithDamage
+	case slices.ContainsFunc(r.manifest.Files, hasCollections), m.Unfinished != nil && slices.ContainsFunc(m.Unfinished.Changes, hasCollections):
+		return formatWithCollections
+	case slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.Databases }), m.Users != nil && m.Users.Databases:
+		return formatWithDatabases
+	default:
+		return format
+	}
+}
+
+// manifestSum returns the checksum of the manifest in a place, or "" if it has none.
+func manifestSum(ctx context.Context, in Place) (string, error) {
+	text, err := readAll(ctx, in, manifestName, maxManifestBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return checksum(text), err
+}
+
+// replace gives a partition a new file, and deletes the old one.
+func (r *run) replace(ctx context.Context, partition int, f File) error {
+	old := r.manifest.Files[partition]
+	r.manifest.Files[partition] = f
+	if err := r.save(ctx); err != nil {
+		return err
+	}
+	r.remove(ctx, old.Name)
+	return nil
+}
+
+// remove deletes a file that the manifest no longer names. The backup is valid without that.
+func (r *run) remove(ctx context.Context, name string) {
+	err := r.to.remove(ctx, name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		r.Warn(fmt.Sprintf("%s in %s is not part of the backup any more, delete it: %v", name, r.to, err))
+	}
+}

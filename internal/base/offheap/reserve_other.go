@@ -1,8 +1,0 @@
-//go:build !linux && !darwin
-
-package offheap
-
-// reserve falls back to Go's heap.
-func reserve(size int) ([]byte, error) { return make([]byte, size), nil }
-
-func release([]byte) {}

@@ -1,2 +1,0 @@
-// Package docs has only tests. They check the documentation against the repository.
-package docs

@@ -1,0 +1,191 @@
+package clients
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/trace"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+const (
+	// keptRequests is the length of each of the two lists of a node.
+	keptRequests = 128
+	// A request is notable from the threshold divided by notableDivisor. A node keeps it without logging it, because
+	// the operator cannot lower the threshold for an incident that has passed.
+	notableDivisor = 10
+	// A wait is worth details from that time divided by detailDivisor.
+	detailDivisor = 4
+	// logInterval is the least time between two log lines.
+	logInterval = time.Second
+)
+
+// Slow is a notable request that has ended.
+type Slow struct {
+	Sender Identity
+	trace.Subject
+	Took  time.Duration
+	Waits []trace.Wait
+	// Received and Sent are the sizes of the request and its response, in bytes.
+	Received, Sent int
+	Err            error
+}
+
+// slowRequests are the latest notable requests of a node, the oldest first. They are two lists, so that the many
+// below the threshold do not displace the few above it.
+type slowRequests struct {
+	mu           sync.Mutex
+	above, below []api.SlowRequest
+	// loggedAt is the time of the last log line. skipped counts the slow requests since then.
+	loggedAt time.Time
+	skipped  int
+}
+
+// SetThreshold sets the time from which a request is slow. With 0, none is slow or notable.
+func (m *Monitor) SetThreshold(d time.Duration) { m.threshold.Store(int64(d)) }
+
+// Threshold returns the argument of [Monitor.SetThreshold].
+func (m *Monitor) Threshold() time.Duration { return time.Duration(m.threshold.Load()) }
+
+// IsSlow reports whether a request has reached the threshold.
+func (m *Monitor) IsSlow(took time.Duration) bool {
+	threshold := m.Threshold()
+	return threshold > 0 && took >= threshold
+}
+
+// IsNotable reports whether a request should be passed to [Conn.Report].
+func (m *Monitor) IsNotable(took time.Duration) bool { return m.IsSlow(took * notableDivisor) }
+
+// Detail returns the argument of [trace.Request.SetDetail] for a client's request.
+func (m *Monitor) Detail() time.Duration {
+	threshold := m.Threshold()
+	if threshold <= 0 {
+		return trace.Never
+	}
+	return max(threshold/notableDivisor/detailDivisor, 1)
+}
+
+// SlowRequests returns the latest requests that were slow, and those that were only notable. The oldest are first.
+func (m *Monitor) SlowRequests() (slow, belowThreshold []api.SlowRequest) {
+	m.slow.mu.Lock()
+	defer m.slow.mu.Unlock()
+	return slices.Clone(m.slow.above), slices.Clone(m.slow.below)
+}
+
+// Report keeps a notable request of the connection, and logs it if it is slow.
+func (c *Conn) Report(request Slow) {
+	m := c.monitor
+	request.Partition = m.partitionOf(request.Subject)
+	entry := c.describe(request)
+	if !m.IsSlow(request.Took) {
+		m.slow.addBelow(entry)
+		return
+	}
+	if skipped, due := m.slow.addAbove(entry); due {
+		m.log(request, entry, skipped)
+	}
+}
+
+// partitionOf returns the partition of a subject, or -1. A prefix or a pattern does not imply one.
+func (m *Monitor) partitionOf(subject trace.Subject) int {
+	listsKeys := subject.Op == "scan" || subject.Op == "keys"
+	if subject.Partition >= 0 || listsKeys || len(subject.Key) == 0 || m.opts.Partition == nil {
+		return subject.Partition
+	}
+	partition, err := m.opts.Partition(subject.Key)
+	if err != nil {
+		return -1
+	}
+	return partition
+}
+
+// describe returns a request as the API shows it. The result shares no memory with the request.
+func (c *Conn) describe(request Slow) api.SlowRequest {
+	node := c.monitor.opts.Node
+	entry := api.SlowRequest{
+		Time:          time.Now(),
+		Node:          node,
+		Sender:        c.sender(request.Sender),
+		Op:            request.Op,
+		Key:           bytes.Clone(request.Key[:min(len(request.Key), api.MaxSlowKeyBytes)]),
+		Truncated:     len(request.Key) > api.MaxSlowKeyBytes,
+		Database:      request.Database,
+		RequestBytes:  request.Received,
+		ResponseBytes: request.Sent,
+		Seconds:       request.Took.Seconds(),
+		Error:         codeOf(request.Err),
+		Waits:         []api.Wait{},
+	}
+	entry.Name = strings.Clone(entry.Name)
+	if request.Partition >= 0 {
+		entry.Partition = "partition-" + strconv.Itoa(request.Partition)
+	}
+	for _, wait := range request.Waits {
+		cause := wait.On(node)
+		entry.Waits = append(entry.Waits, api.Wait{Cause: cause.Kind.String(), Node: cause.Node, Seconds: wait.Took.Seconds()})
+	}
+	return entry
+}
+
+// codeOf returns only the code of an error, because its message may quote a value.
+func codeOf(err error) api.Code {
+	if err == nil {
+		return ""
+	}
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		return e.Code
+	}
+	return api.CodeBadRequest
+}
+
+func (s *slowRequests) addBelow(entry api.SlowRequest) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.below = appendLatest(s.below, entry)
+}
+
+// addAbove keeps a slow request, and reports whether a log line is due. skipped is the number of those without one.
+func (s *slowRequests) addAbove(entry api.SlowRequest) (skipped int, due bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.above = appendLatest(s.above, entry)
+	if entry.Time.Sub(s.loggedAt) < logInterval {
+		s.skipped++
+		return 0, false
+	}
+	skipped = s.skipped
+	s.skipped = 0
+	s.loggedAt = entry.Time
+	return skipped, true
+}
+
+func appendLatest(list []api.SlowRequest, entry api.SlowRequest) []api.SlowRequest {
+	if len(list) == keptRequests {
+		list = list[1:] // append moves the list when its array is used up
+	}
+	return append(list, entry)
+}
+
+func (m *Monitor) log(request Slow, entry api.SlowRequest, skipped int) {
+	m.opts.Logger.Warn("slow request",
+		"op", entry.Op,
+		"partition", request.Partition,
+		"took", request.Took,
+		"err", request.Err,
+		"waits", api.FormatWaits(entry.Waits),
+		"api", entry.API,
+		"client", entry.Address,
+		"user", entry.User,
+		"name", entry.Name,
+		"db", entry.Database,
+		"key", string(entry.Key),
+		"request_bytes", entry.RequestBytes,
+		"response_bytes", entry.ResponseBytes,
+		"skipped", skipped,
+	)
+}

@@ -1,0 +1,81 @@
+package command
+
+import (
+	"github.com/skshohagmiah/clusterkit/kvstore/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// This file has the commands that work on keys of any type, such as EXISTS, DEL and RENAME.
+
+func exists(tx *Tx, a args) (reply, error) {
+	found := 0
+	for _, key := range a[1:] {
+		if tx.Metadata(key).Found {
+			found++
+		}
+	}
+	return message.Number(found), nil
+}
+
+func typeOf(tx *Tx, a args) (reply, error) {
+	item := tx.Metadata(a[1])
+	if !item.Found {
+		return message.Word("none"), nil
+	}
+	return message.Word(item.Type.String()), nil
+}
+
+func del(tx *Tx, a args) (reply, error) {
+	deleted := 0
+	for _, key := range a[1:] {
+		if tx.Metadata(key).Found {
+			tx.Delete(key)
+			deleted++
+		}
+	}
+	return message.Number(deleted), nil
+}
+
+func (tx *Tx) move(from, to []byte, replace bool) (moved bool, err error) {
+	if !tx.Metadata(from).Found {
+		return false, reject("no such key")
+	}
+	moved = tx.duplicate(from, tx.space, to, replace)
+	if moved {
+		tx.Delete(from)
+	}
+	return moved, nil
+}
+
+func rename(tx *Tx, a args) (reply, error) {
+	_, err := tx.move(a[1], a[2], true)
+	return message.OK, err
+}
+
+func renameNX(tx *Tx, a args) (reply, error) {
+	moved, err := tx.move(a[1], a[2], false)
+	return message.Flag(moved), err
+}
+
+// Sizes is an internal command with which blocking pops find out whether their keys have elements,
+// without taking any. It takes keys. For each, it replies with nil if the key is absent, or else with
+// a list of three: its type as a number, how many elements it has, and its version.
+const Sizes = "key.sizes"
+
+func sizes(tx *Tx, a args) (reply, error) {
+	all := make([]reply, len(a)-1)
+	for i, key := range a[1:] {
+		item := tx.Metadata(key)
+		if item.Type.IsCollection() {
+			item = tx.Get(key)
+		}
+		elements := 0
+		if c, err := collection.Open(item.Type, item.Data, nil); err == nil {
+			elements = c.Len()
+		}
+		if item.Found {
+			all[i] = message.List(message.Number(int(item.Type)), message.Number(elements), message.Value(Version(item.Version)))
+		}
+	}
+	return message.List(all...), nil
+}

@@ -1,5 +1,0 @@
-//go:build !linux
-
-package capacity
-
-func processMemory() (own, resident int64) { return runtimeMemory(), runtimeMemory() }

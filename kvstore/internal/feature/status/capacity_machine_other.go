@@ -1,0 +1,5 @@
+//go:build !linux
+
+package status
+
+func processMemory() (own, resident int64) { return runtimeMemory(), runtimeMemory() }

@@ -1,0 +1,80 @@
+package keyspace
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
+)
+
+func TestMatch(t *testing.T) {
+	for _, tc := range []struct {
+		pattern, key string
+		want         bool
+	}{
+		{"", "k", false}, {"*", "a/b", true}, {"a*b*c", "abcbc", true}, {"a*b", "abc", false},
+		{"?", "é", false}, {"??", "é", true}, {"a[-_]b", "a-b", true}, {"[^a]", "a", false}, {"[^a]", "b", true},
+		{"[z-a]", "m", true}, {"[ab", "b", true}, {"[", "[", false}, {"[^", "x", true}, {"[]a]", "a", false},
+		{"[a-]", "^", true}, {`\*`, "*", true}, {`\*`, "a", false}, {`a\`, `a\`, true}, {`[\]]`, "]", true},
+		// A matcher that backtracks to every star does not finish this one.
+		{strings.Repeat("a*", 200) + "b", strings.Repeat("a", 4000), false},
+	} {
+		if got := Match([]byte(tc.pattern), []byte(tc.key)); got != tc.want {
+			t.Errorf("Match(%.20q, %.20q) = %v", tc.pattern, tc.key, got)
+		}
+	}
+}
+
+// startRedis starts a Redis server that ends with the test.
+func startRedis(t *testing.T) *redis.Client {
+	t.Helper()
+	addr := realserver.StartRedis(t).Addr
+	c := redis.NewClient(&redis.Options{Addr: addr})
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+func TestMatchAnswersLikeRedis(t *testing.T) {
+	c, rng := startRedis(t), rand.New(rand.NewPCG(1, 31))
+	letters := "ab_-^[]\\*?/\x00"
+	if runtime.GOARCH == "amd64" { // on others, the ranges of Redis may compare unsigned bytes
+		letters += "\xc3\xff"
+	}
+	word := func(of string, longest int) string {
+		b := make([]byte, rng.IntN(longest+1))
+		for i := range b {
+			b[i] = of[rng.IntN(len(of))]
+		}
+		return string(b)
+	}
+	var keys []string
+	for range 300 {
+		keys = append(keys, word(letters, 3), word("ab", 6))
+	}
+	slices.Sort(keys)
+	keys = slices.Compact(keys)
+	for _, key := range keys {
+		if err := c.Set(t.Context(), key, "", 0).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 5000 {
+		pattern := []byte(word(letters+"ab***[[]--", 8))
+		want, err := c.Keys(t.Context(), string(pattern)).Result()
+		slices.Sort(want)
+		prefix := []byte(LiteralPrefix(pattern))
+		got := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !Match(pattern, []byte(key)) })
+		if err != nil || !slices.Equal(got, want) {
+			t.Fatalf("%q matches %q, and in Redis %q, %v", pattern, got, want, err)
+		}
+		if slices.ContainsFunc(want, func(key string) bool { return !bytes.HasPrefix([]byte(key), prefix) }) {
+			t.Fatalf("%q has the prefix %q, but matches %q", pattern, prefix, want)
+		}
+	}
+}

@@ -1,0 +1,9 @@
+package route_test
+
+import (
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
+)
+
+func TestMain(m *testing.M) { storetest.Main(m) }
