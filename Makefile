@@ -19,7 +19,7 @@ TEST = $(RUNTIME) $(GO) test -count=1 -vet=off
 SUITE_FLAGS = -p 3 -parallel 3 -shuffle=on -timeout 30m $(ARGS)
 
 # The README's command tests the three layers. The programs, the examples and the tools are the rest.
-LAYERS = ./clusterkit/... ./engine/... ./kvstore/...
+LAYERS = ./clusterkit/... ./db/... ./engine/... ./kvstore/...
 REST = $(filter-out $(shell $(GO) list $(LAYERS)),$(shell $(GO) list ./...))
 
 .PHONY: help

@@ -1,10 +1,39 @@
 package clusterkit
 
-import "github.com/skshohagmiah/clusterkit/clusterkit"
+import (
+	"context"
+	"iter"
 
-// NewDB turns the local databases of all nodes into one sharded, replicated store. Call it on every
-// node before [ClusterKit.Start] or [Run]. Package
-// [github.com/skshohagmiah/clusterkit/clusterkit/boltstorage] has a ready-made storage:
+	impl "github.com/skshohagmiah/clusterkit/db"
+	"github.com/skshohagmiah/clusterkit/db/appdata"
+)
+
+// DB turns the local databases of all nodes into one sharded, replicated store. Its operations work
+// on any node, and are linearizable for each key. Its methods may be called concurrently.
+//
+// An operation retries for up to ten seconds while its partition is unavailable, for example during
+// a failover. Its error matches exactly one of these:
+//
+//   - [ErrRefused]: the key is empty, or the item is too large. Nothing was written.
+//   - [ErrUnavailable]: nothing was written, so a retry is safe.
+//   - [ErrUnknown]: the write may have taken effect, or may still do so. All replicas end up with
+//     the same outcome.
+//
+// When the context ends, the call returns. A write that has begun continues without it.
+type DB struct {
+	ck    *ClusterKit
+	inner *impl.DB
+}
+
+// NewDB lets the library write, read and move the data of the application. It includes
+// [ClusterKit.CopyPartitions], and panics for the same reasons. Call it once, on every node, before
+// [ClusterKit.Start].
+//
+// From then on, write items only through the DB or [ClusterKit.Replicate]. A replica that catches up
+// loses the items that its primary does not have. So a new node whose storage has items fails to join,
+// with [ErrDataDir].
+//
+// Package [github.com/skshohagmiah/clusterkit/clusterkit/boltstorage] has a ready-made storage:
 //
 //	ck, err := clusterkit.NewClusterKit(options)
 //	if err != nil {
@@ -25,68 +54,136 @@ import "github.com/skshohagmiah/clusterkit/clusterkit"
 //		}
 //	})
 //	return clusterkit.Run(ctx, ck)
-func NewDB(ck *ClusterKit, storage Storage) *DB { return clusterkit.NewDB(ck.ClusterKit, storage) }
+func NewDB(ck *ClusterKit, storage Storage) *DB {
+	return &DB{ck: ck, inner: ck.plane().NewDB(storage.internal(), storage.Seal)}
+}
 
-// DB is the result of [NewDB]. Its methods work on any node, and are linearizable for each key:
+// GroupCommit lets the writes of all partitions share a transaction, and thus an fsync. It is optional,
+// and speeds up a database with a single writer, such as bbolt or SQLite.
 //
-//	// Write stores or deletes items on every in-sync replica. It is no transaction.
-//	Write(ctx, items ...Item) error
-//
-//	// Read returns the latest item of a key.
-//	Read(ctx, key string) (item Item, found bool, err error)
-//
-//	// Update is an atomic read-modify-write. It may call change more than once.
-//	Update(ctx, key string, change func(item Item, found bool) (Item, error)) error
-//
-//	// Scan lists a range of keys in order. After an error, the list is incomplete.
-//	Scan(ctx, keys Range) iter.Seq2[Item, error]
-//
-//	// GroupCommit lets all partitions share an fsync. Call it before the start.
-//	GroupCommit(storeAll func(ctx, byPartition map[string][]Item) error)
-//
-//	// Seal sets the function of that name in the Storage. Call it before the start.
-//	Seal(swap func(ctx, next string) (previous string, err error))
-//
-// A call retries for up to ten seconds during a failover. After [ErrRefused] or [ErrUnavailable],
-// nothing was written. After [ErrUnknown], the write may have taken effect. For the details, run
-// "go doc clusterkit/clusterkit.DB.Write". For transactions, TTLs or indexes, embed the store of package kvstore instead.
-type DB = clusterkit.DB
+// storeAll does what Storage.Store does, for the items of each partition ID. A call has up to about
+// 4 MiB, plus one larger item. Calls do not overlap with each other, but they do with Storage.Store,
+// which still stores the copies. GroupCommit panics after [ClusterKit.Start], and if storeAll is nil.
+func (db *DB) GroupCommit(storeAll func(ctx context.Context, byPartition map[string][]Item) error) {
+	if storeAll == nil {
+		panic("clusterkit: GroupCommit: call it with a function, before Start")
+	}
+	db.ck.plane().GroupCommit(func(ctx context.Context, received map[string][]appdata.Item) error {
+		byPartition := make(map[string][]Item, len(received))
+		for partitionID, items := range received {
+			byPartition[partitionID] = publicItems(items)
+		}
+		return storeAll(ctx, byPartition)
+	})
+}
 
-// Item is one entry of a [DB] or a [Storage]:
-//
-//	Key     string   // any bytes, but not empty
-//	Value   []byte   // in a write of a DB, up to 32 MiB together with the key
-//	Deleted bool     // a write with Deleted removes the key
-//	Version Version  // the primary assigns it, so a write ignores it
-type Item = clusterkit.Item
+// Seal sets Storage.Seal after [NewDB]. It panics after [ClusterKit.Start], and if swap is nil.
+func (db *DB) Seal(swap func(ctx context.Context, next string) (previous string, err error)) {
+	if swap == nil {
+		panic("clusterkit: Seal: call it with a function, before Start")
+	}
+	db.ck.plane().Seal(swap)
+}
 
-// Range selects the keys for the method Scan of a [DB]. A key must meet all fields that are set, so
-// the zero value selects all keys:
+// Write stores items, and deletes the keys of those with Deleted. If it returns nil, every in-sync
+// replica has them. Concurrent writes to a partition share one call of Storage.Store on each replica.
 //
-//	Prefix string  // the keys that begin with it
-//	Start  string  // that key and all higher ones
-//	End    string  // the keys below it
-//	After  string  // the keys above it, to continue after the last key of a page
-type Range = clusterkit.Range
+// The primary assigns the versions, so Item.Version is ignored. The key and the value of an item may
+// have 32 MiB together. If a key occurs twice, the later item wins. Several items are no transaction:
+// a reader may see some before others, and after [ErrUnknown] only some may be written.
+func (db *DB) Write(ctx context.Context, items ...Item) error {
+	converted := make([]appdata.Item, len(items))
+	for i, item := range items {
+		converted[i] = item.toWrite()
+	}
+	return db.inner.Write(ctx, converted)
+}
 
-// Storage connects your own database to [NewDB] or [ClusterKit.CopyPartitions]:
-//
-//	// Read yields the items whose keys are above after, in byte order, until yield returns false.
-//	Read func(ctx, partitionID, after string, limit int, yield func(Item) bool) error
-//
-//	// Store durably stores each item, unless its key has a higher version.
-//	Store func(ctx, partitionID string, items []Item) error
-//
-//	// Delete deletes all items of a partition.
-//	Delete func(ctx, partitionID string) error
-//
-//	// Seal is optional. It replaces one durable value, by which a DB recognizes an older database.
-//	Seal func(ctx, next string) (previous string, err error)
-//
-// [clusterkit.Storage] has the rules, and package
-// [github.com/skshohagmiah/clusterkit/clusterkit/storagetest] checks them.
-type Storage = clusterkit.Storage
+// Read returns the latest item of a key from its primary. found is false if the key was never
+// written or is deleted, and the item then has only its Key. The caller may change the value.
+func (db *DB) Read(ctx context.Context, key string) (item Item, found bool, err error) {
+	read, err := db.inner.Read(ctx, key)
+	if err != nil {
+		return Item{}, false, err
+	}
+	item, found = liveItem(read)
+	return item, found, nil
+}
 
-// Version orders the writes of one partition. A [Storage] keeps its two uint64 fields, Epoch and
-// Counter, and compares versions with the method After.
-type Version = clusterkit.Version
+// Update is an atomic read-modify-write. It calls change with the result of [DB.Read], and writes
+// Value and Deleted of the returned item:
+//
+//	err := db.Update(ctx, "visits", func(item clusterkit.Item, found bool) (clusterkit.Item, error) {
+//		item.Value = append(item.Value, '|')
+//		return item, nil
+//	})
+//
+// change runs in the caller's goroutine, and other writes of the key wait for it for up to a second.
+// If the key changes all the same, change is called again, so it must have no side effects. If it
+// returns an error, Update writes nothing and returns that error.
+//
+// A retry after [ErrUnknown] may apply the change twice. If that matters, keep a request ID in the value.
+func (db *DB) Update(ctx context.Context, key string, change func(item Item, found bool) (Item, error)) error {
+	return db.inner.Update(ctx, key, func(read appdata.Item) (appdata.Item, error) {
+		changed, err := change(liveItem(read))
+		return changed.toWrite(), err
+	})
+}
+
+// toWrite leaves out the fields that a write ignores.
+func (i Item) toWrite() appdata.Item {
+	if i.Deleted {
+		return appdata.Item{Key: i.Key, Deleted: true}
+	}
+	return appdata.Item{Key: i.Key, Value: i.Value}
+}
+
+// liveItem hides the difference between a tombstone and a key that was never written.
+func liveItem(read appdata.Item) (item Item, found bool) {
+	if read.Deleted {
+		return Item{Key: read.Key}, false
+	}
+	return publicItem(read), true
+}
+
+// Range selects the keys of [DB.Scan]. A key must meet all fields that are not empty, so the zero
+// Range selects all keys. Keys are compared by their bytes.
+type Range struct {
+	// Prefix selects the keys that begin with it.
+	Prefix string
+	// Start selects that key and all higher ones.
+	Start string
+	// End selects the keys below it.
+	End string
+	// After selects the keys above it. To continue a scan, on any node, set it to the last key that
+	// the scan has returned.
+	After string
+}
+
+// Scan returns the items of a range from all partitions, in the order of their keys:
+//
+//	for item, err := range db.Scan(ctx, clusterkit.Range{Prefix: "orders/ann/"}) {
+//		if err != nil {
+//			return err
+//		}
+//		fmt.Println(item.Key)
+//	}
+//
+// Each key that exists throughout the scan is returned exactly once, also across failovers and
+// migrations. A scan is no snapshot. For each key, it sees what [DB.Read] could have returned at some
+// moment since the loop began. So it may miss concurrent writes, but no failover undoes what it has seen.
+//
+// An error ends the sequence, and means that the list is incomplete. It matches [ErrUnavailable] if
+// a partition has been unavailable for ten seconds, or the context has ended. It matches [ErrRefused]
+// if a field of the range exceeds the size limit of an item.
+//
+// The loop may take any time, stop early, change the values, and call the DB. Each loop over the
+// sequence is a new scan. A scan buffers up to 16 MiB, plus one larger item and one key per partition.
+func (db *DB) Scan(ctx context.Context, keys Range) iter.Seq2[Item, error] {
+	return func(yield func(Item, error) bool) {
+		err := db.inner.Scan(ctx, impl.Range(keys), func(item appdata.Item) bool { return yield(publicItem(item), nil) })
+		if err != nil {
+			yield(Item{}, err)
+		}
+	}
+}

@@ -5,27 +5,61 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"maps"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit"
+	second "github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 )
 
-// Applications that import the module's root must be able to use every error, and
-// the types of events, health and scans.
-func TestEveryErrorIsHere(t *testing.T) {
+// Package control declares some public types. Applications must find their values here.
+func TestEveryEventIsHere(t *testing.T) {
 	here := exported(t, "types.go")
-	maps.Copy(here, exported(t, "db.go"))
-	for _, file := range []string{"errors.go", "events.go", "health.go", "scan.go"} {
-		for name := range exported(t, "clusterkit/"+file) {
-			if !here[name] {
-				t.Errorf("%s of clusterkit/%s is missing in the root package", name, file)
+	for name := range exported(t, "clusterkit/control/events.go") {
+		if !here[name] {
+			t.Errorf("%s is missing in the root package", name)
+		}
+	}
+}
+
+func TestTheSecondImportPathHasEveryName(t *testing.T) {
+	there := exported(t, "clusterkit/clusterkit.go")
+	files, err := filepath.Glob("*.go")
+	if err != nil || len(there) < 50 {
+		t.Fatal(err, there)
+	}
+	for _, file := range files {
+		for name := range exported(t, file) {
+			if !there[name] && !strings.HasSuffix(file, "_test.go") && name != "Wrap" {
+				t.Errorf("%s of %s is missing in clusterkit/clusterkit.go", name, file)
 			}
 		}
 	}
-	if errs := exported(t, "clusterkit/errors.go"); len(errs) < 10 {
-		t.Errorf("found only these errors in clusterkit/errors.go: %v", errs)
+}
+
+func TestThereIsOneTypeClusterKit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var prepared *second.ClusterKit
+		c := clustertest.New(t, clustertest.Config{
+			Nodes:   1,
+			Prepare: clustertest.Root(func(ck *clusterkit.ClusterKit) { prepared = ck.ClusterKit }),
+		})
+		if got := clusterkit.Wrap(c.Node("node-1")); got != prepared {
+			t.Errorf("the test cluster has the node %p, but has prepared %p", got, prepared)
+		}
+	})
+}
+
+func TestGoDocShowsTheMethods(t *testing.T) {
+	for _, method := range []string{"ClusterKit.GetPartition", "ClusterKit.Drain", "DB.Update"} {
+		out, err := exec.CommandContext(t.Context(), "go", "doc", ".", method).CombinedOutput()
+		if _, name, _ := strings.Cut(method, "."); err != nil || !strings.Contains(string(out), ") "+name+"(") {
+			t.Errorf("go doc . %s: %v\n%s", method, err, out)
+		}
 	}
 }
 
@@ -52,6 +86,9 @@ func exported(t *testing.T, path string) map[string]bool {
 		}
 	}
 	for _, decl := range file.Decls {
+		if function, ok := decl.(*ast.FuncDecl); ok && function.Recv == nil {
+			add(function.Name.Name)
+		}
 		group, ok := decl.(*ast.GenDecl)
 		if !ok {
 			continue

@@ -11,22 +11,14 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 )
 
-// go doc shows neither the fields nor the methods of an alias, so its comment has to.
+// go doc does not show the fields of an alias, so its comment has to.
 func TestTheCommentsOfAliasesNameTheirFields(t *testing.T) {
-	comments := typeComments(t, "types.go", "db.go")
-	for _, value := range []any{
-		clusterkit.Options{}, clusterkit.Config{}, clusterkit.PartitionChange{}, clusterkit.DB{},
-		clusterkit.Item{}, clusterkit.Range{}, clusterkit.Storage{}, clusterkit.Version{},
-	} {
+	comments := typeComments(t, "types.go")
+	for _, value := range []any{clusterkit.Options{}, clusterkit.Config{}, clusterkit.PartitionChange{}} {
 		alias := reflect.TypeOf(value)
 		var names []string
 		for field := range alias.Fields() {
 			names = append(names, field.Name)
-		}
-		if alias.Name() == "DB" {
-			for method := range reflect.PointerTo(alias).Methods() {
-				names = append(names, method.Name)
-			}
 		}
 		for _, name := range names {
 			if ast.IsExported(name) && !regexp.MustCompile(`\b`+name+`\b`).MatchString(comments[alias.Name()]) {

@@ -1,215 +1,125 @@
+// Package clusterkit is a second import path for the root package of this module. All its names are
+// aliases, which [github.com/skshohagmiah/clusterkit] documents. The implementation begins in package control.
 package clusterkit
 
 import (
-	"errors"
-	"fmt"
-	"log/slog"
-	"maps"
-	"slices"
-	"sync/atomic"
+	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/controller"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/data"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/handover"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/health"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
-	"github.com/skshohagmiah/clusterkit/clusterkit/state"
-	"github.com/skshohagmiah/clusterkit/internal/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
-	"github.com/skshohagmiah/clusterkit/internal/logqueue"
-	"github.com/skshohagmiah/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit"
 )
 
-// ClusterKit is one node of a cluster. Its methods may be called concurrently.
-type ClusterKit struct {
-	opts settings
-	// returning is true if the data directory already belonged to a cluster when it was
-	// opened.
-	returning bool
-	// node is what all parts share, and life is its Life.
-	node *local.Node
-	life *local.Lifecycle
+// The types of the root package.
+type (
+	Branch             = clusterkit.Branch
+	Changes            = clusterkit.Changes
+	Clock              = clusterkit.Clock
+	ClusterKit         = clusterkit.ClusterKit
+	Config             = clusterkit.Config
+	DB                 = clusterkit.DB
+	Departure          = clusterkit.Departure
+	EligibleReplica    = clusterkit.EligibleReplica
+	Event              = clusterkit.Event
+	EventKind          = clusterkit.EventKind
+	ForkOptions        = clusterkit.ForkOptions
+	Forked             = clusterkit.Forked
+	Health             = clusterkit.Health
+	HealthStatus       = clusterkit.HealthStatus
+	Item               = clusterkit.Item
+	Loss               = clusterkit.Loss
+	Map                = clusterkit.Map
+	Member             = clusterkit.Member
+	Move               = clusterkit.Move
+	Network            = clusterkit.Network
+	Node               = clusterkit.Node
+	NodeLoad           = clusterkit.NodeLoad
+	Options            = clusterkit.Options
+	Partition          = clusterkit.Partition
+	PartitionChange    = clusterkit.PartitionChange
+	Plan               = clusterkit.Plan
+	Range              = clusterkit.Range
+	RecoveredPartition = clusterkit.RecoveredPartition
+	Recovery           = clusterkit.Recovery
+	Relocated          = clusterkit.Relocated
+	Relocation         = clusterkit.Relocation
+	RemovedNode        = clusterkit.RemovedNode
+	Step               = clusterkit.Step
+	StepKind           = clusterkit.StepKind
+	Storage            = clusterkit.Storage
+	TransferRequest    = clusterkit.TransferRequest
+	Version            = clusterkit.Version
+)
 
-	// The connections.
-	dialer    *transport.Dialer
-	ports     *transport.Ports
-	gate      *transport.Gate
-	forwarder *transport.Forwarder
-	// requests has the running requests of the application's routes and endpoints.
-	requests wait.Requests
-	// peers holds the connections of endpoints.
-	peers *peer.Client
-	// certificates is nil unless clients see a certificate of Options.GetCertificate.
-	certificates *certwatch.Watcher
+// The constants of the root package.
+const (
+	DefaultClusterName        = clusterkit.DefaultClusterName
+	DefaultLeaseDuration      = clusterkit.DefaultLeaseDuration
+	DefaultPartitionCount     = clusterkit.DefaultPartitionCount
+	DefaultReReplicationDelay = clusterkit.DefaultReReplicationDelay
+	DefaultReplicationFactor  = clusterkit.DefaultReplicationFactor
+	Degraded                  = clusterkit.Degraded
+	EpochMargin               = clusterkit.EpochMargin
+	HashCRC16Slots            = clusterkit.HashCRC16Slots
+	HashXX64                  = clusterkit.HashXX64
+	HealthChanged             = clusterkit.HealthChanged
+	Healthy                   = clusterkit.Healthy
+	LossLikely                = clusterkit.LossLikely
+	LossNone                  = clusterkit.LossNone
+	LossPossible              = clusterkit.LossPossible
+	LossTotal                 = clusterkit.LossTotal
+	MaxPartitions             = clusterkit.MaxPartitions
+	NodeJoined                = clusterkit.NodeJoined
+	NodeLeft                  = clusterkit.NodeLeft
+	NodeRemoved               = clusterkit.NodeRemoved
+	NodeReturned              = clusterkit.NodeReturned
+	RebalanceFinished         = clusterkit.RebalanceFinished
+	RebalanceStarted          = clusterkit.RebalanceStarted
+	StepCopy                  = clusterkit.StepCopy
+	StepHandOver              = clusterkit.StepHandOver
+	StepRelease               = clusterkit.StepRelease
+	Unavailable               = clusterkit.Unavailable
+)
 
-	// The control plane.
-	proposer   *proposal.Proposer
-	controller *controller.Controller
-	membership *membership.Membership
-	health     *health.Health
-	handover   *handover.Handover
-	companion  *companion.Keeper
-	monitorHolder
+// The errors of the root package.
+var (
+	ErrDataDir       = clusterkit.ErrDataDir
+	ErrDraining      = clusterkit.ErrDraining
+	ErrJoinRefused   = clusterkit.ErrJoinRefused
+	ErrLastReplica   = clusterkit.ErrLastReplica
+	ErrLeft          = clusterkit.ErrLeft
+	ErrNoCluster     = clusterkit.ErrNoCluster
+	ErrNoLeader      = clusterkit.ErrNoLeader
+	ErrNoNode        = clusterkit.ErrNoNode
+	ErrNoPartition   = clusterkit.ErrNoPartition
+	ErrNotPrimary    = clusterkit.ErrNotPrimary
+	ErrNotReady      = clusterkit.ErrNotReady
+	ErrOptions       = clusterkit.ErrOptions
+	ErrRefused       = clusterkit.ErrRefused
+	ErrSecondCluster = clusterkit.ErrSecondCluster
+	ErrStale         = clusterkit.ErrStale
+	ErrStopped       = clusterkit.ErrStopped
+	ErrUnavailable   = clusterkit.ErrUnavailable
+	ErrUnknown       = clusterkit.ErrUnknown
+)
 
-	// The application's functions and data.
-	hooks *hooks.Runner
-	fence hooks.Fence
-	// jobs runs the functions of WhilePrimary, and terms the primaries of a DB. A job ends first, so it can
-	// still write.
-	jobs, terms *handover.Tasks
-	events      *eventFeeds
-	data        *data.Data
+// The functions of the root package.
+var (
+	Fork          = clusterkit.Fork
+	ForkWith      = clusterkit.ForkWith
+	IsNodePath    = clusterkit.IsNodePath
+	NewClusterKit = clusterkit.NewClusterKit
+	NewDB         = clusterkit.NewDB
+	NodePaths     = clusterkit.NodePaths
+	PlanRecovery  = clusterkit.PlanRecovery
+	Recover       = clusterkit.Recover
+	Run           = clusterkit.Run
+	RunCompanion  = clusterkit.RunCompanion
+	Slot          = clusterkit.Slot
+)
 
-	// What operators see. logs holds the lines until Options.Logger has written them.
-	api     *httpapi.API
-	metrics *metrics.Metrics
-	logs    *logqueue.Queue
-	// warningSource is the argument of HandleWarnings.
-	warningSource  atomic.Pointer[func() []string]
-	settingsHolder //nolint:unused // diagnostic.SettingsOf calls its unexported method
+// Endpoint is [clusterkit.Endpoint].
+type Endpoint[Request, Response any] = clusterkit.Endpoint[Request, Response]
+
+// NewEndpoint is [clusterkit.NewEndpoint].
+func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler func(context.Context, Request) (Response, error)) *Endpoint[Request, Response] {
+	return clusterkit.NewEndpoint(ck, name, handler)
 }
-
-// settingsHolder is the name under which a node embeds its [diagnostic.Settings].
-type settingsHolder = diagnostic.Holder //nolint:unused // see the field
-
-// monitorHolder is the name under which a node embeds its [degraded.Monitor].
-type monitorHolder = degraded.Holder
-
-// NewClusterKit validates the options and locks the data directory. It does not start
-// or listen yet; [ClusterKit.Start] does. The errors match [ErrOptions], [ErrDataDir]
-// or [ErrNoCluster], and [ErrJoinRefused] if the data is from before release 0.6.0 and another
-// node still runs an older release. Always stop the returned ClusterKit, even if it was never started.
-func NewClusterKit(o Options) (*ClusterKit, error) {
-	opts, err := o.resolve()
-	if err != nil {
-		return nil, err
-	}
-	if !opts.Bootstrap && len(opts.joinAddrs) == 0 && !datadir.Exists(opts.DataDir) {
-		return nil, errNoCluster(opts.DataDir)
-	}
-	if err := datadir.CheckNotReplicated(opts.DataDir); err != nil {
-		return nil, err
-	}
-	dir, err := datadir.Open(opts.DataDir, opts.NodeID)
-	if err != nil {
-		return nil, err
-	}
-	ck, err := build(opts, dir)
-	if err != nil {
-		return nil, errors.Join(err, dir.Close())
-	}
-	ck.hooks.Cursor, err = hooks.OpenCursor(opts.DataDir, ck.node.StoreID, ck.node.Log)
-	if err = errors.Join(err, opts.checkPurpose(dir.Identity())); err == nil {
-		err = ck.membership.CheckUpgrade()
-	}
-	if err == nil {
-		err = ck.metrics.Register()
-	}
-	if err != nil {
-		ck.logs.Close()
-		return nil, errors.Join(err, dir.Close())
-	}
-	return ck, nil
-}
-
-func errNoCluster(dir string) error {
-	return fmt.Errorf("%w: DataDir %q has no data: set Bootstrap on the first node of a new cluster, or JoinAddr to the HTTP address of a node of the cluster", ErrNoCluster, dir)
-}
-
-// Returning reports whether the data directory already belonged to a cluster before
-// [ClusterKit.Start]. In that case the other nodes rely on the application's data on
-// this node, so an application that keeps them in the same place must find them there.
-func (ck *ClusterKit) Returning() bool { return ck.returning }
-
-// CheckDataDir returns an error that matches [ErrDataDir] if this program does not know the
-// format of a data directory. It writes nothing, and accepts a missing directory.
-// [NewClusterKit] begins with the same check. Call it if you write into the directory earlier.
-func CheckDataDir(path string) error {
-	if err := datadir.CheckNotReplicated(path); err != nil {
-		return err
-	}
-	_, err := datadir.Read(path)
-	return err
-}
-
-// Converted reports whether the cluster began with release 0.0.1, whose data directories
-// [ClusterKit.Start] converts. A node that joins knows this before it has a map.
-func (ck *ClusterKit) Converted() bool { return ck.node.Dir.Converted() }
-
-// Check is like [Options.Validate], and also compares the options with the data directory. It
-// writes and locks nothing, so the node may be running. It does not read the Raft log or ask
-// other nodes. The errors match [ErrOptions], [ErrDataDir] or [ErrNoCluster].
-func (o Options) Check() error {
-	s, err := o.resolve()
-	if err != nil {
-		return err
-	}
-	if err := datadir.CheckNotReplicated(s.DataDir); err != nil {
-		return err
-	}
-	id, err := datadir.Inspect(s.DataDir, s.NodeID)
-	if err != nil {
-		return err
-	}
-	if _, err := hooks.OpenCursor(s.DataDir, id.Store, s.Logger); err != nil {
-		return err
-	}
-	return s.checkPurpose(id)
-}
-
-// checkPurpose checks that the node has a cluster to return to, to create or to join,
-// and that the options match it.
-func (s *settings) checkPurpose(id datadir.Identity) error {
-	if err := offline.CheckFinished(s.DataDir, id); err != nil {
-		return err
-	}
-	if id.ClusterUUID == "" && !s.Bootstrap && len(s.joinAddrs) == 0 {
-		return errNoCluster(s.DataDir)
-	}
-	if id.Founder {
-		caller, err := datadir.CalledBy(s.DataDir)
-		if err != nil {
-			return err
-		}
-		if caller != "" {
-			return datadir.SecondCluster(s.DataDir, s.NodeID, caller)
-		}
-	}
-	if id.Config != nil {
-		if reason := state.ConfigContradiction(s.wanted, *id.Config); reason != "" {
-			return fmt.Errorf("%w %s", ErrOptions, reason)
-		}
-	}
-	return nil
-}
-
-// Options returns a copy of the options of this node, with the hosts of its addresses and
-// other defaults filled in. Config is the one that the caller gave; [ClusterKit.Map] has that
-// of the cluster. A storage engine uses the options to check that it can work on this node.
-func (ck *ClusterKit) Options() Options {
-	o := ck.opts.Options
-	o.Services = maps.Clone(o.Services)
-	o.TrustedOrigins = slices.Clone(o.TrustedOrigins)
-	if o.Config != nil {
-		o.Config = new(*o.Config)
-	}
-	return o
-}
-
-// Logger returns [Options.Logger] behind the log queue of this node, so its calls do not wait
-// for the output. Use it in hooks, and wherever a stalled log must not hold up the application.
-func (ck *ClusterKit) Logger() *slog.Logger { return ck.logs.Logger(ck.opts.Logger) }
-
-// Started reports whether the node was started or stopped. Hooks can no longer be added then.
-func (ck *ClusterKit) Started() bool { return ck.life.IsStarted() || ck.life.IsStopping() }

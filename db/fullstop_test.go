@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // idleTime is long enough for a primary to settle its replicas, and for a ledger to reach the disk.

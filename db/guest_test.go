@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // Each job continues from the position that the last one has saved after the end of its context.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // powerOffDuringWrite leaves a different part of a write on each replica. No process remembers it.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // scenario injects faults into a healthy cluster. When it returns, all nodes are running and connected.

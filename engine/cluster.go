@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/engine/internal/diskspace"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
@@ -30,7 +30,7 @@ type Cluster interface {
 	Err() error
 
 	proposer
-	degraded.Node
+	Monitor() *degraded.Monitor
 	diskspace.Cluster
 }
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/engine/internal/slowdisk"
 	"github.com/skshohagmiah/clusterkit/engine/partition"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // This file ends the wait of forwarded writes whose primaries have been replaced.

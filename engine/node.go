@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
@@ -157,7 +157,7 @@ func Open(opts Options) (*Node, error) {
 	self := opts.Cluster.Self()
 	n := &Node{
 		cluster:  opts.Cluster,
-		degraded: degraded.MonitorOf(opts.Cluster),
+		degraded: opts.Cluster.Monitor(),
 		log:      opts.Logger,
 		self:     replication.Peer{Node: self.ID, Store: self.Store},
 		dir:      opts.Dir,

@@ -7,7 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
@@ -17,9 +18,9 @@ const proposalTimeout = 2 * time.Second
 
 // proposer is the part of [clusterkit.ClusterKit] that decides about proposals.
 type proposer interface {
-	ProposeInSync(ctx context.Context, c clusterkit.InSyncChange) error
+	ProposeInSync(ctx context.Context, c control.InSyncChange) error
 	Transfer(ctx context.Context, t clusterkit.TransferRequest) error
-	RebuildReplica(ctx context.Context, req clusterkit.RebuildReplicaRequest) error
+	RebuildReplica(ctx context.Context, req control.RebuildReplicaRequest) error
 }
 
 // proposalQueue sends the requests of replicas to the control plane, which combines concurrent ones. A partition
@@ -60,7 +61,7 @@ func newProposalQueue(cluster proposer, self string, log *slog.Logger) *proposal
 
 // InSync proposes a new in-sync set.
 func (p *proposalQueue) InSync(part uint32, c partition.InSyncChange) {
-	change := clusterkit.InSyncChange{Partition: int(part), Epoch: c.Epoch, Version: c.Version}
+	change := control.InSyncChange{Partition: int(part), Epoch: c.Epoch, Version: c.Version}
 	for _, m := range c.InSync {
 		change.InSync = append(change.InSync, clusterkit.Member(m))
 	}
@@ -88,7 +89,7 @@ func (p *proposalQueue) Transfer(part uint32, t partition.Transfer) {
 }
 
 // RebuildReplica proposes to replace a copy.
-func (p *proposalQueue) RebuildReplica(req clusterkit.RebuildReplicaRequest) {
+func (p *proposalQueue) RebuildReplica(req control.RebuildReplicaRequest) {
 	p.add(request{
 		partition: uint32(req.Partition),
 		argument:  req,

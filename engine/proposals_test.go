@@ -7,7 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
@@ -23,11 +24,11 @@ func (l *heldLeader) hold() error {
 	return nil
 }
 
-func (l *heldLeader) ProposeInSync(context.Context, clusterkit.InSyncChange) error { return l.hold() }
+func (l *heldLeader) ProposeInSync(context.Context, control.InSyncChange) error { return l.hold() }
 
 func (l *heldLeader) Transfer(context.Context, clusterkit.TransferRequest) error { return l.hold() }
 
-func (l *heldLeader) RebuildReplica(context.Context, clusterkit.RebuildReplicaRequest) error {
+func (l *heldLeader) RebuildReplica(context.Context, control.RebuildReplicaRequest) error {
 	return l.hold()
 }
 

@@ -6,7 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/engine/repair"
 )
@@ -144,7 +145,7 @@ func (n *Node) repairCopy(m *clusterkit.Map, p *clusterkit.Partition, cause erro
 		n.handOverPartition(id, partition.Member(others[0]))
 		return
 	}
-	n.proposals.RebuildReplica(clusterkit.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: self})
+	n.proposals.RebuildReplica(control.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: self})
 }
 
 // belongsTo reports whether the local data belong to the assignment self. Data without a log are

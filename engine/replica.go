@@ -10,7 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
@@ -310,7 +311,7 @@ func (r *Replica) reportLost() {
 		}
 		r.node.log.Log(r.node.ctx, level, "the disk lacks acknowledged writes; they are copied from the other replicas", "partition", r.id, "log_ends_at", r.sm.Last().LSN)
 	}
-	r.node.proposals.RebuildReplica(clusterkit.RebuildReplicaRequest{Partition: int(r.id), Epoch: view.Epoch, Member: clusterkit.Member(self)})
+	r.node.proposals.RebuildReplica(control.RebuildReplicaRequest{Partition: int(r.id), Epoch: view.Epoch, Member: clusterkit.Member(self)})
 }
 
 // markCorrupt marks the stored copy as damaged, so that it is replaced. The copy

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 )
@@ -47,7 +48,7 @@ func TestDefaultsMakeAFirstNodeOnLoopback(t *testing.T) {
 
 func TestApplicationCannotTakeAPathOfTheStore(t *testing.T) {
 	var described struct{ Paths map[string]json.RawMessage }
-	must(t, json.Unmarshal(clusterkit.OpenAPI(), &described))
+	must(t, json.Unmarshal(control.OpenAPI(), &described))
 	patterns := []string{"GET /{$}", "PUT /v1/kv/{key}", "/console/", "/internal/", "/metrics"}
 	for path := range described.Paths {
 		patterns = append(patterns, path)
@@ -70,7 +71,7 @@ func TestNodeWithoutMapDoesNotGuess(t *testing.T) {
 	})
 	must(t, err)
 	defer func() { must(t, ck.Stop()) }()
-	if err := (&Node{ck: ck}).checkUnversioned(); !errors.Is(err, api.ErrUnavailable) {
+	if err := (&Node{ck: control.Of(ck)}).checkUnversioned(); !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("got %v, want an error after which clients retry", err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/console/webpage"
 	"github.com/skshohagmiah/clusterkit/engine"
@@ -125,7 +125,7 @@ func (n *Node) router() http.Handler {
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(binaryconn.Path, n.binary)
-	server.RegisterOpenAPI(r, clusterkit.OpenAPI())
+	server.RegisterOpenAPI(r, control.OpenAPI())
 	server.RegisterUnknown(r)
 	page := webpage.ForStore()
 	r.Path("/").Methods(http.MethodGet, http.MethodHead).Handler(page)

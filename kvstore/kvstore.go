@@ -32,7 +32,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/engine"
@@ -133,7 +134,7 @@ const (
 
 // Node is one node of the store, with its servers for HTTP and Redis clients.
 type Node struct {
-	ck       *clusterkit.ClusterKit
+	ck       *control.Plane
 	log      *slog.Logger
 	core     *core.Core
 	features *features
@@ -206,16 +207,17 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *re
 	if err != nil {
 		return nil, err
 	}
-	store, err := openCore(ctx, ck, o)
+	plane := control.Of(ck)
+	store, err := openCore(ctx, plane, o)
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{
-		ck:          ck,
+		ck:          plane,
 		log:         o.Logger,
 		core:        store,
 		features:    new(features),
-		users:       access.New(ck, ck.Authority),
+		users:       access.New(plane, plane.Authority),
 		anonymous:   o.Anonymous,
 		assumeText:  o.AssumeText,
 		hostNames:   &hostNames,
@@ -228,7 +230,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options, metrics *re
 		return nil, errors.Join(err, store.Close())
 	}
 	ck.HandlePartitionChange(store.Engine.Migrate)
-	ck.HandleWarnings(func() []string {
+	plane.HandleWarnings(func() []string {
 		return slices.Concat(ck.Warnings(), store.Engine.SlowWarnings())
 	})
 	n.recordOptions(o)
@@ -253,7 +255,7 @@ func (o Options) checkMemoryBudget() error {
 const descriptorsPerValueFile = 16
 
 // openCore claims the directory of the store, converts data of release 0.0.1, and recovers the data.
-func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.Core, error) {
+func openCore(ctx context.Context, ck *control.Plane, o Options) (*core.Core, error) {
 	dir, err := claimDir(o.DataDir, ck.Returning())
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/server"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -26,7 +26,7 @@ type document struct {
 func TestDescription(t *testing.T) {
 	routes := declaredRoutes(t).Routes()
 	r := rest.NewRouter()
-	server.RegisterOpenAPI(r, clusterkit.OpenAPI())
+	server.RegisterOpenAPI(r, control.OpenAPI())
 
 	w := httptest.NewRecorder()
 	r.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))

@@ -3,7 +3,6 @@ package kvstore
 import (
 	"cmp"
 
-	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/memory"
 )
 
@@ -13,10 +12,10 @@ const settingsComponent = "kvstore"
 // recordOptions makes the options part of the node's settings in a debug bundle.
 func (n *Node) recordOptions(o Options) {
 	o.MemoryBudget = cmp.Or(o.MemoryBudget, int64(memory.ReadLimits().SharedBudget()))
-	diagnostic.SettingsOf(n.ck).SetFields(settingsComponent, o)
+	n.ck.Settings().SetFields(settingsComponent, o)
 }
 
 // recordOption is like [Node.recordOptions], for one option that has changed.
 func (n *Node) recordOption(field string, value any) {
-	diagnostic.SettingsOf(n.ck).Set(settingsComponent, field, value)
+	n.ck.Settings().Set(settingsComponent, field, value)
 }

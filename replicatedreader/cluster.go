@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // cluster is the directories of the stopped nodes.

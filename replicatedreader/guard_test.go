@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -34,7 +35,7 @@ func TestNoOtherProgramStartsOnTheOldDirectories(t *testing.T) {
 		"NewClusterKit": libraryErr,
 		"kvstore.New":   storeErr,
 		"Options.Check": options.Check(),
-		"CheckDataDir":  clusterkit.CheckDataDir(options.DataDir),
+		"CheckDataDir":  control.CheckDataDir(options.DataDir),
 	} {
 		if !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), "docs/library/replicated.md") {
 			t.Errorf("%s returns %v", name, err)

@@ -171,6 +171,6 @@ func startDB(t *testing.T) (db *clusterkit.DB) {
 		stores = append(stores, store)
 		db = clusterkit.NewDB(ck, store.Storage())
 	}
-	clustertest.New(t, clustertest.Config{Prepare: clustertest.Root(prepare)}).WaitHealthy()
+	clustertest.New(t, clustertest.Config{Prepare: prepare}).WaitHealthy()
 	return db
 }

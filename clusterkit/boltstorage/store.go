@@ -24,7 +24,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // Tombstones says what a [Store] does with a deleted key. It has no default, because the right

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/bbolt"
 	"pgregory.net/rapid"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // keysAtSegmentEnds draws keys that share long prefixes, and differ around the end of a segment.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // Application is one run of a program that creates its ClusterKit itself: see [Config.Open].

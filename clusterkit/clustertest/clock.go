@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // Clock is the clock that one node uses to measure leases. It follows Go's own clock

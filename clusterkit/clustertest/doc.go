@@ -15,16 +15,6 @@
 // [Config.Prepare] adds hooks to each node, and [Config.Open] runs a whole application on it.
 // Package [github.com/skshohagmiah/clusterkit/kvstore/kvtest] does that for the key-value store.
 //
-// # The root package
-//
-// The package github.com/skshohagmiah/clusterkit has its own ClusterKit type. If the
-// application imports it, convert with [Root] and its function Wrap:
-//
-//	c := clustertest.New(t, clustertest.Config{
-//		Prepare: clustertest.Root(func(ck *clusterkit.ClusterKit) { ... }),
-//	})
-//	ck := clusterkit.Wrap(c.Node("node-1"))
-//
 // # Time
 //
 // Inside a bubble of [testing/synctest], as above, time is virtual: it jumps forward

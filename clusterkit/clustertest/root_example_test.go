@@ -29,15 +29,15 @@ func testJobFailsOver(t *testing.T) {
 		var j job
 		c := clustertest.New(t, clustertest.Config{
 			Cluster: clusterkit.Config{PartitionCount: 1},
-			Prepare: clustertest.Root(j.attach),
+			Prepare: j.attach,
 		})
 		c.WaitHealthy()
 		killed := c.WaitPrimary("job")
 		c.Kill(killed)
-		if j.runsOn(clusterkit.Wrap(c.Node(killed))) {
+		if j.runsOn(c.Node(killed)) {
 			t.Error("the job runs on a node that is down")
 		}
-		next := clusterkit.Wrap(c.Node(c.WaitPrimary("job")))
+		next := c.Node(c.WaitPrimary("job"))
 		c.Eventually("the job to move", func() bool { return j.runsOn(next) })
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
-// InSyncChange is clusterkit.InSyncChange.
+// InSyncChange is control.InSyncChange.
 type InSyncChange struct {
 	Partition int               `json:"partition"`
 	Epoch     uint64            `json:"epoch"`

@@ -50,7 +50,7 @@ func (c Transfer) change(e *edit, _ uint64) Result {
 	return Result{}
 }
 
-// RebuildReplicaRequest is clusterkit.RebuildReplicaRequest.
+// RebuildReplicaRequest is control.RebuildReplicaRequest.
 type RebuildReplicaRequest struct {
 	Partition int             `json:"partition"`
 	Epoch     uint64          `json:"epoch"`

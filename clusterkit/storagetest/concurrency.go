@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // This file checks calls that overlap, or whose context has ended.

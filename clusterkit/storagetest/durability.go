@@ -3,7 +3,7 @@ package storagetest
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 func checkDurability(ctx context.Context, s *subject) error {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // memory is a correct storage, until a test replaces one of its decisions or wraps its functions.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // This file checks that partitions are independent, and their deletion.

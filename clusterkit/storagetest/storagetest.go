@@ -20,7 +20,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // Options describe how the application uses its storage. The zero value suits a storage that keeps

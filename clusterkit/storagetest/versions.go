@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // This file checks which of two items of a key stays.

@@ -18,8 +18,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/admin"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -239,7 +240,7 @@ func TestBundleOfALibraryApplication(t *testing.T) {
 			},
 			Prepare: func(ck *clusterkit.ClusterKit) {
 				ck.HandleFunc("/", func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the application got %s", r.URL) })
-				ck.HandleWarnings(func() []string { return []string{"the hook keeps failing: duplicate row planted"} })
+				control.Of(ck).HandleWarnings(func() []string { return []string{"the hook keeps failing: duplicate row planted"} })
 			},
 		})
 		must(t, "set metadata", c.Node("node-1").SetMetadata(t.Context(), "planted", "planted"))

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 func TestHealthcheckAsksWhereTheNodeListens(t *testing.T) {

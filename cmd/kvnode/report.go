@@ -3,13 +3,13 @@ package main
 import (
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 )
 
 // reportTo makes the settings in force part of the node's debug bundle, now and after each reload.
 func (r *reloader) reportTo(ck *clusterkit.ClusterKit) {
-	r.reported = diagnostic.SettingsOf(ck)
+	r.reported = control.Of(ck).Settings()
 	r.report()
 }
 

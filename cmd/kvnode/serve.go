@@ -12,7 +12,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/machine"

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 

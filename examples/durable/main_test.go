@@ -50,7 +50,7 @@ func newCluster(t *testing.T, partitions int) *cluster {
 	})
 	c.Cluster = clustertest.New(t, clustertest.Config{
 		Cluster: clusterkit.Config{PartitionCount: partitions},
-		Prepare: clustertest.Root(prepare),
+		Prepare: prepare,
 	})
 	c.WaitHealthy()
 	return c

@@ -30,7 +30,7 @@ func TestWordsOutliveAllProcesses(t *testing.T) {
 		c := clustertest.New(t, clustertest.Config{
 			Cluster: clusterkit.Config{PartitionCount: 4},
 			Options: func(o *clusterkit.Options) { o.VolatileStore = true },
-			Prepare: clustertest.Root(serveWords),
+			Prepare: serveWords,
 		})
 		c.WaitHealthy()
 		for word := range count {

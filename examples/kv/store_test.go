@@ -23,7 +23,7 @@ func newCluster(t *testing.T) *clustertest.Cluster {
 	c := clustertest.New(t, clustertest.Config{
 		Cluster: clusterkit.Config{PartitionCount: 4},
 		Options: func(o *clusterkit.Options) { o.VolatileStore = true },
-		Prepare: clustertest.Root(serveStore),
+		Prepare: serveStore,
 	})
 	c.WaitHealthy()
 	return c

@@ -69,13 +69,3 @@ func (s *Settings) All() map[string]map[string]string {
 	}
 	return all
 }
-
-// Holder is embedded in a node. It gives this module access to the node's settings, without a public method.
-type Holder struct{ recorded Settings }
-
-func (h *Holder) recordedSettings() *Settings { return &h.recorded }
-
-// SettingsOf returns the settings of a node that embeds a [Holder].
-func SettingsOf(node interface{ recordedSettings() *Settings }) *Settings {
-	return node.recordedSettings()
-}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"

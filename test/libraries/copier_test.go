@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit"
-	core "github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
@@ -144,7 +143,7 @@ func TestADBWorksOnRealStorages(t *testing.T) {
 
 	for round, ck := range nodes {
 		await.True(t, "the handover", func() bool {
-			_, err := ck.Relocate(t.Context(), 0, core.Relocation{Primary: ck.GetMyNodeID()})
+			_, err := ck.Relocate(t.Context(), 0, clusterkit.Relocation{Primary: ck.GetMyNodeID()})
 			return err == nil && ck.Map().Partitions[0].Primary == ck.GetMyNodeID()
 		})
 		for _, key := range []string{"a", "az", "b", "größe", "À"} {

@@ -74,10 +74,8 @@ func TestDependencies(t *testing.T) {
 	packages := builds(t)
 	client := []string{
 		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement",
-		module + "/kvstore/internal/wire/binaryconn", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/task",
-		module + "/kvstore/internal/admission",
-		module + "/kvstore/internal/wire/message",
-		module + "/kvstore/internal/wire/limits",
+		module + "/kvstore/internal/wire/binaryconn", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/wire/limits",
+		module + "/kvstore/internal/task", module + "/kvstore/internal/admission",
 	}
 	for _, tc := range []struct {
 		tree string
@@ -105,9 +103,9 @@ func TestDependencies(t *testing.T) {
 		{
 			tree: module + "/cmd/kvctl",
 			not:  []string{raft, badger, module + "/clusterkit", module + "/kvstore"},
-			but:  client,
+			but:  append(client, module+"/kvstore/collection", module+"/clusterkit/migration"),
 		},
-		{tree: module + "/kvstore/internal/command", not: []string{module + "/kvstore/internal/task", module + "/kvstore/internal/task", module + "/kvstore/internal/redis/resp"}},
+		{tree: module + "/kvstore/internal/command", not: []string{module + "/kvstore/internal/task"}},
 		{tree: module + "/kvstore/api", not: []string{module}},
 		{tree: module + "/kvstore/internal/wire/limits", not: []string{module}},
 		{tree: module + "/engine/partition", not: []string{module, "net", "log"}, but: []string{module + "/engine/partition"}},

@@ -2,96 +2,70 @@ package repository_test
 
 import (
 	"cmp"
+	"go/parser"
+	"go/token"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
 const (
-	store   = "kvstore/internal/"
-	library = "clusterkit/internal/"
+	store = "kvstore/internal/"
+	redis = store + "redis"
 )
 
 // layer is a folder, and the folders of this module that its code may import. Every layer may also
-// import internal/base. Tests may import anything.
+// import the helpers in internal. Tests may import anything.
 type layer struct {
 	folder    string
 	mayImport []string
 }
 
-// The folders that all layers of the store above the disk may use.
-var belowStore = []string{"kvstore/api", "clusterkit", "kvstore/collection", "engine", "clusterkit/degraded", "clusterkit/migration", "clusterkit/peer"}
+// sharedByLayers are the packages of the library that the DB, the engine and the store build on.
+var sharedByLayers = []string{"clusterkit/topology", "clusterkit/peer", "clusterkit/degraded", "clusterkit/migration"}
 
-// The folders that all layers of the library may use.
-var belowLibrary = []string{
-	"clusterkit/topology", library + "fault", library + "jsonlimit", library + "placement", library + "wait",
-	"clusterkit/degraded", "clusterkit/migration", "clusterkit/peer",
+// storeOrder has the folders of the store. Each may import those after it.
+var storeOrder = []string{
+	"redis", "server", "feature", "core", "access", "route", "replica", "execute", "txn", "command",
+	"storage", "clients", "admission", "task",
 }
-
-// toolFolders are those that the load tester and the system tests may use for their shared code.
-var toolFolders = []string{
-	"internal/measure", "internal/faults", "test/localcluster", "internal/cli", "clusterkit", "kvstore/api", "kvstore/client",
-}
-
-// core has the packages of the core. Each may import those after it.
-var core = []string{"access", "batch", "route", "replica", "clean", "expiry", "primary", "txn", "execute", "command"}
 
 // layers returns the direction of all imports. The longest folder that has a package decides.
 func layers() []layer {
-	inStore := func(folders ...string) []string {
-		for i := range folders {
-			folders[i] = store + folders[i]
-		}
-		return slices.Concat(folders, belowStore)
-	}
-	inLibrary := func(folders ...string) []string {
-		for i := range folders {
-			folders[i] = library + folders[i]
-		}
-		return slices.Concat(folders, belowLibrary)
-	}
+	library := slices.Concat(sharedByLayers, []string{".", "clusterkit/control"})
 	all := []layer{
-		{"internal/base", nil},
-		{"kvstore/collection", nil},
+		{"internal", nil},
+		{"clusterkit", []string{"clusterkit", "db"}},
+		{"clusterkit/topology", []string{"clusterkit/internal/placement"}},
+		{"clusterkit/peer", []string{"clusterkit/peer", "clusterkit/topology"}},
 		{"clusterkit/degraded", []string{"clusterkit/topology"}},
 		{"clusterkit/migration", nil},
-		{"clusterkit/peer", []string{"clusterkit/peer", "clusterkit/topology"}},
-		{"clusterkit", []string{"clusterkit", "clusterkit/degraded", "clusterkit/migration", "clusterkit/peer"}},
-		{library + "control", inLibrary("control")},
-		{library + "hooks", inLibrary("hooks", "control")},
-		{library + "data", inLibrary("data", "hooks", "control")},
-		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
-		{"engine", []string{"engine", "clusterkit/degraded", "clusterkit/migration", "clusterkit/peer", "clusterkit"}},
-		{"console/webpage", nil},
-		{"console", []string{"console/webpage"}},
-		{"kvstore/client/clusterview", []string{"kvstore/api"}},
-		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
-		{"replicatedreader", []string{"engine", "clusterkit"}},
-
-		{"internal/measure", toolFolders},
-		{"test/measure/model", nil},
-		{"internal/faults", toolFolders},
-		{"test/localcluster", toolFolders},
+		{"clusterkit/state", []string{"clusterkit/topology", "clusterkit/internal/placement"}},
+		{"clusterkit/boltstorage", []string{"."}},
+		{"clusterkit/storagetest", []string{"."}},
+		{"clusterkit/clustertest", []string{".", "clusterkit", "test/kit"}},
+		{"db", append([]string{"db", "clusterkit/state"}, sharedByLayers...)},
+		{"engine", append([]string{"engine"}, library...)},
+		{"console", []string{"console"}},
+		{"replicatedreader", []string{"engine", ".", "clusterkit"}},
 
 		{"kvstore/api", nil},
-		{store + "wire", []string{store + "wire", "kvstore/api", "kvstore/collection", "engine/partition", "internal/httpkit"}},
-		{store + "disk", []string{store + "disk", store + "wire/effect", "engine/partition", "engine/wal", "engine"}},
-		{store + "core", inStore("core", "disk", "wire")},
-		{store + "feature", inStore("feature", "core", "disk", "wire")},
-		{store + "serve", []string{store + "serve", store + "feature", store + "core", store + "wire", "kvstore/api", "clusterkit"}},
-		{store + "sim", []string{store + "sim", store + "core", store + "wire", "kvstore/api", "engine/partition", "test/measure/model", "test/kit/schedule"}},
-		{store + "storetest", append(inStore("serve", "feature", "core", "disk", "wire"), "internal/testkit")},
-		{store + "testworld", []string{"kvstore", "clusterkit", "internal/testkit"}},
-		{store + "scenarios", nil},
-		{store + "transcripts", nil},
-		{store + "conformance", nil},
+		{"kvstore/collection", nil},
+		{store + "wire", []string{store + "wire", store + "admission", store + "clients", store + "task", "kvstore/api", "kvstore/collection", "engine/partition"}},
+		{store + "storage", []string{store + "storage", store + "wire/effect", "engine/partition", "engine/wal"}},
+		{store + "test", []string{".", "clusterkit", "engine", "kvstore", "test/kit", "test/measure/model"}},
+
+		{"test", []string{"test", ".", "clusterkit", "kvstore"}},
+		{"test/measure/model", nil},
 	}
-	for i, name := range core {
-		allowed := []string{"disk", "wire", "core/" + name}
-		for _, lower := range core[i+1:] {
-			allowed = append(allowed, "core/"+lower)
+	for i, name := range storeOrder {
+		allowed := slices.Concat(library, []string{"engine", "kvstore/api", "kvstore/collection", store + "wire"})
+		for _, lower := range storeOrder[i:] {
+			allowed = append(allowed, store+lower)
 		}
-		all = append(all, layer{store + "core/" + name, inStore(allowed...)})
+		all = append(all, layer{store + name, allowed})
 	}
 	return all
 }
@@ -122,17 +96,17 @@ func TestLayers(t *testing.T) {
 	used := map[string]bool{}
 	for folder, p := range ownPackages(t) {
 		l, ok := layerOf(folder)
-		if !ok && below(folder, "internal", "kvstore/internal") && !below(folder, "internal/testkit") {
+		if !ok && below(folder, "kvstore/internal") {
 			t.Errorf("%s is in no layer: move it into one of the folders that ARCHITECTURE.md lists", folder)
 		}
-		if l.folder == store+"core" && folder != l.folder {
-			t.Errorf("%s has no place in the order of the core", folder)
-		}
 		used[l.folder] = true
+		if !ok || folder == "clusterkit" { // the second import path of the root package
+			continue
+		}
 		for _, path := range imported(p.Imports, module) {
 			other := cmp.Or(strings.TrimPrefix(path[len(module):], "/"), ".")
-			if ok && !below(other, "internal/base") && !below(other, l.mayImport...) {
-				t.Errorf("%s imports %s, but may only import internal/base and %v", folder, other, l.mayImport)
+			if !below(other, "internal") && !below(other, l.mayImport...) {
+				t.Errorf("%s imports %s, but may only import internal and %v", folder, other, l.mayImport)
 			}
 		}
 	}
@@ -143,12 +117,57 @@ func TestLayers(t *testing.T) {
 	}
 }
 
+// A reader of the plain store can skip the Redis folder. One file connects the two.
+func TestThePlainStoreDoesNotImportRedis(t *testing.T) {
+	for folder, p := range ownPackages(t) {
+		if folder == "kvstore" || below(folder, redis, store+"test") {
+			continue
+		}
+		if found := imported(p.Imports, module+"/"+redis); len(found) > 0 {
+			t.Errorf("%s imports %v", folder, found)
+		}
+	}
+
+	files, err := filepath.Glob("kvstore/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var importers []string
+	for _, file := range files {
+		syntax, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, spec := range syntax.Imports {
+			if strings.Contains(spec.Path.Value, redis) && !strings.HasSuffix(file, "_test.go") {
+				importers = append(importers, file)
+			}
+		}
+	}
+	if importers = slices.Compact(importers); !slices.Equal(importers, []string{"kvstore/redis.go"}) {
+		t.Errorf("%v import the Redis folder, want only kvstore/redis.go", importers)
+	}
+}
+
+func TestPackagesAreFewAndHaveTheirOwnNames(t *testing.T) {
+	const maxPackages = 200
+	packages := ownPackages(t)
+	if count := len(packages) + 1; count > maxPackages { // with the root package
+		t.Errorf("there are %d packages, want at most %d: merge those that are one subject", count, maxPackages)
+	}
+	named := map[string]string{}
+	for folder := range packages {
+		if other, ok := named[path.Base(folder)]; ok {
+			t.Errorf("%s and %s have the same name", folder, other)
+		}
+		named[path.Base(folder)] = folder
+	}
+}
+
 func TestProgramsContainNoTestTools(t *testing.T) {
 	packages := builds(t)
 	for _, product := range []string{"", "/cmd/kvnode", "/cmd/kvctl", "/kvstore/objects", "/replicatedreader", "/console"} {
-		tools := imported(packages[module+product].Deps,
-			module+"/internal/testkit", module+"/"+store+"sim", module+"/"+store+"storetest",
-			module+"/internal/measure", module+"/internal/faults", module+"/test/localcluster", module+"/test")
+		tools := imported(packages[module+product].Deps, module+"/test", module+"/"+store+"test", module+"/clusterkit/internal/test")
 		if len(tools) > 0 {
 			t.Errorf("%s depends on %v", module+product, tools)
 		}

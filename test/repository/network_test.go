@@ -28,7 +28,7 @@ func TestNodesUseOneNetwork(t *testing.T) {
 	// These are clients of a node or tools of its tests, and not parts of it.
 	exempt := []string{"kvstore/client", "cmd/kvnode/healthcheck.go", "kvstore/internal/test/storetest", "kvstore/internal/test/testworld"}
 
-	for _, use := range usesOf(t, sockets, append(applications, "clusterkit", "clusterkit/peer", "cmd/kvnode"), exempt) {
+	for _, use := range usesOf(t, sockets, append(applications, "clusterkit", "db", "cmd/kvnode"), exempt) {
 		t.Errorf("%s: use the Network of clusterkit.Options", use)
 	}
 	for _, use := range usesOf(t, calls, append(applications, "cmd/kvnode"), exempt) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )

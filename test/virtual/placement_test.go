@@ -3,7 +3,7 @@ package virtual
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 func TestARenumberedReplicaIsNotTakenForADiscardedOne(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -116,7 +117,7 @@ func (e *episode) checkHealth() error {
 // returns one while a node is on probation.
 func (e *episode) checkLinks() error {
 	for _, id := range e.members {
-		for _, warning := range e.cluster.Node(id).ClusterWarnings() {
+		for _, warning := range control.Of(e.cluster.Node(id)).ClusterWarnings() {
 			if strings.Contains(warning, "the network is cut") {
 				return fmt.Errorf("%s warns: %s", id, warning)
 			}

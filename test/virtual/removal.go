@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // removal is [clusterkit.ClusterKit.Remove] or [clusterkit.ClusterKit.Decommission].

@@ -157,7 +157,7 @@ func TestLibraryInARequestIsAwaited(t *testing.T) {
 			defer server.Close()
 			defer close(end)
 			app := NewApplication()
-			app.modules["github.com/skshohagmiah/clusterkit/clusterkit"] = false
+			app.modules["github.com/skshohagmiah/clusterkit"] = false
 			w := watchIn(t, app, func() {
 				go func() {
 					if resp, err := server.Client().Get(server.URL); err == nil {

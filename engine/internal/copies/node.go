@@ -3,7 +3,7 @@ package copies
 import (
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 

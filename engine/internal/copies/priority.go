@@ -1,6 +1,6 @@
 package copies
 
-import "github.com/skshohagmiah/clusterkit/clusterkit"
+import "github.com/skshohagmiah/clusterkit"
 
 // hasPriority reports whether writes to a partition wait for the copy to a node. Only as many learners
 // as MinInSync needs have priority, the oldest first. For example, one of three replicas is left, and

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 

@@ -3,7 +3,7 @@ package route
 import (
 	"cmp"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"

@@ -3,7 +3,7 @@ package route
 import (
 	"cmp"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )

@@ -4,14 +4,13 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // CheckCluster rejects requests whose [api.HeaderCluster] names another cluster. It must come before
 // the check of tokens, because the client's user may exist only in the cluster that it expects.
-func CheckCluster(ck *clusterkit.ClusterKit, next http.Handler) http.Handler {
+func CheckCluster(ck route.Cluster, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		values, isNamed := r.Header[api.HeaderCluster]
 		expected := strings.Join(values, ", ")

@@ -15,8 +15,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/apitest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
@@ -83,7 +84,7 @@ func replicate(ctx context.Context, ck *clusterkit.ClusterKit) {
 			switch {
 			case len(p.InSync) < len(p.Members):
 				_ = sleep.For(ctx, copyTime)
-				_ = ck.ProposeInSync(ctx, clusterkit.InSyncChange{Partition: p.Index, Epoch: p.Epoch, Version: p.Version, InSync: p.Members})
+				_ = control.Of(ck).ProposeInSync(ctx, control.InSyncChange{Partition: p.Index, Epoch: p.Epoch, Version: p.Version, InSync: p.Members})
 			case p.Desired[0] != p.Primary && ready && p.IsInSync(wanted) && m.Present(wanted):
 				_ = ck.Transfer(ctx, clusterkit.TransferRequest{Partition: p.Index, Epoch: p.Epoch, From: p.Primary, To: p.Desired[0]})
 			}

@@ -11,8 +11,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
 )
@@ -206,20 +207,20 @@ func TestProposalsReachTheLeaderFromAnyNode(t *testing.T) {
 		ck := c.Node(p.Primary)
 		ctx := t.Context()
 		others := statetest.Without(p.InSync, statetest.Member(t, &p, p.Primary))
-		shrunk := clusterkit.InSyncChange{Partition: 0, Epoch: p.Epoch, Version: p.Version, InSync: statetest.Without(p.InSync, others[0])}
-		if err := ck.ProposeInSync(ctx, shrunk); err != nil {
+		shrunk := control.InSyncChange{Partition: 0, Epoch: p.Epoch, Version: p.Version, InSync: statetest.Without(p.InSync, others[0])}
+		if err := control.Of(ck).ProposeInSync(ctx, shrunk); err != nil {
 			t.Fatalf("shrink: %v", err)
 		}
-		if err := ck.ProposeInSync(ctx, shrunk); !errors.Is(err, clusterkit.ErrStale) {
+		if err := control.Of(ck).ProposeInSync(ctx, shrunk); !errors.Is(err, clusterkit.ErrStale) {
 			t.Fatalf("the same again: %v", err)
 		}
 		c.Eventually("shrunk set", func() bool { return len(ck.Map().Partitions[0].InSync) == 2 })
 		now := ck.Map().Partitions[0]
-		grown := clusterkit.InSyncChange{Partition: 0, Epoch: now.Epoch, Version: now.Version, InSync: p.InSync}
-		if err := c.Node(others[0].Node).ProposeInSync(ctx, grown); !errors.Is(err, clusterkit.ErrStale) {
+		grown := control.InSyncChange{Partition: 0, Epoch: now.Epoch, Version: now.Version, InSync: p.InSync}
+		if err := control.Of(c.Node(others[0].Node)).ProposeInSync(ctx, grown); !errors.Is(err, clusterkit.ErrStale) {
 			t.Fatalf("addition by another than the primary: %v", err)
 		}
-		if err := ck.ProposeInSync(ctx, grown); err != nil {
+		if err := control.Of(ck).ProposeInSync(ctx, grown); err != nil {
 			t.Fatalf("grow: %v", err)
 		}
 		req := clusterkit.TransferRequest{Partition: 0, Epoch: p.Epoch, From: p.Primary, To: others[0].Node}

@@ -8,7 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/controller"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/health"
@@ -32,7 +33,7 @@ type internals struct {
 
 // part returns the private field of a node that points to a T.
 func part[T any](ck *clusterkit.ClusterKit) *T {
-	for _, field := range reflect.ValueOf(ck).Elem().Fields() {
+	for _, field := range reflect.ValueOf(control.Of(ck)).Elem().Fields() {
 		if field.Type() == reflect.TypeFor[*T]() {
 			return (*T)(field.UnsafePointer())
 		}

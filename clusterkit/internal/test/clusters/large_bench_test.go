@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 var benchNodes = flag.Int("nodes", 0, "the only size of TestManyNodes")

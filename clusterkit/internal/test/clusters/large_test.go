@@ -12,8 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -244,7 +245,7 @@ func TestOneBadLinkInALargeCluster(t *testing.T) {
 		c.Cut(a, b)
 		c.awaitOneOut(6*time.Second, a, b)
 		for _, ck := range c.Nodes() {
-			if warnings := strings.Join(ck.ClusterWarnings(), "\n"); !strings.Contains(warnings, "the network is cut") {
+			if warnings := strings.Join(control.Of(ck).ClusterWarnings(), "\n"); !strings.Contains(warnings, "the network is cut") {
 				t.Errorf("the warnings of %s are %q", ck.GetMyNodeID(), warnings)
 			}
 		}

@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
@@ -45,7 +46,7 @@ func TestOneEndOfACutLinkCountsAsDown(t *testing.T) {
 		b := otherThan(c, leader, a)
 		c.Cut(a, b)
 		awaitOut(t, c, func(id string) bool { return id != leader })
-		warnings := c.Node(leader).ClusterWarnings()
+		warnings := control.Of(c.Node(leader)).ClusterWarnings()
 		if len(warnings) != 1 || !strings.Contains(warnings[0], a) || !strings.Contains(warnings[0], b) {
 			t.Errorf("the warnings are %q", warnings)
 		}

@@ -10,8 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
@@ -87,7 +88,7 @@ func TestFourNodesSurviveTheLossOfTheirLargestZone(t *testing.T) {
 	config.Zones = []string{"a", "a", "b", "c"}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 		first := c.Node("node-1")
-		if warnings := first.ClusterWarnings(); len(warnings) == 0 || !strings.Contains(warnings[0], "add a node in a third zone") {
+		if warnings := control.Of(first).ClusterWarnings(); len(warnings) == 0 || !strings.Contains(warnings[0], "add a node in a third zone") {
 			t.Errorf("with two zones, the warnings are %q", warnings)
 		}
 		c.Add("node-4")
@@ -95,7 +96,7 @@ func TestFourNodesSurviveTheLossOfTheirLargestZone(t *testing.T) {
 		if voters := votersSeenBy(t, c, "node-1"); len(voters) != 3 {
 			t.Errorf("the voters are %v", voters)
 		}
-		if warnings := strings.Join(first.ClusterWarnings(), "\n"); strings.Contains(warnings, "would cause quorum loss") {
+		if warnings := strings.Join(control.Of(first).ClusterWarnings(), "\n"); strings.Contains(warnings, "would cause quorum loss") {
 			t.Errorf("with three zones, the warnings are %q", warnings)
 		}
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )

@@ -1,7 +1,7 @@
 package resp
 
 import (
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 

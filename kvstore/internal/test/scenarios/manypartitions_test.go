@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 

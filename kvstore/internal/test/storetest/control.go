@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
@@ -163,15 +164,15 @@ func (c *Control) Elect(t testing.TB, id string) {
 // Handle connects one node to the control plane. It implements [core.Cluster].
 type Handle struct {
 	*Control
-	degraded.Holder // no node becomes degraded, because nothing advances the monitor
-	id              string
-	Session         atomic.Uint64                  // the incarnation of the process
-	LeaseExpired    atomic.Bool                    // the lease has expired
-	ReadsLeased     atomic.Bool                    // the node has a read lease
-	HasRun          bool                           // the node has been in the cluster before its start
-	Frozen          atomic.Pointer[clusterkit.Map] // if set, the node sees no later map
-	Past            []*clusterkit.Map              // shown before the current one
-	hooks           hooks
+	monitor      *degraded.Monitor // no node becomes degraded, because nothing advances the monitor
+	id           string
+	Session      atomic.Uint64                  // the incarnation of the process
+	LeaseExpired atomic.Bool                    // the lease has expired
+	ReadsLeased  atomic.Bool                    // the node has a read lease
+	HasRun       bool                           // the node has been in the cluster before its start
+	Frozen       atomic.Pointer[clusterkit.Map] // if set, the node sees no later map
+	Past         []*clusterkit.Map              // shown before the current one
+	hooks        hooks
 	// killed is set from the end of a process until the next start.
 	killed atomic.Bool
 }
@@ -186,7 +187,7 @@ func (h *Handle) change(f func(*clusterkit.Map) error) error {
 
 // Handle returns a new connection for a node.
 func (c *Control) Handle(id string) *Handle {
-	return &Handle{Control: c, Holder: degraded.Hold(degraded.NewMonitor(id)), id: id}
+	return &Handle{Control: c, monitor: degraded.NewMonitor(id), id: id}
 }
 
 // Map returns the map that the node knows.
@@ -272,7 +273,7 @@ func (*Handle) Err() error { return nil }
 func (*Handle) ReportDiskUsage(context.Context, topology.DiskUsage) error { return nil }
 
 // ProposeInSync changes an in-sync set by compare-and-set.
-func (h *Handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {
+func (h *Handle) ProposeInSync(_ context.Context, change control.InSyncChange) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[change.Partition]
 		if p.Epoch != change.Epoch || p.Version != change.Version || h.KeepInSync.Load() && len(change.InSync) < len(p.InSync) {
@@ -321,7 +322,7 @@ func (h *Handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error
 }
 
 // RebuildReplica assigns a copy again, if another one is in sync.
-func (h *Handle) RebuildReplica(_ context.Context, req clusterkit.RebuildReplicaRequest) error {
+func (h *Handle) RebuildReplica(_ context.Context, req control.RebuildReplicaRequest) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[req.Partition]
 		others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool { return c == req.Member || !m.Present(c) })
@@ -359,3 +360,6 @@ func (h *Handle) DeleteMetadata(_ context.Context, key string) error {
 		return nil
 	})
 }
+
+// Monitor returns the monitor of the node.
+func (h *Handle) Monitor() *degraded.Monitor { return h.monitor }

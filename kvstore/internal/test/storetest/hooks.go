@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 )
 
 // hooks calls the partition hook of one process, like the control plane. There

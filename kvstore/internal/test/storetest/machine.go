@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/machine"
 )
 

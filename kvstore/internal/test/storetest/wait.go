@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
