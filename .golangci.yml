@@ -76,16 +76,16 @@ linters:
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # It is called by main, and decides what the process does.
-      - path: ^clusterkit/internal/control/companion/process\.go$
+      - path: ^clusterkit/internal/companion/process\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These test binaries also run as helper programs.
-      - path: ^clusterkit/(clustertest/seedprocess|internal/control/companion/companion)_test\.go$
+      - path: ^clusterkit/(clustertest/seedprocess|internal/companion/companion)_test\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/control/(raftnode/(log|votegate)|lease/session)|internal/scenarios/(rereplication|hooktraps|whileprimary|forward)|clustertest/(clock|cluster|seed))|engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|internal/(measure/load/(run|open)|faults/wire/wire))_test\.go$
+      - path: ^(kvstore/internal/(feature/status/history|test/scenarios/lockclock|redis/resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session|test/clusters/(rereplication|hooktraps|whileprimary|forward))|clustertest/(clock|cluster|seed))|engine/(batch|inflight|internal/copies/snapshot_leases)|test/(measure/workload/(run|open)|faults/cable/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails
@@ -110,7 +110,7 @@ linters:
         linters: [unparam]
         text: always receives
       # Redis servers before version 7 support only CLUSTER SLOTS.
-      - path: ^internal/measure/target/respcluster\.go$
+      - path: ^test/measure/target/respcluster\.go$
         linters: [staticcheck]
         text: ClusterSlots is deprecated
       # The retrier ends each attempt by operation.receive, which closes the

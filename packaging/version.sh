@@ -17,7 +17,7 @@ cd "$(dirname "$0")/.."
 
 version=${VERSION:-}
 if [ -z "$version" ]; then
-	next=$(sed -n 's/^const Next = "\(.*\)"$/\1/p' internal/diagnostic/version.go)
+	next=$(sed -n 's/^const NextVersion = "\(.*\)"$/\1/p' internal/diagnostic/version.go)
 	committed=$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d%H%M%S)
 	commit=$(git rev-parse --short=12 HEAD)
 	version=$(git describe --tags --match 'v*' 2>/dev/null || echo "$next-dev.$committed.g$commit")

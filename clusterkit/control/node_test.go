@@ -15,7 +15,7 @@ import (
 )
 
 // The tests inside this package cannot import clustertest. They are about single nodes, or about
-// nodes that have no cluster yet. Tests of whole clusters are in internal/scenarios.
+// nodes that have no cluster yet. Tests of whole clusters are in internal/test/clusters.
 
 // optionsOn returns the options of a node on a new host of a network in memory. node-1 creates
 // the cluster, and the others join it. To restart a node, use its options again.

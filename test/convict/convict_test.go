@@ -57,8 +57,8 @@ func redisQueues(act redisAct) func(*testing.T) trial {
 
 const tableHead = "# Wrong stores, and what finds them\n\n" +
 	"Written by `make planted SUITE=processes`. Each row is a store of real processes under load and faults, round after round, until a check fails. " +
-	"Redis has its default persistence and replication. [rules.go](../../internal/testkit/mutation/rules.go) has the rules that are broken in kvnode. " +
-	"The [simulator](../../kvstore/internal/sim/PLANTED.md) and the [virtual campaigns](../virtual/CONVICTED.md) find all other planted bugs.\n\n" +
+	"Redis has its default persistence and replication. [rules.go](../kit/mutation/rules.go) has the rules that are broken in kvnode. " +
+	"The [simulator](../../kvstore/internal/test/sim/PLANTED.md) and the [virtual campaigns](../virtual/CONVICTED.md) find all other planted bugs.\n\n" +
 	"| what is wrong | faults | found | in round |\n|---|---|---|---|\n"
 
 func TestConvict(t *testing.T) {

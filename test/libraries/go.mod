@@ -54,4 +54,4 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
-replace github.com/skshohagmiah/clusterkit => ../../..
+replace github.com/skshohagmiah/clusterkit => ../..

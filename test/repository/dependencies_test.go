@@ -157,7 +157,7 @@ func TestLibraryAloneHasNoConsoleAndNoStore(t *testing.T) {
 
 func TestTheStoragePackagesLinkNothingThatTheLibraryDoesNot(t *testing.T) {
 	packages := builds(t)
-	library := packages[module].Deps
+	library := append(packages[module].Deps, module)
 	for _, path := range []string{module + "/clusterkit/boltstorage", module + "/clusterkit/storagetest"} {
 		if len(packages[path].Deps) == 0 {
 			t.Errorf("package %s not found", path)

@@ -29,7 +29,7 @@ var protocolRules = []string{"no-wait-for-intents", "unknown-as-not-executed", "
 
 const tableHead = `# Faults that the campaigns find
 
-Written by ` + "`make planted SUITE=virtual`" + `. Each row is a build with one fault, which runs the seeds from 1 on until a campaign fails. That seed then runs again several times. [ordinary.go](../../internal/testkit/mutation/ordinary.go) and [rules.go](../../internal/testkit/mutation/rules.go) have the edits.
+Written by ` + "`make planted SUITE=virtual`" + `. Each row is a build with one fault, which runs the seeds from 1 on until a campaign fails. That seed then runs again several times. [ordinary.go](../kit/mutation/ordinary.go) and [rules.go](../kit/mutation/rules.go) have the edits.
 
 | fault | first seed that fails | last event before the finding | found | fails again |
 |---|---|---|---|---|

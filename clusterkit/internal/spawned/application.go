@@ -143,10 +143,15 @@ var module = strings.TrimSuffix(reflect.TypeFor[stack]().PkgPath(), "clusterkit/
 // isClusterKit reports whether a function is one of this library. If its module comes from a
 // directory, it counts as a part of the application, but its goroutines still make no hook's copy.
 func isClusterKit(f runtime.Frame) bool {
-	inModule, ok := strings.CutPrefix(packageOf(f.Function), module)
-	top, _, _ := strings.Cut(inModule, "/")
-	return ok && slices.Contains([]string{"clusterkit", "internal", "kvstore"}, top) && !strings.HasSuffix(f.File, "_test.go")
+	folder, ok := strings.CutPrefix(packageOf(f.Function)+"/", module)
+	if !ok || strings.HasSuffix(f.File, "_test.go") {
+		return false
+	}
+	return folder == "" || slices.ContainsFunc(libraryFolders, func(top string) bool { return strings.HasPrefix(folder, top) })
 }
+
+// libraryFolders are those that an application can link, besides the root package.
+var libraryFolders = []string{"clusterkit/", "db/", "engine/", "kvstore/", "internal/", "test/kit/"}
 
 // firstFrame returns the index of the outermost function of the application, or -1.
 func (a *Application) firstFrame(s stack) int {

@@ -36,7 +36,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-evict-below-min", Broken: "an eviction ignores MinInSync",
-		Edits: []Edit{{replicationDir + "evict.go", "!replica.CanSpareOne(m, p)", "false"}},
+		Edits: []Edit{{replicationDir + "evict.go", "!follower.CanSpareOne(m, p)", "false"}},
 	},
 	{
 		Name: "db-ack-below-min", Broken: "a write succeeds although a needed replica has stopped during it",
@@ -116,7 +116,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-handover-in-flight", Broken: "a handover does not wait for the batch in flight",
-		Edits: []Edit{{"clusterkit/managed.go", "\tck.terms.End(ctx, partition, epoch)\n", ""}},
+		Edits: []Edit{{"clusterkit/control/managed.go", "\tck.terms.End(ctx, partition, epoch)\n", ""}},
 	},
 	{
 		Name: "db-keep-leftovers", Broken: "a partition that restarts empty keeps a part of its items",
@@ -272,7 +272,7 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "db-stay-eligible", Broken: "a replica that misses a write stays eligible",
-		Edits: []Edit{{replicationDir + "eligible.go", "r.req.Op == replica.OpStore || cleansKeys &&", "!r.opened && cleansKeys &&"}},
+		Edits: []Edit{{replicationDir + "eligible.go", "r.req.Op == follower.OpStore || cleansKeys &&", "!r.opened && cleansKeys &&"}},
 	},
 	{
 		Name: "db-reveal-unsettled", Broken: "a new primary reveals a write that an eligible replica lacks",
@@ -304,6 +304,6 @@ var dbRules = []Rule{
 	},
 	{
 		Name: "silent-loss", Broken: "a partition restarts empty without a report",
-		Edits: []Edit{{"clusterkit/build.go", "\t\tck.data.Losses.Observe(prev, next)\n", ""}},
+		Edits: []Edit{{"clusterkit/control/build.go", "\t\tck.data.Losses.Observe(prev, next)\n", ""}},
 	},
 }

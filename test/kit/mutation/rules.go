@@ -43,7 +43,7 @@ const hasID = "hasID := false\nfor r := range b.Requests { hasID = hasID || r.ID
 
 // onceEvaluated changes the execution x of each batch b before the primary answers.
 func onceEvaluated(change string) Edit {
-	const evaluate = "committed command.Source, dst []message.Reply) "
+	const evaluate = "committed Source, dst []message.Reply) "
 	return Edit{execution, evaluate + "(Execution, error) {", evaluate + "(x Execution, err error) {\n\tdefer func() { " + change + " }()"}
 }
 
@@ -205,7 +205,7 @@ var partitionRules = []Rule{
 	{
 		Name: "pending-forgotten", Broken: "an evaluation does not see the writes that wait for their commit",
 		Edits: []Edit{
-			{primaryAttempt, "type Attempt struct {", "type Attempt struct {\n\tforgotten *execute.Pending"},
+			{primaryAttempt, "type Attempt struct {", "type Attempt struct {\n\tforgotten *command.Pending"},
 			{primaryAppend, "a.Partition.pending.Appended(", "a.forgotten = &new(Partition).pending\n\ta.forgotten.Appended("},
 			{primaryStep, "&a.Partition.pending", "a.forgotten"},
 		},

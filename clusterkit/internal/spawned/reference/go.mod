@@ -7,4 +7,4 @@ require (
 	golang.org/x/exp v0.0.0-20260218203240-3dfff04db8fa
 )
 
-replace github.com/skshohagmiah/clusterkit => ../../../../..
+replace github.com/skshohagmiah/clusterkit => ../../../..

@@ -70,7 +70,7 @@ func TestHookThatOpensADatabaseCompletes(t *testing.T) {
 }
 
 func TestCopyThatWaitsNamesTheGoroutineAndTheFix(t *testing.T) {
-	const goroutine = "github.com/skshohagmiah/clusterkit/clusterkit/internal/scenarios_test.collectGarbage"
+	const goroutine = "github.com/skshohagmiah/clusterkit/clusterkit/internal/test/clusters_test.collectGarbage"
 	var end chan struct{}
 	hook := func(*testing.T, *clusterkit.ClusterKit) { go collectGarbage(end) }
 	withHookOnSecondNode(t, hook, func(t *testing.T, c *clustertest.Cluster, metrics *prometheus.Registry) {

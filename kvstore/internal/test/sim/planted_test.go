@@ -40,8 +40,8 @@ func TestPlanted(t *testing.T) {
 	}
 	text := "# Broken rules, and what finds them\n\n" +
 		"Written by `make planted`. Each row breaks one rule, and runs the schedules of the seeds 1, 2, 3, ... until a check fails. " +
-		"[rules.go](../../../internal/testkit/mutation/rules.go), [transactions.go](../../../internal/testkit/mutation/transactions.go), " +
-		"[large.go](../../../internal/testkit/mutation/large.go) and [reads.go](../../../internal/testkit/mutation/reads.go) have the rules, [world.go](world.go) the checks.\n\n" +
+		"[rules.go](../../../../test/kit/mutation/rules.go), [transactions.go](../../../../test/kit/mutation/transactions.go), " +
+		"[large.go](../../../../test/kit/mutation/large.go) and [reads.go](../../../../test/kit/mutation/reads.go) have the rules, [world.go](world.go) the checks.\n\n" +
 		"The simulator runs the real packages `partition`, `primary`, `execute`, `clean` and `txn`, with a control plane, leases, storage, scans and clients of its own. " +
 		"An edit of the simulator shows that the checks notice such a fault. It does not show that the real code keeps the rule. " +
 		"An edit of `engine` takes effect only in [real clusters](../../../test/convict/CONVICTED.md).\n\n" +
@@ -87,7 +87,7 @@ func convict(t *testing.T, r mutation.Rule) string {
 	found := failure.FindSubmatch(out)
 	switch {
 	case r.Harmless && err == nil:
-		return fmt.Sprintf("| %s | %s | nothing: argued to be harmless in [DESIGN.md](../../../internal/engine/DESIGN.md) | %d |\n", r.Broken, edited(r), n)
+		return fmt.Sprintf("| %s | %s | nothing: argued to be harmless in [DESIGN.md](../../../../engine/DESIGN.md) | %d |\n", r.Broken, edited(r), n)
 	case r.Harmless:
 		t.Errorf("argued to be harmless, but:\n%s", out)
 	case err == nil:
