@@ -27,7 +27,7 @@ import (
 // of a database are not. That also holds inside pprof.Do. The goroutines that the rest of the
 // program starts meanwhile are not awaited. If the node cannot tell them apart, it calls the hook
 // again with Go's execution trace. If that fails too, the copy stays incomplete until it is
-// acknowledged: see docs/reference/library.md.
+// acknowledged: see docs/library/hooks.md.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines

@@ -15,9 +15,11 @@ const metricsPage = "docs/reference/metrics.md"
 const metricsIntroduction = `<!-- Generated from the Prometheus registry: go test ./test/manual -run TestMetricsReference -update -->
 # Metrics
 
-Every node serves these Prometheus metrics at ~GET /metrics~. [Monitoring](monitoring.md) shows how to scrape and query them, and [Alerts](../operate/alerts.md) covers the supplied alert rules.
+Every node serves these Prometheus metrics at ~GET /metrics~. [Monitoring](../operate/monitoring.md) shows how to scrape and query them, and [Alerts](../operate/alerts.md) covers the supplied alert rules.
 
-The ~clusterkit_~ metrics come from the library, and the ~kvstore_~ metrics from the store. ~kvnode~ also exports the standard ~go_~ and ~process_~ metrics. A metric with labels may have no series until its first event.
+The ~clusterkit_~ metrics come from the library, and the ~kvstore_~ metrics from the store. ~kvnode~ also exports the standard ~go_~ and ~process_~ metrics.
+
+Names that end in ~_total~ are counters, those that end in ~_duration_seconds~ are histograms, and all others are gauges. Labels are in parentheses. A metric with labels may have no series until its first event.
 `
 
 // metricSections assigns each metric to the first section that has a prefix of its name.
@@ -44,19 +46,27 @@ func sectionOf(name string) string {
 	return ""
 }
 
-func TestMetricsReference(t *testing.T) {
-	rows := map[string]string{}
-	for _, m := range storeMetrics(t) {
-		rows[sectionOf(m.name)] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", m.name, m.kind, strings.Join(m.labels, "; "), m.help)
+// entryOf returns the list item of a metric. It omits the type, which follows from the name: see [kindOf].
+func entryOf(m metric) string {
+	if len(m.labels) == 0 {
+		return fmt.Sprintf("- `%s`: %s\n", m.name, m.help)
 	}
-	if rows[""] != "" {
-		t.Fatalf("add these metrics to metricSections:\n%s", rows[""])
+	return fmt.Sprintf("- `%s` (%s): %s\n", m.name, strings.Join(m.labels, "; "), m.help)
+}
+
+func TestMetricsReference(t *testing.T) {
+	entries := map[string]string{}
+	for _, m := range storeMetrics(t) {
+		entries[sectionOf(m.name)] += entryOf(m)
+	}
+	if entries[""] != "" {
+		t.Fatalf("add these metrics to metricSections:\n%s", entries[""])
 	}
 
 	var page strings.Builder
 	page.WriteString(strings.ReplaceAll(metricsIntroduction, "~", "`"))
 	for _, section := range metricSections {
-		fmt.Fprintf(&page, "\n## %s\n\n| Metric | Type | Labels | Description |\n|---|---|---|---|\n%s", section.title, rows[section.title])
+		fmt.Fprintf(&page, "\n## %s\n\n%s", section.title, entries[section.title])
 	}
 
 	if *update {

@@ -108,7 +108,7 @@ func (s *BackupSeries) check(dir string) []check.Finding {
 	return banks.Findings(dir)
 }
 
-// ReadBackup returns the banks in a backup. It reads the files as docs/reference/backups.md describes them,
+// ReadBackup returns the banks in a backup. It reads the files as docs/operate/backup.md describes them,
 // without the code of kvctl.
 func ReadBackup(dir string) (check.Banks, error) {
 	text, err := os.ReadFile(filepath.Join(dir, "manifest.json"))
