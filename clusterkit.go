@@ -75,7 +75,7 @@ func (ck *ClusterKit) plane() *control.Plane { return control.Of(ck) }
 // or [ErrNoCluster], and [ErrJoinRefused] if the data is from before release 0.6.0 and another
 // node still runs an older release. Always stop the returned ClusterKit, even if it was never started.
 func NewClusterKit(o Options) (*ClusterKit, error) {
-	plane, err := control.New(o)
+	plane, err := control.New(control.Options(o))
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (ck *ClusterKit) Returning() bool { return ck.plane().Returning() }
 // Options returns a copy of the options of this node, with the hosts of its addresses and
 // other defaults filled in. Config is the one that the caller gave; [ClusterKit.Map] has that
 // of the cluster. A storage engine uses the options to check that it can work on this node.
-func (ck *ClusterKit) Options() Options { return ck.plane().Options() }
+func (ck *ClusterKit) Options() Options { return Options(ck.plane().Options()) }
 
 // Logger returns [Options.Logger] behind the log queue of this node, so its calls do not wait
 // for the output. Use it in hooks, and wherever a stalled log must not hold up the application.

@@ -141,3 +141,12 @@ func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler fun
 // Endpoint is a function of the application that its nodes call on each other. Its method
 // Call(ctx, node, request) runs it on a node: see [control.Endpoint.Call].
 type Endpoint[Request, Response any] = control.Endpoint[Request, Response]
+
+// IsForeignHost reports whether the header Host of a request may name a website, and not this cluster.
+// A page can reach a node on loopback or in a private network under such a name, by DNS rebinding.
+// It is false for [Options.HostNames], the hosts of the nodes, IP addresses, names without a dot, and
+// names below .localhost, .local, .internal, .svc, .lan and .test.
+//
+// The cluster API refuses a foreign host from clients without the token. The routes of
+// [ClusterKit.HandleFunc] do so on a loopback address without a Token.
+func (ck *ClusterKit) IsForeignHost(host string) bool { return ck.plane().IsForeignHost(host) }

@@ -153,7 +153,7 @@ func (ck *ClusterKit) Relocate(ctx context.Context, partition int, r Relocation)
 // now on.
 //
 // If To is no longer in sync or up, another in-sync copy becomes the primary, possibly
-// the one on From. The errors are those of [ClusterKit.ProposeInSync].
+// the one on From. The errors match [ErrStale], [ErrNoLeader] or [ErrUnknown].
 func (ck *ClusterKit) Transfer(ctx context.Context, req TransferRequest) error {
 	return ck.plane().Transfer(ctx, req)
 }
@@ -174,3 +174,11 @@ func (ck *ClusterKit) Warnings() []string { return ck.plane().Warnings() }
 // voters. The error matches [ErrNoLeader], and names the voters that answer and those that do not.
 // CheckMajority does not block, and needs no map. Its result is up to three seconds old.
 func (ck *ClusterKit) CheckMajority() error { return ck.plane().CheckMajority() }
+
+// RebuildReplica replaces a copy whose data are damaged. The copy leaves the in-sync
+// set. Its node sees this in the map, deletes the data and copies them from another
+// node. The call fails with [ErrStale] if no other in-sync copy is up, or all are in the
+// memory of stopping nodes. It may be repeated. The errors match [ErrStale], [ErrNoLeader] or [ErrUnknown].
+func (ck *ClusterKit) RebuildReplica(ctx context.Context, req RebuildReplicaRequest) error {
+	return ck.plane().RebuildReplica(ctx, req)
+}

@@ -7,35 +7,6 @@ import (
 
 // The types in this file are aliases, whose fields go doc does not show. So the comments list them.
 
-// Options configure one node. A node of a cluster on one machine needs these fields:
-//
-//	NodeID    string  // its permanent name, such as "node-1"
-//	HTTPAddr  string  // host:port of its HTTP API; ":8080" listens on loopback
-//	RaftAddr  string  // host:port for the traffic between nodes, such as ":9001"
-//	DataDir   string  // a directory of its own
-//	JoinAddr  string  // the HTTP addresses of all nodes, separated by commas
-//	Bootstrap bool    // true on one node, which creates the cluster if none exists
-//
-// Many applications also set:
-//
-//	Config        *Config       // the partitions and replicas of a new cluster
-//	VolatileStore bool          // set it if the application's data is only in memory
-//	Token         string        // a shared secret for TLS; required on several machines
-//	AdvertiseAddr string        // the host at which others reach a node that listens on 0.0.0.0
-//	Zone          string        // the node's failure domain, such as a rack
-//	Logger        *slog.Logger  // default: slog.Default()
-//
-// [control.Options] has the rules of all fields ("go doc clusterkit/control.Options"),
-// including the others:
-//
-//   - Placement: Weight, Distant, ReReplicationDelay, Grow, BootstrapPartitionCount
-//   - Failover and replication: Companion, ManagedReplication, ExplicitAcknowledge
-//   - Names and ports: NodeName, HostNames, Services, ExternalHTTP
-//   - Access: GetCertificate, TrustedOrigins, Insecure
-//   - Metrics: Registerer, Gatherer
-//   - Tests: Network, Clock, Machine
-type Options = control.Options
-
 // Config holds the settings that all nodes of a cluster share. It applies when the cluster is
 // created, and each field has a default:
 //
@@ -151,6 +122,8 @@ type (
 	Relocated = control.Relocated
 	// TransferRequest requests that the primary role moves to another node.
 	TransferRequest = control.TransferRequest
+	// RebuildReplicaRequest requests that a corrupt replica is replaced.
+	RebuildReplicaRequest = control.RebuildReplicaRequest
 	// Network opens the connections of a node. A test can replace it.
 	Network = control.Network
 	// Clock is the source of time for leases. A test can replace it.
@@ -173,13 +146,4 @@ const (
 	StepCopy     = control.StepCopy
 	StepHandOver = control.StepHandOver
 	StepRelease  = control.StepRelease
-)
-
-// The defaults of [Config] and [Options].
-const (
-	DefaultClusterName        = control.DefaultClusterName
-	DefaultPartitionCount     = control.DefaultPartitionCount
-	DefaultReplicationFactor  = control.DefaultReplicationFactor
-	DefaultLeaseDuration      = control.DefaultLeaseDuration
-	DefaultReReplicationDelay = control.DefaultReReplicationDelay
 )

@@ -14,7 +14,7 @@ import (
 // go doc does not show the fields of an alias, so its comment has to.
 func TestTheCommentsOfAliasesNameTheirFields(t *testing.T) {
 	comments := typeComments(t, "types.go")
-	for _, value := range []any{clusterkit.Options{}, clusterkit.Config{}, clusterkit.PartitionChange{}} {
+	for _, value := range []any{clusterkit.Config{}, clusterkit.PartitionChange{}} {
 		alias := reflect.TypeOf(value)
 		var names []string
 		for field := range alias.Fields() {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
@@ -412,7 +411,7 @@ func TestARebuiltReplicaIsComparedInFull(t *testing.T) {
 		w.disk(second).corrupt(keyOf(unsampled))
 		p := w.Map().Partitions[0]
 		member, _ := p.MemberOf(second)
-		w.must(control.Of(w.Node(second)).RebuildReplica(w.t.Context(), control.RebuildReplicaRequest{Epoch: p.Epoch, Member: member}))
+		w.must(w.Node(second).RebuildReplica(w.t.Context(), clusterkit.RebuildReplicaRequest{Epoch: p.Epoch, Member: member}))
 		w.settle()
 	})
 }

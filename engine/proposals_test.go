@@ -28,7 +28,7 @@ func (l *heldLeader) ProposeInSync(context.Context, control.InSyncChange) error 
 
 func (l *heldLeader) Transfer(context.Context, clusterkit.TransferRequest) error { return l.hold() }
 
-func (l *heldLeader) RebuildReplica(context.Context, control.RebuildReplicaRequest) error {
+func (l *heldLeader) RebuildReplica(context.Context, clusterkit.RebuildReplicaRequest) error {
 	return l.hold()
 }
 

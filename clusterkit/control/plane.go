@@ -137,9 +137,7 @@ func CheckDataDir(path string) error {
 // [Plane.Start] converts. A node that joins knows this before it has a map.
 func (ck *Plane) Converted() bool { return ck.node.Dir.Converted() }
 
-// Check is like [Options.Validate], and also compares the options with the data directory. It
-// writes and locks nothing, so the node may be running. It does not read the Raft log or ask
-// other nodes. The errors match [fault.ErrOptions], [fault.ErrDataDir] or [fault.ErrNoCluster].
+// Check is like [Options.Validate], and also compares the options with the data directory.
 func (o Options) Check() error {
 	s, err := o.resolve()
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -319,7 +318,7 @@ func TestASourceThatLosesItsCopyDuringAReadSendsNothing(t *testing.T) {
 		member, _ := p.MemberOf(p.Primary)
 		other := slices.DeleteFunc([]string{"node-1", "node-2"}, func(id string) bool { return id == p.Primary })[0]
 		w.Stall(w.Leader(), "node-3", 300*time.Millisecond)
-		w.must(control.Of(w.Node(other)).RebuildReplica(t.Context(), control.RebuildReplicaRequest{Epoch: w.Map().Partitions[0].Epoch, Member: member}))
+		w.must(w.Node(other).RebuildReplica(t.Context(), clusterkit.RebuildReplicaRequest{Epoch: w.Map().Partitions[0].Epoch, Member: member}))
 		w.WaitFor("the loss", func(m *clusterkit.Map) bool { return !m.Partitions[0].IsInSync(member) }, p.Primary)
 		close(lost)
 		w.settle()

@@ -56,6 +56,16 @@ func TestGuideHasTheKindsOfTheRouter(t *testing.T) {
 	}
 }
 
+func TestOneSetLeadsThroughEightPackages(t *testing.T) {
+	_, section, _ := strings.Cut(prose(t, repository, guide), "\n## One SET\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	packages := submatches(`\]\(([\w/]+)/\w+\.go\)`, section)
+	slices.Sort(packages)
+	if packages = slices.Compact(packages); len(packages) != 8 {
+		t.Errorf("the guide says eight packages, and links these: %q", packages)
+	}
+}
+
 // Readers copy this example. An outdated one would, for example, delete a key of another type.
 func TestGuideShowsTheRealSourceOfItsCommand(t *testing.T) {
 	text, errGuide := fs.ReadFile(repository, guide)
@@ -143,3 +153,4 @@ func receiverType(method *ast.FuncDecl) string {
 	}
 	return ""
 }
+

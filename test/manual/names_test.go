@@ -14,7 +14,7 @@ import (
 
 var (
 	publicPackages = []string{
-		".", "clusterkit", "clusterkit/topology", "clusterkit/clustertest", "console",
+		".", "clusterkit/topology", "clusterkit/clustertest", "console",
 		"clusterkit/boltstorage", "clusterkit/storagetest",
 		"kvstore", "kvstore/api", "kvstore/client", "kvstore/objects", "kvstore/kvtest",
 		"replicatedreader",
@@ -34,7 +34,7 @@ var (
 	// pagesOfOtherNames name what is gone, foreign or internal.
 	pagesOfOtherNames = []string{oldReleasesPage, glossary, "docs/store/redis-programs.md", "CONTRIBUTING.md", "loadtest/README.md", "test/README.md"}
 	// Names of other projects, of HTTP, and of the manual's own examples.
-	foreignPackages = []string{"errors", "json", "os", "signal", "time"}
+	foreignPackages = []string{"context", "t", "errors", "json", "os", "signal", "time"}
 	foreignNames    = []string{
 		"Allow", "Authorization", "ClusterStateReloadInterval", "EnvironmentFile", "ErrFunds", "ForEachShard", "Host", "Is", "LimitCORE",
 		"MarshalText", "MaxRedirects", "ReadOnly", "RequestURI", "RouteByLatency", "RouteRandomly", "StripPrefix",
@@ -85,6 +85,14 @@ func TestTestsAndPathsOfTheManualExist(t *testing.T) {
 	}
 }
 
+// publicFiles returns patterns for the files of the public packages, and of the types behind their aliases.
+func publicFiles() (patterns []string) {
+	for _, dir := range publicPackages {
+		patterns = append(patterns, path.Join(dir, "*.go"))
+	}
+	return append(patterns, "clusterkit/control/fork.go")
+}
+
 // publicNames returns the functions, methods, types, fields, constants and variables
 // of the public packages.
 func publicNames(t *testing.T) map[string]bool {
@@ -109,8 +117,8 @@ func publicNames(t *testing.T) map[string]bool {
 		}
 		return true
 	}
-	for _, dir := range publicPackages {
-		files, err := fs.Glob(repository, path.Join(dir, "*.go"))
+	for _, pattern := range publicFiles() {
+		files, err := fs.Glob(repository, pattern)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -71,7 +71,7 @@ func TestDpkgSortsThePackagesOfAHistoryInItsOrder(t *testing.T) {
 		}
 	}
 	write(versionScript, read(t, repository, versionScript))
-	write("internal/diagnostic/version.go", "const Next = \"0.3.0\"\n")
+	write("internal/diagnostic/version.go", "const NextVersion = \"0.3.0\"\n")
 
 	var versions []string
 	for i, step := range []string{

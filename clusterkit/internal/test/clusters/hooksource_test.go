@@ -68,7 +68,7 @@ func TestAHookThatOutlastsItsSourceIsCalledAgain(t *testing.T) {
 	replaceCopy := func(c *clustertest.Cluster, source string) {
 		p := c.Map().Partitions[0]
 		member, _ := p.MemberOf(source)
-		_ = control.Of(c.Node("node-4")).RebuildReplica(context.Background(), control.RebuildReplicaRequest{Epoch: p.Epoch, Member: member})
+		_ = control.Of(c.Node("node-4")).RebuildReplica(context.Background(), clusterkit.RebuildReplicaRequest{Epoch: p.Epoch, Member: member})
 	}
 	for name, tc := range map[string]struct {
 		copyData    func(ctx context.Context, ck *clusterkit.ClusterKit, source string)
