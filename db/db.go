@@ -1,5 +1,5 @@
 // Package db is the implementation of clusterkit.DB. It keeps the replicas of an
-// application identical, without a log. clusterkit/DESIGN.md explains why that is safe.
+// application identical, without a log. DESIGN.md explains why that is safe.
 //
 // A write takes this path:
 //
