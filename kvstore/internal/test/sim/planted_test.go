@@ -42,9 +42,9 @@ func TestPlanted(t *testing.T) {
 		"Written by `make planted`. Each row breaks one rule, and runs the schedules of the seeds 1, 2, 3, ... until a check fails. " +
 		"[rules.go](../../../../test/kit/mutation/rules.go), [transactions.go](../../../../test/kit/mutation/transactions.go), " +
 		"[large.go](../../../../test/kit/mutation/large.go) and [reads.go](../../../../test/kit/mutation/reads.go) have the rules, [world.go](world.go) the checks.\n\n" +
-		"The simulator runs the real packages `partition`, `primary`, `execute`, `clean` and `txn`, with a control plane, leases, storage, scans and clients of its own. " +
+		"The simulator runs the real packages `partition`, `execute`, `command` and `txn`, with a control plane, leases, storage, scans and clients of its own. " +
 		"An edit of the simulator shows that the checks notice such a fault. It does not show that the real code keeps the rule. " +
-		"An edit of `engine` takes effect only in [real clusters](../../../test/convict/CONVICTED.md).\n\n" +
+		"An edit of `engine` takes effect only in [real clusters](../../../../test/convict/CONVICTED.md).\n\n" +
 		"| broken rule | edits | found by | after seeds |\n|---|---|---|---|\n" + rows.String()
 	if err := os.WriteFile(*table, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
