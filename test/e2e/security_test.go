@@ -25,7 +25,7 @@ import (
 )
 
 // TestAttacks sends what an attacker on the network could try to a cluster with users. The
-// rows follow docs/operate/security.md.
+// rows follow "Threat model" in kvstore/DESIGN.md.
 func TestAttacks(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
