@@ -1,5 +1,5 @@
-// Package db is the implementation of clusterkit.DB. It keeps the replicas of an
-// application identical, without a log. DESIGN.md explains why that is safe.
+// Package db is the implementation of clusterkit.DB. It keeps the replicas of an application identical
+// without a log, and verifies them. DESIGN.md explains why that is safe.
 //
 // A write takes this path:
 //
@@ -14,7 +14,7 @@
 // cannot read. eligible.go lets a replica that has missed no write take over after a full stop.
 // lostwrites.go has the replicas save the items that a repair replaces.
 // latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
-// the repairs of package verify with the batches.
+// the repairs of a verification (verify.go) with the batches.
 //
 // A replica that was away only briefly compares the keys of changedkeys.go, and the pages of sample.go.
 // unlogged.go notices writes that the key logs miss. pages.go compares one page of two replicas.

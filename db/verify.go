@@ -16,8 +16,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/db/follower"
 )
 
-// The code in verify*.go compares and repairs the in-sync replicas of an application, for "kvctl partition
-// verify". It runs on the primary, while the partition accepts writes.
+// This file compares and repairs the in-sync replicas of an application, for "kvctl partition verify". A
+// verification runs on the primary, while the partition accepts writes.
 
 // VerifyPath is the route for operators. It takes the parameter "partition".
 const VerifyPath = "/clusterkit/verify"

@@ -1,5 +1,5 @@
 // Package topology describes a cluster as its nodes see it: the nodes, the partitions, and
-// which node has which copy. Applications get a [Map] from package clusterkit, which has
+// which node has which copy. Applications get a [Map] from the module's root package, which has
 // the same types under the same names.
 package topology
 

@@ -13,8 +13,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// The code in failures*.go records the replicas on which an application's writes fail, and the partitions
-// that have lost their data. It is the source of the log lines, the warnings and the metrics about them.
+// This file records the replicas on which an application's writes fail, and failures_losses.go the
+// partitions that have lost their data. They are the source of the log lines, the warnings and the
+// metrics about them.
 
 const (
 	// retention is how long a failure is reported if its replica stays in sync, and gets no more writes.

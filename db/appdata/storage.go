@@ -1,5 +1,5 @@
-// Package appdata calls the three storage functions of an application. It turns their panics into
-// errors, and checks what they return.
+// Package appdata calls the three storage functions of an application, and records their failures. It
+// turns their panics into errors, and checks what they return.
 package appdata
 
 import (

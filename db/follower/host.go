@@ -1,5 +1,5 @@
-// Package follower serves the replicas of an application's partitions to their primaries. Packages
-// replication and verify send the requests.
+// Package follower serves the replicas of an application's partitions to their primaries, and saves the
+// items that it has to remove from them. Package db sends the requests.
 //
 //   - host.go has the state of the replicas on a node.
 //   - request.go stores and reads single keys, in the order that the primary has chosen.
@@ -9,7 +9,7 @@
 //   - compare.go finds the keys in which replicas differ, page by page.
 //   - items.go reads given keys for a learner, and throttle.go limits the rate of a comparison.
 //   - surplus.go finds the items that another replica lacks, and history.go asks it why.
-//   - save.go saves such items before they are replaced or deleted.
+//   - save.go saves such items before they are replaced or deleted, in the files of salvage.go.
 //   - sequencer.go assigns the versions on a primary.
 //   - encoding.go has the format of the messages, and shared.go chooses their connection.
 package follower

@@ -41,7 +41,7 @@ type Request struct {
 	Sequence appdata.Version
 	// Clean says that all replicas agree on the earlier writes, whose keys are thus no longer pending.
 	Clean bool
-	// Verification marks the requests of package verify, which need no DB on the replica.
+	// Verification marks the requests of a verification, which need no DB on the replica.
 	Verification bool
 
 	Items []appdata.Item

@@ -8,7 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/db/appdata"
 )
 
-// The code in salvage*.go keeps the items that the library removes from the storage without proof that they
+// This file keeps the items that the library removes from the storage without proof that they
 // are outdated. It does not merge them, because clients may have relied on their absence.
 
 // largeBytes is the size from which the file of discarded writes causes a warning.

@@ -1,5 +1,5 @@
 // Package fault declares the errors of clusterkit, and the codes that stand for them on
-// the wire. Package clusterkit documents those that applications see.
+// the wire. The module's root package documents those that applications see.
 package fault
 
 import (
@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The errors that package clusterkit exports.
+// The errors that the root package exports.
 var (
 	ErrOptions             = errors.New("invalid option")
 	ErrNoCluster           = errors.New("no cluster to join")

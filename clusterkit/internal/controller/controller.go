@@ -1,9 +1,10 @@
-// Package controller does the work of the Raft leader.
+// Package controller does the work of the Raft leader, and transfers the leadership.
 //
 //   - controller.go begins and ends a term. skip.go and fork.go prepare an old or a forked cluster first.
 //   - planner.go reviews the map: placement, moves and voters. resign.go ends the term of a draining node.
 //   - requests.go serves the other nodes, and precheck.go holds back their proposals while they are unsafe.
 //   - departures.go ends the wait for replicas that have left an in-sync set.
+//   - leadership.go hands the leadership to another voter.
 package controller
 
 import (

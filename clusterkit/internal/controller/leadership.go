@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 )
 
-// The code in leadership*.go hands the Raft leadership of a node to another voter, and sets the election
+// This file hands the Raft leadership of a node to another voter, and sets the election
 // timeout that slow links need.
 
 // transferRoundTrips is how many round trips Raft may need to bring a successor up to date: one for

@@ -1,4 +1,4 @@
-// Package data connects the application's data to a node. The packages below it copy and replicate
+// Package data connects the application's data to a node. The packages in the folder db copy and replicate
 // that data.
 //
 //   - storage.go sets up CopyPartitions and NewDB, and replicate.go is Replicate.

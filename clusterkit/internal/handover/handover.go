@@ -1,5 +1,5 @@
-// Package handover makes a primary give up its role, so that the planned primary of the partition
-// can take it, or a replica on a healthier node.
+// Package handover runs the application's work on a primary, and ends it when the primary hands its role
+// over. The successor is the planned primary of the partition, or a replica on a healthier node.
 package handover
 
 import (

@@ -1,7 +1,9 @@
-// Package health acts on what packages links and degraded find: an unfit node gives up its roles.
+// Package health makes an unfit node give up its roles, and warns about weaknesses of the cluster.
+// Packages links and degraded find the unfit nodes.
 //
 //   - links.go connects the monitor of the links, and degraded.go follows the verdicts.
 //   - slownodes.go and diskwatch.go keep the Raft leadership away from slow nodes and from a disk that hangs.
+//   - advice.go begins the warnings.
 package health
 
 import (

@@ -14,7 +14,8 @@ import (
 )
 
 // Config has all that the handlers need of a node. The methods of its interfaces may be called
-// concurrently. Package clusterkit implements them, and explains each under the same name.
+// concurrently. Package control implements them, and the root package explains the public ones under the
+// same names.
 type Config struct {
 	NodeID   string
 	Node     Node

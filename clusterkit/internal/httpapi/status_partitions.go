@@ -2,8 +2,8 @@ package httpapi
 
 import "github.com/skshohagmiah/clusterkit/clusterkit/topology"
 
-// The code in status*.go counts the partitions of a map by their condition, and describes the copies that a
-// node is making. The HTTP API and the metrics both report these figures.
+// This file counts the partitions of a map by their condition, and status_copies.go describes the copies
+// that a node is making. The HTTP API and the metrics both report these figures.
 
 // PartitionStats is the answer of /partitions/stats.
 type PartitionStats struct {

@@ -1,6 +1,6 @@
 // Package joining has the messages with which a node asks to join its cluster or returns to it,
 // and the rules by which the cluster refuses the node. The rules are pure functions of a request and
-// the map. Package clusterkit sends the messages, and acts on the answers.
+// the map. Package membership sends the messages, and acts on the answers.
 package joining
 
 import (

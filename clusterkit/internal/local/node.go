@@ -1,4 +1,5 @@
-// Package local describes the node in this process to the parts of the library.
+// Package local describes the node in this process to the parts of the library, and orders its start and
+// stop.
 package local
 
 import (

@@ -1,6 +1,6 @@
 // Package offline rewrites the data directory of a stopped node, without a network. [Fork] makes a
 // second cluster of copied directories. [Recover] makes a new cluster of the nodes that are left
-// after a majority was lost.
+// after a majority was lost. [ConvertProtocol0] converts the files of release 0.0.1.
 //
 // Both mark the directory before their first step, and remove the mark after their last one. A node
 // does not start on a marked directory, so an interrupted call can be repeated.

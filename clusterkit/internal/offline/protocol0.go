@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
-// The code in protocol0*.go converts the control plane's files of release 0.0.1 to protocol 1.
+// This file converts the control plane's files of release 0.0.1 to protocol 1.
 //
 // That release has no checksums in raft.db, and its history names neither protocol versions nor
 // processes. Every node edits its history in the same way, and keeps indexes, terms and votes.

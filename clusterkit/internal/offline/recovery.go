@@ -10,8 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
-// Recovery is the report of [Recover] and [PlanRecovery], as the data directory keeps it. Package
-// clusterkit converts it to its own type with this name, whose comments explain the fields.
+// Recovery is the report of [Recover] and [PlanRecovery], as the data directory keeps it. Package control
+// converts it to the public type with this name, whose comments explain the fields.
 type Recovery struct {
 	NodeID      string               `json:"node_id"`
 	From        string               `json:"from"`
@@ -37,7 +37,7 @@ type RecoveredPartition struct {
 // Loss says whether a recovered partition may lack acknowledged writes.
 type Loss string
 
-// The values of [Loss], from the best to the worst. Package clusterkit explains each.
+// The values of [Loss], from the best to the worst. Package control explains each.
 const (
 	LossNone     Loss = "none"
 	LossPossible Loss = "possible"

@@ -1,5 +1,5 @@
-// Package proposal takes the commands of a node to the Raft leader. proposer.go has the path, and
-// change.go the variants for the application's calls.
+// Package proposal takes the commands of a node to the Raft leader, in batches. proposer.go has the path,
+// change.go the variants for the application's calls, and batching_batcher.go the batches.
 package proposal
 
 import (

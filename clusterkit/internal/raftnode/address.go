@@ -1,6 +1,6 @@
-// Package raftnode has what a node needs for Raft: the connections between the nodes, the
-// log on the disk, and the restrictions on votes and heartbeats. The connections also
-// carry the other requests between nodes.
+// Package raftnode has what a node needs for Raft: the addresses of the nodes, the connections between
+// them, the log on the disk, and the restrictions on votes and heartbeats. The connections also carry the
+// other requests between nodes.
 package raftnode
 
 import (

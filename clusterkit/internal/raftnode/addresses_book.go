@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// The code in addresses*.go knows at which address each Raft server can be reached now, also after
+// This file tracks at which address each Raft server can be reached now, also after
 // all of them have moved.
 
 // AddressBook returns the current addresses of the Raft servers. It uses the newest

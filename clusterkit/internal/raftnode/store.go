@@ -30,7 +30,7 @@ const (
 	LeaderLease = 500 * time.Millisecond
 	// CommitTimeout limits how late a follower learns that an entry is committed
 	// when no other entry follows. Each time costs an empty message. Changes of the map
-	// do not wait for it: see spread in package clusterkit.
+	// do not wait for it: see spread in package controller.
 	CommitTimeout = 150 * time.Millisecond
 	rpcTimeout    = 2 * time.Second
 

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The code in gotrace*.go reports which goroutine has started which, and where each has waited. It
-// reads the runtime's execution trace, the only record of a goroutine that has exited.
+// The gotrace files report which goroutine has started which, and where each has waited. They read the
+// runtime's execution trace, the only record of a goroutine that has exited.
 
 const (
 	// drainInterval is how often a recorder reads its source, so that the source's buffer does not overflow.

@@ -1,8 +1,8 @@
-// Package transport has the connections between nodes.
+// Package transport has the connections between nodes, and forwards requests over them.
 //
 //   - dialer.go opens connections, dns.go resolves their names, and identify.go checks who answers.
 //   - ports.go listens, and gate.go decides which callers may use the HTTP API.
-//   - forward.go passes the request of a client to a primary.
+//   - forward.go passes the request of a client to a primary, and replay.go restores its body.
 package transport
 
 import (

@@ -8,7 +8,7 @@ import (
 	"net/http"
 )
 
-// The code in replay*.go returns the whole body of a request that a handler may have read from, or
+// This file returns the whole body of a request that a handler may have read from, or
 // reports that a part of it is lost.
 
 // MaxKeptBody limits what [RecordBody] keeps, so that handlers can stream large bodies.

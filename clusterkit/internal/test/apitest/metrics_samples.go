@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// This file reads the metrics of a node. Only tests import it.
+// This file reads the metrics of a node.
 
 // MetricSamples returns the values in the registry by name{label="value",...}.
 func MetricSamples(t *testing.T, g prometheus.Gatherer) map[string]float64 {

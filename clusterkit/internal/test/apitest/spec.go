@@ -1,4 +1,5 @@
-// Package apitest checks the responses of a node against openapi.json. Only tests import it.
+// Package apitest checks the responses of a node against openapi.json, and reads its metrics. Only tests
+// import it.
 package apitest
 
 import (

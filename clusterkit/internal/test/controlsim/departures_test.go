@@ -8,7 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// This file follows the loops of clusterkit/departures.go, and checks what LeasedMap promises.
+// This file follows the loops of controller/departures.go, and checks what LeasedMap promises.
 
 // confirmDepartures confirms the departures of this node that its map shows.
 func (n *simNode) confirmDepartures() {

@@ -4,8 +4,8 @@
 //	go test ./clusterkit/internal/test/controlsim -run TestSchedules -v -seeds 1 -seed N
 //
 // The simulated nodes make their decisions with the code of real nodes: the packages state, lease,
-// voters, handover and admission. The simulator replaces what surrounds these decisions: Raft, the
-// network, the clocks, the disks, and the goroutines of package clusterkit.
+// voters, handover and joining. The simulator replaces what surrounds these decisions: Raft, the
+// network, the clocks, the disks, and the goroutines of a node.
 //
 // Begin with world_test.go, which runs one schedule of events. nemesis_test.go causes the faults,
 // and check_test.go checks the guarantees after each event. rules_test.go breaks one rule of the

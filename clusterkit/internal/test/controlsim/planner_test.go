@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// This file is the planner of clusterkit/controller.go during the term of a leader.
+// This file is the planner of controller/planner.go during the term of a leader.
 
 // tick reviews the map at intervals, as long as the term of the table lasts.
 func (c *simControl) tick(table *lease.Table) {

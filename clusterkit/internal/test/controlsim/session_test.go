@@ -19,7 +19,7 @@ import (
 )
 
 // This file contains what a node does for its session and its roles. It follows
-// the loops of lease.Client, handover.Handover and clusterkit/propose.go.
+// the loops of lease.Client, handover.Handover and proposal/proposer.go.
 
 func (n *simNode) awaitMap() {
 	if n.m == nil {
