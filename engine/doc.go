@@ -13,7 +13,7 @@
 //
 // Package copies copies a partition to another node, starting from [Node.Migrate].
 // copies.go connects that package to the node.
-// space.go, slow.go and verify.go do the same for the packages diskspace, slowdisk and compare.
+// space.go, degraded.go and verify.go do the same for diskspace, slowdisk and the comparisons of repair.
 //
 // After a failover, reconcile.go passes the new map to package partition, which
 // recovers the partition. replica.go then publishes that this node serves it.

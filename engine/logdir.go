@@ -11,8 +11,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 )
 
-// The code in logdir*.go opens the log in the directory of a node. It also reads the log of a stopped
-// node, for tools. In all functions, dir is the Dir of the engine's Options.
+// This file opens the log in the directory of a node. logdir_inspect.go reads the log of a stopped
+// node, for tools. In both files, dir is the Dir of the engine's Options.
 
 // A log that has lost its end is repaired from the other replicas. If there are none, the node
 // must not start: it would report the lost keys as absent. It has no map at that time, so the

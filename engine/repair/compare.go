@@ -16,10 +16,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
-// The code in compare*.go finds copies of a partition that differ from the primary's, by their digests.
+// The compare files find copies of a partition that differ from the primary's, by their digests.
 //
 // A primary compares each learner before it joins the in-sync set (compare.go). On request, it
-// compares all in-sync copies (verify.go). "Comparing replicas" in the engine's DESIGN.md explains
+// compares all in-sync copies (compare_verify.go). "Comparing replicas" in the engine's DESIGN.md explains
 // the rules.
 
 // ComparePath is the HTTP path where a node answers questions of other nodes

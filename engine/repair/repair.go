@@ -1,4 +1,5 @@
-// Package repair coordinates the repair of corrupt replicas with the other nodes.
+// Package repair compares replicas, and coordinates the repair of corrupt ones with the other nodes.
+// compare.go begins the comparisons.
 //
 // A corrupt replica may have the last intact copy of other keys. So it keeps its data and its place
 // in the in-sync set, and the application repairs it in place (repair.go). Meanwhile a healthier
