@@ -5,6 +5,7 @@
 //
 // Each command is one function over a [Tx], and one row of the table in command.go, a [Spec].
 // Routing, permissions, the need for disk space, metrics and the reply to COMMAND follow from that row.
+// Package datatype adds the rows for hashes, lists and so on with [Register].
 // kvstore/GLOSSARY.md defines the words of the store, such as latch, intent and page.
 //
 // # Where to begin
@@ -22,6 +23,8 @@
 //
 // # The other files
 //
+// execution.go has the rules for what a request sees on the primary, and when it may be answered.
+//
 // The columns of the table, and what all commands share:
 //
 //	key_positions.go, reads.go, proof.go   the columns Keys, Reads and Proof
@@ -30,8 +33,9 @@
 //	limits.go                              the size limits of one request
 //	quota.go                               the memory that all requests of a node share
 //	diskspace.go, diskspace_scripts.go     how much free disk space a command needs
-//	arg.go, random.go                      arguments and random numbers
+//	arg.go, glob.go, random.go             arguments, patterns and random numbers
 //	wording.go, unsupported.go             the errors that Redis clients get
+//	wrongtype.go                           the error for a key of another type
 //	refusal.go                             how a node reports a request that exceeds a limit
 //	idempotency.go                         idempotency records, which make retries safe
 //
@@ -40,13 +44,12 @@
 //	parts.go, bits.go, numbers.go          parts and bits of strings, and counters
 //	usage.go                               the size of a key, for MEMORY USAGE
 //	keys.go, expiry.go, database.go        keys of any type
-//	types.go                               the rows for hashes, lists and so on, from package datatype
 //	operations.go                          the operations of the HTTP API and the Go client
 //	watch.go, reserve.go                   WATCH, and reservations of keys
 //	script.go, undeclared.go, publish.go   Lua scripts
 //	listing.go, script_size.go             KEYS in scripts, and what large ones need
 //	call.go                                the methods of an application's objects
-//	loading.go                             restores and imports of collections, from package load
+//	loading.go, load.go                    restores and imports of collections
 //
 // Transactions, whose keys are in several partitions:
 //

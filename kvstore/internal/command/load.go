@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// The code in load*.go has the commands with which a restore or an import writes and compares collections.
+// This file has the commands with which a restore or an import writes and compares collections.
 //
 // A large collection is stored under many keys: its head is the value of the client's key, and
 // refers to pages with keys of their own (see package collection). It may not fit into one log

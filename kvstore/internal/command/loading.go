@@ -10,7 +10,7 @@ import (
 )
 
 // The internal commands with which a restore or an import handles collections. Each takes a key, and
-// one more argument. Package load implements them.
+// one more argument. load.go and load_digest.go implement them.
 const (
 	// Load writes a collection, or a part of a large one: see [writePart].
 	Load = "collection.load"
@@ -28,7 +28,7 @@ func digest(tx *Tx, a args) (reply, error) {
 	return message.Value(answer), err
 }
 
-// loadKey gives package load access to one key of a [Tx], and to the pages of its collection. It
+// loadKey gives these commands access to one key of a [Tx], and to the pages of its collection. It
 // implements [LoadKey].
 type loadKey struct {
 	pagesOf

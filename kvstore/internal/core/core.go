@@ -1,7 +1,7 @@
 // Package core is the store without its features: it executes commands on keys, and keeps the keys.
-// Its packages import each other in one direction:
+// It joins these packages, which import each other in one direction:
 //
-//	access > batch > route > replica > clean > expiry > primary > txn > execute > command
+//	access > route > replica > execute > txn > command
 //
 // The core imports no feature. ARCHITECTURE.md lists what it has for particular ones, such as the
 // transaction of a script. A feature gets a [Core], and builds on these parts of it:

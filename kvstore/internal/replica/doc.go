@@ -1,5 +1,5 @@
 // Package replica holds the keys of one node. Package engine replicates the log of each partition;
-// this package turns the committed entries into keys, and lets package primary execute requests.
+// this package turns the committed entries into keys, and lets package execute execute requests.
 //
 // A committed write passes through three places:
 //

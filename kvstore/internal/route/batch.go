@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// The code in batch*.go has helpers that call [route.Router.Do] and [route.Router.Place]. They never
+// A [Runner] has helpers that call [Router.Do] and [Router.Place]. They never
 // touch the data themselves: each request that they make is routed and executed like any other.
 //
 //   - [Runner.Execute], [Runner.Get] and [Runner.ExecuteThen] take the types of package api, for callers

@@ -15,6 +15,6 @@
 //	[request.classify]      chooses the type, once: a transaction, a large request, and so on
 //	[request.recoverFrom]   handles errors after which a request runs again in another form
 //
-// Pipelines have two entry points of their own, [Router.Place] and [Router.ReadHere]. Package batch has
+// Pipelines have two entry points of their own, [Router.Place] and [Router.ReadHere]. batch.go has
 // helpers above the router, for example to divide an MGET that exceeds the limits of one request.
 package route

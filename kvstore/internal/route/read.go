@@ -5,7 +5,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
-// This file serves reads from the replicas of this node, which needs no RPC: see package clean. If that
+// This file serves reads from the replicas of this node, which needs no RPC: see [execute.Reader]. If that
 // fails, nothing was executed, and the request goes to the primary like a write.
 
 // manyReadKeys is the number of keys above which a read runs on a goroutine of its own, so that it

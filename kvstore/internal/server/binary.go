@@ -17,12 +17,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// The code in binary*.go serves the store in the binary protocol, which Go clients and other nodes speak.
+// A [Binary] serves the store in the binary protocol, which Go clients and other nodes speak.
 // Package [binaryconn] describes the connections that carry it.
 //
-// binaryapi.go accepts a connection. execute.go takes each request, such as a SET that another node
-// forwards, to [route.Router.Do] and sends the response. admit.go does admission control on the way.
-// observe.go times it. pipeline.go and large.go have the other kinds of request, and ping.go tells clients the routes.
+// This file accepts a connection. binary_execute.go takes each request, such as a SET that another node
+// forwards, to [route.Router.Do] and sends the response. binary_admit.go does admission control on the
+// way, and binary_observe.go times the request. binary_pipeline.go and binary_large.go have the other
+// kinds of request, and binary_ping.go tells clients the routes.
 
 var errNotServing = api.Errorf(api.CodeUnavailable, "this node is starting or stopping: retry, or use another node")
 

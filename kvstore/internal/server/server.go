@@ -1,5 +1,5 @@
-// Package server serves keys, batches and users over HTTP, and describes the whole API. The
-// routes of a feature are in the folder of that feature.
+// Package server serves keys, batches and users over HTTP and in the binary protocol (binary.go). It also
+// describes the whole HTTP API. The routes of a feature are in the folder of that feature.
 package server
 
 import (

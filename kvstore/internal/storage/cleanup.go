@@ -204,7 +204,7 @@ func (c *cleaner) compact(ctx context.Context) error {
 	return nil
 }
 
-// shrinkIfDue rewrites the tables if package shrink says so.
+// shrinkIfDue rewrites the tables if the [ShrinkSchedule] says so.
 func (c *cleaner) shrinkIfDue(ctx context.Context) error {
 	s := c.store
 	if time.Now().Before(c.shrinkAt) {

@@ -7,7 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/memory"
 )
 
-// The code in recent*.go has a cache that describes the items of recently written keys. A write
+// This file has a cache that describes the items of recently written keys. A write
 // needs to know which item it replaces, and looking that up in Badger takes longer
 // than the write itself.
 

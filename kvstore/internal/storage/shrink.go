@@ -2,7 +2,7 @@ package storage
 
 import "time"
 
-// The code in shrink*.go decides when the store rewrites its tables. It reads no clock and no disk.
+// This file decides when the store rewrites its tables. It reads no clock and no disk.
 //
 // Badger frees the space of deleted and replaced keys only when further writes fill its levels.
 // So the store rewrites its tables when much of them is dead and the writes have paused. It

@@ -19,9 +19,8 @@
 // partitions are not affected.
 //
 // The packages below have the parts that need no open store: layout has the keys and values
-// in Badger, chunk the format of snapshots, recent a cache for writes, and shrink the rules
-// for rewriting tables. guard checks compactions, mend rewrites damaged blocks, and
-// protocol0 converts old data.
+// in Badger, guard checks compactions and rewrites damaged blocks, and protocol0 converts old data.
+// offline.go reads the directory of a stopped node.
 package storage
 
 import (

@@ -15,7 +15,7 @@ const (
 	shortSleep = 10 * time.Millisecond
 	busyAfter  = 8
 	// yieldInterval is how often a busy loop yields to Go's scheduler. After 10 ms without that, the runtime
-	// would preempt the loop, and begin to poll it quickly: see package sysmon.
+	// would preempt the loop, and begin to poll it quickly: see QuietSysmon in package machine.
 	yieldInterval = 4 * time.Millisecond
 	// minProcessors is the GOMAXPROCS from which a loop may keep its processor while it sleeps. A commit needs
 	// one processor for the log and one for the other nodes.

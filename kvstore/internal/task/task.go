@@ -1,4 +1,5 @@
-// Package task runs functions that wait, such as requests and connections, many on one goroutine.
+// Package task runs functions that wait, such as requests and connections, many on one goroutine. On
+// Linux, an event loop drives those of connections (loop.go).
 //
 // Waking a goroutine for each request often wakes a thread too, and each goroutine would send its
 // few bytes alone. The tasks of a [Scheduler] are coroutines instead. They run in rounds, and what

@@ -34,7 +34,7 @@
 //	                        |                       \----- under the mutex of the log ------/
 //	                        \--> false: release the latches, wait, and try again
 //
-// It then waits for the commit or checks its lease, as package execute says, and answers with
+// It then waits for the commit or checks its lease, as execution.go of package command says, and answers with
 // [Step.Answer]. A request with keys in only one partition needs no steps. But it passes
 // [Table.Enter] too, and so waits while a transaction has locked its keys.
 package txn

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// The code in hyperloglog*.go estimates the number of different elements. It has the format, the hash
+// A HyperLogLog estimates the number of different elements. This one has the format, the hash
 // and the estimator of Redis, so both get the same count from a string, whichever has written it.
 //
 //	string = "HYLL" | encoding | 3 unused bytes | cached count | registers

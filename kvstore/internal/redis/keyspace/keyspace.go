@@ -1,5 +1,6 @@
-// Package keyspace lists and counts the keys of the whole cluster, for the Redis commands
-// SCAN, KEYS, DBSIZE, RANDOMKEY and FLUSHALL. Each partition is read at its own instant.
+// Package keyspace serves the Redis commands that ask about the whole cluster. It lists and counts the
+// keys for SCAN, KEYS, DBSIZE, RANDOMKEY and FLUSHALL, and the in-sync replicas for WAIT. Each partition
+// is read at its own instant.
 package keyspace
 
 import (

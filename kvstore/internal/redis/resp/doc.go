@@ -34,7 +34,7 @@
 //	watcher           watch.go         WATCH
 //	cacheTracker      tracking.go      client-side caching
 //	publisher         publish.go       PUBLISH, also in transactions and scripts
-//	subscriptions  subscribe.go     SUBSCRIBE
+//	subscriptions     subscribe.go     SUBSCRIBE
 //	blocker           blocking.go      commands that wait, such as BLPOP
 //	redirector        redirect.go      MOVED, for cluster clients
 //	overflow          backpressure.go  a client that keeps sending and does not read

@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
-// This file collects what package layout needs to know about a client.
+// This file collects what layout.go needs to know about a client.
 
 // arrivalOf returns how a new connection has reached this node.
 func (s *Server) arrivalOf(conn net.Conn) Arrival {

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
 )
 
-// The code in layout*.go decides at which addresses a Redis cluster client can reach the nodes. These
+// This file decides at which addresses a Redis cluster client can reach the nodes. These
 // differ from the published ones behind a load balancer, and behind the published ports of containers.
 
 // The keys in [clusterkit.Node.Services] for the addresses of a node's Redis ports.

@@ -6,7 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// The code in subscription*.go is the side of publish/subscribe that belongs to one Redis connection.
+// This file is the side of publish/subscribe that belongs to one Redis connection.
 // It turns commands into calls of a [pubsub.Broker], and results and messages into the replies of
 // Redis.
 

@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Replicas counts the replicas that have the acknowledged writes. The counter of package insync
+// Replicas counts the replicas that have the acknowledged writes. The ReplicaCounter of package keyspace
 // implements it, and describes the method.
 type Replicas interface {
 	Await(ctx context.Context, wanted int64, timeout time.Duration) (int, error)

@@ -1,5 +1,6 @@
-// Package script runs the Lua scripts of Redis clients. The sandbox limits each run, and the
-// [Engine] limits how many run at once. So the memory of all scripts together is bounded.
+// Package script prepares and runs the Lua scripts of clients, with the libraries that Redis adds to Lua.
+// The sandbox limits each run, and the [Engine] limits how many run at once. So the memory of all scripts
+// together is bounded.
 //
 // A script first runs as a short one, on the task of its request. If it passes those limits, the run
 // is dropped, and the script waits for a slot for long ones. So endless loops delay only other

@@ -1,4 +1,5 @@
-// Package guard keeps Badger's compactions from losing data.
+// Package guard keeps Badger's compactions from losing data, and rewrites the damaged blocks of its
+// tables (mend.go).
 //
 // If Badger 4.9.6 cannot create one table of a compaction, it drops the error, installs the
 // other tables and deletes the inputs. It has no hook for compactions, but it calls its

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// This file runs package clean on any node, as the server does.
+// This file runs the reads of clean keys on any node, as the server does.
 
 // logged notes the entries that have entered the node's log.
 func (n *node) logged(entries []partition.Entry) {

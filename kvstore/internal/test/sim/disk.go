@@ -7,7 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
-// The code in disk*.go is the disk of a simulated node: a log that a crash can tear, and a storage.
+// This file is the disk of a simulated node: a log that a crash can tear, and a storage.
 
 // Disk is what a node keeps across a crash: its log up to the last fsync, and
 // its storage.

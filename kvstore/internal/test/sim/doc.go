@@ -1,14 +1,13 @@
 // Package sim runs complete clusters in simulated time, to find bugs in the
 // replication protocol. The nodes run the same code as the server: the protocol
-// of package partition, the write procedure of package primary with the commands
-// below it, and the reads of package clean. The simulator has its own control plane, leases, storage
-// and pages of scans.
+// of package partition, and the writes and reads of package execute, with the commands below them. The
+// simulator has its own control plane, leases, storage and pages of scans.
 //
 // Each request runs on a coroutine that stands for a goroutine of the server.
 // The type env is its [execute.Env]. It delays the request wherever a scheduler
 // could: in a read of a key, before the append, before the check of the lease.
-// Three other packages have the order of events ([schedule]), the disk
-// of a node ([disk]), and what clients may see ([model]).
+// disk.go has the disk of a node. Two other packages have the order of events ([schedule]), and what
+// clients may see ([model]).
 //
 // The network loses, repeats, delays, reorders and cuts off messages. Disks
 // lose some or all of the data that was not fsynced. Nodes crash, pause, stay

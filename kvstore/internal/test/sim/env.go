@@ -14,7 +14,7 @@ import (
 // pollInterval is how often a request that waits for keys looks at its node's role.
 const pollInterval = 100 * time.Millisecond
 
-// env is a simulated node as one request of package primary sees it. It implements the four
+// env is a simulated node as one request of package execute sees it. It implements the four
 // interfaces of [execute.Env], and lets other tasks run wherever a goroutine could be delayed.
 //
 // Invariant: the task does not yield while locked or blocking is set.

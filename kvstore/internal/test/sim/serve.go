@@ -63,7 +63,7 @@ func (w *world) parse(o *operation) *command.Request {
 	return request
 }
 
-// execute runs the procedure of package primary on the task's node, for a request on the keys of
+// execute runs the procedure of package execute on the task's node, for a request on the keys of
 // its partition or for a step. o is the operation of the client whose commands the plan has, or nil.
 func (t *task) execute(plan *command.Plan, step *txn.Step, o *operation, deadline time.Duration) ([]message.Reply, error) {
 	e := newEnv(t.node, t, deadline)
@@ -130,7 +130,7 @@ func (e *env) failsHarmlessly(err error) bool {
 	return lacksPiece || txn.IsBehindLarge(err) || command.Outgrown(err)
 }
 
-// simplify replaces the errors of package primary by the two that clients tell apart.
+// simplify replaces the errors of package execute by the two that clients tell apart.
 func (e *env) simplify(err error) error {
 	switch {
 	case errors.Is(err, api.ErrOutcomeUnknown):

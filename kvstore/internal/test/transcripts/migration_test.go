@@ -8,7 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
-// This file stands in for the RPCs of the engine's packages copies and compare. The production
+// This file stands in for the RPCs of the engine's packages copies and repair. The production
 // code decides when a snapshot or a comparison is needed, and what follows from it.
 
 func (n *node) requestSnapshot(source *node) {

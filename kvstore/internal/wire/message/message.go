@@ -1,5 +1,6 @@
 // Package message has the form in which every request reaches the store, whichever way it
-// came in, and the form of the replies. It also encodes both for package binaryconn.
+// came in, and the form of the replies. It also encodes both for package binaryconn, and has the formats
+// of scan pages and of the keys of timers.
 package message
 
 import (

@@ -8,7 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// The code in scanpage*.go encodes the pages of scans in binary, which costs much less than JSON. A
+// This file encodes the pages of scans in binary, which costs much less than JSON. A
 // client or a forwarding node requests that with the header Accept.
 //
 //	page  = magic partition cursor snapshot count item... checksum

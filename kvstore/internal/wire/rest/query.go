@@ -51,7 +51,7 @@ func (m Method) checkDatabaseHeader(r *http.Request) error {
 	return nil
 }
 
-// badRequest converts an error of package httpcheck, which may be nil.
+// badRequest converts an error of package httpkit, which may be nil.
 func badRequest(err error) error {
 	if err == nil {
 		return nil

@@ -1,5 +1,5 @@
 // Package sandbox runs Lua 5.1 within limits of time and memory, with those standard libraries
-// that Redis gives to scripts. Package extension has the libraries that Redis adds.
+// that Redis gives to scripts. Package script has the libraries that Redis adds.
 //
 // The parser is that of gopher-lua. Its compiler and virtual machine are not used, because they
 // compute wrong results for some valid programs and limit no allocation. Instead, [Compile] turns

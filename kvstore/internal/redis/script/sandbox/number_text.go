@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The code in number*.go converts and computes the numbers of Lua as Redis does, which leaves most of that
+// The number files convert and compute the numbers of Lua as Redis does, which leaves most of that
 // to the C library.
 
 // Spaces are the bytes that C counts as white space.
