@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/rediscommand"
 )
 
-// The code in fromredis*.go answers a command line that was written as for redis-cli, such as "kvctl
+// This file answers a command line that was written as for redis-cli, such as "kvctl
 // hset a b c", with the one that does the same in kvctl. It never runs that line itself.
 
 // maxSuggestion is the length of the longest line that repeats the user's arguments.

@@ -1,13 +1,12 @@
 // Command kvctl reads and writes keys and shows the state of a cluster.
 //
-// This package has the root command, with the help and the completion for shells. The other
-// commands are below internal, by subject:
+// This package has the root command, with the help and the completion for shells. It also suggests the
+// right command for a line that was written as for redis-cli (fromredis.go). The other commands are below
+// internal, by subject:
 //
 //	keys       get, set, scan, watch, lock, run and the other commands on keys
 //	admin      status, cluster, node, partition, migration and user
 //	transfer   import, export, backup and restore
-//	fromredis  the suggestion for a command line that was written as for redis-cli
-//	hint       the equivalents of etcdctl and Consul commands and flags
 //	session    what all commands share: endpoints, login, output, exit codes and suggestions
 //
 // A test that runs whole command lines needs the root command, so it is in this package. The name of

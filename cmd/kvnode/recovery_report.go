@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
-// The code in recovery*.go writes the report of the command kvnode recover.
+// This file writes the report of the command kvnode recover.
 
 // recoveryReport is what the map and the log of a survivor say.
 type recoveryReport struct {

@@ -1,6 +1,7 @@
-// Package cli reads numbers, sizes, booleans and paths as people type them into flags
-// and settings. Text with two plausible meanings is an error. Errors give the fix, and the
-// caller adds the name of the setting and the text.
+// Package cli handles the text that people give to the programs and get from them: flags, settings, text
+// files and command lines. It reads numbers, sizes, booleans and paths as people type them. Text with two
+// plausible meanings is an error. Errors give the fix, and the caller adds the name of the setting and
+// the text.
 package cli
 
 import (

@@ -1,5 +1,5 @@
-// Package diagnostic has what a node reports on itself for kvctl debug bundle: the names of the
-// reports, the node's settings and its goroutines.
+// Package diagnostic has what a node reports on itself: its version, its settings and its goroutines. It
+// also names these reports for kvctl debug bundle.
 package diagnostic
 
 // Path, followed by a [Report], is the route for that report.

@@ -1,5 +1,5 @@
-// Package hostport turns addresses as people paste them into host:port. It leaves what it
-// does not understand for the caller to refuse.
+// Package hostport turns addresses as people paste them into host:port, or into the endpoints of a
+// client. It leaves what it does not understand for the caller to refuse.
 package hostport
 
 import (

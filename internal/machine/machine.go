@@ -1,5 +1,5 @@
-// Package machine is what the engine and the store use of their computer, besides the network.
-// Package clustertest replaces it, to move time and to lose what was not synced.
+// Package machine is what a node uses of its computer: the clocks, the disk, the network and Go's runtime.
+// Package clustertest replaces the clocks and the disk, to move time and to lose what was not synced.
 package machine
 
 import "github.com/skshohagmiah/clusterkit/internal/durablefs"

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// The code in sysmon*.go keeps the monitor thread of Go's runtime from waking up for every request.
+// [QuietSysmon] keeps the monitor thread of Go's runtime from waking up for every request.
 //
 // The monitor polls for goroutines that block in system calls. It begins with an interval of 20 µs, and
 // backs off to 10 ms while it finds none. But it begins again each time that the whole process has been

@@ -1,4 +1,5 @@
-// Package memory finds out how much memory a process may use, and divides the budget of a node.
+// Package memory manages the memory of a node: its limit, its budget, memory outside Go's heap, and long
+// copies.
 package memory
 
 import (

@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// The code in offheap*.go reserves memory that the garbage collector does not know. A large cache in Go's
+// This file reserves memory that the garbage collector does not know. A large cache in Go's
 // heap would let garbage of the same size pile up, because GOGC is a share of the heap.
 
 // MakeOffHeap returns n zero elements, where n > 0. A page takes memory only after it was first written.

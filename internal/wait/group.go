@@ -1,4 +1,5 @@
-// Package wait contains ways to wait that a context can end.
+// Package wait contains ways to wait for goroutines, for events, and for the requests that run when a
+// node stops.
 package wait
 
 import (

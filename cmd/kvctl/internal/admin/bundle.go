@@ -18,7 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// The code in bundle*.go writes the zip file of kvctl debug bundle. It finds the endpoints that respond
+// [WriteBundle] writes the zip file of kvctl debug bundle. It finds the endpoints that respond
 // and the nodes of the cluster, chooses a route to each node, and then downloads all files
 // concurrently. A file that it cannot get becomes a [BundleGap], and does not stop the others.
 

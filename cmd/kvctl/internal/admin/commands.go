@@ -1,5 +1,6 @@
 // Package admin has the commands of kvctl that show and change the cluster itself: its status, its
-// nodes, its partitions and their migrations, its busiest and its largest keys, and its users.
+// nodes, its partitions and their migrations, its busiest and its largest keys, and its users. It also
+// collects the debug bundle.
 package admin
 
 import (

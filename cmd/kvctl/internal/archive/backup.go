@@ -1,4 +1,5 @@
-// Package archive copies all keys of a cluster into files, and back into any empty cluster.
+// Package archive copies all keys of a cluster into files, on a disk or in S3, and back into any empty
+// cluster.
 //
 // A backup has one file for each partition, and a [Manifest]. All files have the keys of the same
 // moment. A file is compressed with zstd.

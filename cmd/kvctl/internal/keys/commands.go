@@ -1,5 +1,5 @@
-// Package keys has the commands of kvctl that read, write, watch and lock keys. Most files are named
-// after their command. update.go has incr, append and expire.
+// Package keys has the commands of kvctl that read, write, watch and lock keys, and that run a program
+// under a lock. Most files are named after their command. update.go has incr, append and expire.
 package keys
 
 import "github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"

@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
-// The code in job*.go runs a command under a lease, and ends all its processes before the lease ends.
+// The job files run a command under a lease, and end all its processes before the lease ends.
 //
 //	kvctl ── orders ──> guard ──> command ──> its children
 //

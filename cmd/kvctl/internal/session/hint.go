@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The code in hint*.go points users of etcdctl and Consul to the equivalent kvctl command or flag.
+// A [Hint] points users of etcdctl and Consul to the equivalent kvctl command or flag.
 //
 // kvctl looks for a hint only after it has rejected a command line, so a hint cannot change the
 // meaning of a valid one. Hints do not echo arguments, which may include a password.

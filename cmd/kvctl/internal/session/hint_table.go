@@ -6,7 +6,7 @@ import "strings"
 type Hint struct{ Names, Advice string }
 
 // CommandHints lists the etcdctl and Consul commands that kvctl does not have. A row also covers the
-// subcommands that have no row of their own. Package fromredis handles "info", which Redis has too.
+// subcommands that have no row of their own. fromredis.go of kvctl handles "info", which Redis has too.
 var CommandHints = []Hint{
 	{"member, members, catalog nodes", suggest("To list the nodes, use:", "node ls")},
 	{

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// The code in terminal*.go keeps data from controlling the user's terminal. A value may contain an escape
+// This file keeps data from controlling the user's terminal. A value may contain an escape
 // sequence, such as one that clears the screen. On a terminal, kvctl prints it as the text \x1b[2J.
 // Pipes and files get the bytes unchanged.
 

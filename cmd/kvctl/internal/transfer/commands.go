@@ -2,7 +2,7 @@
 // export, backup, restore and quarantine.
 //
 // It reads their flags and reports their progress. Package exchange knows the formats of import and
-// export, package backup the files of a backup, and package bulk reads and writes the keys.
+// export, package archive the files of a backup, and package bulk reads and writes the keys.
 package transfer
 
 import "github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
