@@ -10,7 +10,7 @@ import (
 	"net/http"
 )
 
-// The code in etcdclient*.go is a client for the few gRPC calls of etcd that a comparison needs. The
+// [EtcdClient] is a client for the few gRPC calls of etcd that a comparison needs. The
 // official client would add gRPC and its dependencies to every build of this module.
 
 // EtcdClient calls one member of a cluster. It is safe for concurrent use, and all callers

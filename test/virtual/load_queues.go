@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
 
-// startQueues runs the producers and consumers of package jobs.
+// startQueues runs the producers and consumers of [workload.Jobs].
 func startQueues(c *campaign) {
 	var nodes []*redis.Client
 	for _, id := range c.members {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// recordedClients gives each workload of package history two clients, and four if it has transactions.
+	// recordedClients gives each workload of package check two clients, and four if it has transactions.
 	recordedClients = 22
 	// opsPerKey keeps the search for an order short. Virtual time could not end it.
 	opsPerKey = 60

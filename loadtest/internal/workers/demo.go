@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
-// The code in demo*.go runs the jobs of a real queue library through faults, on this store and on
+// The demo runs the jobs of a real queue library through faults, on this store and on
 // Redis with a replica. It counts the acknowledged jobs that never ran.
 
 const (

@@ -1,4 +1,5 @@
-// Package workers runs a producer and a worker of a real library for job queues.
+// Package workers runs a producer and a worker of a real library for job queues, also as a demo under
+// faults (demo.go).
 //
 // Each library has one small program. As a producer, it reads job numbers from its standard
 // input, and enqueues them. Both roles write lines such as "ran 7" to the named pipe in

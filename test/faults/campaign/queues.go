@@ -11,7 +11,7 @@ import (
 // leastQueueThink limits the rate of the queues, because their checker keeps every job in memory.
 const leastQueueThink = 100 * time.Millisecond
 
-// startQueues runs the workload of package jobs through the Redis ports. The function that it
+// startQueues runs the job queues of package workload through the Redis ports. The function that it
 // returns ends the workload, and judges it.
 func (r *Result) startQueues(ctx context.Context, o Options) (finish func()) {
 	nodes := workload.NewJobNodes(o.Cluster.RedisEndpoints)

@@ -18,10 +18,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
-// The code in failedtable*.go keeps a node from creating one table of a Badger compaction, and
+// This fault keeps a node from creating one table of a Badger compaction, and
 // checks that it loses no key. It needs no privileges: an empty file takes the table's name.
 //
-// A compaction needs eight full memtables. So the package overwrites 14 MB of long keys
+// A compaction needs eight full memtables. So the fault overwrites 14 MB of long keys
 // about ten times. Between these lie counters, which are written once and show a loss.
 
 // FailedTableCount is the value of each counter.

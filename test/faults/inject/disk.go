@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
-// The code in disk*.go gives each node a small disk of its own, so that a test can fill
+// This file gives each node a small disk of its own, so that a test can fill
 // it, break it or cut its power. Each disk is an ext4 file system on a loop
 // device.
 //
@@ -27,7 +27,7 @@ import (
 // no volatile cache, so data that the kernel has written to it survives without
 // a flush. And sectors are never torn.
 //
-// The package needs Linux, root and loop devices.
+// These disks need Linux, root and loop devices.
 
 // Disk is a disk that is mounted at Dir. Its methods must not be called
 // concurrently.

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// The code in wallclock*.go changes the time of day that a single process sees. The
+// The wallclock files change the time of day that a single process sees. The
 // clock of the machine does not change.
 //
 // A Go program reads clocks through the vDSO, which is code that the kernel
-// maps into each process. This package replaces that code in one process. The
-// new code asks the kernel for the time, and adds an offset to the time of day.
-// Other clocks, such as the monotonic clock, do not change.
+// maps into each process. These files replace that code in one process. The new code asks the kernel for
+// the time, and adds an offset to the time of day. Other clocks, such as the monotonic clock, do not
+// change.
 //
 // This works with any binary, but only on amd64. It needs the right to write to
 // the memory of the process, which its parent and root have. A program that

@@ -1,5 +1,5 @@
-// Package await is the one way in which tests wait for a condition. It works on the real clock,
-// and on that of a [testing/synctest] bubble.
+// Package await is the one way in which tests wait for a condition, such as a state that nodes report
+// over HTTP. It works on the real clock, and on that of a [testing/synctest] bubble.
 package await
 
 import (

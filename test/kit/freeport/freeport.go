@@ -1,4 +1,4 @@
-// Package freeport returns addresses with free ports for tests. An address
+// Package freeport returns addresses with free ports for tests and local clusters. An address
 // stays reserved while its node is down.
 package freeport
 

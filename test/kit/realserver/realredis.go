@@ -1,4 +1,5 @@
-// Package realserver runs a redis-server for a test, for example to compare the store's replies with it.
+// Package realserver runs a redis-server or a PostgreSQL server for a test, for example to compare the
+// store's replies with those of Redis.
 package realserver
 
 import (

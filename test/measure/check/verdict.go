@@ -1,6 +1,6 @@
-// Package check decides whether a recorded run of a store is correct. It checks the history of each
-// key or group of keys with package model, and names the anomaly in one that is not linearizable.
-// It also checks the logs of the nodes, and compares their replicas.
+// Package check records the histories of clients, and decides whether a run of a store is correct. It
+// checks the history of each key or group of keys with package model, and names the anomaly in one that
+// is not linearizable. It also checks the logs of the nodes, and compares their replicas.
 package check
 
 import (

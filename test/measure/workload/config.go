@@ -1,4 +1,4 @@
-// Package workload puts a store under load, measures its performance, and detects
+// Package workload puts a store under load, measures and reports its performance, and detects
 // whether it loses, invents or damages data.
 //
 // A load runs in a closed or an open loop. In a closed loop, each client waits
@@ -10,7 +10,8 @@
 //
 // Each value contains the number of the write that it is from. Every read is
 // checked against the writes that were acknowledged or had begun before it, for
-// any number of writers per key. At the end, every key is read back.
+// any number of writers per key. At the end, every key is read back. jobs.go has a second kind of load,
+// on job queues.
 package workload
 
 import (

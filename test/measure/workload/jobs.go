@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
-// The code in jobs*.go is a workload of job queues for a store with the Redis protocol, and its checker.
+// [Jobs] is a workload of job queues for a store with the Redis protocol, and its checker.
 //
 // Producers push numbered jobs, and consumers take them in the ways of real queue libraries.
 // Each acknowledged job must be taken exactly once, or be queued at the end. A call with an
