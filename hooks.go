@@ -133,7 +133,7 @@ func (ck *ClusterKit) WhilePrimary(f func(ctx context.Context, partition *Partit
 //   - Other nodes that are up have all the complete copies that the replication factor asks for.
 //   - All nodes know that, and requests that started earlier have had their second to finish.
 //   - The copies were confirmed by a nil from [ClusterKit.HandlePartitionChange] hooks, or by
-//     [ClusterKit.Acknowledge]. So a program with an [ClusterKit.OnPartitionChange] hook needs
+//     [ClusterKit.Acknowledge]. So a program with a [ClusterKit.OnPartitionChange] hook needs
 //     [Options.ExplicitAcknowledge]. Otherwise it keeps its data, and [ClusterKit.Warnings] says so.
 //
 // After each start, it is also called for every partition that this node does not hold. That

@@ -13,7 +13,7 @@ import (
 // of the application's own router. The application's server must then call
 // [ClusterKit.EndPolls] when it shuts down.
 //
-// With a [Options.Token], the API serves only nodes, tools and consoles that have the token, unless
+// With an [Options.Token], the API serves only nodes, tools and consoles that have the token, unless
 // [Options.Insecure] is set. Without one, an application with ExternalHTTP has to decide which clients
 // may change the cluster. Its login must let other nodes reach [NodePaths]: /cluster/join,
 // /cluster/announce, /health/detailed, /internal/calls and all paths below /clusterkit/.
@@ -30,7 +30,7 @@ func (ck *ClusterKit) Handler() http.Handler { return ck.plane().Handler() }
 //	}
 //	mux.Handle("/", requireLogin(ck.Handler()))
 //
-// Only a [Options.Token] keeps clients from using these paths, which can read and write all data.
+// Only an [Options.Token] keeps clients from using these paths, which can read and write all data.
 func NodePaths() []string { return control.NodePaths() }
 
 // IsNodePath reports whether the path of a request is among [NodePaths].
@@ -106,18 +106,18 @@ func (ck *ClusterKit) Forward(w http.ResponseWriter, r *http.Request, partition 
 
 // FromNode reports whether another node has sent a request to the HTTP port of this one.
 // It is false for the request of a client that [ClusterKit.Forward] has passed on. It is
-// always true without a [Options.Token], because any client can then pretend to be a node.
+// always true without an [Options.Token], because any client can then pretend to be a node.
 func (ck *ClusterKit) FromNode(r *http.Request) bool { return ck.plane().FromNode(r) }
 
 // SecureHTTP prepares the server of an application with ExternalHTTP. The server must
-// use the returned listener. With a [Options.Token], it accepts connections with and
+// use the returned listener. With an [Options.Token], it accepts connections with and
 // without TLS, so the application's handlers decide what each client may do.
 func (ck *ClusterKit) SecureHTTP(s *http.Server, l net.Listener) net.Listener {
 	return ck.plane().SecureHTTP(s, l)
 }
 
 // Secure returns a listener for another port of the application, on which clients need
-// TLS. It needs a [Options.Token], and returns l without one.
+// TLS. It needs an [Options.Token], and returns l without one.
 func (ck *ClusterKit) Secure(l net.Listener) net.Listener { return ck.plane().Secure(l) }
 
 // SetToken replaces the token while the node runs. It takes a list, separated by commas:
@@ -128,7 +128,7 @@ func (ck *ClusterKit) Secure(l net.Listener) net.Listener { return ck.plane().Se
 func (ck *ClusterKit) SetToken(tokens string) error { return ck.plane().SetToken(tokens) }
 
 // NewEndpoint serves a function at POST /clusterkit/endpoints/NAME. Every node calls it with the
-// same name before [ClusterKit.Start]. With a [Options.Token], calls use TLS, and only nodes can
+// same name before [ClusterKit.Start]. With an [Options.Token], calls use TLS, and only nodes can
 // make them.
 //
 // Requests and responses travel in the format of [encoding/gob], which sends only exported fields.

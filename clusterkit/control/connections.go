@@ -8,7 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// DialContext connects to another node over [Options.Network], with TLS if there is a [Options.Token].
+// DialContext connects to another node over [Options.Network], with TLS if there is an [Options.Token].
 func (ck *Plane) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return ck.dialer.DialContext(ctx, network, address)
 }

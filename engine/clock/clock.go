@@ -1,8 +1,7 @@
 // Package clock keeps the cluster's clock on one node.
 //
-// The application reads a [Clock]. A [Keeper] sets it: it reads the clocks of all nodes, lets a
-// [Synchronizer] decide, and saves the time for the next start. "Time" in the engine's DESIGN.md explains
-// the rules.
+// The application reads a [Clock]. A [Keeper] sets it: it reads the clocks of all nodes, lets a [Round]
+// decide, and saves the time for the next start. "Time" in the engine's DESIGN.md explains the rules.
 package clock
 
 import (

@@ -38,7 +38,7 @@ type KeeperOptions struct {
 }
 
 // Keeper sets the [Clock] of a node. It reads the clocks of all nodes in rounds, and
-// the [Synchronizer] decides.
+// each [Round] yields a [Decision].
 type Keeper struct {
 	opts  KeeperOptions
 	clock *Clock

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// The sync files decide what time it is in a cluster, given the clocks of its nodes. All their functions
-// are pure. "Time" in the engine's DESIGN.md explains the rules.
+// Pure functions decide what time it is in a cluster, given the clocks of its nodes. They are in this
+// file, sync_round.go and sync_problems.go. "Time" in the engine's DESIGN.md explains the rules.
 
 // Micros is a number of microseconds. As a point in time, it counts from 1970. Unlike a
 // [time.Duration], it can hold the error of any clock.

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 )
 
-// The compare files find copies of a partition that differ from the primary's, by their digests.
+// A comparison finds copies of a partition that differ from the primary's, by their digests.
 //
 // A primary compares each learner before it joins the in-sync set (compare.go). On request, it
 // compares all in-sync copies (compare_verify.go). "Comparing replicas" in the engine's DESIGN.md explains

@@ -8,9 +8,9 @@ import (
 	"unicode"
 )
 
-// This code reads the values that people write into files and environment variables. In files, it
-// understands comments, quotes and the forms of .env files. It uses no dotenv library, because these
-// expand the $ in a secret.
+// This file and setting_*.go read the values that people write into files and environment variables. In
+// files, they understand comments, quotes and the forms of .env files. They use no dotenv library, because
+// these expand the $ in a secret.
 
 // Reading is the meaning of the text of one setting.
 type Reading struct {

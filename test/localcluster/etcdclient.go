@@ -73,7 +73,7 @@ func (c *EtcdClient) Get(ctx context.Context, key string) ([]byte, error) {
 }
 
 // Read returns the keys as this member has them, without asking the others. That is the
-// cheapest read, and good enough before a [EtcdClient.Swap].
+// cheapest read, and good enough before an [EtcdClient.Swap].
 func (c *EtcdClient) Read(ctx context.Context, keys ...string) ([]EtcdEntry, error) {
 	var txn message
 	for _, key := range keys {

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// The advice files find weaknesses in the layout of a cluster, and word each as a warning with its
+// The AdviseOn functions find weaknesses in the layout of a cluster, and word each as a warning with its
 // fix. The warnings depend only on the map and the voters, so all nodes give the same ones.
 
 // zonesOf counts the nodes by zone.

@@ -3,7 +3,7 @@
 //
 //   - links.go connects the monitor of the links, and degraded.go follows the verdicts.
 //   - slownodes.go and diskwatch.go keep the Raft leadership away from slow nodes and from a disk that hangs.
-//   - advice.go begins the warnings.
+//   - advice.go and advice_*.go have the warnings.
 package health
 
 import (

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 )
 
-// resolver is an optional part of a [Network]; see [net.Resolver].
+// resolver is an optional part of the Network of a node; see [net.Resolver].
 type resolver interface {
 	LookupHost(ctx context.Context, host string) ([]string, error)
 }

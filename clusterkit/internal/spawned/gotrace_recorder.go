@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The gotrace files report which goroutine has started which, and where each has waited. They read the
+// A [TraceRecorder] reports which goroutine has started which, and where each has waited. It reads the
 // runtime's execution trace, the only record of a goroutine that has exited.
 
 const (

@@ -30,8 +30,8 @@ import (
 // collection. After that, the parts that it has written so far count as unused, and are deleted.
 const protectedFor = 10 * 60 * 1000
 
-// LoadKey gives a command of this package access to the one key that it works on, and to the hidden
-// keys that a large collection has: see [collection.Page] and [pagekey.Marker]. Package command
+// LoadKey gives a command of this file access to the one key that it works on, and to the hidden
+// keys that a large collection has: see [collection.Page] and [pagekey.Marker]. [loadKey]
 // implements it. If a read fails, the implementation records that and fails the whole request, so
 // most methods return no error.
 type LoadKey interface {
@@ -62,7 +62,7 @@ var errNotStaged = api.Errorf(api.CodeConflict,
 	"generation: nothing is staged in it, or it has waited more than %d minutes: write the collection again from its beginning", protectedFor/60/1000)
 
 // writePart adds one part of an imported collection to the key. argument is the result of [LoadArgument].
-// The part is either the whole collection, or one step of staging it: see the package comment.
+// The part is either the whole collection, or one step of staging it: see the top of this file.
 func writePart(key LoadKey, argument []byte) error {
 	part, kind, err := parsePart(argument)
 	if err != nil {

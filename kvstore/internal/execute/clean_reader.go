@@ -14,7 +14,7 @@ import (
 )
 
 // ErrAskPrimary is returned if this node cannot serve a read by itself. Nothing was executed, and the
-// read goes to the primary. So no rule of this package can make a request fail.
+// read goes to the primary. So no rule of this file can make a request fail.
 var ErrAskPrimary = errors.New("only the primary can answer this read")
 
 // ReadReplica is this node's replica of one partition. It may be the primary.
@@ -26,7 +26,7 @@ type ReadReplica interface {
 	Current() bool
 }
 
-// ReadEnv is everything outside this package that a read needs. The server passes the real node, and the
+// ReadEnv is everything that a read needs from its node. The server passes the real node, and the
 // simulator its own.
 type ReadEnv interface {
 	// Replica returns the replica of the partition that has a client's key, or nil if there is none that could

@@ -1,5 +1,5 @@
 // Package replica holds the keys of one node. Package engine replicates the log of each partition;
-// this package turns the committed entries into keys, and lets package execute execute requests.
+// this package turns the committed entries into keys, and runs requests with package execute.
 //
 // A committed write passes through three places:
 //

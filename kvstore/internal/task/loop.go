@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/machine"
 )
 
-// The loop files serve connections as tasks. On Linux, an event loop runs the tasks of many
+// Connections are served as tasks. On Linux, an event loop runs the tasks of many
 // connections in rounds. Code above the socket sees a [net.Conn] on every system.
 
 // Loops are the event loops of a server. The zero value has none, and gives each connection a

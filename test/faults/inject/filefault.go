@@ -1,5 +1,14 @@
 package inject
 
+// An [Injector] makes single file operations of a child process fail or wait. The
+// program is not changed: a seccomp filter holds each system call on a file until
+// this process has decided whether it runs or returns an error.
+//
+// A call that fails has no effect. Reads and writes of mapped memory are no system
+// calls, and cannot fail in this way.
+//
+// It needs Linux 5.19, but no privileges.
+
 // Op is a kind of file operation.
 type Op string
 
@@ -23,15 +32,6 @@ const (
 	Lock  Op = "lock"
 	Close Op = "close"
 )
-
-// An [Injector] makes single file operations of a child process fail or wait. The
-// program is not changed: a seccomp filter holds each system call on a file until
-// this process has decided whether it runs or returns an error.
-//
-// A call that fails has no effect. Reads and writes of mapped memory are no system
-// calls, and cannot fail in this way.
-//
-// It needs Linux 5.19, but no privileges.
 
 // Call is one operation on a file.
 type Call struct {

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// The wallclock files change the time of day that a single process sees. The
+// A test can change the time of day that a single process sees. The
 // clock of the machine does not change.
 //
 // A Go program reads clocks through the vDSO, which is code that the kernel
-// maps into each process. These files replace that code in one process. The new code asks the kernel for
+// maps into each process. That code is replaced in one process. The new code asks the kernel for
 // the time, and adds an offset to the time of day. Other clocks, such as the monotonic clock, do not
 // change.
 //

@@ -8,9 +8,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
-// The history files record the operations of clients and their results, with the times of a single clock.
-// They also have the workloads whose histories are worth checking, in which many clients compete for a
-// few keys.
+// A history records the operations of clients and their results, with the times of a single clock.
+// history_workload.go has the workloads whose histories are worth checking, in which many clients compete
+// for a few keys.
 
 // Forever is the return time of an operation of unknown outcome, because it may
 // take effect at any later time.

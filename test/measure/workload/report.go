@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The report files write the results of a load as a table, as JSON, and as a
+// A report shows the results of a load as a table, as JSON, and as a
 // self-contained HTML page.
 
 // Report has the results of one run.

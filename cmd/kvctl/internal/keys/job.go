@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
-// The job files run a command under a lease, and end all its processes before the lease ends.
+// A job is a command that runs under a lease. kvctl ends all its processes before the lease ends.
 //
 //	kvctl ── orders ──> guard ──> command ──> its children
 //

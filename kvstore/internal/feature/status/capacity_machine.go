@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// The capacity files measure what a node holds and what it has left: the keys and bytes of its
+// The [Capacity] of a node is what it holds and what it has left: the keys and bytes of its
 // partitions, and its disk and memory. The metrics, the status and Redis's INFO all show these
 // figures. They are measured on request, so writes do not pay for them.
 

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// The history files record the requests and the cluster changes of the last hour, for the
+// This file records the requests and the cluster changes of the last hour, for the
 // console.
 
 const (

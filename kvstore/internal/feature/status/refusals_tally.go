@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
-// The refusals files find the refusals that repeat: requests that pass the same limit again and
+// A [RefusalTally] finds the refusals that repeat: requests that pass the same limit again and
 // again.
 //
 // A library usually repeats a refused request, and may hide the error. A job queue then stands still,

@@ -2,7 +2,7 @@ package script
 
 import "github.com/skshohagmiah/clusterkit/kvstore/internal/redis/script/sandbox"
 
-// The extension files have the libraries that Redis adds to Lua: bit, struct, cmsgpack and cjson. Like
+// The extensions are the libraries that Redis adds to Lua: bit, struct, cmsgpack and cjson. Like
 // those of the sandbox, they charge memory before they take it, and count their steps.
 
 // maxDepth limits the nesting of JSON, and of what cmsgpack unpacks.

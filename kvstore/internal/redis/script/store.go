@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// The store files prepare the scripts of Redis and HTTP clients on their node. Only that node
+// A [Store] prepares the scripts of Redis and HTTP clients on their node. Only that node
 // knows the client's rights and the scripts that it has loaded.
 
 // Store is a [route.Executor] that prepares the scripts in requests, and repeats a request whose

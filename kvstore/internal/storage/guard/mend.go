@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The mend files rewrite the damaged blocks of Badger's tables, so that Badger can read past them.
+// Mending rewrites the damaged blocks of Badger's tables, so that Badger can read past them.
 //
 // Badger trusts the structure of a block. If that is damaged, a compaction panics in a goroutine
 // that no caller can guard, or it drops the rest of the table. A mended block has the same place

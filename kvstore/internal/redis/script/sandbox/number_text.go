@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The number files convert and compute the numbers of Lua as Redis does, which leaves most of that
+// The sandbox converts and computes the numbers of Lua as Redis does, which leaves most of that
 // to the C library.
 
 // Spaces are the bytes that C counts as white space.
