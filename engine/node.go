@@ -24,6 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/repair"
 	"github.com/skshohagmiah/clusterkit/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/machine"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // Options configures a [Node].
@@ -109,7 +110,7 @@ type Node struct {
 	dropped chan struct{} // one slot
 
 	// changed is announced when a role or the map changes.
-	changed  Changes
+	changed  wait.Broadcast
 	contact  contact
 	probes   earlyProbes
 	inflight forwardedWrites
@@ -223,7 +224,7 @@ func newTimekeeper(n *Node) *clock.Keeper {
 		HasData:    len(n.allReplicas()) > 0,
 		Cluster:    n.clusterUUID,
 		MinAnswers: clockAnswers,
-		OnSet:      n.changed.Announce, // the replicas may serve now
+		OnSet:      n.changed.Notify, // the replicas may serve now
 		Client:     n.client,
 		Logger:     n.log,
 	})

@@ -98,7 +98,7 @@ func (n *Node) follow(m *clusterkit.Map) {
 		}
 	}
 	n.finishRejoin()
-	n.changed.Announce()
+	n.changed.Notify()
 }
 
 func (n *Node) followPartition(m *clusterkit.Map, p *clusterkit.Partition) error {

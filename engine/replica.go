@@ -355,7 +355,7 @@ func (r *Replica) roleChanged() {
 		r.answerWrites(^uint64(0), ErrOutcomeUnknown)
 	}
 	r.node.log.Debug("role", "partition", r.id, "role", role.String(), "epoch", epoch)
-	r.node.changed.Announce()
+	r.node.changed.Notify()
 }
 
 // Leased reports whether the lease of this node's session still covers the

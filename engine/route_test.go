@@ -17,7 +17,7 @@ func TestRequestsLookAgainSoonAfterAChange(t *testing.T) {
 		var at []int64
 		for retries := n.Retries(t.Context()); retries.Next(); {
 			if at = append(at, time.Since(began).Milliseconds()); len(at) == 6 {
-				n.changed.Announce()
+				n.changed.Notify()
 			}
 			if len(at) == 10 || !retries.Again(ErrNotServing) {
 				break

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/machine"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // maxSkipped keeps the clocks within the range of a [time.Duration].
@@ -14,7 +15,7 @@ const maxSkipped = 200 * 366 * 24 * time.Hour
 // calendar has the time that all nodes of a cluster have skipped.
 type calendar struct {
 	skipped atomic.Int64
-	jumped  machine.Signal
+	jumped  wait.Broadcast
 }
 
 func (c *calendar) ahead() time.Duration { return time.Duration(c.skipped.Load()) }
@@ -33,7 +34,7 @@ func (c *Cluster) Skip(d time.Duration) {
 		c.tb.Fatalf("clustertest: Skip: %s is too long: a cluster can skip 200 years in all", d)
 	}
 	c.day.skipped.Add(int64(d))
-	c.day.jumped.Send()
+	c.day.jumped.Notify()
 }
 
 // Now returns the time of day in the cluster: that of time.Now, plus all that was skipped.

@@ -3,6 +3,8 @@ package machine
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 // Clocks are the clocks of a machine. Their methods may be called concurrently.
@@ -31,7 +33,7 @@ var (
 	uptimeAtStart, suspendedAtStart = uptime()
 	// suspended is how long the machine was suspended since processStart.
 	suspended atomic.Int64
-	resumed   Signal
+	resumed   wait.Broadcast
 )
 
 // systemClocks are the clocks of the operating system.
@@ -53,6 +55,6 @@ func countSuspension() {
 	_, total := uptime()
 	if since := int64(total - suspendedAtStart); since > suspended.Load()+int64(time.Second) {
 		suspended.Store(since)
-		resumed.Send()
+		resumed.Notify()
 	}
 }

@@ -120,7 +120,7 @@ func (h *Runner) nextCall(j *copyJob, delay time.Duration, last *topology.Node) 
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	for elapsed := delay == 0; ; {
-		changed := h.changed.Wait()
+		changed := h.changed.Next()
 		change, wait := h.attempt(j, elapsed, last)
 		if !wait {
 			return change, change.Attempt > 0

@@ -44,7 +44,7 @@ type Runner struct {
 	application *spawned.Application
 	log         *slog.Logger
 	// changed is notified when there is a newer map.
-	changed *wait.Broadcast
+	changed wait.Broadcast
 
 	mu           sync.Mutex
 	hooks        []Hook
@@ -89,7 +89,7 @@ type Runner struct {
 func NewRunner(node, store string, joined func(*topology.Map) bool, log *slog.Logger) *Runner {
 	h := &Runner{
 		node: node, store: store, joined: joined, log: log, application: spawned.NewApplication(),
-		changed: wait.NewBroadcast(), jobs: make(map[int][]*copyJob), busy: make(map[int]bool),
+		jobs: make(map[int][]*copyJob), busy: make(map[int]bool),
 		releases: make(map[int]*release), releasing: make(map[int]*releaseCall), abandoned: make(map[int]int), emptyStarts: make(map[int]uint64),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())

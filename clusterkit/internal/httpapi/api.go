@@ -40,7 +40,7 @@ type API struct {
 	Application *http.ServeMux
 	Extended    atomic.Bool
 	// Changed wakes the requests that wait for a newer map.
-	Changed *wait.Broadcast
+	Changed wait.Broadcast
 	// polls ends when requests may no longer wait, at the latest with the node.
 	polls    context.Context
 	EndPolls context.CancelFunc
@@ -61,7 +61,7 @@ type API struct {
 // NewAPI returns the API of a node. The context ends when the node stops.
 func NewAPI(ctx context.Context, c Config) *API {
 	a := &API{
-		Endpoints: NewEndpoints(), Application: http.NewServeMux(), Changed: wait.NewBroadcast(),
+		Endpoints: NewEndpoints(), Application: http.NewServeMux(),
 		nodeID: c.NodeID, node: c.Node, checks: c.Checks, operator: c.Operator, gate: c.Gate,
 		addressBook: c.AddressBook, client: c.Client, settings: c.Settings,
 	}

@@ -122,7 +122,7 @@ func (a *API) await(r *http.Request, c condition, look func() mapView) (s mapVie
 	end := time.NewTimer(c.wait)
 	defer end.Stop()
 	for last := c.wait == 0; ; {
-		changed := a.Changed.Wait()
+		changed := a.Changed.Next()
 		s = look()
 		if s.m != nil {
 			by, covered = c.covered(s)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
 func TestTags(t *testing.T) {
@@ -112,7 +111,7 @@ func (n *mapOnly) Map() *topology.Map { return n.current.Load() }
 // pollAPI returns an API without routes, and a function that publishes a newer map to it.
 func pollAPI(t *testing.T) (a *API, publish func() *topology.Map) {
 	node := new(mapOnly)
-	a = &API{Endpoints: NewEndpoints(), Changed: wait.NewBroadcast(), polls: t.Context(), node: node}
+	a = &API{Endpoints: NewEndpoints(), polls: t.Context(), node: node}
 	return a, func() *topology.Map {
 		next := statetest.NewMap(4, 2)
 		if prev := node.Map(); prev != nil {

@@ -36,7 +36,7 @@ type Lifecycle struct {
 	stop, abortStart, leave      context.CancelFunc
 	// goroutines counts those of the node, except for those that wait for Raft.
 	goroutines sync.WaitGroup
-	changed    *wait.Broadcast
+	changed    wait.Broadcast
 
 	// lock has one slot, which a start or a stop holds.
 	lock              chan struct{}
@@ -55,7 +55,7 @@ type Lifecycle struct {
 
 // NewLifecycle returns the lifecycle of a node that is not started yet.
 func NewLifecycle() *Lifecycle {
-	l := &Lifecycle{changed: wait.NewBroadcast(), lock: make(chan struct{}, 1), done: make(chan struct{})}
+	l := &Lifecycle{lock: make(chan struct{}, 1), done: make(chan struct{})}
 	l.running, l.stop = context.WithCancel(context.Background())
 	l.starting, l.abortStart = context.WithCancel(l.running)
 	l.inCluster, l.leave = context.WithCancel(l.running)
@@ -173,7 +173,7 @@ func (l *Lifecycle) HasLeft() bool { return errors.Is(l.Err(), fault.ErrLeft) }
 func (l *Lifecycle) Notify() { l.changed.Notify() }
 
 // Changed returns a channel that the next [Lifecycle.Notify] closes.
-func (l *Lifecycle) Changed() <-chan struct{} { return l.changed.Wait() }
+func (l *Lifecycle) Changed() <-chan struct{} { return l.changed.Next() }
 
 // Await waits for a condition on the map and the lease. It returns the error of the context, or
 // that of [Lifecycle.Err] if the node ends first.

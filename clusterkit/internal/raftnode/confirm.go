@@ -29,7 +29,7 @@ func (t *Transport) Confirm(ctx context.Context, r *raft.Raft, term uint64) erro
 	recheck := time.NewTicker(heartbeatPatience)
 	defer recheck.Stop()
 	for {
-		arrived := t.answers.arrived.Wait()
+		arrived := t.answers.arrived.Next()
 		confirmed := t.answers.hasMajority(r.GetConfiguration().Configuration().Servers, t.gate.self, term, round)
 		// This server is a part of the majority, so its own term is read last.
 		if r.State() != raft.Leader || r.CurrentTerm() != term {
@@ -51,7 +51,7 @@ func (t *Transport) Confirm(ctx context.Context, r *raft.Raft, term uint64) erro
 // a request belongs to the round in which it was sent. For example, an answer to a request of round
 // 7 counts for the calls that began rounds 6 and 7, but not for the call that began round 8.
 type answers struct {
-	arrived *wait.Broadcast
+	arrived wait.Broadcast
 
 	mu    sync.Mutex
 	round uint64
@@ -62,7 +62,7 @@ type answers struct {
 }
 
 func newAnswers() *answers {
-	return &answers{arrived: wait.NewBroadcast(), latest: map[raft.ServerID]uint64{}}
+	return &answers{latest: map[raft.ServerID]uint64{}}
 }
 
 func (a *answers) beginRound() uint64 {

@@ -316,7 +316,7 @@ func (a *applier) step(ctx context.Context, q *applyQueue) bool {
 	if !a.apply(ctx, jobs) {
 		return false
 	}
-	a.node.stored.Announce()
+	a.node.stored.Notify()
 	return true
 }
 

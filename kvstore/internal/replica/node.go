@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/engine/clock"
 	"github.com/skshohagmiah/clusterkit/internal/memory"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica/cache"
@@ -77,9 +78,9 @@ type Node struct {
 	revocations revocations
 
 	// stored wakes its waiters whenever writes have moved from an [overlay] to the storage.
-	stored engine.Changes
+	stored wait.Broadcast
 	// committed wakes its waiters whenever a replica of this node has committed entries.
-	committed engine.Changes
+	committed wait.Broadcast
 
 	// opened is closed once engine is set. The engine may start a repair before that.
 	opened chan struct{}

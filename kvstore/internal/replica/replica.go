@@ -98,7 +98,7 @@ func (r *Replica) Commit(entries []partition.Entry) {
 	last := entries[len(entries)-1].LSN
 	r.requests.Committed(last)
 	r.dirty.Committed(last)
-	r.node.committed.Announce()
+	r.node.committed.Notify()
 }
 
 // commitEntry makes the writes of one entry visible to reads, and passes them to the background work
@@ -142,7 +142,7 @@ func (r *Replica) Replaced(at partition.Position) {
 	r.node.applier.clear(r)
 	r.dirty.Replaced(at.LSN)
 	r.expiries.Reset()
-	r.node.stored.Announce()
+	r.node.stored.Notify()
 }
 
 // confirmPrimary returns nil if the replica was the only primary, in the given epoch, at some

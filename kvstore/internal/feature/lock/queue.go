@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -49,14 +49,14 @@ type place struct {
 	gone bool
 	// changed wakes the calls that wait for this waiter. That happens when it is removed or becomes
 	// the first in its queue. While it is the first, it also happens at each write of the lock.
-	changed engine.Changes
+	changed wait.Broadcast
 }
 
 // markGone records that the waiter has been removed from its queue, and wakes the calls that wait for
 // it.
 func (p *place) markGone() {
 	p.gone = true
-	p.changed.Announce()
+	p.changed.Notify()
 	if p.expiry != nil {
 		p.expiry.Stop()
 	}
@@ -277,7 +277,7 @@ func (q *queues) written(name string, deleted bool) {
 		}
 	}
 	if queue := q.byName[name]; queue != nil {
-		queue[0].changed.Announce()
+		queue[0].changed.Notify()
 	}
 }
 
@@ -300,7 +300,7 @@ func (q *queues) remove(name string, p *place) {
 	}
 	q.byName[name] = queue
 	if i == 0 {
-		queue[0].changed.Announce()
+		queue[0].changed.Notify()
 	}
 }
 

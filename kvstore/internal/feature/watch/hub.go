@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -33,7 +33,7 @@ type hub struct {
 	// edited receives a value when the prefixes or the partitions of the watches have changed.
 	edited chan struct{}
 	// ready is announced when subscribers may be able to join a partition.
-	ready engine.Changes
+	ready wait.Broadcast
 
 	mu     sync.Mutex
 	topics map[string]*topic
@@ -176,7 +176,7 @@ func (h *hub) beginPoll(partitions []int) (poll uint64, f *filter, after []progr
 			continue
 		}
 		if p.filterVersion != h.filter.version {
-			h.ready.Announce()
+			h.ready.Notify()
 		}
 		p.poll = h.polls
 		p.filterVersion = h.filter.version
@@ -204,7 +204,7 @@ func (h *hub) deliver(poll uint64, answers []changesAnswer, now time.Time) {
 			continue
 		}
 		if isUnknown(p.at) {
-			h.ready.Announce()
+			h.ready.Notify()
 		} else if a.To.Epoch != p.at.Epoch {
 			h.logged = renewLogged // the log of a new primary may not reach back to older cursors
 		}

@@ -96,7 +96,7 @@ func (h *hub) attach(t *Tail) {
 	p := h.addReader(t.partition)
 	if isUnknown(p.at) {
 		p.at = t.start
-		h.ready.Announce()
+		h.ready.Notify()
 	}
 	p.tail = t
 	p.poll = 0

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -25,7 +25,7 @@ type world struct {
 	t        *testing.T
 	expirer  *Expirer
 	schedule *Schedule
-	changed  engine.Changes
+	changed  wait.Broadcast
 	stop     func()
 
 	mu    sync.Mutex
@@ -207,7 +207,7 @@ func (w *world) pass(d time.Duration) {
 
 func (w *world) lead(epoch uint64) {
 	w.with(func() { w.epoch = epoch })
-	w.changed.Announce()
+	w.changed.Notify()
 }
 
 // work returns how many keys were read and checked since the last call.
