@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
 
 const (
@@ -52,15 +53,8 @@ type place struct {
 	changed wait.Broadcast
 }
 
-// markGone records that the waiter has been removed from its queue, and wakes the calls that wait for
-// it.
-func (p *place) markGone() {
-	p.gone = true
-	p.changed.Notify()
-	if p.expiry != nil {
-		p.expiry.Stop()
-	}
-}
+// Compare orders the waiters by their tickets.
+func (p *place) Compare(other *place) int { return p.ticket.compare(other.ticket) }
 
 // queues has a queue of waiters for each lock whose primary is this node. The queues are only in
 // memory. Each waiter has a [place] in its queue.
@@ -71,7 +65,7 @@ func (p *place) markGone() {
 // and C is the first. If B's node hangs instead, B is removed after [keepPlace], and C gets the turn.
 //
 // Invariants:
-//   - Each queue is sorted by [Ticket], has each ticket once, and is never empty.
+//   - Each queue has each [Ticket] once.
 //   - places is the sum of their lengths, and places <= limit.
 //   - A place is in a queue until its field gone is set, and is never added again.
 //   - A place for which no call waits is removed after keepPlace.
@@ -79,32 +73,26 @@ type queues struct {
 	limit int
 
 	mu     sync.Mutex
-	byName map[string][]*place
-	// byRequest finds a waiter by its request ID. turns has, for each lock, the waiters that were told
-	// to try to take it. With these two indexes, no operation has to look at each waiter of a long
-	// queue.
+	byName feature.WaitQueues[string, *place]
+	// byRequest finds a waiter by its request ID, without a look at each waiter of a long queue.
 	byRequest map[request]*place
-	turns     map[string][]*place
 	places    int
 	// issued is the number of the last [Ticket].
 	issued uint64
 }
 
 func newQueues(limit int) *queues {
-	return &queues{limit: limit, byName: map[string][]*place{}, byRequest: map[request]*place{}, turns: map[string][]*place{}}
-}
-
-// search returns the index of a [Ticket] in a queue, or where it belongs.
-func search(queue []*place, t Ticket) (index int, found bool) {
-	return slices.BinarySearchFunc(queue, t, func(p *place, t Ticket) int { return p.ticket.compare(t) })
+	return &queues{limit: limit, byRequest: map[request]*place{}}
 }
 
 // withTicket returns the waiter for a lock that has this [Ticket], or nil. The caller holds q.mu.
 func (q *queues) withTicket(name string, t Ticket) *place {
-	if i, found := search(q.byName[name], t); found {
-		return q.byName[name][i]
+	queue := q.byName.Of(name)
+	i, found := slices.BinarySearchFunc(queue, t, func(p *place, t Ticket) int { return p.ticket.compare(t) })
+	if !found {
+		return nil
 	}
-	return nil
+	return queue[i]
 }
 
 // setID changes the request ID by which [queues.byRequest] finds a waiter. The zero ID removes it from
@@ -119,15 +107,6 @@ func (q *queues) setID(name string, p *place, id api.RequestID) {
 	}
 }
 
-// endTurn records that a waiter is not trying to take the lock any more, so that the lock's next write
-// does not remove it. It stays in the queue. The caller holds q.mu.
-func (q *queues) endTurn(name string, p *place) {
-	q.turns[name] = slices.DeleteFunc(q.turns[name], func(other *place) bool { return other == p })
-	if len(q.turns[name]) == 0 {
-		delete(q.turns, name)
-	}
-}
-
 // join returns the entry of a waiter in a lock's queue, and adds one if there is none. A waiter with a
 // ticket enters at the position of that ticket. One without gets a new ticket of this epoch. After a
 // success, the caller must call [queues.await].
@@ -136,7 +115,7 @@ func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 	defer q.mu.Unlock()
 	if p := cmp.Or(q.withTicket(name, w.Ticket), q.byRequest[request{name, w.ID}]); p != nil {
 		q.setID(name, p, w.ID)
-		q.endTurn(name, p)
+		q.byName.EndWakeup(name, p) // it waits again, so the lock's next write must not remove it
 		p.questions++
 		return p, nil
 	}
@@ -148,8 +127,7 @@ func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 	if p.ticket.isZero() {
 		p.ticket = q.issue(name, epoch)
 	}
-	i, _ := search(q.byName[name], p.ticket)
-	q.byName[name] = slices.Insert(q.byName[name], i, p)
+	q.byName.Add(name, p)
 	q.places++
 	return p, nil
 }
@@ -216,23 +194,15 @@ func (q *queues) await(ctx context.Context, name string, p *place, wait time.Dur
 func (q *queues) position(name string, p *place) (first, gone bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.isFirst(name, p), p.gone
+	return q.byName.IsFirst(name, p), p.gone
 }
-
-// isFirst reports whether a waiter is the first in the queue of a lock. The caller holds q.mu.
-func (q *queues) isFirst(name string, p *place) bool { return !p.gone && q.byName[name][0] == p }
 
 // giveTurn records that the first waiter is about to try to take the lock. It returns false if p is no
 // longer the first, because it was removed or a waiter with an earlier ticket has joined.
 func (q *queues) giveTurn(name string, p *place) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.isFirst(name, p) {
-		return false
-	}
-	q.endTurn(name, p) // two calls can wait for the same waiter, which must be listed only once
-	q.turns[name] = append(q.turns[name], p)
-	return true
+	return q.byName.Wake(name, p)
 }
 
 // detach records that one call has stopped waiting for a waiter. If it was the last, the waiter is
@@ -272,11 +242,16 @@ func (q *queues) written(name string, deleted bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !deleted {
-		for _, p := range slices.Clone(q.turns[name]) {
+		for _, p := range q.byName.Woken(name) {
 			q.remove(name, p)
 		}
 	}
-	if queue := q.byName[name]; queue != nil {
+	q.notifyFirst(name)
+}
+
+// notifyFirst makes the first waiter for a lock, if there is one, read the lock. The caller holds q.mu.
+func (q *queues) notifyFirst(name string) {
+	if queue := q.byName.Of(name); len(queue) > 0 {
 		queue[0].changed.Notify()
 	}
 }
@@ -287,20 +262,18 @@ func (q *queues) remove(name string, p *place) {
 	if p == nil || p.gone {
 		return
 	}
-	p.markGone()
+	p.gone = true
+	p.changed.Notify()
+	if p.expiry != nil {
+		p.expiry.Stop()
+	}
 	q.places--
 	q.setID(name, p, api.RequestID{})
-	q.endTurn(name, p)
 
-	i, _ := search(q.byName[name], p.ticket)
-	queue := slices.Delete(q.byName[name], i, i+1)
-	if len(queue) == 0 {
-		delete(q.byName, name)
-		return
-	}
-	q.byName[name] = queue
-	if i == 0 {
-		queue[0].changed.Notify()
+	wasFirst := q.byName.IsFirst(name, p)
+	q.byName.Remove(name, p)
+	if wasFirst {
+		q.notifyFirst(name)
 	}
 }
 
@@ -308,5 +281,5 @@ func (q *queues) remove(name string, p *place) {
 func (q *queues) length(name string) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.byName[name])
+	return len(q.byName.Of(name))
 }

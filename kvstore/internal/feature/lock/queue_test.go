@@ -99,8 +99,8 @@ func TestEachReleaseWakesOnlyTheNextOfAThousandWaiters(t *testing.T) {
 			w.expect(tickets[:i+1]...)
 			w.set(time.Minute)
 		}
-		if reads := w.expect(tickets...); reads > 3*len(tickets) || w.places != 0 || len(w.byName) != 0 {
-			t.Errorf("%d reads, and %d places remain in %d queues", reads, w.places, len(w.byName))
+		if reads := w.expect(tickets...); reads > 3*len(tickets) || w.places != 0 || !w.byName.IsEmpty() {
+			t.Errorf("%d reads, and %d places remain in the queues %v", reads, w.places, w.byName)
 		}
 	})
 }

@@ -34,8 +34,9 @@ type ticket struct {
 	Number uint64 `json:"number"`
 }
 
-func (t ticket) after(other ticket) bool {
-	return cmp.Or(cmp.Compare(t.Clock, other.Clock), cmp.Compare(t.Node, other.Node), cmp.Compare(t.Number, other.Number)) > 0
+// compare returns a negative number if t is ahead of other, and a positive one if it is behind.
+func (t ticket) compare(other ticket) int {
+	return cmp.Or(cmp.Compare(t.Clock, other.Clock), cmp.Compare(t.Node, other.Node), cmp.Compare(t.Number, other.Number))
 }
 
 // placeID identifies a [place] in the calls between nodes. Ticket identifies the waiter, and Cycle is
@@ -71,6 +72,9 @@ type place struct {
 	// gone is closed only when it is removed.
 	woken, gone chan struct{}
 }
+
+// Compare orders the waiters by [place.order].
+func (p *place) Compare(other *place) int { return p.order.compare(other.order) }
 
 // lines has the [line] of waiters for each key whose primary is this node. The lines are only in
 // memory. After a failover, the waiters join those of the new primary.
@@ -118,7 +122,7 @@ func (l *lines) join(id placeID, kind valuetype.Type, keys []string, how arrival
 	l.remove(l.places[id])
 	p = &place{id: id, kind: kind, order: id.Ticket, keys: keys, held: how == arrivalMoved, woken: make(chan struct{}), gone: make(chan struct{})}
 	l.places[id] = p
-	if id.Ticket.after(l.latest) {
+	if id.Ticket.compare(l.latest) > 0 {
 		l.latest = id.Ticket
 	}
 	if how == arrivalNew {
@@ -127,10 +131,10 @@ func (l *lines) join(id placeID, kind valuetype.Type, keys []string, how arrival
 	for _, key := range keys {
 		ln := l.byKey[key]
 		if ln == nil {
-			ln = &line{places: map[valuetype.Type][]*place{}}
+			ln = &line{}
 			l.byKey[key] = ln
 		}
-		ln.add(p)
+		ln.places.Add(kind, p)
 		commits = append(commits, ln.commits)
 	}
 	l.any.Store(true)
@@ -203,7 +207,7 @@ func (l *lines) removeReaders(key string) {
 	if ln == nil {
 		return
 	}
-	for _, p := range slices.Clone(ln.places[valuetype.Stream]) {
+	for _, p := range slices.Clone(ln.places.Of(valuetype.Stream)) {
 		l.remove(p)
 	}
 }
@@ -219,7 +223,7 @@ func (l *lines) advance(key string) {
 	if p == nil {
 		return
 	}
-	ln.turn = p
+	ln.places.Wake(p.kind, p)
 	others := p.keys
 	p.keys = []string{key}
 	p.hasTurn = true
@@ -253,8 +257,8 @@ func (l *lines) remove(p *place) {
 func (l *lines) leaveLines(p *place, keys []string) {
 	for _, key := range keys {
 		ln := l.byKey[key]
-		ln.remove(p)
-		if len(ln.places) == 0 {
+		ln.places.Remove(p.kind, p)
+		if ln.places.IsEmpty() {
 			delete(l.byKey, key)
 		}
 	}
@@ -334,10 +338,10 @@ func (l *lines) otherWaiters(id placeID, key string, kind valuetype.Type) (waite
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ln := l.byKey[key]
-	if ln == nil || len(ln.places[kind]) == 0 {
+	if ln == nil || len(ln.places.Of(kind)) == 0 {
 		return 0, nil
 	}
-	places := ln.places[kind]
+	places := ln.places.Of(kind)
 	waiters = len(places)
 	if own := l.places[id]; own != nil && slices.Contains(own.keys, key) {
 		waiters--
