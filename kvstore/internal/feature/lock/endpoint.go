@@ -129,7 +129,7 @@ func (l *Locks) sendBid(ctx context.Context, target *engine.Route, b bid) (outco
 	defer done()
 	began := time.Now()
 	o, err := bidEndpoint.Call(ctx, l.core.Engine.Peers(), target.Primary.IP, b)
-	traceBid(trace.From(ctx), target.Primary.ID, &b, time.Since(began), o.Waits)
+	trace.From(ctx).AddExplained(trace.Cause{Kind: trace.Forward, Node: target.Primary.ID}, time.Since(began), o.Waits)
 	switch {
 	case errors.Is(err, peer.ErrOutcomeUnknown), peer.StatusOf(err) == http.StatusInternalServerError:
 		return o, errInDoubt(b.name())
@@ -137,20 +137,6 @@ func (l *Locks) sendBid(ctx context.Context, target *engine.Route, b bid) (outco
 		return o, o.Queue.Error
 	default:
 		return o, err
-	}
-}
-
-// traceBid records the time that a [bid] has taken on a primary. If it was allowed to wait in the queue, only the
-// waits that the primary names count, and not the rest of the time.
-func traceBid(t *trace.Request, primary string, b *bid, took time.Duration, explanation []trace.Wait) {
-	if b.Question.Wait == 0 {
-		t.AddExplained(trace.Cause{Kind: trace.Forward, Node: primary}, took, explanation)
-		return
-	}
-	for _, wait := range explanation {
-		if wait.Kind != trace.Execution {
-			t.Add(wait.On(primary), wait.Took)
-		}
 	}
 }
 
