@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -20,6 +21,9 @@ type Semaphore chan struct{}
 
 // Acquire blocks until the caller has a slot. It returns [ErrNoRoom] if the context or the timeout ends first.
 func (s Semaphore) Acquire(ctx context.Context, timeout time.Duration) error {
+	if ctx.Err() == nil && s.tryAcquire() { // usually a slot is free, and no timer is needed
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	select {
@@ -41,3 +45,26 @@ func (s Semaphore) tryAcquire() bool {
 
 // Release frees a slot that the caller has.
 func (s Semaphore) Release() { <-s }
+
+// Semaphores has a [Semaphore] for each key, such as a partition or a node. It never drops one, so the keys
+// must be few. It is safe for concurrent use.
+type Semaphores[K comparable] struct {
+	// Slots is the number of slots for each key. It must be set before the first use.
+	Slots int
+
+	mu    sync.Mutex
+	byKey map[K]Semaphore
+}
+
+// Of returns the semaphore of a key.
+func (s *Semaphores[K]) Of(key K) Semaphore {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byKey == nil {
+		s.byKey = map[K]Semaphore{}
+	}
+	if s.byKey[key] == nil {
+		s.byKey[key] = make(Semaphore, s.Slots)
+	}
+	return s.byKey[key]
+}

@@ -1,8 +1,8 @@
 package watch
 
 import (
+	"cmp"
 	"context"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/engine"
 )
@@ -24,23 +24,10 @@ func (wr *Watcher) fetch(ctx context.Context, primary string, q changesQuestion)
 
 // fetchAlone makes a call beside the feeds, when the primary has a free slot.
 func (wr *Watcher) fetchAlone(ctx context.Context, primary string, q changesQuestion) ([]changesAnswer, error) {
-	slots := wr.slotsOf(primary)
-	select {
-	case slots <- struct{}{}:
-		defer func() { <-slots }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(changesWait + answerTimeout):
-		return nil, engine.ErrNotServing // the partitions may have moved
+	slots := wr.readSlots.Of(primary)
+	if slots.Acquire(ctx, changesWait+answerTimeout) != nil {
+		return nil, cmp.Or(ctx.Err(), engine.ErrNotServing) // after the timeout, the partitions may have moved
 	}
+	defer slots.Release()
 	return wr.fetch(ctx, primary, q)
-}
-
-func (wr *Watcher) slotsOf(primary string) chan struct{} {
-	wr.mu.Lock()
-	defer wr.mu.Unlock()
-	if wr.readSlots[primary] == nil {
-		wr.readSlots[primary] = make(chan struct{}, maxReads)
-	}
-	return wr.readSlots[primary]
 }

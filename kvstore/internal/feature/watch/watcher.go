@@ -10,6 +10,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 )
@@ -31,14 +32,14 @@ type Watcher struct {
 	stop    context.CancelFunc
 	feeds   sync.WaitGroup
 
-	mu sync.Mutex
 	// readSlots has maxReads slots for each primary.
-	readSlots map[string]chan struct{}
+	readSlots admission.Semaphores[string]
 }
 
 // New returns the watcher of a node. The caller must close it.
 func New(c *core.Core) *Watcher {
-	wr := &Watcher{core: c, hub: newHub(), readSlots: map[string]chan struct{}{}}
+	wr := &Watcher{core: c, hub: newHub()}
+	wr.readSlots.Slots = maxReads
 	wr.running, wr.stop = context.WithCancel(context.Background())
 	c.Replicas.ClassifyExpiries(wr.expiryClass)
 	wr.feeds.Go(func() { wr.runFeeds(wr.running) })

@@ -67,6 +67,8 @@ var ErrStopping = api.Errorf(api.CodeUnavailable, "this node stops: wait on anot
 // New returns the service of a node. The caller closes it before the core.
 func New(c *core.Core) (*Service, error) {
 	s := &Service{core: c, lines: newLines()}
+	s.commandSlots.Slots = slotsPerPartition
+	s.readSlots.Slots = slotsPerPartition
 	s.sizeReads.running = map[string]*sizeRead{}
 	s.sizeReads.next = map[string]*sizeRead{}
 	s.remoteLines.latest = map[lineID]context.Context{}

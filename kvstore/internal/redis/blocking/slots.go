@@ -1,10 +1,10 @@
 package blocking
 
 import (
-	"sync"
-	"time"
+	"context"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -16,51 +16,21 @@ var errNoSlot = api.Errorf(api.CodeUnavailable, "too many blocking commands wait
 
 // slots is a semaphore for each partition, which limits the requests that this node's waiters have in
 // flight. One XADD or one failover can wake thousands of waiters. Without a limit, their requests
-// would use up the memory that the primary has for the requests of all clients. The zero value has all
-// slots free.
-type slots struct {
-	mu sync.Mutex
-	// byPartition has a channel with one element for each request under way.
-	byPartition map[int]chan struct{}
-}
+// would use up the memory that the primary has for the requests of all clients.
+type slots = admission.Semaphores[int]
 
-// take waits for a free slot of a partition, for at most [requestTime]. The caller calls release when
-// its request has ended.
-func (s *slots) take(partition int) (release func(), err error) {
-	taken := s.of(partition)
-	release = func() { <-taken }
-	select {
-	case taken <- struct{}{}: // usually a slot is free, and no timer is needed
-		return release, nil
-	default:
-	}
-	select {
-	case taken <- struct{}{}:
-		return release, nil
-	case <-time.After(requestTime):
-		return nil, errNoSlot
-	}
-}
-
-func (s *slots) of(partition int) chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.byPartition == nil {
-		s.byPartition = map[int]chan struct{}{}
-	}
-	if s.byPartition[partition] == nil {
-		s.byPartition[partition] = make(chan struct{}, slotsPerPartition)
-	}
-	return s.byPartition[partition]
-}
-
-// takeSlot is like [slots.take] for the partition of a key.
+// takeSlot waits for a free slot of a key's partition, for at most [requestTime]. The caller calls release
+// when its request has ended.
 func (s *Service) takeSlot(from *slots, key []byte) (release func(), err error) {
 	partition, err := s.core.Router.Partition(key)
 	if err != nil {
 		return nil, err
 	}
-	return from.take(partition)
+	semaphore := from.Of(partition)
+	if semaphore.Acquire(context.Background(), requestTime) != nil {
+		return nil, errNoSlot
+	}
+	return semaphore.Release, nil
 }
 
 // execute returns the reply to the last command of a request of any size. It first waits until the limit
