@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/db/appdata"
 	"github.com/skshohagmiah/clusterkit/db/follower"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // An eviction replaces a member in the map with a new learner on the same node. The node keeps its
@@ -65,7 +66,7 @@ func (t *term) suspend(member topology.Member, cause error) {
 	case last.incarnation == member.Incarnation: // another attempt at the same eviction
 		backoff = last.backoff
 	case time.Since(last.at) < backoffReset:
-		backoff = min(2*last.backoff, maxBackoff)
+		backoff = sleep.Backoff{Min: minBackoff, Max: maxBackoff}.Next(last.backoff)
 	}
 	t.evictions[member.Node] = eviction{incarnation: member.Incarnation, suspended: true, at: time.Now(), backoff: backoff, cause: cause}
 }

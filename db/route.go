@@ -41,7 +41,7 @@ func (db *DB) retry(ctx context.Context, attempt func(left time.Duration) error)
 	if err := ctx.Err(); err != nil {
 		return unavailableError{err}
 	}
-	for delay := wait.MinRetry; ; delay = min(2*delay, wait.MaxRetry) {
+	for delay := wait.MinRetry; ; delay = wait.RetryBackoff.Next(delay) {
 		err := attempt(time.Until(deadline))
 		switch {
 		case err == nil, errors.Is(err, fault.ErrUnknown):

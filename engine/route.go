@@ -9,19 +9,17 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 )
 
-const (
-	// RouteTimeout is how long a request waits for a primary that serves. After
-	// that it is refused, and nothing has been executed.
-	RouteTimeout = 3 * time.Second
-	// A request also retries when no change was announced. The delay is short
-	// after a change, because the new primary may not have seen that change
-	// yet, and doubles from there.
-	minRetryDelay = 2 * time.Millisecond
-	maxRetryDelay = 50 * time.Millisecond
-)
+// RouteTimeout is how long a request waits for a primary that serves. After
+// that it is refused, and nothing has been executed.
+const RouteTimeout = 3 * time.Second
+
+// retryBackoff is the delay after which a request retries although no change was announced.
+// It is short after a change, because the new primary may not have seen that change yet.
+var retryBackoff = sleep.Backoff{Min: 2 * time.Millisecond, Max: 50 * time.Millisecond}
 
 // Unavailable is the error of a request that could not be executed in time.
 // Nothing was executed.
@@ -76,7 +74,7 @@ func (r *Retries) Next() bool {
 
 func (r *Retries) wait() bool {
 	if r.until.IsZero() {
-		r.until, r.delay = time.Now().Add(RouteTimeout), minRetryDelay
+		r.until, r.delay = time.Now().Add(RouteTimeout), retryBackoff.Min
 	}
 	if !r.Deadline.IsZero() && r.Deadline.Before(r.until) {
 		r.until = r.Deadline
@@ -88,9 +86,9 @@ func (r *Retries) wait() bool {
 	}
 	select {
 	case <-r.changed:
-		r.delay = minRetryDelay
+		r.delay = retryBackoff.Min
 	case <-time.After(min(r.delay, time.Until(r.until))):
-		r.delay = min(2*r.delay, maxRetryDelay)
+		r.delay = retryBackoff.Next(r.delay)
 	case <-r.ctx.Done():
 		return false
 	}

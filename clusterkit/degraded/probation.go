@@ -1,6 +1,10 @@
 package degraded
 
-import "time"
+import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+)
 
 // Interval is the time between two decisions of a node.
 const Interval = 250 * time.Millisecond
@@ -35,7 +39,7 @@ func (p *Probation) Fail() {
 		if p.healthyFor >= MaxProbation {
 			p.length = 0
 		}
-		p.length = min(max(2*p.length, MinProbation), MaxProbation)
+		p.length = sleep.Backoff{Min: MinProbation, Max: MaxProbation}.Next(p.length)
 	}
 	p.active = true
 	p.healthyFor = 0

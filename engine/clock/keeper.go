@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 const (
@@ -124,7 +125,7 @@ func (k *Keeper) Run(ctx context.Context) {
 			}
 		case <-time.After(pause):
 			maxPause := max(clockPause, time.Duration(len(m.Nodes))*clockPausePerNode)
-			pause = min(2*pause, maxPause)
+			pause = sleep.Backoff{Min: minClockPause, Max: maxPause}.Next(pause)
 		}
 	}
 }

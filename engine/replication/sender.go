@@ -24,11 +24,11 @@ const (
 	// sender's goroutine sends the rest.
 	flushRounds  = 2
 	writeTimeout = 5 * time.Second
-	redialMin    = 20 * time.Millisecond
-	// redialMax is short, because a node that has returned may become a primary at once, and
-	// then waits for the answers of all peers.
-	redialMax = 100 * time.Millisecond
 )
+
+// redialBackoff is short, because a node that has returned may become a primary at once, and
+// then waits for the answers of all peers.
+var redialBackoff = sleep.Backoff{Min: 20 * time.Millisecond, Max: 100 * time.Millisecond}
 
 // Source provides the messages of the partitions for a peer. The sender calls it
 // from one goroutine at a time, and holds no lock during the call.
@@ -238,11 +238,11 @@ func (s *Sender) Close() {
 // run connects and sends, until the sender is closed.
 func (s *Sender) run(ctx context.Context) {
 	defer close(s.done)
-	backoff, quiet := redialMin, false
+	backoff, quiet := redialBackoff.Min, false
 	for ctx.Err() == nil {
 		conn, err := connect(ctx, s.dial, s.addr(), s.cluster, s.self, s.to)
 		if err == nil {
-			backoff, quiet = redialMin, false
+			backoff, quiet = redialBackoff.Min, false
 			s.drop()
 			s.source.Reconnected(s.to)
 			err = s.stream(ctx, conn)
@@ -255,7 +255,7 @@ func (s *Sender) run(ctx context.Context) {
 			quiet = true
 		}
 		_ = sleep.For(ctx, backoff/2+rand.N(backoff))
-		backoff = min(2*backoff, redialMax)
+		backoff = redialBackoff.Next(backoff)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
@@ -24,11 +25,8 @@ import (
 // A second run would need step 1 to miss the receipt and then find the timer, but the timer is deleted
 // first. No clock is involved.
 
-// The pause before a failed call is repeated doubles between these.
-const (
-	minBackoff = time.Second
-	maxBackoff = time.Minute
-)
+// retryBackoff is the pause before a failed call is retried.
+var retryBackoff = sleep.Backoff{Min: time.Second, Max: time.Minute}
 
 // timer is the value of a scheduled call.
 type timer struct {
@@ -117,7 +115,7 @@ func (rt *runtime) settle(ctx context.Context, key, receiver, failure string) (e
 func (rt *runtime) postpone(ctx context.Context, key, failure string) error {
 	t, err := rt.readTimer(ctx, key)
 	if err == nil {
-		due := rt.host.Engine.TimeOfDay().Add(min(minBackoff<<min(max(0, t.Failures), 8), maxBackoff))
+		due := rt.host.Engine.TimeOfDay().Add(retryBackoff.Doubled(t.Failures))
 		t.Failures, t.Error = t.Failures+1, failure
 		_, err = rt.client.Batch(ctx,
 			api.Command{Op: api.OpDelete, Key: []byte(key), If: api.IfPresent},

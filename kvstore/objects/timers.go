@@ -240,7 +240,7 @@ func (s *sender) finish(ctx context.Context, key, receiver, failure string) {
 	outcome := "ok"
 	if failure != "" {
 		outcome = "failed"
-		s.problems.report("a scheduled call has failed in the last minute, and is repeated: the log names it; correct the method or delete the timer", maxBackoff+10*time.Second, "timer", key, "object", receiver, "err", failure)
+		s.problems.report("a scheduled call has failed in the last minute, and is repeated: the log names it; correct the method or delete the timer", retryBackoff.Max+10*time.Second, "timer", key, "object", receiver, "err", failure)
 	}
 	s.outcomes.WithLabelValues(outcome).Inc()
 	for s.settle(ctx, key, receiver, failure) != nil && sleep.For(ctx, searchAgain) == nil {

@@ -15,15 +15,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
-// A hook that failed is called again after a delay, which doubles.
-const (
-	minHookRetryDelay = 100 * time.Millisecond
-	maxHookRetryDelay = 30 * time.Second
-)
-
-func nextDelay(last time.Duration) time.Duration {
-	return min(max(minHookRetryDelay, 2*last), maxHookRetryDelay)
-}
+// retryBackoff is the delay before a hook that failed is called again.
+var retryBackoff = sleep.Backoff{Min: 100 * time.Millisecond, Max: 30 * time.Second}
 
 // startWork starts the goroutine of the partition, unless it runs. The lock is held.
 func (h *Runner) startWork(partition int) {
@@ -66,7 +59,7 @@ func (h *Runner) complete(j *copyJob) bool {
 		return false
 	}
 	var source *topology.Node
-	for delay := time.Duration(0); ; delay = nextDelay(delay) {
+	for delay := time.Duration(0); ; delay = retryBackoff.Next(delay) {
 		change, ok := h.nextCall(j, delay, source)
 		if !ok {
 			return false

@@ -69,7 +69,7 @@ func (h *Runner) beginRelease(partition int) *releaseCall {
 
 // postpone delays the next call for longer each time.
 func (r *release) postpone() {
-	r.delay = nextDelay(r.delay)
+	r.delay = retryBackoff.Next(r.delay)
 	r.due = time.Now().Add(r.delay)
 }
 

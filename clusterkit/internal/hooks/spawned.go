@@ -140,7 +140,7 @@ func (h *Runner) abandon(partition int, watches []*spawned.Watch) {
 // awaitAbandoned returns when the watches are done, or the runner has stopped. It backs off while a
 // goroutine works, because that may never end.
 func (h *Runner) awaitAbandoned(watches []*spawned.Watch) {
-	for delay := spawned.Interval; h.ctx.Err() == nil; delay = nextDelay(delay) {
+	for delay := spawned.Interval; h.ctx.Err() == nil; delay = retryBackoff.Next(delay) {
 		var working spawned.Goroutine
 		watches, working = unfinished(watches)
 		if len(watches) == 0 {

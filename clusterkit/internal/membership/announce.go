@@ -22,12 +22,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
-const (
-	// relayTimeout is shorter, because the announcing node waits for the answer.
-	relayTimeout     = 300 * time.Millisecond
-	minAnnounceDelay = 50 * time.Millisecond
-	maxAnnounceDelay = time.Second
-)
+// relayTimeout is shorter, because the announcing node waits for the answer.
+const relayTimeout = 300 * time.Millisecond
+
+// announceBackoff is the delay between two announcements.
+var announceBackoff = sleep.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 
 // announce sends this node's address to the others while it has no lease, and learns
 // theirs. The addresses are kept in memory. The map is corrected when the node has
@@ -36,11 +35,11 @@ func (ms *Membership) announce() {
 	warned := raftnode.NewRecentMessages()
 	var inUse lease.Conflict
 	rejoin := rejoiner{ms: ms, warned: warned}
-	for delay := minAnnounceDelay; ms.Life.InCluster().Err() == nil; delay = min(2*delay, maxAnnounceDelay) {
+	for delay := announceBackoff.Min; ms.Life.InCluster().Err() == nil; delay = announceBackoff.Next(delay) {
 		if ms.HoldsLease() || ms.Dir.Identity().ClusterUUID == "" {
-			delay, inUse = minAnnounceDelay, lease.Conflict{}
+			delay, inUse = announceBackoff.Min, lease.Conflict{}
 			ms.rollCall.Store(nil)
-			_ = sleep.For(ms.Life.InCluster(), maxAnnounceDelay)
+			_ = sleep.For(ms.Life.InCluster(), announceBackoff.Max)
 			continue
 		}
 		var conflict error
@@ -57,13 +56,13 @@ func (ms *Membership) announce() {
 				ms.Log.Warn("JoinAddr points to another cluster", "error", err)
 			case errors.Is(err, hostport.ErrNotHTTP) && !warned.Seen(err.Error()):
 				ms.Log.Warn("JoinAddr has a wrong port", "error", err)
-			case errors.Is(err, transport.ErrAddressErased) && delay == maxAnnounceDelay && !warned.Seen(err.Error()):
+			case errors.Is(err, transport.ErrAddressErased) && delay == announceBackoff.Max && !warned.Seen(err.Error()):
 				ms.Log.Warn("waiting for another node of this fork", "error", err)
 			case err != nil:
 				ms.Log.Debug("cannot announce the address of this node", "error", err)
 			}
 		}
-		if conflict == nil && delay == maxAnnounceDelay {
+		if conflict == nil && delay == announceBackoff.Max {
 			conflict = rejoin.try(ms.Life.InCluster())
 		}
 		if inUse.Outlasts(conflict, ms.leaseDuration()) {

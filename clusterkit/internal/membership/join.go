@@ -27,14 +27,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
-const (
-	// firstContact is how long an accepted node waits for the leader before it asks
-	// again.
-	firstContact = 5 * time.Second
+// firstContact is how long an accepted node waits for the leader before it asks
+// again.
+const firstContact = 5 * time.Second
 
-	minJoinDelay = 50 * time.Millisecond
-	maxJoinDelay = time.Second
-)
+// joinBackoff is the delay between attempts to join.
+var joinBackoff = sleep.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 
 // joiner asks the cluster to accept this node.
 type joiner struct {
@@ -151,7 +149,7 @@ func (ms *Membership) joinRequest() joining.JoinRequest {
 func (ms *Membership) Join() {
 	var inUse lease.Conflict
 	told := ""
-	for delay := minJoinDelay; ms.Life.Running().Err() == nil && !ms.Registered(); delay = min(2*delay, maxJoinDelay) {
+	for delay := joinBackoff.Min; ms.Life.Running().Err() == nil && !ms.Registered(); delay = joinBackoff.Next(delay) {
 		bootstrapped, err := ms.enter(ms.Life.Running())
 		refusal, _ := errors.AsType[lease.NodeIDInUse](err)
 		outlasted := inUse.Outlasts(err, cmp.Or(refusal.Lease, ms.DefaultLease))

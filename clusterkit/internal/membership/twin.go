@@ -66,7 +66,7 @@ func (ms *Membership) RefuseTwin() error {
 		case inUse.Outlasts(err, ms.leaseDuration()):
 			return fmt.Errorf("%w: %w", fault.ErrJoinRefused, err)
 		}
-		_ = sleep.For(ms.Life.Starting(), minAnnounceDelay)
+		_ = sleep.For(ms.Life.Starting(), announceBackoff.Min)
 	}
 }
 

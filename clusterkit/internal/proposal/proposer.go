@@ -57,7 +57,7 @@ const (
 func (p *Proposer) Propose(ctx context.Context, c state.Command) (state.Result, error) {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
-	for delay := wait.MinRetry; ; delay = min(2*delay, wait.MaxRetry) {
+	for delay := wait.MinRetry; ; delay = wait.RetryBackoff.Next(delay) {
 		verdict, err := p.once(ctx, c)
 		if err == nil {
 			err = verdict.Err()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // streamKind is the protocol on a connection after its greeting.
@@ -28,14 +29,11 @@ const (
 	greetingVersion = 1
 )
 
-const (
-	// greetingTimeout limits the greeting on both sides.
-	greetingTimeout = 2 * time.Second
-	// redialDelay is the first delay between attempts to reach a peer that is down.
-	redialDelay = 50 * time.Millisecond
-	// maxRedialDelay limits the delay, which doubles.
-	maxRedialDelay = 500 * time.Millisecond
-)
+// greetingTimeout limits the greeting on both sides.
+const greetingTimeout = 2 * time.Second
+
+// redialBackoff is the delay between attempts to reach a peer that is down.
+var redialBackoff = sleep.Backoff{Min: 50 * time.Millisecond, Max: 500 * time.Millisecond}
 
 // greeting is the first message on every connection between nodes. It prevents
 // connections to a node of another cluster, or to a node that has taken over an old
@@ -157,7 +155,7 @@ func (s *Streams) accept() {
 			select {
 			case <-s.ctx.Done():
 				return
-			case <-time.After(redialDelay):
+			case <-time.After(redialBackoff.Min):
 				continue
 			}
 		}

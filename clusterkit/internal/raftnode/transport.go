@@ -195,7 +195,7 @@ func (*Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // not respond. After an error, Raft would back off for up to ten seconds, and a
 // returning node would have to wait that long.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	for delay := redialDelay; ; delay = min(2*delay, maxRedialDelay) {
+	for delay := redialBackoff.Min; ; delay = redialBackoff.Next(delay) {
 		err := errDiskStalled
 		if !t.writes.stalled() {
 			err = t.appendOnce(id, target, args, resp)

@@ -15,9 +15,6 @@ import (
 )
 
 const (
-	// A failed copy is retried after a delay that doubles each time.
-	minCopyDelay = 100 * time.Millisecond
-	maxCopyDelay = 10 * time.Second
 	// busyDelay is the longest delay before a busy source is asked again.
 	busyDelay = 500 * time.Millisecond
 	// sourceTimeout is how long a source may be silent before the copy looks
@@ -29,6 +26,9 @@ const (
 	// much of its work.
 	flushEvery = time.Second
 )
+
+// copyBackoff is the delay before a failed copy is retried.
+var copyBackoff = sleep.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}
 
 var (
 	// errSuperseded is returned if this node no longer needs the snapshot.
@@ -72,7 +72,7 @@ func (c *copying) copySnapshot(ctx context.Context, w wantedSnapshot) {
 		c.mu.Lock()
 		c.watchdog.Observe(time.Since(c.began), c.progress.Bytes, committed)
 		c.watchdog.Failed(time.Since(c.began), err)
-		delay = min(minCopyDelay<<min(c.failures, 10), maxCopyDelay)
+		delay = copyBackoff.Doubled(c.failures)
 		c.failures++
 		c.facts.Stalled = fmt.Sprintf("%v; the next attempt starts within %v", err, delay)
 		c.mu.Unlock()
@@ -291,7 +291,7 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 		}
 		c.manager.metrics.repeated.Inc()
 		c.stall(err.Error())
-		if err := sleep.For(ctx, minCopyDelay); err != nil {
+		if err := sleep.For(ctx, copyBackoff.Min); err != nil {
 			return err
 		}
 	}

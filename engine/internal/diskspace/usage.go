@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // A disk is low if a tenth of it is left for writes, but at least minMargin and at most maxMargin.
@@ -106,7 +107,7 @@ func (g *gauge) adjustProbation(now time.Time, usage topology.DiskUsage) {
 		if now.Sub(g.lowAt) > probationResetAfter {
 			g.probation = 0
 		}
-		g.probation = min(max(2*g.probation, minProbation), maxProbation)
+		g.probation = sleep.Backoff{Min: minProbation, Max: maxProbation}.Next(g.probation)
 		g.isLow = true
 		g.lowAt = now
 	}

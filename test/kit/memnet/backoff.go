@@ -3,13 +3,14 @@ package memnet
 import (
 	"context"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // The intervals after which Linux repeats a packet. Each is twice the one before.
-const (
-	firstDataInterval = 200 * time.Millisecond
-	firstDialInterval = time.Second
-	maxInterval       = 2 * time.Minute
+var (
+	dataBackoff = sleep.Backoff{Min: 200 * time.Millisecond, Max: 2 * time.Minute}
+	dialBackoff = sleep.Backoff{Min: time.Second, Max: 2 * time.Minute}
 )
 
 // UseBackoff makes data and dials that a fault has dropped wait for their next repetition, even if
@@ -30,7 +31,7 @@ func (c *conn) retransmit() {
 		return
 	}
 	at := c.droppedAt
-	for interval := firstDataInterval; at.Before(time.Now()); interval = min(2*interval, maxInterval) {
+	for interval := dataBackoff.Min; at.Before(time.Now()); interval = dataBackoff.Next(interval) {
 		at = at.Add(interval)
 	}
 	c.peer.incoming.heldUntil = at
@@ -42,7 +43,7 @@ func (c *conn) retransmit() {
 func (h *Host) repeatDial(ctx context.Context, there way) {
 	n := h.network
 	wanted := func() bool { return ctx.Err() == nil && !h.down }
-	for interval := firstDialInterval; wanted() && n.dropsDial(there); interval = min(2*interval, maxInterval) {
+	for interval := dialBackoff.Min; wanted() && n.dropsDial(there); interval = dialBackoff.Next(interval) {
 		due := time.Now().Add(interval)
 		timer := time.AfterFunc(interval, n.wakeDials)
 		for wanted() && time.Now().Before(due) {

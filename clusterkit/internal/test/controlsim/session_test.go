@@ -186,7 +186,7 @@ func (n *simNode) proposeUntil(c state.Command, deadline, delay time.Duration, d
 			done(a.verdict, err)
 			return
 		}
-		n.sleep(delay, func() { n.proposeUntil(c, deadline, min(2*delay, wait.MaxRetry), done) })
+		n.sleep(delay, func() { n.proposeUntil(c, deadline, wait.RetryBackoff.Next(delay), done) })
 	}
 	leader := n.leader
 	if n.ruling != nil {

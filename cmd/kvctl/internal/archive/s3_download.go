@@ -16,11 +16,12 @@ import (
 const (
 	// downloadAttempts is how many answers in a row may break before their first byte.
 	downloadAttempts = 5
-	// downloadBackoff is the wait after the second of them. It doubles with each further one.
-	downloadBackoff = 200 * time.Millisecond
 	// stallTimeout is how long an answer may send nothing before it counts as broken.
 	stallTimeout = time.Minute
 )
+
+// downloadBackoff is the delay before a broken download is resumed. The first retry has none.
+var downloadBackoff = sleep.Backoff{Min: 200 * time.Millisecond, Max: time.Second}
 
 // download reads an object. When an answer breaks, it asks for the rest.
 type download struct {
@@ -67,6 +68,7 @@ func (d *download) connect() error {
 
 // Read must not be called again after an error. Its errors wrap no cause, because that may be [io.EOF].
 func (d *download) Read(p []byte) (int, error) {
+	var delay time.Duration
 	for attempt := 1; ; attempt++ {
 		n, err := d.readAnswer(p)
 		d.offset += int64(n)
@@ -79,9 +81,10 @@ func (d *download) Read(p []byte) (int, error) {
 			return 0, fmt.Errorf("the download was interrupted %d times after %d bytes: %s: check the network, and rerun the command", attempt, d.offset, err.Error())
 		}
 		_ = d.Close()
-		if err := d.backOff(attempt); err != nil {
+		if err := sleep.For(d.ctx, delay); err != nil {
 			return 0, err
 		}
+		delay = downloadBackoff.Next(delay)
 		if err := d.connect(); err != nil {
 			return 0, fmt.Errorf("the download was interrupted after %d bytes, and could not be resumed: %s", d.offset, err.Error())
 		}
@@ -101,14 +104,6 @@ func (d *download) readAnswer(p []byte) (int, error) {
 		stalled.Reset(stallTimeout)
 	}
 	return d.body.Read(p)
-}
-
-// backOff waits after an attempt. The first one is repeated at once.
-func (d *download) backOff(attempt int) error {
-	if attempt > 1 {
-		return sleep.For(d.ctx, downloadBackoff<<(attempt-2))
-	}
-	return d.ctx.Err()
 }
 
 func (d *download) Close() error {

@@ -16,10 +16,6 @@ import (
 // This file reads changes from the log, on the node that is asked for them.
 
 const (
-	// changesPause is how long a node collects changes after a commit. Without it, each commit would
-	// wake the question of every node. It doubles up to maxChangesPause while no change matches.
-	changesPause    = 2 * time.Millisecond
-	maxChangesPause = 8 * time.Millisecond
 	// maxChangesBytes is the size at which a node stops adding changes to an answer.
 	maxChangesBytes = 1 << 20
 	// largeEntryBytes is more than an entry has without a large value.
@@ -27,6 +23,10 @@ const (
 	// changeOverhead is about the size of a change in an answer, beyond key and value.
 	changeOverhead = 128
 )
+
+// changesPause is how long a node collects changes after a commit. Without it, each commit would
+// wake the question of every node. It doubles while no change matches.
+var changesPause = sleep.Backoff{Min: 2 * time.Millisecond, Max: 8 * time.Millisecond}
 
 // changes returns the changes after some positions in the partitions that this node has. If
 // there are none, it waits for some.
@@ -43,7 +43,7 @@ func (wr *Watcher) changes(ctx context.Context, q changesQuestion) ([]changesAns
 	defer cancel()
 	rolesChanged := wr.core.Engine.Changed()
 	reader := newLogReader(wr.core.Engine, q, wanted)
-	delay := changesPause
+	delay := changesPause.Min
 	for {
 		committed := wr.core.Replicas.NextCommit()
 		if err := reader.pass(); err != nil {
@@ -68,7 +68,7 @@ func (wr *Watcher) changes(ctx context.Context, q changesQuestion) ([]changesAns
 		case <-ctx.Done():
 		}
 		_ = sleep.For(ctx, delay)
-		delay = min(2*delay, maxChangesPause)
+		delay = changesPause.Next(delay)
 	}
 }
 

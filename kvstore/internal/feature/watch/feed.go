@@ -142,7 +142,7 @@ func (wr *Watcher) poll(ctx context.Context, primary string, partitions []int, n
 
 	// Every write matches a tail, so a busy primary would answer each poll at once.
 	if slices.ContainsFunc(answers, changesAnswer.hasWrittenKeys) {
-		_ = sleep.For(ctx, changesPause)
+		_ = sleep.For(ctx, changesPause.Min)
 	}
 	return f, nil
 }

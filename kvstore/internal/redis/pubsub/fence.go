@@ -106,10 +106,9 @@ func (f *fence) run(ctx context.Context, passed func(complete bool)) {
 
 // repeat calls try until that returns true, or the context ends.
 func repeat(ctx context.Context, try func() bool) {
-	pause := minFencePause
-	for ctx.Err() == nil && !try() {
+	backoff := sleep.Backoff{Min: minFencePause, Max: maxFencePause}
+	for pause := backoff.Min; ctx.Err() == nil && !try(); pause = backoff.Next(pause) {
 		_ = sleep.For(ctx, pause)
-		pause = min(2*pause, maxFencePause)
 	}
 }
 

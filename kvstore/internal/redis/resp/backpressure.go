@@ -5,6 +5,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/resp/input"
 )
@@ -22,9 +23,6 @@ import (
 const (
 	// readTurn is how long the server reads before it tries to write again.
 	readTurn = 10 * time.Millisecond
-	// The server waits between these times for a write before it tries to read again.
-	minWriteTurn = time.Millisecond
-	maxWriteTurn = 250 * time.Millisecond
 	// overflowAfter is how long a client must have read nothing before its pipeline overflows. A client
 	// that reads while it sends is only slowed down.
 	overflowAfter = time.Second
@@ -33,6 +31,9 @@ const (
 	quietTime = 200 * time.Millisecond
 	maxLinger = 5 * time.Second
 )
+
+// writeTurn is how long the server waits for a write before it tries to read again.
+var writeTurn = sleep.Backoff{Min: time.Millisecond, Max: 250 * time.Millisecond}
 
 const errOverflow = refusal(command.Limit + "not executed: the pipeline does not fit into the memory for clients: send fewer commands before you read")
 
@@ -45,7 +46,7 @@ func (s *socket) drainOutbox() error {
 	// The client has last read at lastRead. lastActive also counts the commands that it has sent.
 	lastRead := time.Now()
 	lastActive := lastRead
-	turn := minWriteTurn
+	turn := writeTurn.Min
 	c.memory.beginTransfer()
 	defer c.memory.endTransfer(0)
 	for !s.outbox.Empty() && !s.continuesTransaction() {
@@ -54,7 +55,7 @@ func (s *socket) drainOutbox() error {
 		if err != nil {
 			return err
 		}
-		turn = min(2*turn, maxWriteTurn)
+		turn = writeTurn.Next(turn)
 		if sent > 0 {
 			lastRead = time.Now()
 			lastActive = lastRead
@@ -68,7 +69,7 @@ func (s *socket) drainOutbox() error {
 		before := s.backlog.memory()
 		arrived := s.readAhead(lastRead)
 		if arrived {
-			turn = minWriteTurn
+			turn = writeTurn.Min
 		}
 		if s.backlog.memory() > before {
 			lastActive = time.Now()

@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/test/measure/model"
 )
 
@@ -86,6 +87,7 @@ func (b barrier) Insert(epoch uint64) {
 		return
 	}
 	barrier := n.replica.AddBarrier()
+	backoff := sleep.Backoff{Min: time.Millisecond, Max: pollInterval}
 	var check func(pause time.Duration)
 	check = func(pause time.Duration) {
 		switch {
@@ -93,10 +95,10 @@ func (b barrier) Insert(epoch uint64) {
 		case earlier.entry.node.replica.Stuck():
 			earlier.overtaken = true // a real client gets "outcome unknown"
 		default:
-			n.later(pause, func() { check(min(2*pause, pollInterval)) })
+			n.later(pause, func() { check(backoff.Next(pause)) })
 			return
 		}
 		n.replica.RemoveBarrier(epoch, barrier)
 	}
-	n.later(0, func() { check(time.Millisecond) })
+	n.later(0, func() { check(backoff.Min) })
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 var errConnecting = errors.New("the connection is not open yet")
@@ -145,7 +147,7 @@ func (p *Pool) connect(ctx context.Context, addr string, l *link) {
 		l.hangs = false
 	} else {
 		l.err = err
-		l.pause = min(max(2*l.pause, p.MinPause), p.MaxPause)
+		l.pause = sleep.Backoff{Min: p.MinPause, Max: p.MaxPause}.Next(l.pause)
 	}
 	l.nextDial = time.Now().Add(l.pause)
 	close(l.dialled)
