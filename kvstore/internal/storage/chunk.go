@@ -35,20 +35,6 @@ const (
 // errInvalidChunk is returned by [decodeChunk] if the bytes are not a valid chunk.
 var errInvalidChunk = errors.New("storage: not an intact chunk")
 
-// appendToChunk appends the items to dst, encoded as a chunk. Keys must be shorter
-// than 64 KiB.
-func appendToChunk(dst []byte, items []layout.Item) []byte {
-	w := beginChunk(dst)
-	for i := range items {
-		if items[i].Placeholder != nil {
-			w.AddPlaceholder(items[i])
-		} else {
-			w.Add(items[i].Key, items[i].Value)
-		}
-	}
-	return w.End()
-}
-
 // chunkWriter appends a chunk to buf, item by item.
 type chunkWriter struct {
 	buf   []byte

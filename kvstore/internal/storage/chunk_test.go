@@ -55,3 +55,17 @@ func FuzzDecodeChunk(f *testing.F) {
 		}
 	})
 }
+
+// appendToChunk appends the items to dst, encoded as a chunk. Keys must be shorter
+// than 64 KiB.
+func appendToChunk(dst []byte, items []layout.Item) []byte {
+	w := beginChunk(dst)
+	for i := range items {
+		if items[i].Placeholder != nil {
+			w.AddPlaceholder(items[i])
+		} else {
+			w.Add(items[i].Key, items[i].Value)
+		}
+	}
+	return w.End()
+}
