@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	_ "github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype" // it registers its commands
 )
 
 // The client repeats these commands without a request ID.

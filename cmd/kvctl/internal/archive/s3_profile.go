@@ -95,6 +95,9 @@ var (
 
 // parseSections reads the format of AWS's files. As for AWS's tools, a line belongs to the key
 // above it if it is indented further. It skips lines that it does not understand.
+//
+// The parsers of aws-sdk-go-v2 and gopkg.in/ini.v1 silently overlook the endpoint in some files
+// that this one reads, which would send the backup to AWS. The SDK does so after a byte order mark.
 func parseSections(text, path string) (map[string]section, error) {
 	sections := map[string]section{}
 	current, parent, parentIndent := section{}, "", 0
