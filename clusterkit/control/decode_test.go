@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 )
@@ -22,12 +22,12 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 		list := func(field, element string, size int) string {
 			return fmt.Sprintf(`{%q:[%s%s]}`, field, strings.Repeat(element+",", size/(len(element)+1)-20), element)
 		}
-		proposal := func(kind state.Command, field, element string) string {
+		propose := func(kind state.Command, field, element string) string {
 			encoded, err := state.Encode(kind)
 			if err != nil {
 				t.Fatal(err)
 			}
-			return string(statetest.JSON(raftnode.ProposeRequest{Command: append(encoded[:2], list(field, element, 3e6)...)}))
+			return string(statetest.JSON(proposal.Request{Command: append(encoded[:2], list(field, element, 3e6)...)}))
 		}
 		for _, tt := range []struct {
 			handler    http.Handler
@@ -35,8 +35,8 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 		}{
 			{ck.Handler(), "/moves/cancel", list("partitions", `""`, httpapi.MaxBody)},
 			{ck.Handler(), "/moves/plan", list("drain", `""`, httpapi.MaxBody)},
-			{ck.ports.Control.Handler, raftnode.PathPropose, proposal(state.ChangeInSync{}, "in_sync", "{}")},
-			{ck.ports.Control.Handler, raftnode.PathPropose, proposal(state.Move{}, "steps", "0")},
+			{ck.ports.Control.Handler, proposal.ProposeCall.Path, propose(state.ChangeInSync{}, "in_sync", "{}")},
+			{ck.ports.Control.Handler, proposal.ProposeCall.Path, propose(state.Move{}, "steps", "0")},
 		} {
 			var before, after runtime.MemStats
 			w := httptest.NewRecorder()

@@ -56,8 +56,11 @@ type Client struct {
 }
 
 // NewClient returns a client that opens all its connections with dial. cluster returns the UUID
-// of this node's cluster, or "" while the node has none.
+// of this node's cluster, or "" while the node has none. If it is nil, the calls name no cluster.
 func NewClient(dial DialFunc, cluster func() string) *Client {
+	if cluster == nil {
+		cluster = func() string { return "" }
+	}
 	c := &Client{dial: dial, cluster: cluster, shared: multiplex.NewPool(dial)}
 	for lane := range httpLanes {
 		c.lanes[lane] = &http.Client{

@@ -38,12 +38,9 @@ type Keeper struct {
 
 // Handle adds the control call for the reports.
 func (k *Keeper) Handle(mux *http.ServeMux) {
-	mux.HandleFunc("POST "+Path, func(w http.ResponseWriter, r *http.Request) {
-		var report Report
-		if raftnode.ReadControl(w, r, &report) {
-			raftnode.WriteControl(w, k.ProcessEnded(r.Context(), report))
-		}
-	})
+	mux.Handle(ReportCall.Pattern(), ReportCall.Serve(func(ctx context.Context, report Report) (Answer, error) {
+		return k.ProcessEnded(ctx, report), nil
+	}))
 }
 
 // Run keeps a companion running and informed until this node stops.

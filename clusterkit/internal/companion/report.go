@@ -58,8 +58,8 @@ type Proof struct {
 	Term uint64 `json:"term,omitempty"`
 }
 
-// Path is where a node receives a [Report].
-const Path = "/process-ended"
+// ReportCall is the control call that takes a [Report] to a voter.
+var ReportCall = raftnode.NewControlCall[Report, Answer]("/process-ended")
 
 // Report is the request to a voter.
 type Report struct {
@@ -195,11 +195,9 @@ func (b Briefing) report(ctx context.Context, client *raftnode.Client) {
 }
 
 // call sends one report. Without an answer, the result is empty.
-func (b Briefing) call(ctx context.Context, client *raftnode.Client, voter string, stand bool) (a Answer) {
+func (b Briefing) call(ctx context.Context, client *raftnode.Client, voter string, stand bool) Answer {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if client.Call(ctx, voter, Path, Report{Proof: b.Proof, Stand: stand}, &a) != nil {
-		return Answer{}
-	}
-	return a
+	answer, _ := ReportCall.Call(ctx, client, voter, Report{Proof: b.Proof, Stand: stand})
+	return answer
 }

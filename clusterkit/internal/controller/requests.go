@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
@@ -22,44 +23,42 @@ import (
 // Handle adds the control calls that only the Raft leader can answer. On other nodes, their errors
 // match ErrNoLeader.
 func (c *Controller) Handle(mux *http.ServeMux) {
-	mux.HandleFunc("POST "+raftnode.PathRenew, func(w http.ResponseWriter, r *http.Request) {
-		var req lease.RenewRequest
-		if !raftnode.ReadControl(w, r, &req) {
-			return
-		}
-		resp, err := c.renew(r.Context(), req)
-		if err != nil {
-			resp = lease.RenewResponse{Code: fault.CodeOf(err), Message: err.Error()}
-		}
-		raftnode.WriteControl(w, resp)
-	})
-	mux.HandleFunc("POST "+raftnode.PathPropose, func(w http.ResponseWriter, r *http.Request) {
-		var req raftnode.ProposeRequest
-		if !raftnode.ReadControl(w, r, &req) {
-			return
-		}
-		ctx, cancel := context.WithTimeout(r.Context(), raftnode.ProposeTimeout)
-		defer cancel()
-		verdict, err := c.proposeForPeer(ctx, req.Command)
-		if err != nil {
-			verdict = state.Result{Code: fault.CodeOf(err), Message: err.Error()}
-		}
-		raftnode.WriteControl(w, verdict)
-	})
-	mux.HandleFunc("POST "+raftnode.PathJoin, func(w http.ResponseWriter, r *http.Request) {
-		var req joining.JoinRequest
-		if !raftnode.ReadControl(w, r, &req) {
-			return
-		}
-		resp, err := c.admit(r.Context(), req)
-		if err != nil {
-			resp = joining.RefusedJoin(err)
-		}
-		raftnode.WriteControl(w, resp)
-	})
-	mux.HandleFunc("POST "+raftnode.PathProtocol, func(w http.ResponseWriter, _ *http.Request) {
-		raftnode.WriteControl(w, c.Configured().Protocol)
-	})
+	mux.Handle(lease.RenewCall.Pattern(), lease.RenewCall.Serve(c.serveRenew))
+	mux.Handle(proposal.ProposeCall.Pattern(), proposal.ProposeCall.Serve(c.servePropose))
+	mux.Handle(joining.JoinCall.Pattern(), joining.JoinCall.Serve(c.serveJoin))
+	mux.Handle(raftnode.ProtocolCall.Pattern(), raftnode.ProtocolCall.Serve(c.serveProtocol))
+}
+
+// The errors of these calls travel in their responses, with a code.
+
+func (c *Controller) serveRenew(ctx context.Context, req lease.RenewRequest) (lease.RenewResponse, error) {
+	resp, err := c.renew(ctx, req)
+	if err != nil {
+		resp = lease.RenewResponse{Code: fault.CodeOf(err), Message: err.Error()}
+	}
+	return resp, nil
+}
+
+func (c *Controller) servePropose(ctx context.Context, req proposal.Request) (state.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, raftnode.ProposeTimeout)
+	defer cancel()
+	verdict, err := c.proposeForPeer(ctx, req.Command)
+	if err != nil {
+		verdict = state.Result{Code: fault.CodeOf(err), Message: err.Error()}
+	}
+	return verdict, nil
+}
+
+func (c *Controller) serveJoin(ctx context.Context, req joining.JoinRequest) (joining.JoinResponse, error) {
+	resp, err := c.admit(ctx, req)
+	if err != nil {
+		resp = joining.RefusedJoin(err)
+	}
+	return resp, nil
+}
+
+func (c *Controller) serveProtocol(context.Context, peer.None) (int, error) {
+	return c.Configured().Protocol, nil
 }
 
 // Renew renews a session with the leader, which may be this node.
@@ -67,15 +66,13 @@ func (c *Controller) Renew(ctx context.Context, req lease.RenewRequest) (lease.R
 	if c.sessionManager.Load() != nil {
 		return c.renew(ctx, req)
 	}
-	var resp lease.RenewResponse
 	leader, err := c.Proposer.LeaderAddr()
 	if err != nil {
-		return resp, err
+		return lease.RenewResponse{}, err
 	}
 	ctx, release := proposal.WhileLeads(ctx, c.Raft(), leader)
 	defer release()
-	err = c.Ports.Client.Call(ctx, leader, raftnode.PathRenew, req, &resp)
-	return resp, err
+	return lease.RenewCall.Call(ctx, c.Ports.Client, leader, req)
 }
 
 func (c *Controller) renew(ctx context.Context, req lease.RenewRequest) (lease.RenewResponse, error) {
@@ -94,13 +91,11 @@ func (c *Controller) Admit(ctx context.Context, req joining.JoinRequest) (joinin
 	if c.sessionManager.Load() != nil {
 		return c.admit(ctx, req)
 	}
-	var resp joining.JoinResponse
 	leader, err := c.Proposer.LeaderAddr()
 	if err != nil {
-		return resp, err
+		return joining.JoinResponse{}, err
 	}
-	err = c.Ports.Client.Call(ctx, leader, raftnode.PathJoin, req, &resp)
-	return resp, err
+	return joining.JoinCall.Call(ctx, c.Ports.Client, leader, req)
 }
 
 // admit accepts the node, on the leader. Raft replicates to it from now on. The call

@@ -102,7 +102,9 @@ func (d *Data) HasStorage() bool { return d.copier.Load() != nil }
 func (d *Data) HasDB() bool { return d.db.Load() != nil }
 
 // Handle adds the control calls.
-func (d *Data) Handle(mux *http.ServeMux) { mux.HandleFunc("POST "+pathEvidence, d.serveEvidence) }
+func (d *Data) Handle(mux *http.ServeMux) {
+	mux.Handle(evidenceCall.Pattern(), evidenceCall.Serve(d.serveEvidence))
+}
 
 // Start lets the copier follow the rate limit in the map, and resolves MinInSync.
 func (d *Data) Start() {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/db/follower"
 	"github.com/skshohagmiah/clusterkit/db/ledger"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
@@ -19,34 +20,26 @@ import (
 
 // This file exchanges witnesses between the ledgers of the nodes, before they have sessions.
 
-const (
-	pathEvidence = "/evidence"
-	// evidenceTimeout is how long a node that does not respond delays a registration.
-	evidenceTimeout = 500 * time.Millisecond
-)
+// evidenceCall returns a node's witnesses after the caller's positions.
+var evidenceCall = raftnode.NewControlCall[ledger.Positions, ledger.Evidence]("/evidence")
+
+// evidenceTimeout is how long a node that does not respond delays a registration.
+const evidenceTimeout = 500 * time.Millisecond
 
 // serveEvidence responds once this node has checked its own witnesses.
-func (d *Data) serveEvidence(w http.ResponseWriter, r *http.Request) {
+func (d *Data) serveEvidence(ctx context.Context, positions ledger.Positions) (ledger.Evidence, error) {
 	l := d.ledger.Load()
 	if l == nil {
-		http.NotFound(w, r)
-		return
-	}
-	var positions ledger.Positions
-	if !raftnode.ReadControl(w, r, &positions) {
-		return
+		return nil, peer.Refuse(http.StatusNotFound, "this node has no ledger")
 	}
 	select {
 	case <-l.Attempted():
-	case <-r.Context().Done():
-		return
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
-	evidence, err := follower.Detached(r.Context(), d.host.Load(), func() (ledger.Evidence, error) {
-		return l.EvidenceAfter(r.Context(), positions), nil
+	return follower.Detached(ctx, d.host.Load(), func() (ledger.Evidence, error) {
+		return l.EvidenceAfter(ctx, positions), nil
 	})
-	if err == nil { // otherwise the caller has given up
-		raftnode.WriteControl(w, evidence)
-	}
 }
 
 // behindPeers returns the IDs of the partitions in which another node has a confirmed write that this
@@ -96,9 +89,9 @@ func (c *storageCheck) fetchEvidence(ctx context.Context, server raft.ServerID, 
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
 	address, err := c.d.AddressBook.ServerAddr(server)
-	var evidence ledger.Evidence
-	if err != nil || c.d.Ports.Client.Call(ctx, string(address), pathEvidence, positions, &evidence) != nil {
+	if err != nil {
 		return nil
 	}
+	evidence, _ := evidenceCall.Call(ctx, c.d.Ports.Client, string(address), positions)
 	return evidence
 }

@@ -10,6 +10,9 @@ import (
 // AnnounceTimeout is how long a node waits for the answer to an [AnnounceRequest].
 const AnnounceTimeout = 2 * time.Second
 
+// AnnounceCall is the control call that takes an [AnnounceRequest] to any node.
+var AnnounceCall = raftnode.NewControlCall[AnnounceRequest, AnnounceResponse]("/announce")
+
 // AnnounceRequest tells other nodes the address of a node without a lease. The node has
 // started or was cut off, and the others may have moved as well.
 type AnnounceRequest struct {

@@ -22,6 +22,9 @@ import (
 // JoinTimeout is how long a node waits for the answer to a [JoinRequest].
 const JoinTimeout = 5 * time.Second
 
+// JoinCall is the control call that takes a [JoinRequest] to the leader.
+var JoinCall = raftnode.NewControlCall[JoinRequest, JoinResponse]("/join")
+
 // JoinRequest asks the cluster to accept a node. Zero fields make no demands on the
 // cluster.
 type JoinRequest struct {

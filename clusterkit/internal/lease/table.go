@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
@@ -246,6 +247,9 @@ func nextRenewal(now, interval time.Duration) time.Duration {
 	}
 	return next
 }
+
+// RenewCall is the control call that renews a session.
+var RenewCall = raftnode.NewControlCall[RenewRequest, RenewResponse]("/renew")
 
 // RenewRequest asks the leader to renew a session.
 type RenewRequest struct {

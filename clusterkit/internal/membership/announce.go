@@ -84,10 +84,9 @@ func (ms *Membership) announceOnce(ctx context.Context) []error {
 	var mu sync.Mutex
 	var errs []error
 	var vacant atomic.Bool
-	tell := func(whom string, call func(*joining.AnnounceResponse) error) {
+	tell := func(whom string, call func() (joining.AnnounceResponse, error)) {
 		wg.Go(func() {
-			var answer joining.AnnounceResponse
-			err := call(&answer)
+			answer, err := call()
 			if err == nil {
 				err = fault.FromCode(answer.Code, answer.Message)
 			}
@@ -106,8 +105,9 @@ func (ms *Membership) announceOnce(ctx context.Context) []error {
 	}
 	wg.Go(func() { // a lookup of JoinAddr must not delay the requests to the voters
 		for _, addr := range ms.Candidates(ctx) {
-			tell(addr, func(answer *joining.AnnounceResponse) error {
-				return askNode(ctx, ms.Dialer.HTTP, addr, httpapi.PathAnnounceHTTP, request, answer)
+			tell(addr, func() (answer joining.AnnounceResponse, err error) {
+				err = askNode(ctx, ms.Dialer.HTTP, addr, httpapi.PathAnnounceHTTP, request, &answer)
+				return answer, err
 			})
 		}
 	})
@@ -115,18 +115,17 @@ func (ms *Membership) announceOnce(ctx context.Context) []error {
 	answered := make([]bool, len(servers))
 	for i, id := range servers {
 		if answered[i] = string(id) == request.From.Server; !answered[i] {
-			tell(string(id), func(answer *joining.AnnounceResponse) error {
+			tell(string(id), func() (joining.AnnounceResponse, error) {
 				peer, err := ms.AddressBook.ServerAddr(id)
 				if err != nil {
-					return err
+					return joining.AnnounceResponse{}, err
 				}
-				if err := ms.Ports.Client.Call(ctx, string(peer), raftnode.PathAnnounce, request, answer); err != nil {
-					return err
-				}
-				if answered[i] = true; answer.Code == fault.CodeOK {
+				answer, err := joining.AnnounceCall.Call(ctx, ms.Ports.Client, string(peer), request)
+				answered[i] = err == nil
+				if answered[i] && answer.Code == fault.CodeOK {
 					ms.VoteGate.RecordLogEnd(id, answer.Log)
 				}
-				return nil
+				return answer, err
 			})
 		}
 	}
@@ -177,10 +176,10 @@ func (ms *Membership) HandleAnnouncement(ctx context.Context, req joining.Announ
 	if leader, err := ms.Proposer.LeaderAddr(); err == nil && !req.Relayed {
 		if id, _ := raftnode.SplitPeerAddr(leader); id != req.From.Server {
 			req.Relayed = true
-			var answer joining.AnnounceResponse
 			ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 			defer cancel()
-			if err := ms.Ports.Client.Call(ctx, leader, raftnode.PathAnnounce, req, &answer); err != nil {
+			answer, err := joining.AnnounceCall.Call(ctx, ms.Ports.Client, leader, req)
+			if err != nil {
 				ms.Log.Debug("cannot forward an announcement to the leader", "error", err)
 			}
 			if err := fault.FromCode(answer.Code, answer.Message); errors.Is(err, fault.ErrJoinRefused) {

@@ -130,7 +130,7 @@ func (ms *Membership) AwaitsCalls() bool {
 // Called implements [raftnode.Callee].
 func (ms *Membership) Called(call raftnode.Call) {
 	// Other control calls prove no running node: companions report after their cluster has ended.
-	if call.Peer == "" && call.Path != links.Path && call.Path != raftnode.PathAnnounce {
+	if call.Peer == "" && call.Path != links.Path && call.Path != joining.AnnounceCall.Path {
 		return
 	}
 	ms.calls.once.Do(func() {
@@ -185,16 +185,16 @@ func (ms *Membership) joinCaller(ctx context.Context, cluster string) (joining.J
 }
 
 func (ms *Membership) askCaller(ctx context.Context, cluster string) (joining.JoinResponse, error) {
-	var resp joining.JoinResponse
 	peer := ms.calls.peer.Load()
 	if peer == nil {
-		return resp, fault.ErrNoLeader
+		return joining.JoinResponse{}, fault.ErrNoLeader
 	}
 	ctx, cancel := context.WithTimeout(ctx, joining.JoinTimeout)
 	defer cancel()
 	client := raftnode.NewGuestClient(transport.DialFunc(ms.Dialer.DialAny), cluster)
 	defer client.Close()
-	if err := client.Call(ctx, *peer, raftnode.PathJoin, ms.joinRequest(), &resp); err != nil {
+	resp, err := joining.JoinCall.Call(ctx, client, *peer, ms.joinRequest())
+	if err != nil {
 		return resp, err
 	}
 	return resp, resp.Err()

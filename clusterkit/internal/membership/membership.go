@@ -28,6 +28,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
@@ -95,18 +96,21 @@ func (ms *Membership) Start() {
 
 // Handle adds the control calls that any node answers.
 func (ms *Membership) Handle(mux *http.ServeMux) {
-	mux.HandleFunc("POST "+raftnode.PathAnnounce, func(w http.ResponseWriter, r *http.Request) {
-		var req joining.AnnounceRequest
-		if !raftnode.ReadControl(w, r, &req) {
-			return
-		}
-		resp, err := ms.HandleAnnouncement(r.Context(), req)
-		if err != nil {
-			resp = joining.AnnounceResponse{Code: fault.CodeOf(err), Message: err.Error()}
-		}
-		raftnode.WriteControl(w, resp)
-	})
-	mux.HandleFunc("POST "+raftnode.PathProcess, func(w http.ResponseWriter, _ *http.Request) { raftnode.WriteControl(w, ms.Process) })
+	mux.Handle(joining.AnnounceCall.Pattern(), joining.AnnounceCall.Serve(ms.serveAnnounce))
+	mux.Handle(raftnode.ProcessCall.Pattern(), raftnode.ProcessCall.Serve(ms.serveProcess))
+}
+
+// serveAnnounce sends an error in the response, with its code.
+func (ms *Membership) serveAnnounce(ctx context.Context, req joining.AnnounceRequest) (joining.AnnounceResponse, error) {
+	resp, err := ms.HandleAnnouncement(ctx, req)
+	if err != nil {
+		resp = joining.AnnounceResponse{Code: fault.CodeOf(err), Message: err.Error()}
+	}
+	return resp, nil
+}
+
+func (ms *Membership) serveProcess(context.Context, peer.None) (string, error) {
+	return ms.Process, nil
 }
 
 // Admit answers the join request of another node.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,11 +56,8 @@ func (r rejoiner) askAll(ctx context.Context) []error {
 	var wg sync.WaitGroup
 	for i, server := range servers {
 		wg.Go(func() {
-			var answer joining.JoinResponse
-			errs[i] = r.ms.Ports.Client.Call(ctx, raftnode.PeerAddr(server.Server, server.RaftAddr), raftnode.PathJoin, request, &answer)
-			if errs[i] == nil {
-				errs[i] = answer.Err()
-			}
+			answer, err := joining.JoinCall.Call(ctx, r.ms.Ports.Client, raftnode.PeerAddr(server.Server, server.RaftAddr), request)
+			errs[i] = cmp.Or(err, answer.Err())
 		})
 	}
 	wg.Wait()

@@ -156,8 +156,8 @@ func (s *twinSearch) found(addr string) {
 // request announces that node's own address, so the node records nothing.
 func (s *twinSearch) askServer(ctx context.Context, server, addr string) {
 	request := joining.AnnounceRequest{ClusterUUID: s.cluster, From: raftnode.Announcement{Server: server, RaftAddr: addr}, Claim: s.ms.claim(), Relayed: true}
-	var answer joining.AnnounceResponse
-	if s.control.Call(ctx, raftnode.PeerAddr(server, addr), raftnode.PathAnnounce, request, &answer) != nil {
+	answer, err := joining.AnnounceCall.Call(ctx, s.control, raftnode.PeerAddr(server, addr), request)
+	if err != nil {
 		return
 	}
 	if answer.Code == fault.CodeConflict {

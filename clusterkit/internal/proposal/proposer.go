@@ -21,6 +21,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
+// ProposeCall is the control call that takes a command to the leader.
+var ProposeCall = raftnode.NewControlCall[Request, state.Result]("/propose")
+
+// Request is the body of [ProposeCall].
+type Request struct {
+	Command []byte `json:"command"`
+}
+
 // Proposer sends commands to the Raft leader, which may be this node.
 type Proposer struct {
 	*local.Node
@@ -108,9 +116,7 @@ func (p *Proposer) send(ctx context.Context, c state.Command) (state.Result, err
 		ctx, release = WhileLeads(ctx, p.Raft(), leader)
 		defer release()
 	}
-	var verdict state.Result
-	err = p.Ports.Client.Call(ctx, leader, raftnode.PathPropose, raftnode.ProposeRequest{Command: encoded}, &verdict)
-	return verdict, err
+	return ProposeCall.Call(ctx, p.Ports.Client, leader, Request{Command: encoded})
 }
 
 func (p *Proposer) sendBatch(ctx context.Context, b state.Batch) (state.Result, error) {

@@ -3,7 +3,9 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
@@ -17,14 +19,16 @@ const (
 	ProgramCurrent // it knows this node's latest protocol version
 )
 
-// ProgramAt asks a peer, "serverID@host:port", which program it runs. It recognizes every release.
-func ProgramAt(ctx context.Context, client *Client, peer string) Program {
-	var latest int
-	err := client.Call(ctx, peer, PathProtocol, struct{}{}, &latest)
+// ProtocolCall returns the latest protocol version that a node knows.
+var ProtocolCall = NewControlCall[peer.None, int]("/protocol")
+
+// ProgramAt asks "serverID@host:port" which program it runs. It recognizes every release.
+func ProgramAt(ctx context.Context, client *Client, to string) Program {
+	latest, err := ProtocolCall.Call(ctx, client, to, peer.None{})
 	switch {
 	case errors.Is(err, errUnconverted): // release 0.0.1
 		return ProgramOlder
-	case errors.Is(err, errNoSuchCall): // releases 0.1.0 and 0.2.0
+	case peer.StatusOf(err) == http.StatusNotFound: // releases 0.1.0 and 0.2.0
 		return ProgramOlder
 	case err != nil:
 		return ProgramUnknown

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,7 +14,7 @@ import (
 
 func TestProgramOfEveryReleaseIsRecognized(t *testing.T) {
 	knows := func(latest int) http.HandlerFunc {
-		return func(w http.ResponseWriter, _ *http.Request) { WriteControl(w, latest) }
+		return func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, latest) }
 	}
 	for name, tc := range map[string]struct {
 		// dialErr is the result of the greeting. Without one, serve responds.

@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
@@ -256,19 +257,20 @@ func TestOnlyARunningNodeCanStopASingleNode(t *testing.T) {
 		change func(*clusterkit.Options)
 		path   string
 	}{
-		"a companion":                {path: companion.Path},
-		"a caller without the token": {path: raftnode.PathAnnounce, change: withFirstToken},
+		"a companion":                {path: companion.ReportCall.Path},
+		"a caller without the token": {path: joining.AnnounceCall.Path, change: withFirstToken},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFirstNode(t, 1, tt.change, func(f *firstNode) {
 				caller := raftnode.NewGuestClient(transport.DialFunc(f.Dial), "ended")
 				defer caller.Close()
-				if err := caller.Call(f.t.Context(), "node-1/lost@node-1:9001", tt.path, struct{}{}, new(struct{})); err == nil {
+				call := raftnode.NewControlCall[struct{}, struct{}](tt.path)
+				if _, err := call.Call(f.t.Context(), caller, "node-1/lost@node-1:9001", struct{}{}); err == nil {
 					f.t.Error("the call was served")
 				}
 				for _, scheme := range []string{"http", "https"} {
 					client := http.Client{Transport: &http.Transport{DialContext: f.Dial}}
-					if resp, err := client.Get(fmt.Sprintf("%s://node-1:9001%s", scheme, raftnode.PathAnnounce)); err == nil {
+					if resp, err := client.Get(fmt.Sprintf("%s://node-1:9001%s", scheme, joining.AnnounceCall.Path)); err == nil {
 						resp.Body.Close()
 						f.t.Errorf("the Raft port serves %s", scheme)
 					}
