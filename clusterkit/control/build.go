@@ -172,7 +172,7 @@ func (ck *Plane) buildMonitoring() {
 	recorded.SetFields("clusterkit", ck.opts.Options)
 	ck.api = httpapi.NewAPI(ck.life.Running(), httpapi.Config{
 		NodeID: node.ID, Node: view, Checks: view, Operator: view, Gate: apiGate{ck.gate, ck.membership},
-		AddressBook: node.AddressBook, Client: ck.dialer.HTTP, Gatherer: ck.opts.Gatherer, Settings: recorded,
+		AddressBook: node.AddressBook, Client: ck.dialer.Unchecked, Gatherer: ck.opts.Gatherer, Settings: recorded,
 	})
 	ck.metrics = &metrics.Metrics{
 		Registerer: ck.opts.Registerer, NodeID: node.ID, Seen: metrics.NewMapCounters(node.Joined), Requests: ck.api.Requests,

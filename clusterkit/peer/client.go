@@ -32,6 +32,9 @@ const (
 	// Stream is like Long, but for the data of snapshots. Without other calls in the lane, each
 	// snapshot reuses a connection whose TCP window an earlier one has opened.
 	Stream
+	// Fresh is for an address that may lead to another process each time, such as that of a load
+	// balancer. Each call opens its own connection.
+	Fresh
 	// Shared is for calls that wait on behalf of one client, and for those that must keep up with them.
 	// Any number of them share one connection, see package multiplex. The endpoint is a POST with a
 	// Question, and without URL and Header. A node without that server gets them as in Long.
@@ -77,13 +80,16 @@ func newTransport(dial DialFunc, lane Lane) *http.Transport {
 		DisableCompression: true,
 		IdleConnTimeout:    idleTimeout,
 	}
-	if lane == Long || lane == Stream {
+	switch lane {
+	case Long, Stream:
 		t.MaxIdleConnsPerHost = idleLongConns
-		return t
+	case Fresh:
+		t.DisableKeepAlives = true
+	default:
+		// Each port reserves this many connections for other nodes.
+		t.MaxConnsPerHost = connlimit.PerPort() / 8
+		t.MaxIdleConnsPerHost = t.MaxConnsPerHost
 	}
-	// Each port reserves this many connections for other nodes.
-	t.MaxConnsPerHost = connlimit.PerPort() / 8
-	t.MaxIdleConnsPerHost = t.MaxConnsPerHost
 	return t
 }
 

@@ -1,10 +1,5 @@
 package httpkit
 
-import (
-	"encoding/json"
-	"io"
-)
-
 // This file bounds the memory that JSON from the network takes when it is decoded.
 // A limit on bytes is not enough: the three bytes "{}," become a whole struct.
 
@@ -14,15 +9,3 @@ const MaxJSONElements = 20_000
 
 // CheckJSON returns an error if a text exceeds [MaxJSONElements]. It leaves syntax to the decoder.
 func CheckJSON(data []byte) error { return CheckLists(data, MaxJSONElements) }
-
-// DecodeJSON reads at most maxBytes, checks them and decodes them.
-func DecodeJSON(r io.Reader, maxBytes int64, into any) error {
-	data, err := io.ReadAll(io.LimitReader(r, maxBytes))
-	if err != nil {
-		return err
-	}
-	if err := CheckJSON(data); err != nil {
-		return err
-	}
-	return json.Unmarshal(data, into)
-}

@@ -13,7 +13,7 @@ func TestOnlyElementsCount(t *testing.T) {
 		`["\\"` + strings.Repeat(",0", MaxJSONElements) + `]`:      true,
 		`{"a":0` + strings.Repeat(`,"a":0`, MaxJSONElements) + `}`: true,
 	} {
-		if err := DecodeJSON(strings.NewReader(text), 1<<20, new(any)); (err != nil) != want {
+		if err := CheckJSON([]byte(text)); (err != nil) != want {
 			t.Errorf("%.20s: %v, want an error: %v", text, err, want)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/internal/wait"
@@ -52,7 +53,7 @@ type API struct {
 	operator    Operator
 	gate        Gate
 	addressBook *raftnode.AddressBook
-	client      *http.Client
+	client      *peer.Client
 	settings    *diagnostic.Settings
 	// scrape is nil without a Gatherer.
 	scrape http.Handler

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
@@ -25,7 +26,7 @@ type Config struct {
 	// AddressBook has the Raft servers.
 	AddressBook *raftnode.AddressBook
 	// Client asks other nodes for their health.
-	Client *http.Client
+	Client *peer.Client
 	// Gatherer is the source of GET /metrics. If it is nil, that route does not exist.
 	Gatherer prometheus.Gatherer
 	// Settings are reported for debug bundles.

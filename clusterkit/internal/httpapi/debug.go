@@ -2,13 +2,14 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"runtime"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
@@ -91,34 +92,40 @@ func (a *API) forwardReport(w *Responder, r *http.Request, nodeID string, report
 	if n == nil {
 		return unknown.Err()
 	}
-	path := diagnostic.Path + string(report)
+	unreachable := func(err error) error {
+		return Error{Code: fault.CodeNotReady, Message: fmt.Sprintf("%s cannot reach %s: %v", a.nodeID, n.ID, err)}
+	}
 
 	ctx, cancel := context.WithTimeout(r.Context(), forwardReportTimeout)
 	defer cancel()
-	resp, err := a.getFromMember(ctx, m, n, path)
-	if err != nil {
-		return Error{Code: fault.CodeNotReady, Message: fmt.Sprintf("%s cannot reach %s: %v", a.nodeID, n.ID, err)}
+	if err := a.checkAddress(ctx, m, n); err != nil {
+		return unreachable(err)
 	}
-	defer resp.Body.Close()
+	resp, err := reportEndpoint.Open(ctx, a.client, n.IP, report)
+	if refusal, ok := errors.AsType[*peer.Refusal](err); ok {
+		w.Encoded(refusal.Status, refusal.Body)
+		return nil
+	}
+	if err != nil {
+		return unreachable(err)
+	}
+	defer resp.Close()
 	w.Header().Set("Content-Type", resp.Header.Get("Content-Type"))
-	w.WriteHeader(resp.StatusCode)
-	if _, err := io.Copy(w, resp.Body); err != nil {
+	w.WriteHeader(resp.Status)
+	if _, err := io.Copy(w, resp); err != nil {
 		panic(http.ErrAbortHandler) // otherwise the client would take a part for the whole
 	}
 	return nil
 }
 
-// getFromMember sends a GET request to a node, after it has checked that no other server has taken its address.
-func (a *API) getFromMember(ctx context.Context, m *topology.Map, n *topology.Node, path string) (*http.Response, error) {
-	resp, err := a.get(ctx, n, identifyPath, http.Header{identifyHeader: {"1"}})
+// checkAddress returns an error if a node does not respond, or if another server has taken its address.
+func (a *API) checkAddress(ctx context.Context, m *topology.Map, n *topology.Node) error {
+	found, err := nameplateEndpoint.Call(ctx, a.client, n.IP, peer.None{})
+	if err == nil {
+		err = found.Check(m.ClusterUUID, []topology.Node{*n})
+	}
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("%s: %w", n.IP, err)
 	}
-	defer resp.Body.Close()
-	var found Nameplate
-	_ = json.NewDecoder(io.LimitReader(resp.Body, maxHealthBytes)).Decode(&found) // Check rejects an empty nameplate
-	if err := found.Check(m.ClusterUUID, []topology.Node{*n}); err != nil {
-		return nil, fmt.Errorf("%s: %w", n.IP, err)
-	}
-	return a.get(ctx, n, path, http.Header{})
+	return nil
 }

@@ -3,10 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
@@ -17,9 +14,6 @@ import (
 
 // The map does not show whether a node answers, what it warns of, or why its hooks wait. A survey
 // asks the nodes for that. It adds no route, because an application may already use any free path.
-
-// maxHealthBytes limits the answer of another node.
-const maxHealthBytes = 16 << 20
 
 // surveyAnswer is what the nodes report. It has the fields of the store's GET /v1/partitions, so
 // kvctl and the console read both in the same way.
@@ -147,27 +141,9 @@ func (a *API) healthOf(ctx context.Context, n *topology.Node) (healthAnswer, err
 	if n.ID == a.nodeID {
 		return a.ownHealth(), nil
 	}
-	resp, err := a.get(ctx, n, identifyPath, http.Header{})
-	if err != nil {
-		return healthAnswer{}, err
-	}
-	defer resp.Body.Close()
-	var health healthAnswer
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxHealthBytes)).Decode(&health); err != nil {
-		return healthAnswer{}, fmt.Errorf("%s: %w", n.IP, err)
-	}
-	if health.Node.RaftID != n.RaftID {
+	health, err := HealthEndpoint.Call(ctx, a.client, n.IP, peer.None{})
+	if err == nil && health.Node.RaftID != n.RaftID {
 		return healthAnswer{}, fmt.Errorf("%s is not the server at %s", n.ID, n.IP)
 	}
-	return health, nil
-}
-
-// get sends a GET request to the address of another node.
-func (a *API) get(ctx context.Context, n *topology.Node, path string, header http.Header) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.IP+path, http.NoBody)
-	if err != nil {
-		return nil, err
-	}
-	req.Header = header
-	return a.client.Do(req)
+	return health, err
 }

@@ -105,9 +105,9 @@ func (ms *Membership) announceOnce(ctx context.Context) []error {
 	}
 	wg.Go(func() { // a lookup of JoinAddr must not delay the requests to the voters
 		for _, addr := range ms.Candidates(ctx) {
-			tell(addr, func() (answer joining.AnnounceResponse, err error) {
-				err = askNode(ctx, ms.Dialer.HTTP, addr, httpapi.PathAnnounceHTTP, request, &answer)
-				return answer, err
+			tell(addr, func() (joining.AnnounceResponse, error) {
+				answer, err := httpapi.AnnounceEndpoint.Call(ctx, ms.Dialer.Unchecked, addr, request)
+				return answer, explainWrongPort(err)
 			})
 		}
 	})

@@ -1,15 +1,12 @@
 package membership
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net/http"
 	"slices"
 	"strings"
 	"syscall"
@@ -19,10 +16,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
@@ -36,7 +32,7 @@ var joinBackoff = sleep.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 
 // joiner asks the cluster to accept this node.
 type joiner struct {
-	http    *http.Client
+	client  *peer.Client
 	addrs   []string
 	request joining.JoinRequest
 	// unresolved has the error for each of addrs that must not be dialed.
@@ -78,12 +74,12 @@ func (j *joiner) ask(ctx context.Context, addr string) (joining.JoinResponse, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, joining.JoinTimeout)
 	defer cancel()
-	var answer joining.JoinResponse
-	if err := askNode(ctx, j.http, addr, httpapi.PathJoinHTTP, j.request, &answer); err != nil {
+	answer, err := httpapi.JoinEndpoint.Call(ctx, j.client, addr, j.request)
+	if err != nil {
 		if isFromOldCluster(err) {
-			err = errOldCluster(addr)
+			return answer, errOldCluster(addr)
 		}
-		return answer, err
+		return answer, explainWrongPort(err)
 	}
 	if answer.ClusterUUID == "" {
 		return answer, errors.New("the answer names no cluster: is this the HTTP address of a node?")
@@ -91,48 +87,17 @@ func (j *joiner) ask(ctx context.Context, addr string) (joining.JoinResponse, er
 	return answer, nil
 }
 
-// askNode posts the request to the HTTP API of a node and decodes the response.
-func askNode(ctx context.Context, client *http.Client, addr, path string, request, answer any) error {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return fmt.Errorf("encode request: %w", err)
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := client.Do(req)
+// explainWrongPort adds the fix to the error of a call that has probably reached no HTTP port. err may be nil.
+func explainWrongPort(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 		return fmt.Errorf("%w: the connection was closed without a response: check that this is the node's HTTP port, not its Raft or Redis port", err)
 	}
-	if err != nil {
-		return hostport.ExplainNotHTTP(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		var refused httpapi.ErrorBody
-		if err := httpkit.DecodeJSON(resp.Body, raftnode.MaxBody, &refused); err != nil || refused.Error.Code == "" {
-			return fmt.Errorf("answered %s: is this the HTTP address of a node?", resp.Status)
-		}
-		switch refused.Error.Code {
-		case fault.CodeNoCluster:
-			return httpapi.NoClusterError{Founder: refused.Error.Founder}
-		case fault.CodeConflict:
-			return lease.NodeIDInUse{Reason: refused.Error.Message, Lease: refused.Error.Lease}
-		default:
-			return fault.FromCode(refused.Error.Code, refused.Error.Message)
-		}
-	}
-	if err := httpkit.DecodeJSON(resp.Body, raftnode.MaxBody, answer); err != nil {
-		return fmt.Errorf("decode answer: %w", err)
-	}
-	return nil
+	return hostport.ExplainNotHTTP(err)
 }
 
 func (ms *Membership) joiner(ctx context.Context) *joiner {
 	unresolved := ms.resolveJoinAddrs(ctx)
-	return &joiner{http: ms.Dialer.HTTP, addrs: ms.candidatesExcept(ctx, unresolved), request: ms.joinRequest(), unresolved: unresolved}
+	return &joiner{client: ms.Dialer.Unchecked, addrs: ms.candidatesExcept(ctx, unresolved), request: ms.joinRequest(), unresolved: unresolved}
 }
 
 func (ms *Membership) joinRequest() joining.JoinRequest {

@@ -3,6 +3,7 @@ package membership_test
 import (
 	"encoding/json"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -29,7 +30,7 @@ func TestConflictTellsTheLease(t *testing.T) {
 		c.WaitReady()
 		request := joining.JoinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "other", RaftAddr: "other:9001"}
 		for _, id := range c.IDs() {
-			err := membership.AskToJoin(t.Context(), c.HTTPClient(), id+":8080", request)
+			err := membership.AskToJoin(t.Context(), c.Dial, id+":8080", request)
 			if refusal, ok := errors.AsType[lease.NodeIDInUse](err); !ok || refusal.Lease != config.LeaseDuration || !errors.Is(err, fault.ErrNodeIDInUse) {
 				t.Errorf("%s: got %v, want a conflict with the lease %s", id, err, config.LeaseDuration)
 			}
@@ -41,7 +42,7 @@ func TestJoinAtTheRaftPortNamesTheFix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, clustertest.Config{Nodes: 1})
 		c.WaitReady()
-		err := membership.AskToJoin(t.Context(), c.HTTPClient(), c.Map().Nodes[0].RaftAddr, joining.JoinRequest{})
+		err := membership.AskToJoin(t.Context(), c.Dial, c.Map().Nodes[0].RaftAddr, joining.JoinRequest{})
 		if err == nil || !strings.HasSuffix(err.Error(), hostport.ErrNotHTTP.Error()) {
 			t.Errorf("got %v", err)
 		}
@@ -57,7 +58,7 @@ func TestJoinOfAnOldClusterNamesTheFix(t *testing.T) {
 			w.WriteHeader(http.StatusConflict)
 			json.NewEncoder(w).Encode(httpapi.ErrorBody{Error: refusal})
 		}))
-		err := membership.AskToJoin(t.Context(), old.Client(), old.Listener.Addr().String(), joining.JoinRequest{})
+		err := membership.AskToJoin(t.Context(), new(net.Dialer).DialContext, old.Listener.Addr().String(), joining.JoinRequest{})
 		old.Close()
 		if !errors.Is(err, fault.ErrJoinRefused) || !strings.Contains(err.Error(), "upgrade it before you add this node: stop all nodes") {
 			t.Errorf("release %s: got %v", release, err)

@@ -2,12 +2,16 @@ package membership
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
@@ -32,14 +36,12 @@ func (ms *Membership) NeededNodesAnswer() bool {
 		addrs := ms.Candidates(ctx)
 		var exists atomic.Bool
 		answers := wait.CountConcurrently(addrs, func(addr string) bool {
-			var health struct {
-				ClusterUUID string `json:"cluster_uuid"`
-			}
-			err := getJSON(ctx, ms.Dialer.DialAny, addr, "/health/detailed", &health)
+			health, err := httpapi.HealthEndpoint.Call(ctx, ms.Dialer.Unchecked, addr, peer.None{})
 			if health.ClusterUUID != "" {
 				exists.Store(true)
 			}
-			return err == nil
+			refusal, refused := errors.AsType[*peer.Refusal](err)
+			return err == nil || refused && json.Valid(refusal.Body) // a node that rejects this one also runs
 		})
 		return exists.Load() || answers == len(addrs)
 	}
@@ -47,11 +49,11 @@ func (ms *Membership) NeededNodesAnswer() bool {
 
 // serverAnswers reports whether a process runs as this Raft server.
 func (ms *Membership) serverAnswers(ctx context.Context, id raft.ServerID) bool {
-	peer, err := ms.AddressBook.ServerAddr(id)
+	address, err := ms.AddressBook.ServerAddr(id)
 	if err != nil {
 		return false
 	}
-	server, addr := raftnode.SplitPeerAddr(string(peer))
+	server, addr := raftnode.SplitPeerAddr(string(address))
 	_, err = raftnode.ProcessAt(ctx, ms.Ports.Client, server, addr)
 	return err == nil
 }

@@ -6,19 +6,18 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
-	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
@@ -138,12 +137,13 @@ func (s *twinSearch) probeHTTP(ctx context.Context) {
 	if s.ms.RaftStore.Replay(&last) != nil || last.Map() == nil {
 		return
 	}
-	var health struct {
-		Node        topology.Node `json:"node"`
-		ClusterUUID string        `json:"cluster_uuid"` // this process has no map, and would answer ""
-	}
 	n := last.Map().Node(s.ms.ID)
-	if n != nil && getJSON(ctx, s.dialer.dialPlain, n.IP, "/health/detailed", &health) == nil && health.Node.RaftID == s.ms.ServerID() && health.ClusterUUID == s.cluster {
+	if n == nil {
+		return
+	}
+	// This process has no map, so its own report would name no cluster.
+	health, err := httpapi.HealthEndpoint.Call(ctx, peer.NewClient(s.dialer.dialPlain, nil), n.IP, peer.None{})
+	if err == nil && health.Node.RaftID == s.ms.ServerID() && health.ClusterUUID == s.cluster {
 		s.found(n.IP)
 	}
 }
@@ -176,23 +176,10 @@ func (s *twinSearch) askServer(ctx context.Context, server, addr string) {
 // askJoinAddr asks at an HTTP address where this node runs. That finds a twin whose whole
 // cluster has moved since the directory was copied.
 func (s *twinSearch) askJoinAddr(ctx context.Context, addr string) {
-	var n topology.Node
-	if getJSON(ctx, s.dialer.DialContext, addr, "/nodes/"+s.ms.ID, &n) == nil && n.RaftID == s.ms.ServerID() {
+	n, err := httpapi.NodeEndpoint.Call(ctx, peer.NewClient(s.dialer.DialContext, nil), addr, s.ms.ID)
+	if err == nil && n.RaftID == s.ms.ServerID() {
 		s.probe(ctx, n.RaftAddr)
 	}
-}
-
-func getJSON(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), addr, path string, answer any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, http.NoBody)
-	if err != nil {
-		return err
-	}
-	resp, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	return httpkit.DecodeJSON(resp.Body, raftnode.MaxBody, answer)
 }
 
 // searchDialer makes connections that end with the search.

@@ -10,12 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/internal/dnscache"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
@@ -38,8 +38,9 @@ type Dialer struct {
 	Names   *dnscache.Cache
 	// Links tracks the connections, and closes them after an outage.
 	Links *links.Dialer
-	// HTTP is used for nodes of which only the HTTP address is known.
-	HTTP *http.Client
+	// Unchecked calls whichever process has an HTTP address, see [Dialer.DialAny]. Its endpoints use the
+	// lane [peer.Fresh], so it needs no Close.
+	Unchecked *peer.Client
 
 	// callsHTTP is set once the application has connected to the HTTP port of another node.
 	callsHTTP atomic.Bool
@@ -50,7 +51,7 @@ func NewDialer(node *local.Node, network Network, keyring *identity.Keyring, ext
 	d := &Dialer{Node: node, Keyring: keyring, ExternalHTTP: externalHTTP, Network: network}
 	d.cacheNames()
 	d.Links = links.NewDialer(d.dialNetwork)
-	d.HTTP = &http.Client{Transport: &http.Transport{DialContext: d.DialAny, DisableKeepAlives: true}}
+	d.Unchecked = peer.NewClient(d.DialAny, nil)
 	return d
 }
 
