@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"net/http"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -14,17 +15,50 @@ const surveyTimeout = time.Second
 // ErrDown is the result of a node that a survey does not reach.
 var ErrDown = errors.New("the node is down")
 
-// Survey is like [AskAll] for the nodes of a map, but waits only briefly. It skips dead nodes,
-// unless the node self, which asks, holds no lease: its map may then be outdated.
-func Survey[A any](ctx context.Context, self string, holdsLease bool, m *topology.Map, ask func(context.Context, *topology.Node) (A, error)) []Result[A] {
+// Survey is a request that a node sends to all nodes, to report on the whole cluster.
+type Survey[Q, A any] struct {
+	Endpoint *Endpoint[Q, A]
+	// Local responds for this node.
+	Local func(context.Context, Q) (A, error)
+	// IsFrom, if set, reports whether a node has sent the response. If not, another process has taken
+	// its address, and its result is [ErrDown].
+	IsFrom func(A, *topology.Node) bool
+}
+
+// Surveyor is the node that runs a survey.
+type Surveyor struct {
+	ID         string
+	HoldsLease bool
+	Client     *Client
+	// Recover, if set, is deferred for each node. It turns a panic into the error of that node.
+	Recover func(fail func(error))
+}
+
+// Register adds the route on which other nodes send the request.
+func (s Survey[Q, A]) Register(mux *http.ServeMux) {
+	mux.Handle(s.Endpoint.Pattern(), s.Endpoint.Serve(s.Local))
+}
+
+// Run is like [AskAll], but waits only briefly. It needs no quorum. It skips dead nodes, unless this
+// node holds no lease: its map may then be outdated.
+func (s Survey[Q, A]) Run(ctx context.Context, self Surveyor, nodes []topology.Node, request Q) []Result[A] {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	return AskAll(ctx, m.Nodes, func(ctx context.Context, n *topology.Node) (A, error) {
-		if !n.Alive && holdsLease && n.ID != self {
-			var none A
+	return AskAll(ctx, nodes, func(ctx context.Context, n *topology.Node) (none A, err error) {
+		if self.Recover != nil {
+			defer self.Recover(func(panicked error) { err = panicked })
+		}
+		if n.ID == self.ID {
+			return s.Local(ctx, request)
+		}
+		if !n.Alive && self.HoldsLease {
 			return none, ErrDown
 		}
-		return ask(ctx, n)
+		response, err := s.Endpoint.Call(ctx, self.Client, n.IP, request)
+		if err == nil && s.IsFrom != nil && !s.IsFrom(response, n) {
+			return none, ErrDown
+		}
+		return response, err
 	})
 }
 

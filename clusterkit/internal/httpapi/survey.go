@@ -61,7 +61,7 @@ func (a *API) survey(ctx context.Context, m *topology.Map) *surveyAnswer {
 		s.Warnings = append(s.Warnings, warning{Node: a.nodeID, Message: err.Error()})
 	}
 	reports := map[string]healthAnswer{}
-	for _, result := range peer.Survey(ctx, a.nodeID, a.checks.HoldsLease(), m, a.healthOf) {
+	for _, result := range a.healthOf(ctx, m.Nodes) {
 		id := result.Node.ID
 		s.Nodes = append(s.Nodes, nodeState{Node: id, Answers: result.Err == nil, Degraded: a.checks.DegradedReason(id)})
 		if result.Err != nil {
@@ -111,13 +111,8 @@ func (a *API) surveyMoves(ctx context.Context, m *topology.Map) (moves []topolog
 			copying[move.Node] = append(copying[move.Node], move)
 		}
 	}
-	ask := func(ctx context.Context, n *topology.Node) (healthAnswer, error) {
-		if len(copying[n.ID]) == 0 {
-			return healthAnswer{}, nil
-		}
-		return a.healthOf(ctx, n)
-	}
-	for _, result := range peer.Survey(ctx, a.nodeID, a.checks.HoldsLease(), m, ask) {
+	idle := func(n topology.Node) bool { return len(copying[n.ID]) == 0 }
+	for _, result := range a.healthOf(ctx, slices.DeleteFunc(slices.Clone(m.Nodes), idle)) {
 		copies := map[string]CopyStats{} // by partition ID
 		for _, c := range result.Answer.Copies {
 			copies[c.Partition] = c
@@ -136,14 +131,13 @@ func (a *API) surveyMoves(ctx context.Context, m *topology.Map) (moves []topolog
 	return moves, reports
 }
 
-// healthOf returns the report of a node on itself.
-func (a *API) healthOf(ctx context.Context, n *topology.Node) (healthAnswer, error) {
-	if n.ID == a.nodeID {
-		return a.ownHealth(), nil
+// healthOf returns the report of each node on itself.
+func (a *API) healthOf(ctx context.Context, nodes []topology.Node) []peer.Result[healthAnswer] {
+	survey := peer.Survey[peer.None, healthAnswer]{
+		Endpoint: &HealthEndpoint,
+		Local:    func(context.Context, peer.None) (healthAnswer, error) { return a.ownHealth(), nil },
+		IsFrom:   func(health healthAnswer, n *topology.Node) bool { return health.Node.RaftID == n.RaftID },
 	}
-	health, err := HealthEndpoint.Call(ctx, a.client, n.IP, peer.None{})
-	if err == nil && health.Node.RaftID != n.RaftID {
-		return healthAnswer{}, fmt.Errorf("%s is not the server at %s", n.ID, n.IP)
-	}
-	return health, err
+	self := peer.Surveyor{ID: a.nodeID, HoldsLease: a.checks.HoldsLease(), Client: a.client}
+	return survey.Run(ctx, self, nodes, peer.None{})
 }

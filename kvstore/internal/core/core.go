@@ -22,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/memory"
@@ -140,6 +141,11 @@ func (c *Core) Map() (*clusterkit.Map, error) {
 		return nil, route.ErrNoMap(c.Cluster)
 	}
 	return m, nil
+}
+
+// Surveyor returns this node as the sender of a [peer.Survey].
+func (c *Core) Surveyor() peer.Surveyor {
+	return peer.Surveyor{ID: c.ID, HoldsLease: c.Cluster.HoldsLease(), Client: c.Engine.Peers(), Recover: c.Router.Recover}
 }
 
 // Close stops the core. All requests must have ended, and all features must be closed.

@@ -24,8 +24,8 @@ type Service struct {
 	core    *core.Core
 	sampler *sampler
 	window  window
-	reports feature.Survey[peer.None, report]
-	kills   feature.Survey[api.ClientFilter, int]
+	reports peer.Survey[peer.None, report]
+	kills   peer.Survey[api.ClientFilter, int]
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -35,8 +35,8 @@ type Service struct {
 func New(c *core.Core) *Service {
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Service{core: c, sampler: newSampler(c.Router.Partition), stop: stop}
-	s.reports = feature.Survey[peer.None, report]{Endpoint: &reportEndpoint, Serve: s.report}
-	s.kills = feature.Survey[api.ClientFilter, int]{Endpoint: &killEndpoint, Serve: s.killHere}
+	s.reports = peer.Survey[peer.None, report]{Endpoint: &reportEndpoint, Local: s.report}
+	s.kills = peer.Survey[api.ClientFilter, int]{Endpoint: &killEndpoint, Local: s.killHere}
 	c.Replicas.OnRequest(s.sampler.observe)
 	s.running.Go(func() { s.run(ctx) })
 	return s

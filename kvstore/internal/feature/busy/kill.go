@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -36,7 +37,7 @@ func (s *Service) deleteClients(w http.ResponseWriter, r *http.Request) {
 		rest.Fail(w, err)
 		return
 	}
-	counts, missing := s.kills.Run(r.Context(), s.core, m, filter)
+	counts, missing := feature.ByNode(s.kills.Run(r.Context(), s.core.Surveyor(), m.Nodes, filter))
 	closed := api.ClosedClients{Missing: missing}
 	for _, count := range counts {
 		closed.Connections += count

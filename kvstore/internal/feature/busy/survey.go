@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -46,7 +47,7 @@ func (s *Service) survey(ctx context.Context, session *access.Session, limit int
 	if err != nil {
 		return api.Busy{}, err
 	}
-	reports, missing := s.reports.Run(ctx, s.core, m, peer.None{})
+	reports, missing := feature.ByNode(s.reports.Run(ctx, s.core.Surveyor(), m.Nodes, peer.None{}))
 	user := session.User()
 	return api.Busy{
 		Seconds:    windowSeconds,

@@ -40,13 +40,13 @@ type Service struct {
 	feature.Base
 
 	core    *core.Core
-	reports feature.Survey[peer.None, report]
+	reports peer.Survey[peer.None, report]
 }
 
 // New returns the service of a node.
 func New(c *core.Core) *Service {
 	s := &Service{core: c}
-	s.reports = feature.Survey[peer.None, report]{Endpoint: &reportEndpoint, Serve: s.report}
+	s.reports = peer.Survey[peer.None, report]{Endpoint: &reportEndpoint, Local: s.report}
 	return s
 }
 
@@ -81,7 +81,7 @@ func (s *Service) get(w http.ResponseWriter, r *http.Request) {
 		rest.Fail(w, err)
 		return
 	}
-	reports, missing := s.reports.Run(r.Context(), s.core, m, peer.None{})
+	reports, missing := feature.ByNode(s.reports.Run(r.Context(), s.core.Surveyor(), m.Nodes, peer.None{}))
 	list := merge(reports, viewerOf(access.From(r.Context())), limit)
 	list.Missing = missing
 	w.Header().Set("Cache-Control", "no-store")

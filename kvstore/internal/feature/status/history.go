@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -18,11 +17,14 @@ var historyEndpoint = route.Forwarding(peer.Endpoint[peer.None, HistoryShare]{
 	Answer: peer.JSON[HistoryShare](),
 })
 
-// PeerRoutes adds the route on which other nodes ask for this node's share of the history.
-func (s *Service) PeerRoutes(mux *http.ServeMux) {
+// shares is the survey for the nodes' shares of the history.
+func (s *Service) shares() peer.Survey[peer.None, HistoryShare] {
 	share := func(context.Context, peer.None) (HistoryShare, error) { return s.history.Share(), nil }
-	mux.Handle(historyEndpoint.Pattern(), historyEndpoint.Serve(share))
+	return peer.Survey[peer.None, HistoryShare]{Endpoint: historyEndpoint, Local: share}
 }
+
+// PeerRoutes adds the route on which other nodes ask for this node's share of the history.
+func (s *Service) PeerRoutes(mux *http.ServeMux) { s.shares().Register(mux) }
 
 // ClientRequests returns the number of requests that clients have sent to this node.
 func (s *Service) ClientRequests() uint64 { return s.history.Requests() }
@@ -34,15 +36,9 @@ func (s *Service) History(ctx context.Context, ofCluster bool) api.History {
 	if !ofCluster || m == nil {
 		return s.history.Hour()
 	}
-	shares := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (HistoryShare, error) {
-		if n.ID == c.ID {
-			return s.history.Share(), nil
-		}
-		return historyEndpoint.Call(ctx, c.Engine.Peers(), n.IP, peer.None{})
-	})
 	var missing []string
 	var answers []HistoryShare
-	for _, share := range shares {
+	for _, share := range s.shares().Run(ctx, c.Surveyor(), m.Nodes, peer.None{}) {
 		if share.Err != nil {
 			missing = append(missing, share.Node.ID)
 			continue

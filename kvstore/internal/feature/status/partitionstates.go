@@ -21,6 +21,11 @@ type statesAnswer struct {
 	Refusals []Repeated `json:"refusals,omitempty"`
 }
 
+// isFrom reports whether the answer of a node about itself names no other node than n.
+func (a statesAnswer) isFrom(n *clusterkit.Node) bool {
+	return len(a.Nodes) == 0 || a.Nodes[0].Node == n.ID
+}
+
 // keyCheck returns an error if a user may not use the keys with a prefix.
 type keyCheck func(role api.Role, database int, prefix []byte) error
 
@@ -56,17 +61,18 @@ func (s *Service) states(ctx context.Context, noForward bool, check keyCheck) (s
 		own.Refusals = check.readable(own.Refusals)
 		return own, nil
 	}
-	results := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (statesAnswer, error) {
-		if n.ID == c.ID {
-			return s.ownStates(ctx, m), nil
-		}
-		return s.statesOf(ctx, n)
-	})
+	survey := peer.Survey[peer.None, statesAnswer]{
+		Endpoint: statesEndpoint,
+		Local:    func(ctx context.Context, _ peer.None) (statesAnswer, error) { return s.ownStates(ctx, m), nil },
+		IsFrom:   statesAnswer.isFrom,
+	}
+	results := survey.Run(ctx, c.Surveyor(), m.Nodes, peer.None{})
 	out := api.PartitionStates{Partitions: make([]api.PartitionState, len(m.Partitions)), Time: c.Engine.TimeOfDay().UTC()}
 	byID := map[string]api.PartitionState{}
 	for _, result := range results {
 		answer := result.Answer
-		node := api.NodeState{Node: result.Node.ID, Answers: result.Err == nil, Degraded: c.Engine.DegradedReason(m, result.Node.ID)}
+		runs := result.Err == nil || errors.Is(result.Err, api.ErrUnavailable) // it may have no map yet
+		node := api.NodeState{Node: result.Node.ID, Answers: runs, Degraded: c.Engine.DegradedReason(m, result.Node.ID)}
 		if node.Answers {
 			out.Warnings = append(out.Warnings, answer.Warnings...)
 			for _, r := range check.readable(answer.Refusals) {
@@ -126,16 +132,4 @@ func (s *Service) ownStates(ctx context.Context, m *clusterkit.Map) statesAnswer
 		own.Warnings = append(own.Warnings, api.Warning{Node: s.core.ID, Message: message})
 	}
 	return statesAnswer{PartitionStates: own, Refusals: s.refusals.Repeating()}
-}
-
-// statesOf asks another node for its own states.
-func (s *Service) statesOf(ctx context.Context, n *clusterkit.Node) (statesAnswer, error) {
-	answer, err := statesEndpoint.Call(ctx, s.core.Engine.Peers(), n.IP, peer.None{})
-	if errors.Is(err, api.ErrUnavailable) {
-		return statesAnswer{}, nil // it runs, but has no map yet
-	}
-	if len(answer.Nodes) > 0 && answer.Nodes[0].Node != n.ID {
-		return statesAnswer{}, peer.ErrDown // another node has its address now
-	}
-	return answer, err
 }

@@ -11,8 +11,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
@@ -74,17 +72,4 @@ func (s *Service) registerMetrics() error {
 func (s *Service) Close() {
 	s.stop()
 	s.recording.Wait()
-}
-
-// askNodes is [peer.Survey], for which a panic is the error of one node.
-func askNodes[T any](
-	ctx context.Context,
-	c *core.Core,
-	m *clusterkit.Map,
-	ask func(context.Context, *clusterkit.Node) (T, error),
-) []peer.Result[T] {
-	return peer.Survey(ctx, c.ID, c.Cluster.HoldsLease(), m, func(ctx context.Context, n *clusterkit.Node) (answer T, err error) {
-		defer c.Router.Recover(func(panicked error) { err = panicked })
-		return ask(ctx, n)
-	})
 }
