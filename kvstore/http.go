@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/console/webpage"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
@@ -120,8 +120,8 @@ func (n *Node) router() http.Handler {
 	for _, f := range n.features.all {
 		f.PeerRoutes(internal)
 	}
-	n.peerCalls = multiplex.NewServer(n.recoverPanics(internal))
-	peers.Handle(multiplex.Path, n.peerCalls)
+	n.peerCalls = peer.NewSharedServer(n.recoverPanics(internal))
+	peers.Handle(peer.SharedPath, n.peerCalls)
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(binaryconn.Path, n.binary)

@@ -35,7 +35,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/durablefs"
@@ -150,7 +150,7 @@ type Node struct {
 	http      *http.Server
 	binary    *server.Binary
 	// peerCalls serves the connections that the waiters of other nodes share.
-	peerCalls *multiplex.Server
+	peerCalls *peer.SharedServer
 	leaving   atomic.Bool
 	serving   sync.WaitGroup
 	served    chan error

@@ -10,19 +10,17 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"sync/atomic"
-
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
 )
 
 // Call sends a question to the node at addr, once, and returns its answer. The package comment
 // lists the errors. With an error, the answer is the zero value.
 func (e *Endpoint[Q, A]) Call(ctx context.Context, c *Client, addr string, question Q) (A, error) {
-	return e.CallWith(ctx, c, addr, question, multiplex.Options{})
+	return e.CallWith(ctx, c, addr, question, WaitOptions{})
 }
 
 // CallWith is like [Endpoint.Call], for a call that waits. The options have an effect only on a shared
 // connection, see [Shared].
-func (e *Endpoint[Q, A]) CallWith(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (A, error) {
+func (e *Endpoint[Q, A]) CallWith(ctx context.Context, c *Client, addr string, question Q, o WaitOptions) (A, error) {
 	var none A
 	response, err := e.send(ctx, c, addr, question, o)
 	if err != nil {
@@ -52,7 +50,7 @@ func (e *Endpoint[Q, A]) CallWith(ctx context.Context, c *Client, addr string, q
 // Open is like [Endpoint.Call], but leaves reading the answer to the caller, which must close the
 // response. MaxAnswerBytes limits only the text of a refusal.
 func (e *Endpoint[Q, A]) Open(ctx context.Context, c *Client, addr string, question Q) (*Response, error) {
-	response, err := e.send(ctx, c, addr, question, multiplex.Options{})
+	response, err := e.send(ctx, c, addr, question, WaitOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +85,7 @@ func (r *Response) Close() {
 func (r *Response) succeeded() bool { return r.Status/100 == 2 }
 
 // send sends the question, and waits for the status of the answer.
-func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (*Response, error) {
+func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, question Q, o WaitOptions) (*Response, error) {
 	if e.Lane == Shared {
 		return e.sendShared(ctx, c, addr, question, o)
 	}

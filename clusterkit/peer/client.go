@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 )
 
@@ -36,8 +35,8 @@ const (
 	// balancer. Each call opens its own connection.
 	Fresh
 	// Shared is for calls that wait on behalf of one client, and for those that must keep up with them.
-	// Any number of them share one connection, see package multiplex. The endpoint is a POST with a
-	// Question, and without URL and Header. A node without that server gets them as in Long.
+	// Any number of them share one connection, see the package comment. The endpoint is a POST with a
+	// Question, and without URL and Header. A node without a [SharedServer] gets them as in Long.
 	Shared
 
 	// httpLanes is the number of lanes before Shared.
@@ -55,7 +54,7 @@ type Client struct {
 	dial    DialFunc
 	cluster func() string
 	lanes   [httpLanes]*http.Client
-	shared  *multiplex.Pool
+	shared  *pool
 }
 
 // NewClient returns a client that opens all its connections with dial. cluster returns the UUID
@@ -64,7 +63,7 @@ func NewClient(dial DialFunc, cluster func() string) *Client {
 	if cluster == nil {
 		cluster = func() string { return "" }
 	}
-	c := &Client{dial: dial, cluster: cluster, shared: multiplex.NewPool(dial)}
+	c := &Client{dial: dial, cluster: cluster, shared: newPool(dial)}
 	for lane := range httpLanes {
 		c.lanes[lane] = &http.Client{
 			Transport:     newTransport(dial, lane),
@@ -93,7 +92,7 @@ func newTransport(dial DialFunc, lane Lane) *http.Transport {
 	return t
 }
 
-// Dial opens a connection for a protocol of package upgrade. It is a [DialFunc].
+// Dial opens a connection for a protocol that begins as an HTTP upgrade. It is a [DialFunc].
 func (c *Client) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return c.dial(ctx, network, address)
 }
@@ -103,5 +102,5 @@ func (c *Client) Close() {
 	for _, lane := range c.lanes {
 		lane.CloseIdleConnections()
 	}
-	c.shared.Close()
+	c.shared.close()
 }

@@ -13,8 +13,8 @@
 //	mux.Handle(counts.Pattern(), counts.Serve(count))      // the node that answers
 //	n, err := counts.Call(ctx, client, node.IP, question) // the node that asks
 //
-// A node has one [Client]. [AskAll] and [AskPrimaries] call many nodes at once. Package upgrade
-// switches a connection to another protocol, and package multiplex carries many calls on one.
+// A node has one [Client] for the nodes of its map. [AskAll], [AskPrimaries] and [Survey] call many
+// nodes at once.
 //
 // # Outcomes
 //
@@ -32,4 +32,21 @@
 // check holds for all calls on it, and no route needs its own.
 //
 // Each call also names its cluster in [ClusterHeader]. Some routes demand that, see [SameCluster].
+//
+// # The shared connection
+//
+// A call is an HTTP/1.1 request, and holds a connection until it ends. In the lane [Shared], all calls
+// to a node travel as frames on one connection instead, to the same handlers. It begins as an HTTP
+// request for [SharedPath], so it has the port, the TLS and the checks of the other calls.
+//
+// With it, 1,000 waiting calls need one connection instead of 1,000, and a DB write takes half the CPU
+// time: 160 µs, against 290 µs over HTTP/1.1 and 370 µs over the HTTP/2 of net/http. Those are medians
+// for 64 writers and three nodes in one process, with an in-memory storage and no TLS.
+//
+// Each side writes twice a second, and closes the connection after five seconds of silence. That ends
+// all calls on both sides. So a node that hangs or loses its power leaves no call behind.
+//
+// On a quiet node, waking up for a message costs more than the work that the message asks for. So a
+// message that is not urgent is deferred: it leaves with the next urgent one, or with the next
+// heartbeat. Messages always keep their order.
 package peer

@@ -52,7 +52,7 @@ type Endpoint[Q, A any] struct {
 	LongAnswer bool
 	// Lane selects the connections. Default: [Short].
 	Lane Lane
-	// ReadOnly says that the route changes no data, so that a call without an answer is
+	// ReadOnly says that the route changes no data, or is idempotent. A call without an answer is then
 	// [NotExecuted]. The method GET implies it.
 	ReadOnly bool
 }

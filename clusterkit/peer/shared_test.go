@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
 )
 
 func TestSharedLaneUsesHTTPUntilTheNodeHasAServer(t *testing.T) {
@@ -22,9 +21,9 @@ func TestSharedLaneUsesHTTPUntilTheNodeHasAServer(t *testing.T) {
 			return mux
 		}
 		var hasServer atomic.Bool
-		plain, shared := routesOf("HTTP"), multiplex.NewServer(routesOf("shared"))
+		plain, shared := routesOf("HTTP"), peer.NewSharedServer(routesOf("shared"))
 		client, addr := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if hasServer.Load() && r.URL.Path == multiplex.Path {
+			if hasServer.Load() && r.URL.Path == peer.SharedPath {
 				shared.ServeHTTP(w, r)
 				return
 			}
@@ -43,7 +42,7 @@ func TestSharedLaneUsesHTTPUntilTheNodeHasAServer(t *testing.T) {
 func TestSharedCallWithoutAnswerIsUnknownUnlessItOnlyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
-		client, addr := start(t, multiplex.NewServer(http.HandlerFunc(silent)))
+		client, addr := start(t, peer.NewSharedServer(http.HandlerFunc(silent)))
 		for readOnly, want := range map[bool]string{false: "unknown", true: "not executed"} {
 			endpoint := newEndpoint()
 			endpoint.Lane = peer.Shared

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/db/appdata"
 )
 
@@ -21,8 +20,8 @@ const sharedBytes = 64 << 10
 func (h *Host) AcceptWrites() *http.ServeMux {
 	routes := http.NewServeMux()
 	routes.Handle(requestRoute.Pattern(), requestRoute.Serve(h.serve))
-	server := multiplex.NewServer(routes)
-	h.HandleUpgrade(http.MethodPost+" "+multiplex.Path, server)
+	server := peer.NewSharedServer(routes)
+	h.HandleUpgrade(http.MethodPost+" "+peer.SharedPath, server)
 	h.replicates.Store(true)
 	h.Calls.Go(func() {
 		<-h.Context.Done()

@@ -39,7 +39,7 @@ func layers() []layer {
 		{"internal", nil},
 		{"clusterkit", []string{"clusterkit", "db"}},
 		{"clusterkit/topology", []string{"clusterkit/internal/placement"}},
-		{"clusterkit/peer", []string{"clusterkit/peer", "clusterkit/topology"}},
+		{"clusterkit/peer", []string{"clusterkit/topology"}},
 		{"clusterkit/degraded", []string{"clusterkit/topology"}},
 		{"clusterkit/migration", nil},
 		{"clusterkit/state", []string{"clusterkit/topology", "clusterkit/internal/placement"}},

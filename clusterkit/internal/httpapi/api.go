@@ -28,7 +28,7 @@ const (
 
 // NodePaths is clusterkit.NodePaths.
 func NodePaths() []string {
-	return []string{PathJoinHTTP, PathAnnounceHTTP, identifyPath, "/clusterkit/", "/internal/calls"}
+	return []string{PathJoinHTTP, PathAnnounceHTTP, identifyPath, "/clusterkit/", peer.SharedPath}
 }
 
 // API is the HTTP API of one node.

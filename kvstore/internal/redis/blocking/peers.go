@@ -8,7 +8,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -96,7 +95,7 @@ var (
 		Lane:             peer.Shared,
 	}
 	// A call of waitEndpoint can get two responses. If the primary finds no element in any of the keys,
-	// it says so at once with [multiplex.Acknowledge]. The answer follows when the wait ends. The
+	// it says so at once with [peer.Acknowledge]. The answer follows when the wait ends. The
 	// waiter needs the first response at its timeout, because it may reply nil only if its keys were
 	// really empty.
 	waitEndpoint = peer.Endpoint[waitQuestion, waitAnswer]{
@@ -141,7 +140,7 @@ func (s *Service) answerWait(ctx context.Context, q waitQuestion) (waitAnswer, e
 		return waitAnswer{}, ErrStopping
 	}
 	defer s.requests.Leave()
-	return s.awaitTurn(ctx, q, func() { multiplex.Acknowledge(ctx) })
+	return s.awaitTurn(ctx, q, func() { peer.Acknowledge(ctx) })
 }
 
 func (s *Service) answerLeave(_ context.Context, id placeID) (struct{}, error) {
@@ -189,7 +188,7 @@ func (s *Service) sendWait(cycle context.Context, primary *clusterkit.Node, q wa
 		return s.awaitTurn(cycle, q, onEmpty)
 	}
 	hasOtherWaiter := func() bool { return s.remoteLines.hasWaiter(primary.ID, q) }
-	options := multiplex.Options{
+	options := peer.WaitOptions{
 		Deferred:         q.Untried && q.Arrival == arrivalNew && hasOtherWaiter(),
 		Withdrawn:        cycle.Done(),
 		DefersWithdrawal: hasOtherWaiter,

@@ -16,7 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/engine/wal"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
@@ -95,7 +95,7 @@ type Node struct {
 	// features are in the order in which they were opened.
 	features []feature.Feature
 	binary   *server.Binary
-	calls    *multiplex.Server
+	calls    *peer.SharedServer
 	server   *http.Server
 	serving  sync.WaitGroup
 	// endRequests cancels the contexts of the server's requests.
@@ -237,8 +237,8 @@ func (p *Node) routes() http.Handler {
 		peers.Handle(engine.CopiesPath, p.WrapCopies(ofEngine))
 	}
 	r := rest.NewRouter(rest.Guard(p.Core.Router.Admission(), nil, routes)...)
-	p.calls = multiplex.NewServer(peers)
-	r.Handle(multiplex.Path, p.calls)
+	p.calls = peer.NewSharedServer(peers)
+	r.Handle(peer.SharedPath, p.calls)
 	r.PathPrefix(engine.Path).Handler(peers)
 	r.Handle(binaryconn.Path, p.binary)
 	return r

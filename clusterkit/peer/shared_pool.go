@@ -1,9 +1,8 @@
-package multiplex
+package peer
 
 import (
 	"context"
 	"errors"
-	"net"
 	"strings"
 	"sync"
 	"time"
@@ -14,17 +13,17 @@ import (
 const (
 	// redialAfter is how long calls get the error of a dial that has failed.
 	redialAfter = 10 * time.Millisecond
-	// recheckAfter is the same for [ErrUnsupported]. The node may restart with a server at any time.
+	// recheckAfter is the same for [errUnsupported]. The node may restart with a server at any time.
 	recheckAfter = 2 * time.Second
 )
 
-// ErrUnsupported is returned if the other node has no [Server]. That is so for an application without
-// a DB, and for one whose own HTTP server does not pass [Path] on.
-var ErrUnsupported = errors.New("the node accepts no calls on a shared connection")
+// errUnsupported is returned if the other node has no [SharedServer]. That is so for an application without
+// a DB, and for one whose own HTTP server does not pass [SharedPath] on.
+var errUnsupported = errors.New("the node accepts no calls on a shared connection")
 
-// Pool keeps one connection to each node. Its methods may be called concurrently.
-type Pool struct {
-	dial func(ctx context.Context, network, address string) (net.Conn, error)
+// pool keeps one connection to each node. Its methods may be called concurrently.
+type pool struct {
+	dial DialFunc
 	// running ends with Close. serving counts the goroutines of the connections.
 	running context.Context
 	stop    context.CancelFunc
@@ -38,31 +37,21 @@ type Pool struct {
 // attempt is one dial. All calls to the address share its result, which is set before done is closed.
 type attempt struct {
 	done chan struct{}
-	conn *conn
+	conn *sharedConn
 	err  error
 	// retryAt is when the next attempt may follow an error.
 	retryAt time.Time
 }
 
-// NewPool returns a pool that opens its connections with dial.
-func NewPool(dial func(ctx context.Context, network, address string) (net.Conn, error)) *Pool {
-	p := &Pool{dial: dial, attempts: map[string]*attempt{}}
+// newPool returns a pool that opens its connections with dial.
+func newPool(dial DialFunc) *pool {
+	p := &pool{dial: dial, attempts: map[string]*attempt{}}
 	p.running, p.stop = context.WithCancel(context.Background())
 	return p
 }
 
-// Call sends a question to the route with a path on the node at addr, once, and returns the answer.
-// After an error, sent reports whether that node may have received the question.
-func (p *Pool) Call(ctx context.Context, addr, path string, question []byte, o Options) (a Answer, sent bool, err error) {
-	c, err := p.connTo(ctx, addr)
-	if err != nil {
-		return Answer{}, false, err
-	}
-	return c.call(ctx, path, question, o)
-}
-
 // connTo returns the connection to an address, and waits for a dial if necessary.
-func (p *Pool) connTo(ctx context.Context, addr string) (*conn, error) {
+func (p *pool) connTo(ctx context.Context, addr string) (*sharedConn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -79,7 +68,7 @@ func (p *Pool) connTo(ctx context.Context, addr string) (*conn, error) {
 }
 
 // currentAttempt returns the latest attempt for an address. It begins a new one if that is outdated.
-func (p *Pool) currentAttempt(addr string) (*attempt, error) {
+func (p *pool) currentAttempt(addr string) (*attempt, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.running.Err() != nil {
@@ -107,10 +96,10 @@ func (a *attempt) isOutdated() bool {
 }
 
 // connect makes an attempt, and serves its connection.
-func (p *Pool) connect(addr string, a *attempt) {
+func (p *pool) connect(addr string, a *attempt) {
 	a.conn, a.err = p.open(addr)
 	a.retryAt = time.Now().Add(redialAfter)
-	if errors.Is(a.err, ErrUnsupported) {
+	if errors.Is(a.err, errUnsupported) {
 		a.retryAt = time.Now().Add(recheckAfter)
 	}
 	close(a.done)
@@ -123,25 +112,25 @@ func (p *Pool) connect(addr string, a *attempt) {
 }
 
 // open dials an address, and makes the handshake.
-func (p *Pool) open(addr string) (*conn, error) {
+func (p *pool) open(addr string) (*sharedConn, error) {
 	ctx, cancel := context.WithTimeout(p.running, httpkit.UpgradeTimeout)
 	defer cancel()
 	socket, err := p.dial(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := protocol.Open(ctx, socket, addr, nil); err != nil {
+	if _, err := sharedProtocol.Open(ctx, socket, addr, nil); err != nil {
 		socket.Close()
 		if refusal, ok := errors.AsType[*httpkit.UpgradeRefusal](err); ok && strings.HasPrefix(refusal.Status, "404") {
-			return nil, ErrUnsupported
+			return nil, errUnsupported
 		}
 		return nil, err
 	}
-	return newConn(newLink(socket)), nil
+	return newSharedConn(newLink(socket)), nil
 }
 
-// Close closes the connections, which ends their calls. Later calls fail.
-func (p *Pool) Close() {
+// close closes the connections, which ends their calls. Later calls fail.
+func (p *pool) close() {
 	p.mu.Lock()
 	p.stop()
 	p.mu.Unlock()

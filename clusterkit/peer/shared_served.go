@@ -1,4 +1,4 @@
-package multiplex
+package peer
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ const framesAtOnce = 64
 
 // servedConn is the end of a connection that answers the calls.
 type servedConn struct {
-	server    *Server
+	server    *SharedServer
 	link      *link
 	answering sync.WaitGroup
 
@@ -27,7 +27,7 @@ type servedConn struct {
 	cancels map[uint64]context.CancelFunc
 }
 
-func newServedConn(s *Server, l *link) *servedConn {
+func newServedConn(s *SharedServer, l *link) *servedConn {
 	return &servedConn{server: s, link: l, cancels: map[uint64]context.CancelFunc{}}
 }
 
@@ -102,7 +102,7 @@ func (c *servedConn) answer(ctx context.Context, call frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.cancels, call.id)
-	c.link.queue(frame{kind: kindAnswer, id: call.id, number: uint16(a.Status), body: a.Body})
+	c.link.queue(frame{kind: kindAnswer, id: call.id, number: uint16(a.status), body: a.body})
 	// No caller waits for the news that a call has failed which it has cancelled.
 	if a.succeeded() || ctx.Err() == nil {
 		c.link.flush()
@@ -110,38 +110,38 @@ func (c *servedConn) answer(ctx context.Context, call frame) {
 }
 
 // respond returns the answer of a handler. As with net/http, a panic fails only its own call.
-func respond(handler http.Handler, request *http.Request) (a Answer) {
+func respond(handler http.Handler, request *http.Request) (a reply) {
 	defer func() {
 		if value := recover(); value != nil {
-			a = Answer{Status: http.StatusInternalServerError, Body: fmt.Append(nil, "panic: ", value)}
+			a = reply{status: http.StatusInternalServerError, body: fmt.Append(nil, "panic: ", value)}
 		}
 	}()
-	w := &response{header: http.Header{}}
+	w := &replyWriter{header: http.Header{}}
 	handler.ServeHTTP(w, request)
-	if w.body.Len() > maxBodyBytes {
-		return Answer{Status: http.StatusInternalServerError, Body: []byte("the answer is too large")}
+	if w.body.Len() > maxFrameBytes {
+		return reply{status: http.StatusInternalServerError, body: []byte("the answer is too large")}
 	}
-	return Answer{Status: cmp.Or(w.status, http.StatusOK), Body: w.body.Bytes()}
+	return reply{status: cmp.Or(w.status, http.StatusOK), body: w.body.Bytes()}
 }
 
-// response is an [http.ResponseWriter] that collects an answer.
-type response struct {
+// replyWriter is an [http.ResponseWriter] that collects an answer.
+type replyWriter struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
 }
 
-func (r *response) Header() http.Header { return r.header }
+func (r *replyWriter) Header() http.Header { return r.header }
 
-func (r *response) WriteHeader(status int) { r.status = status }
+func (r *replyWriter) WriteHeader(status int) { r.status = status }
 
-func (r *response) Write(b []byte) (int, error) { return r.body.Write(b) }
+func (r *replyWriter) Write(b []byte) (int, error) { return r.body.Write(b) }
 
 type acknowledgeKey struct{}
 
 // Acknowledge tells the caller that a handler has begun to wait, with a deferred message. The route
 // defines what else that means. ctx is the context of the request. Acknowledge does nothing if the
-// request has not come through a [Server].
+// request has not come through a [SharedServer].
 func Acknowledge(ctx context.Context) {
 	if acknowledge, ok := ctx.Value(acknowledgeKey{}).(func()); ok {
 		acknowledge()

@@ -1,4 +1,4 @@
-package multiplex
+package peer
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
-// Server is the handler for [Path]. It passes each call of a connection to another handler.
-type Server struct {
+// SharedServer is the handler for [SharedPath]. It passes each call of a connection to another handler.
+type SharedServer struct {
 	handler http.Handler
 	conns   wait.Gate
 
@@ -19,19 +19,19 @@ type Server struct {
 	stop          context.CancelFunc
 }
 
-// NewServer returns a server for the routes of a handler. A request to it has only a method, a path,
+// NewSharedServer returns a server for the routes of a handler. A request to it has only a method, a path,
 // a body and a context. The headers of its response are dropped.
-func NewServer(handler http.Handler) *Server {
-	s := &Server{handler: handler}
+func NewSharedServer(handler http.Handler) *SharedServer {
+	s := &SharedServer{handler: handler}
 	s.running, s.stop = context.WithCancel(context.Background())
 	s.accepting, s.stopAccepting = context.WithCancel(s.running)
 	return s
 }
 
 // ServeHTTP serves a connection until it ends.
-func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !protocol.Requested(r) {
-		http.Error(w, "header Upgrade: this route is for other nodes, which send "+protocol.Name, http.StatusBadRequest)
+func (s *SharedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !sharedProtocol.Requested(r) {
+		http.Error(w, "header Upgrade: this route is for other nodes, which send "+sharedProtocol.Name, http.StatusBadRequest)
 		return
 	}
 	if !s.conns.Enter() {
@@ -48,14 +48,14 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer l.close()
 	keepOpen := context.AfterFunc(s.running, l.close)
 	defer keepOpen()
-	if protocol.Confirm(socket, nil) == nil {
+	if sharedProtocol.Confirm(socket, nil) == nil {
 		newServedConn(s, l).run()
 	}
 }
 
 // Shutdown closes each connection as soon as all its calls have their answers, or when the context
 // ends. It waits for the handlers. The caller must first make those return that wait.
-func (s *Server) Shutdown(ctx context.Context) {
+func (s *SharedServer) Shutdown(ctx context.Context) {
 	defer s.stop()
 	cancelStop := context.AfterFunc(ctx, s.stop)
 	defer cancelStop()

@@ -1,4 +1,4 @@
-package multiplex
+package peer
 
 import (
 	"bufio"
@@ -18,8 +18,8 @@ const (
 	maxSilence = 5 * time.Second
 
 	// A frame is kind (1) | ID of the call (8) | number (2) | length of the body (4) | body.
-	headerBytes  = 1 + 8 + 2 + 4
-	maxBodyBytes = 32 << 20
+	headerBytes   = 1 + 8 + 2 + 4
+	maxFrameBytes = 32 << 20
 	// keptBufferBytes is the size of the largest buffer that a link keeps between two writes.
 	keptBufferBytes = 64 << 10
 )
@@ -93,7 +93,7 @@ func (l *link) receive() (frame, error) {
 		number: binary.LittleEndian.Uint16(header[9:]),
 	}
 	size := int64(binary.LittleEndian.Uint32(header[11:]))
-	if size > maxBodyBytes {
+	if size > maxFrameBytes {
 		return frame{}, fmt.Errorf("a message of %d bytes is too large", size)
 	}
 	if size == 0 {

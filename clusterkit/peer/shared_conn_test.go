@@ -1,4 +1,4 @@
-package multiplex_test
+package peer_test
 
 import (
 	"bytes"
@@ -13,18 +13,18 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit/peer/multiplex"
+	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
 )
 
-const addr = "node:80"
+const nodeAddr = "node:80"
 
 // world is a caller and a node. The node's route /wait returns the question when release is closed.
 type world struct {
 	t       *testing.T
 	network *memnet.Network
-	server  *multiplex.Server
-	pool    *multiplex.Pool
+	server  *peer.SharedServer
+	client  *peer.Client
 	release chan struct{}
 	// dials counts the connections, and waiting the handlers of /wait.
 	dials, waiting atomic.Int64
@@ -37,19 +37,19 @@ func inWorld(t *testing.T, test func(w *world)) {
 		routes.HandleFunc("POST /wait", w.wait)
 		routes.HandleFunc("POST /echo", func(out http.ResponseWriter, r *http.Request) { _, _ = io.Copy(out, r.Body) })
 		routes.HandleFunc("POST /panic", func(http.ResponseWriter, *http.Request) { panic("broken") })
-		w.server = multiplex.NewServer(routes)
-		listener, err := w.network.Attach("node").Listen("tcp", addr)
+		w.server = peer.NewSharedServer(routes)
+		listener, err := w.network.Attach("node").Listen("tcp", nodeAddr)
 		if err != nil {
 			t.Fatal(err)
 		}
 		go func() { _ = http.Serve(listener, w.server) }() // it ends with the network
 
 		caller := w.network.Attach("caller")
-		w.pool = multiplex.NewPool(func(ctx context.Context, network, address string) (net.Conn, error) {
+		w.client = peer.NewClient(func(ctx context.Context, network, address string) (net.Conn, error) {
 			w.dials.Add(1)
 			return caller.DialContext(ctx, network, address)
-		})
-		defer w.pool.Close()
+		}, nil)
+		defer w.client.Close()
 		test(w)
 	})
 }
@@ -57,7 +57,7 @@ func inWorld(t *testing.T, test func(w *world)) {
 func (w *world) wait(out http.ResponseWriter, r *http.Request) {
 	w.waiting.Add(1)
 	defer w.waiting.Add(-1)
-	multiplex.Acknowledge(r.Context())
+	peer.Acknowledge(r.Context())
 	select {
 	case <-w.release:
 		_, _ = io.Copy(out, r.Body)
@@ -67,18 +67,28 @@ func (w *world) wait(out http.ResponseWriter, r *http.Request) {
 }
 
 type result struct {
-	multiplex.Answer
-	sent bool
+	body []byte
 	err  error
 }
 
+// call makes a call in the lane Shared.
+func (w *world) call(ctx context.Context, path string, question []byte, o peer.WaitOptions) result {
+	endpoint := peer.Endpoint[[]byte, []byte]{
+		Method:         http.MethodPost,
+		Path:           path,
+		Question:       peer.Bytes(),
+		Answer:         peer.Bytes(),
+		MaxAnswerBytes: 1 << 20,
+		Lane:           peer.Shared,
+	}
+	body, err := endpoint.CallWith(ctx, w.client, nodeAddr, question, o)
+	return result{body, err}
+}
+
 // begin makes a call in the background.
-func (w *world) begin(ctx context.Context, path string, o multiplex.Options) <-chan result {
+func (w *world) begin(ctx context.Context, path string, o peer.WaitOptions) <-chan result {
 	done := make(chan result, 1)
-	go func() {
-		a, sent, err := w.pool.Call(ctx, addr, path, []byte("question"), o)
-		done <- result{a, sent, err}
-	}()
+	go func() { done <- w.call(ctx, path, []byte("question"), o) }()
 	return done
 }
 
@@ -102,19 +112,19 @@ func TestThousandsOfCallsWaitOnOneConnection(t *testing.T) {
 		var calling sync.WaitGroup
 		for i := range calls {
 			calling.Go(func() {
-				a, _, err := w.pool.Call(w.t.Context(), addr, "/wait", []byte(strconv.Itoa(i)), multiplex.Options{})
-				if err != nil || string(a.Body) != strconv.Itoa(i) {
-					w.t.Errorf("call %d got %q, %v", i, a.Body, err)
+				got := w.call(w.t.Context(), "/wait", []byte(strconv.Itoa(i)), peer.WaitOptions{})
+				if got.err != nil || string(got.body) != strconv.Itoa(i) {
+					w.t.Errorf("call %d got %q, %v", i, got.body, got.err)
 				}
 			})
 		}
 		w.wantWaiting(calls, 2*time.Minute)
 
 		large := bytes.Repeat([]byte("x"), 1<<20)
-		if a, _, err := w.pool.Call(w.t.Context(), addr, "/echo", large, multiplex.Options{}); !bytes.Equal(a.Body, large) {
-			w.t.Errorf("a large call got %d bytes, %v", len(a.Body), err)
+		if got := w.call(w.t.Context(), "/echo", large, peer.WaitOptions{}); !bytes.Equal(got.body, large) {
+			w.t.Errorf("a large call got %d bytes, %v", len(got.body), got.err)
 		}
-		if got := <-w.begin(w.t.Context(), "/panic", multiplex.Options{}); got.Status != http.StatusInternalServerError {
+		if got := <-w.begin(w.t.Context(), "/panic", peer.WaitOptions{}); peer.StatusOf(got.err) != http.StatusInternalServerError {
 			w.t.Errorf("a call whose handler panics got %+v", got)
 		}
 		close(w.release)
@@ -129,7 +139,7 @@ func TestDeferredMessagesLeaveWithTheNextOneOrAHeartbeat(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var acknowledged atomic.Bool
 		withdrawn := make(chan struct{})
-		options := multiplex.Options{
+		options := peer.WaitOptions{
 			Deferred:         true,
 			Withdrawn:        withdrawn,
 			DefersWithdrawal: always,
@@ -139,18 +149,18 @@ func TestDeferredMessagesLeaveWithTheNextOneOrAHeartbeat(t *testing.T) {
 		w.wantWaiting(0, soon)
 
 		ctx, cancel := context.WithCancel(w.t.Context())
-		urgent := w.begin(ctx, "/wait", multiplex.Options{})
+		urgent := w.begin(ctx, "/wait", peer.WaitOptions{})
 		w.wantWaiting(2, soon)
 		cancel()
 		w.wantWaiting(1, soon)
-		if got := <-urgent; got.err == nil || !got.sent {
+		if got := <-urgent; outcome(got.err) != "unknown" {
 			w.t.Errorf("a cancelled call got %+v", got)
 		}
 
 		close(withdrawn)
 		w.wantWaiting(1, soon)
 		w.wantWaiting(0, 500*time.Millisecond)
-		if got := <-deferred; got.Status != http.StatusServiceUnavailable || !acknowledged.Load() {
+		if got := <-deferred; peer.StatusOf(got.err) != http.StatusServiceUnavailable || !acknowledged.Load() {
 			w.t.Errorf("a withdrawn call got %+v, and acknowledged is %t", got, acknowledged.Load())
 		}
 	})
@@ -159,12 +169,12 @@ func TestDeferredMessagesLeaveWithTheNextOneOrAHeartbeat(t *testing.T) {
 func TestAWithdrawnCallStillGetsAnAnswerThatWasOnItsWay(t *testing.T) {
 	inWorld(t, func(w *world) {
 		withdrawn := make(chan struct{})
-		done := w.begin(w.t.Context(), "/wait", multiplex.Options{Withdrawn: withdrawn, DefersWithdrawal: always})
+		done := w.begin(w.t.Context(), "/wait", peer.WaitOptions{Withdrawn: withdrawn, DefersWithdrawal: always})
 		w.wantWaiting(1, soon)
 		close(withdrawn)
 		w.wantWaiting(1, soon)
 		close(w.release)
-		if got := <-done; got.Status != http.StatusOK {
+		if got := <-done; got.err != nil {
 			w.t.Errorf("got %+v", got)
 		}
 	})
@@ -172,21 +182,21 @@ func TestAWithdrawnCallStillGetsAnAnswerThatWasOnItsWay(t *testing.T) {
 
 func TestSilenceEndsTheCallsOnBothSides(t *testing.T) {
 	inWorld(t, func(w *world) {
-		done := w.begin(w.t.Context(), "/wait", multiplex.Options{})
+		done := w.begin(w.t.Context(), "/wait", peer.WaitOptions{})
 		w.wantWaiting(1, soon)
 		w.network.Cut("caller", "node")
 		w.network.Cut("node", "caller")
 		w.wantWaiting(1, 3*time.Second)
-		if got := <-w.begin(w.t.Context(), "/echo", multiplex.Options{}); got.err == nil || got.sent {
+		if got := <-w.begin(w.t.Context(), "/echo", peer.WaitOptions{}); outcome(got.err) != "not executed" {
 			w.t.Errorf("a new call on the silent connection got %+v", got)
 		}
 		w.wantWaiting(0, 3*time.Second)
-		if got := <-done; got.err == nil || !got.sent {
+		if got := <-done; outcome(got.err) != "unknown" {
 			w.t.Errorf("the waiting call got %+v", got)
 		}
 
 		w.network.Heal()
-		if got := <-w.begin(w.t.Context(), "/echo", multiplex.Options{}); got.Status != http.StatusOK {
+		if got := <-w.begin(w.t.Context(), "/echo", peer.WaitOptions{}); got.err != nil {
 			w.t.Errorf("after the cut, a call got %+v", got)
 		}
 	})
@@ -194,15 +204,15 @@ func TestSilenceEndsTheCallsOnBothSides(t *testing.T) {
 
 func TestShutdownLetsTheLastAnswersLeave(t *testing.T) {
 	inWorld(t, func(w *world) {
-		done := w.begin(w.t.Context(), "/wait", multiplex.Options{})
+		done := w.begin(w.t.Context(), "/wait", peer.WaitOptions{})
 		w.wantWaiting(1, soon)
 		time.AfterFunc(time.Second, func() { close(w.release) })
 		w.server.Shutdown(w.t.Context())
-		if got := <-done; string(got.Body) != "question" {
+		if got := <-done; string(got.body) != "question" {
 			w.t.Errorf("got %+v", got)
 		}
 		w.wantWaiting(0, soon)
-		if got := <-w.begin(w.t.Context(), "/echo", multiplex.Options{}); got.err == nil || got.sent {
+		if got := <-w.begin(w.t.Context(), "/echo", peer.WaitOptions{}); outcome(got.err) != "not executed" {
 			w.t.Errorf("a later call got %+v", got)
 		}
 	})

@@ -1,4 +1,4 @@
-package multiplex
+package peer
 
 import (
 	"context"
@@ -8,44 +8,25 @@ import (
 	"time"
 )
 
-const (
-	// maxIdle is how long a connection without calls stays open.
-	maxIdle = time.Minute
-	// suspectAfter is the silence after which a connection takes no new calls. The kernel of a node
-	// that hangs would accept them, and leave their outcome unknown.
-	suspectAfter = 4 * heartbeatEvery
-)
+// suspectAfter is the silence after which a connection takes no new calls. The kernel of a node
+// that hangs would accept them, and leave their outcome unknown.
+const suspectAfter = 4 * heartbeatEvery
 
 var (
 	errClosed = errors.New("the connection is closed")
 	errSilent = errors.New("the node does not answer")
 )
 
-// Options are for a call that waits. The zero value is for any other call.
-type Options struct {
-	// Deferred lets the call wait for the next message to the node. It is also sent as soon as
-	// another call gets a successful answer.
-	Deferred bool
-	// Withdrawn is closed when the caller no longer needs the answer. The handler's context then
-	// ends. Unlike the end of the caller's context, this does not end the call. So the caller still
-	// learns of an answer that was on its way, and can undo it.
-	Withdrawn <-chan struct{}
-	// DefersWithdrawal, if set, is asked at that moment whether the message may be deferred.
-	DefersWithdrawal func() bool
-	// OnAcknowledged is called after the handler has called [Acknowledge]. It must not block.
-	OnAcknowledged func()
+// reply is what a handler has written.
+type reply struct {
+	status int
+	body   []byte
 }
 
-// Answer is what a handler has written.
-type Answer struct {
-	Status int
-	Body   []byte
-}
+func (a reply) succeeded() bool { return a.status/100 == 2 }
 
-func (a Answer) succeeded() bool { return a.Status/100 == 2 }
-
-// conn is the caller's end of a connection.
-type conn struct {
+// sharedConn is the caller's end of a connection.
+type sharedConn struct {
 	link *link
 
 	mu sync.Mutex
@@ -57,21 +38,21 @@ type conn struct {
 }
 
 type pendingCall struct {
-	answer         chan Answer
+	answer         chan reply
 	onAcknowledged func()
 }
 
-func newConn(l *link) *conn {
-	return &conn{link: l, calls: map[uint64]*pendingCall{}, used: time.Now()}
+func newSharedConn(l *link) *sharedConn {
+	return &sharedConn{link: l, calls: map[uint64]*pendingCall{}, used: time.Now()}
 }
 
 // call sends a question, and waits for the answer. After an error, sent reports whether the other node
 // may have received the question.
-func (c *conn) call(ctx context.Context, path string, question []byte, o Options) (a Answer, sent bool, err error) {
-	pending := &pendingCall{answer: make(chan Answer, 1), onAcknowledged: o.OnAcknowledged}
+func (c *sharedConn) call(ctx context.Context, path string, question []byte, o WaitOptions) (a reply, sent bool, err error) {
+	pending := &pendingCall{answer: make(chan reply, 1), onAcknowledged: o.OnAcknowledged}
 	id, err := c.begin(pending)
 	if err != nil {
-		return Answer{}, false, err
+		return reply{}, false, err
 	}
 	defer c.end(id)
 	c.link.queue(frame{kind: kindCall, id: id, number: uint16(len(path)), body: append([]byte(path), question...)})
@@ -84,7 +65,7 @@ func (c *conn) call(ctx context.Context, path string, question []byte, o Options
 		select {
 		case a, answered := <-pending.answer:
 			if !answered {
-				return Answer{}, true, errClosed
+				return reply{}, true, errClosed
 			}
 			return a, true, nil
 		case <-withdrawn:
@@ -96,13 +77,13 @@ func (c *conn) call(ctx context.Context, path string, question []byte, o Options
 		case <-ctx.Done():
 			c.link.queue(frame{kind: kindCancel, id: id})
 			c.link.flush()
-			return Answer{}, true, ctx.Err()
+			return reply{}, true, ctx.Err()
 		}
 	}
 }
 
 // begin returns the ID for a new call.
-func (c *conn) begin(pending *pendingCall) (uint64, error) {
+func (c *sharedConn) begin(pending *pendingCall) (uint64, error) {
 	if c.link.silence() > suspectAfter {
 		return 0, errSilent
 	}
@@ -116,7 +97,7 @@ func (c *conn) begin(pending *pendingCall) (uint64, error) {
 	return c.lastID, nil
 }
 
-func (c *conn) end(id uint64) {
+func (c *sharedConn) end(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.calls, id)
@@ -124,24 +105,24 @@ func (c *conn) end(id uint64) {
 }
 
 // isOpen reports whether the connection takes calls.
-func (c *conn) isOpen() bool {
+func (c *sharedConn) isOpen() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.calls != nil
 }
 
 // retireIfIdle reports whether the connection has had no calls for a while. It then takes no more.
-func (c *conn) retireIfIdle() bool {
+func (c *sharedConn) retireIfIdle() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.calls) == 0 && time.Since(c.used) > maxIdle {
+	if len(c.calls) == 0 && time.Since(c.used) > idleTimeout {
 		c.calls = nil
 	}
 	return c.calls == nil
 }
 
 // run serves the connection until it is closed, and then ends the calls that have no answer.
-func (c *conn) run() {
+func (c *sharedConn) run() {
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	writing.Go(func() { c.link.write(c.retireIfIdle) })
@@ -156,7 +137,7 @@ func (c *conn) run() {
 }
 
 // deliver passes a frame to its call, unless that has ended.
-func (c *conn) deliver(f frame) error {
+func (c *sharedConn) deliver(f frame) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	pending := c.calls[f.id]
@@ -167,7 +148,7 @@ func (c *conn) deliver(f frame) error {
 			pending.onAcknowledged()
 		}
 	case kindAnswer:
-		a := Answer{Status: int(f.number), Body: f.body}
+		a := reply{status: int(f.number), body: f.body}
 		if pending != nil {
 			delete(c.calls, f.id)
 			pending.answer <- a
@@ -181,7 +162,7 @@ func (c *conn) deliver(f frame) error {
 	return nil
 }
 
-func (c *conn) failCalls() {
+func (c *sharedConn) failCalls() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, pending := range c.calls {
