@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
@@ -60,7 +61,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			err = session.Check(role)
 		}
 		if err == nil && coversAllKeys(declared, r) {
-			err = session.CheckPrefix(role, api.AllDatabases, nil)
+			err = session.CheckPrefix(role, kvwire.AllDatabases, nil)
 		}
 		if foreign := browsers.Check(r); err == nil && foreign != nil && !ours {
 			err = api.Errorf(api.CodeForbidden, "%v: a browser sent this request for a page of another site", foreign)
@@ -109,7 +110,7 @@ func (n *Node) fromConsole(w http.ResponseWriter, r *http.Request) bool {
 	}
 	h := w.Header()
 	h.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
-	h.Set("Access-Control-Allow-Headers", "Authorization, "+api.HeaderAPIVersion)
+	h.Set("Access-Control-Allow-Headers", "Authorization, "+kvwire.HeaderAPIVersion)
 	h.Set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE")
 	h.Set("Access-Control-Expose-Headers", "Clusterkit-Version, Clusterkit-TTL")
 	h.Add("Vary", "Origin")
@@ -164,7 +165,7 @@ func neededRole(declared *rest.Route, r *http.Request) api.Role {
 		return api.RoleAdmin
 	case rest.IsRead(r):
 		return api.RoleReadOnly
-	case path == api.PathMinEpoch: // it is part of a restore
+	case path == kvwire.PathMinEpoch: // it is part of a restore
 		return api.RoleReadWrite
 	case strings.HasSuffix(path, "/accept-data-loss"):
 		return api.RoleAdmin
@@ -175,7 +176,7 @@ func neededRole(declared *rest.Route, r *http.Request) api.Role {
 
 // coversAllKeys reports whether a request needs its role for all keys in all databases.
 func coversAllKeys(declared *rest.Route, r *http.Request) bool {
-	return declared.AllKeys || r.URL.Path == api.PathMinEpoch
+	return declared.AllKeys || r.URL.Path == kvwire.PathMinEpoch
 }
 
 // recorder records the status of a response. It is 0 until the response begins.

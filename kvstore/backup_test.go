@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 )
@@ -27,7 +28,7 @@ func TestChangesHaveOnlySelectedKeysThatTheUserMayRead(t *testing.T) {
 		first := login(api.User{Name: "first", Role: api.RoleReadOnly, Databases: []int{0}})
 
 		var cut api.Cut
-		_, answer := w.Send(app, "GET "+api.PathCut, nil)
+		_, answer := w.Send(app, "GET "+kvwire.PathCut, nil)
 		must(t, json.Unmarshal([]byte(answer), &cut))
 		var logs []api.LogRange
 		for partition, after := range cut.Positions {
@@ -58,7 +59,7 @@ func TestChangesHaveOnlySelectedKeysThatTheUserMayRead(t *testing.T) {
 		} {
 			body, err := json.Marshal(api.ChangesRequest{Logs: logs, Prefix: []byte(tc.prefix), Databases: tc.databases})
 			must(t, err)
-			status, answer := w.Send(tc.user, "POST "+api.PathChanges, bytes.NewReader(body))
+			status, answer := w.Send(tc.user, "POST "+kvwire.PathChanges, bytes.NewReader(body))
 			var changes api.ChangesAnswer
 			must(t, json.Unmarshal([]byte(answer), &changes))
 			var got []string

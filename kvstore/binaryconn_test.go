@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
@@ -276,7 +277,7 @@ func TestMGetOfLargeValuesStaysOnBinaryConns(t *testing.T) {
 		var overHTTP atomic.Int64
 		cl := w.Client(client.Config{Endpoints: []string{w.HTTPAddr}, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := w.Dial(ctx, network, address)
-			return requestCounter{conn, api.PathMGet, &overHTTP}, err
+			return requestCounter{conn, kvwire.PathMGet, &overHTTP}, err
 		}})
 		want := map[string][]byte{"{a}missing": nil}
 		keys := []string{"{a}missing"}

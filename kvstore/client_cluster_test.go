@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
@@ -83,7 +84,7 @@ func TestClientRejectsMixedEndpoints(t *testing.T) {
 			synctest.Wait() // for the next check, which knows that both nodes have the same address
 			wantBothClusters(t, kind, request(t.Context(), kv, kind), api.ErrConflict, own, other)
 		}
-		status, _ := other.Send(identity.Login{}, "PUT /v1/kv/k", strings.NewReader("v"), api.HeaderCluster, own.ClusterKit.Map().ClusterUUID)
+		status, _ := other.Send(identity.Login{}, "PUT /v1/kv/k", strings.NewReader("v"), kvwire.HeaderCluster, own.ClusterKit.Map().ClusterUUID)
 		if status != http.StatusConflict {
 			t.Errorf("a write for another cluster has status %d", status)
 		}

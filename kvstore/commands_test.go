@@ -10,13 +10,14 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
-// commandCase is a request for [api.PathCommands], and a part of its response.
+// commandCase is a request for [kvwire.PathCommands], and a part of its response.
 type commandCase struct {
 	body   string
 	status int
@@ -26,7 +27,7 @@ type commandCase struct {
 func checkCommands(w *testworld.World, login identity.Login, query string, cases ...commandCase) {
 	w.T.Helper()
 	for _, e := range cases {
-		status, got := w.Send(login, "POST "+api.PathCommands+query, strings.NewReader(e.body))
+		status, got := w.Send(login, "POST "+kvwire.PathCommands+query, strings.NewReader(e.body))
 		if status != e.status || !strings.Contains(got, e.want) {
 			w.T.Errorf("%.200s: got %d %.300s, want %d with %s", e.body, status, got, e.status, e.want)
 		}
@@ -89,7 +90,7 @@ func TestTheClientRepeatsOnlyCommandsThatAreSafe(t *testing.T) {
 		var lose, downgrade atomic.Bool
 		kv := w.ClientBehind(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 			switch {
-			case r.URL.Path == api.PathCommands && lose.Swap(false):
+			case r.URL.Path == kvwire.PathCommands && lose.Swap(false):
 				proxy.ServeHTTP(httptest.NewRecorder(), r)
 				out.WriteHeader(http.StatusBadGateway)
 			case downgrade.Load():

@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
@@ -9,7 +10,7 @@ import (
 var errUnversioned = api.Errorf(api.CodeBadRequest,
 	"nothing was executed: this cluster was converted from release 0.0.1, whose clients send base64 where this release expects text. "+
 		"Upgrade the client, or send text with the header %s: %s. When no client sends base64 any more, restart the nodes with LEGACY_JSON=false",
-	api.HeaderAPIVersion, api.Version)
+	kvwire.HeaderAPIVersion, api.Version)
 
 // checkUnversioned returns an error if the keys and values of a request without an API version could be
 // base64. The node would store them as text.

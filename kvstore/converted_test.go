@@ -9,8 +9,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
@@ -40,12 +40,12 @@ func TestOnlyAPIVersion1IsServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		const set = `{"commands":[{"op":"set","key":"YWJj","value":"YWJj"}]}`
-		expectHTTP(w, "POST /v1/batch", set, 400, "version 0 was removed", api.HeaderAPIVersion, "0")
-		expectHTTP(w, "POST /v1/batch", set, 400, "upgrade the node", api.HeaderAPIVersion, "2")
-		expectHTTP(w, "POST /v1/batch", set, 400, api.HeaderAPIVersion, api.HeaderAPIVersion, "1", api.HeaderAPIVersion, "0")
+		expectHTTP(w, "POST /v1/batch", set, 400, "version 0 was removed", kvwire.HeaderAPIVersion, "0")
+		expectHTTP(w, "POST /v1/batch", set, 400, "upgrade the node", kvwire.HeaderAPIVersion, "2")
+		expectHTTP(w, "POST /v1/batch", set, 400, kvwire.HeaderAPIVersion, kvwire.HeaderAPIVersion, "1", kvwire.HeaderAPIVersion, "0")
 		expectHTTP(w, "GET /v1/count", "", 200, `"count":0`)
 		expectHTTP(w, "POST /v1/batch", set, 200, "version")
-		expectHTTP(w, "GET /v1/kv/YWJj", "", 200, "YWJj", api.HeaderAPIVersion, "1")
+		expectHTTP(w, "GET /v1/kv/YWJj", "", 200, "YWJj", kvwire.HeaderAPIVersion, "1")
 	})
 }
 
@@ -66,7 +66,7 @@ func TestConvertedClusterRejectsJSONThatMayBeBase64(t *testing.T) {
 
 		expectHTTP(w, "PUT /v1/kv/k", "v", 204, "")
 		expectHTTP(w, "GET /v1/kv/k", "", 200, "v")
-		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, `"value":"v"`, api.HeaderAPIVersion, "1")
+		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, `"value":"v"`, kvwire.HeaderAPIVersion, "1")
 		if got, err := w.Client(client.Config{}).MGet(t.Context(), "k"); err != nil || string(got[0].Value) != "v" {
 			t.Errorf("the client reads %v, %v", got, err)
 		}
@@ -88,8 +88,8 @@ func TestStoredThrottleWithAnUnknownFieldStaysInForce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		setMetadata(w, "kvstore/migration", `{"bytes_per_second":1048576,"p99_multiple":3}`)
-		expectHTTP(w, "PUT "+api.PathThrottle, `{"copies":4,"p99_multiple":2}`, 400, "p99_multiple")
-		expectHTTP(w, "PUT "+api.PathThrottle, `{"copies":5}`, 204, "")
+		expectHTTP(w, "PUT "+kvwire.PathThrottle, `{"copies":4,"p99_multiple":2}`, 400, "p99_multiple")
+		expectHTTP(w, "PUT "+kvwire.PathThrottle, `{"copies":5}`, 204, "")
 		await.True(t, "both limits", func() bool {
 			got := w.Migrations().Migrations().Throttle
 			return got.BytesPerSecond == 1<<20 && got.Copies == 5

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
@@ -49,7 +50,7 @@ func fillEachType(t *testing.T, kv *client.Client, count int) map[string][]api.E
 		add("HSET", api.TypeHash, field, name, "")
 		add("RPUSH", api.TypeList, api.Element{Value: []byte(name)}, name)
 		add("SADD", api.TypeSet, api.Element{Value: []byte(name)}, name)
-		add("ZADD", api.TypeSortedSet, api.Element{Value: []byte(name), Score: &score}, api.FormatScore(score), name)
+		add("ZADD", api.TypeSortedSet, api.Element{Value: []byte(name), Score: &score}, kvwire.FormatScore(score), name)
 		add("XADD", api.TypeStream, api.Element{ID: id, Fields: []api.Element{field}}, id, name, "")
 	}
 	_, err := kv.Commands(t.Context(), commands...)
@@ -154,7 +155,7 @@ func TestCollectionsOverHTTP(t *testing.T) {
 			"other":                  `"forbidden"`,
 			"other?cursor=list:0":    `"forbidden"`,
 		} {
-			if _, got := w.Send(reader, "GET "+api.PathElements+target, nil); !strings.Contains(got, want) {
+			if _, got := w.Send(reader, "GET "+kvwire.PathElements+target, nil); !strings.Contains(got, want) {
 				t.Errorf("%s: got %s, want %s", target, got, want)
 			}
 		}
@@ -250,7 +251,7 @@ func TestACollectionIsNoLock(t *testing.T) {
 		for name := range strings.FieldsSeq("a b c") {
 			held, err := kv.TryLock(t.Context(), name, time.Minute)
 			must(t, err)
-			_, err = kv.Commands(t.Context(), []string{"DEL", api.LockKey(name)}, []string{"SADD", api.LockKey(name), "1"})
+			_, err = kv.Commands(t.Context(), []string{"DEL", kvwire.LockKey(name)}, []string{"SADD", kvwire.LockKey(name), "1"})
 			must(t, err)
 			if err := held.Unlock(t.Context()); !errors.Is(err, api.ErrConditionFailed) {
 				t.Errorf("unlock: got %v, want a lost lock", err)

@@ -18,7 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/engine"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -161,7 +161,7 @@ var httpForms = [][2]string{
 	{"POST /v1/locks/<key>?ttl=<number>s"}, {"GET /v1/locks/<key>"}, {"PUT /v1/locks/<key>?token=<number>"}, {"DELETE /v1/locks/<key>?token=<number>"},
 	{"POST /v1/locks/<key>?wait=1ms&ticket=<number>-<number>"}, {"POST /v1/locks/<key>?ticket=new"}, {"DELETE /v1/locks/<key>?ticket=<value>"},
 	{"PUT /v1/users/<key>", `{"role":"admin","prefixes":["<value>"]}`}, {"POST /v1/users/<key>/token"}, {"DELETE /v1/users/<key>"},
-	{"PUT " + api.PathThrottle, `{"copies":<number>}`}, {"GET " + api.PathPartitionStates}, {"POST /v1/partitions/<word>/verify"},
+	{"PUT " + kvwire.PathThrottle, `{"copies":<number>}`}, {"GET " + kvwire.PathPartitionStates}, {"POST /v1/partitions/<word>/verify"},
 	{"GET /partitions/key?key=<value>&version=<number>"}, {"POST /moves/plan", `{"drain":["<word>"],"replication_factor":<number>}`},
 	{"POST " + engine.Path + "changes", `{"after":[{"partition":0},{"partition":<number>,"at":{"epoch":<number>,"lsn":<number>}}]}`},
 }
@@ -195,9 +195,9 @@ func TestRandomHTTPRequests(t *testing.T) {
 			var header []string
 			switch g.IntN(6) {
 			case 0:
-				header = []string{g.pick("If-Match", "If-None-Match", "Last-Event-ID", api.HeaderNoForward), g.word("word")}
+				header = []string{g.pick("If-Match", "If-None-Match", "Last-Event-ID", kvwire.HeaderNoForward), g.word("word")}
 			case 1: // the same ID is soon used for another request
-				header = []string{api.HeaderClient, g.word("key"), api.HeaderSeq, g.word("number")}
+				header = []string{kvwire.HeaderClient, g.word("key"), kvwire.HeaderSeq, g.word("number")}
 			}
 			status, text := w.Send(anonymous, request, strings.NewReader(body), header...)
 			if status < http.StatusBadRequest {

@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/server"
@@ -71,7 +72,7 @@ func resetIfCut(routes *rest.Table, next http.Handler) http.Handler {
 // operators.
 func leaveRoom(conns *connlimit.Limit, fromNode func(*http.Request) bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		forwarded := r.Header.Get(api.HeaderNoForward) != "" && fromNode(r)
+		forwarded := r.Header.Get(kvwire.HeaderNoForward) != "" && fromNode(r)
 		if forwarded || strings.HasPrefix(r.URL.Path, engine.Path) && fromNode(r) {
 			conns.Keep(r)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 // When clients use most of the connections, further requests of clients are
@@ -38,7 +38,7 @@ func TestRoomIsLeftForNodes(t *testing.T) {
 	}{
 		{"PUT", "/v1/kv/key", "", http.StatusServiceUnavailable},
 		{"GET", "/cluster?wait=30s", "", http.StatusServiceUnavailable},
-		{"PUT", "/v1/kv/key", api.HeaderNoForward, http.StatusOK},
+		{"PUT", "/v1/kv/key", kvwire.HeaderNoForward, http.StatusOK},
 		{"POST", "/internal/replication", "", http.StatusOK},
 		{"POST", "/cluster/join", "", http.StatusOK},
 		{"GET", "/livez", "", http.StatusOK},

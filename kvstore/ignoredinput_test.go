@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 )
@@ -36,7 +37,7 @@ func describedOperations(w *testworld.World) map[string]describedOperation {
 }
 
 func TestEveryWriteRejectsWhatItMustNotIgnore(t *testing.T) {
-	reads := []string{"POST " + api.PathMGet, "POST " + api.PathChanges, "POST " + api.PathDigests}
+	reads := []string{"POST " + kvwire.PathMGet, "POST " + kvwire.PathChanges, "POST " + kvwire.PathDigests}
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		operations := describedOperations(w)
@@ -50,11 +51,11 @@ func TestEveryWriteRejectsWhatItMustNotIgnore(t *testing.T) {
 			rejects := func(header ...string) { expectHTTP(w, request, "{}", 400, "header "+header[0], header...) }
 			rejects("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT")
 			rejects("X-Http-Method-Override", "GET")
-			onKey := strings.Contains(request, api.PathKV)
+			onKey := strings.Contains(request, kvwire.PathKV)
 			if !onKey {
 				rejects("If-Match", `"1.1"`)
 			}
-			if !onKey && request != "POST "+api.PathLocks+"x" {
+			if !onKey && request != "POST "+kvwire.PathLocks+"x" {
 				rejects("If-None-Match", "*")
 			}
 			expectHTTP(w, request+"?dryrun=true", "", 400, "dryrun")
@@ -84,8 +85,8 @@ func TestRequestsThatWouldGiveAWrongResultAreRejected(t *testing.T) {
 			expectHTTP(w, "PUT /v1/kv/k", "ab", 400, "partial", "Content-Range", part)
 		}
 		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"delete","key":"a","k\u0065y":"b"}]}`, 400, "twice")
-		for _, request := range []string{"POST /v1/batch", "POST /v1/commands", "POST " + api.PathLoad, "PUT /metadata/k", "PUT /v1/users/x"} {
-			expectHTTP(w, request, `{"commands":[{"op":"set","key":"a","value":"b"}]}`, 400, "header Clusterkit-T", api.HeaderTTL, "5000")
+		for _, request := range []string{"POST /v1/batch", "POST /v1/commands", "POST " + kvwire.PathLoad, "PUT /metadata/k", "PUT /v1/users/x"} {
+			expectHTTP(w, request, `{"commands":[{"op":"set","key":"a","value":"b"}]}`, 400, "header Clusterkit-T", kvwire.HeaderTTL, "5000")
 		}
 	})
 }
@@ -98,9 +99,9 @@ func TestHeadersThatChangeNoResultAreAccepted(t *testing.T) {
 			{"Content-Range", "bytes 0-1/*"},
 			{"Range", "bytes=0-", "If-Range", `"1.1"`},
 			{"Clusterkit-Db", "0"},
-			{api.HeaderLarge, "true"},
-			{api.HeaderTTL, "", api.HeaderClient, "", api.HeaderSeq, ""},
-			{api.HeaderTTL, "60000", api.HeaderTTL, "70000"},
+			{kvwire.HeaderLarge, "true"},
+			{kvwire.HeaderTTL, "", kvwire.HeaderClient, "", kvwire.HeaderSeq, ""},
+			{kvwire.HeaderTTL, "60000", kvwire.HeaderTTL, "70000"},
 		} {
 			expectHTTP(w, "PUT /v1/kv/k", "\x1f\x8b", 204, "", header...)
 			expectHTTP(w, "GET /v1/kv/k", "", 200, "\x1f\x8b", "If-Match", "")
@@ -108,16 +109,16 @@ func TestHeadersThatChangeNoResultAreAccepted(t *testing.T) {
 		expectHTTP(w, "POST /v1/kv/k?op=append", "c", 200, "", "Content-Range", "bytes 2-2/3")
 		expectHTTP(w, "GET /v1/count", "", 200, "", "If-Match", `"1.1"`)
 		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, "", "X-Http-Method-Override", "GET")
-		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"get","key":"k"}]}`, 200, "", api.HeaderTTL, "5000", "If-Match", "")
+		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"get","key":"k"}]}`, 200, "", kvwire.HeaderTTL, "5000", "If-Match", "")
 		for _, seq := range []string{"2", "3"} { // the ID in the body counts
 			const increment = `{"id":{"client":"a","seq":1},"commands":[["INCRBY","n","7"]]}`
-			expectHTTP(w, "POST /v1/commands", increment, 200, "7", api.HeaderClient, "a", api.HeaderSeq, seq)
+			expectHTTP(w, "POST /v1/commands", increment, 200, "7", kvwire.HeaderClient, "a", kvwire.HeaderSeq, seq)
 		}
 		expectHTTP(w, "POST /v1/locks/a?ttl=1m", `{"host":"web-1","pid":7,"ttl":"1m"}`, 200, "token", "If-None-Match", "*")
 		expectHTTP(w, "POST /v1/locks/b", strings.Repeat("job: 7 ", 20_000), 200, "token")
 		expectHTTP(w, "GET /partitions/key?key=a&key=b", "", 200, `"a"`)
 		expectHTTP(w, "PUT /metadata/k?actor=deploy", `{"value":"a","value":"b"}`, 204, "")
-		expectHTTP(w, "POST /moves/resume?dry_run=false", "ticket=OPS-1", 204, "", api.HeaderTTL, "5000", "If-Match", "*")
+		expectHTTP(w, "POST /moves/resume?dry_run=false", "ticket=OPS-1", 204, "", kvwire.HeaderTTL, "5000", "If-Match", "*")
 	})
 }
 
@@ -141,8 +142,8 @@ func TestHarmlessInputIsAccepted(t *testing.T) {
 		expectHTTP(w, "PUT /v1/kv/k", "first", 204, "", "Idempotency-Key", "order-1")
 		expectHTTP(w, "PUT /v1/kv/k", "value", 204, "", "Idempotency-Key", "order-1", "Content-Encoding", "UTF-8", "Content-Range", "bytes 0-4/5",
 			"If-Modified-Since", "0", "X-Forwarded-For", "10.0.0.1")
-		expectHTTP(w, "GET /v1/kv/k", "", 200, "value", "If-None-Match", `"9.9"`, "Range", "bytes=0-", api.HeaderTTL, "5")
-		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, "value", api.HeaderClient, "a", api.HeaderSeq, "1")
+		expectHTTP(w, "GET /v1/kv/k", "", 200, "value", "If-None-Match", `"9.9"`, "Range", "bytes=0-", kvwire.HeaderTTL, "5")
+		expectHTTP(w, "POST /v1/mget", `{"keys":["k"]}`, 200, "value", kvwire.HeaderClient, "a", kvwire.HeaderSeq, "1")
 		expectHTTP(w, "POST /v1/locks/job", "{ }\n", 200, "token")
 		expectHTTP(w, "POST /v1/locks/other", "x", 200, "token")
 		expectHTTP(w, "GET /health?probe=lb&x=%zz", "", 200, "")

@@ -95,7 +95,7 @@ type Options struct {
 	// CleanupKeysPerSecond is how fast the keys of released copies are deleted.
 	CleanupKeysPerSecond int
 	// SlowRequest is the time from which on a request is logged as slow, at most one per
-	// second, and listed at [api.PathSlow]. 0 turns this off.
+	// second, and listed at /v1/slow. 0 turns this off.
 	SlowRequest time.Duration
 	// LogRetainBytes is how much log is kept for replicas that return.
 	LogRetainBytes int64
@@ -106,7 +106,8 @@ type Options struct {
 	// this node, and for a [Store] that of its ClusterKit, so that GET /metrics returns them.
 	Registerer prometheus.Registerer
 	// AssumeText matters only in a cluster that was converted from release 0.0.1, whose clients send keys
-	// and values as base64. Such a cluster rejects JSON without [api.HeaderAPIVersion] until this is set.
+	// and values as base64. Such a cluster rejects JSON without the header Clusterkit-Api-Version
+	// until this is set.
 	AssumeText bool
 }
 

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 // listPart returns a step with enough elements for pages.
-func listPart(key string, step api.LoadStep, generation uint64) api.LoadPart {
+func listPart(key string, step kvwire.LoadStep, generation uint64) api.LoadPart {
 	part := api.LoadPart{Key: []byte(key), Type: "list", Step: step, Generation: generation}
 	for i := range 200 {
 		part.Elements = append(part.Elements, [][]byte{fmt.Append(nil, i)})
@@ -47,21 +48,21 @@ func TestStagedCollectionSurvivesAFailoverAndAppearsAtItsEnd(t *testing.T) {
 				t.Fatalf("%s: %v, want %v", part.Step, err, want)
 			}
 		}
-		expect(api.ErrConflict, listPart("k", api.LoadMore, 3))
-		expect(nil, listPart("k", api.LoadBegin, 3))
-		expect(api.ErrConflict, listPart("k", api.LoadBegin, 3))
+		expect(api.ErrConflict, listPart("k", kvwire.LoadMore, 3))
+		expect(nil, listPart("k", kvwire.LoadBegin, 3))
+		expect(api.ErrConflict, listPart("k", kvwire.LoadBegin, 3))
 		status, err := c.Status(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
 		cluster.Kill(status.Partitions[0].Primary)
-		expect(nil, listPart("k", api.LoadMore, 3))
+		expect(nil, listPart("k", kvwire.LoadMore, 3))
 		if _, err := c.Get(ctx, "k"); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("before the end: %v", err)
 		}
-		expect(nil, listPart("k", api.LoadEnd, 3))
-		expect(api.ErrConflict, listPart("k", api.LoadDiscard, 3))
-		expect(api.ErrConflict, listPart("k", api.LoadBegin, 3))
+		expect(nil, listPart("k", kvwire.LoadEnd, 3))
+		expect(api.ErrConflict, listPart("k", kvwire.LoadDiscard, 3))
+		expect(api.ErrConflict, listPart("k", kvwire.LoadBegin, 3))
 		if reply, err := c.Command(ctx, "LRANGE", "k", "0", "-1"); err != nil || len(reply.Items) != 600 {
 			t.Errorf("%d elements, %v", len(reply.Items), err)
 		}
@@ -74,24 +75,24 @@ func TestLoadRefusesBadPartsAndLateSteps(t *testing.T) {
 		c := cluster.Client()
 		for field, spoil := range map[string]func(*api.LoadPart){
 			"type":               func(p *api.LoadPart) { p.Type = "string" },
-			"generation":         func(p *api.LoadPart) { p.Step = api.LoadBegin },
+			"generation":         func(p *api.LoadPart) { p.Step = kvwire.LoadBegin },
 			"step":               func(p *api.LoadPart) { p.Step, p.Generation = "next", 1 },
 			"ttl_ms":             func(p *api.LoadPart) { p.TTL = -1 },
 			"elements_base64":    func(p *api.LoadPart) { p.Elements = nil },
 			"elements_base64[0]": func(p *api.LoadPart) { p.Type = "hash" },
 		} {
-			part := listPart("k", api.LoadWhole, 0)
+			part := listPart("k", kvwire.LoadWhole, 0)
 			spoil(&part)
 			if err := c.Load(t.Context(), part); !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), field+":") {
 				t.Errorf("%s: %v", field, err)
 			}
 		}
 
-		if err := c.Load(t.Context(), listPart("k", api.LoadBegin, 3)); err != nil {
+		if err := c.Load(t.Context(), listPart("k", kvwire.LoadBegin, 3)); err != nil {
 			t.Fatal(err)
 		}
 		cluster.Advance(11 * time.Minute)
-		if err := c.Load(t.Context(), listPart("k", api.LoadEnd, 3)); !errors.Is(err, api.ErrConflict) {
+		if err := c.Load(t.Context(), listPart("k", kvwire.LoadEnd, 3)); !errors.Is(err, api.ErrConflict) {
 			t.Errorf("a late end: %v", err)
 		}
 	})
@@ -103,7 +104,7 @@ func TestScanWithPiecesHasThePagesOfItsKeysAndNoOthers(t *testing.T) {
 		c := cluster.Client()
 		for _, database := range []int{0, 3, 15} {
 			for _, key := range []string{"a", "a/1", "b", "b/", "b/1", "b/22", "c/1", "a/333"} {
-				if err := c.Database(database).Load(t.Context(), listPart(key, api.LoadWhole, 0)); err != nil {
+				if err := c.Database(database).Load(t.Context(), listPart(key, kvwire.LoadWhole, 0)); err != nil {
 					t.Fatal(err)
 				}
 			}

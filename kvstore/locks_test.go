@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
@@ -149,9 +150,9 @@ func TestRepeatedRequestReturnsTheSameLockPastWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, ctx := testworld.Start(t), t.Context()
 		for i, query := range []string{"?ttl=1h", "?ttl=1h&wait=1h"} {
-			name, id := fmt.Sprint("repeated", i), []string{api.HeaderClient, "c", api.HeaderSeq, fmt.Sprint(i)}
+			name, id := fmt.Sprint("repeated", i), []string{kvwire.HeaderClient, "c", kvwire.HeaderSeq, fmt.Sprint(i)}
 			first := postLock(w, name+query, 200, id...)
-			ticket := postLock(w, name+"?ticket=new", 412).Error.Details[api.QueryTicket]
+			ticket := postLock(w, name+"?ticket=new", 412).Error.Details[kvwire.QueryTicket]
 			if again := postLock(w, name+query, 200, id...); again.Token != first.Token {
 				t.Errorf("the tokens are %d and %d", first.Token, again.Token)
 			}

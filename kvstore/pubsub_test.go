@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
@@ -110,7 +111,7 @@ func TestScriptsPublishOnce(t *testing.T) {
 		}
 
 		body := strings.NewReader(`{"commands":[["EVAL","return redis.call('publish','news',1)","0"]]}`)
-		if _, answer := nodes[0].Send(identity.Login{}, "POST "+api.PathCommands, body); !strings.Contains(answer, `{"replies":[1]}`) {
+		if _, answer := nodes[0].Send(identity.Login{}, "POST "+kvwire.PathCommands, body); !strings.Contains(answer, `{"replies":[1]}`) {
 			t.Errorf("a script over HTTP: %s", answer)
 		}
 		subscriber.Want("", "[message news 1]")

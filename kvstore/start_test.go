@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 )
@@ -29,7 +30,7 @@ func TestRequestsWaitForTheFirstMap(t *testing.T) {
 			"GET /v1/scan": http.StatusOK, "GET /v1/count": http.StatusOK, "GET /v1/watch": http.StatusOK,
 		} {
 			clients.Go(func() {
-				if status, body := w.Send(identity.Login{}, request, http.NoBody, api.HeaderAPIVersion, api.Version); status != want {
+				if status, body := w.Send(identity.Login{}, request, http.NoBody, kvwire.HeaderAPIVersion, api.Version); status != want {
 					t.Errorf("%s: %d %s", request, status, body)
 				}
 			})
@@ -41,7 +42,7 @@ func TestRequestsWaitForTheFirstMap(t *testing.T) {
 		})
 
 		// This request has the time to find no map, so the others have arrived before the map too.
-		status, body := w.Send(identity.Login{}, "PUT /v1/kv/hurried", http.NoBody, api.HeaderTimeout, "100")
+		status, body := w.Send(identity.Login{}, "PUT /v1/kv/hurried", http.NoBody, kvwire.HeaderTimeout, "100")
 		if status != http.StatusServiceUnavailable || !strings.Contains(body, "no cluster map yet") {
 			t.Errorf("a request with a short timeout: %d %s", status, body)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
@@ -48,7 +49,7 @@ func TestAnAnonymousNodeChecksEveryTokenOverHTTP(t *testing.T) {
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("reader:"+token))
 		for _, valid := range []string{"Bearer " + token, "bearer " + token, basic} {
 			want(http.StatusOK, valid, "GET /v1/kv/app/key")
-			for _, request := range []string{"GET /v1/kv/other", "DELETE /v1/kv/other", "DELETE /v1/kv/app/key", "GET " + api.PathUsers, "POST /moves/pause", "POST /cluster/join"} {
+			for _, request := range []string{"GET /v1/kv/other", "DELETE /v1/kv/other", "DELETE /v1/kv/app/key", "GET " + kvwire.PathUsers, "POST /moves/pause", "POST /cluster/join"} {
 				want(http.StatusForbidden, valid, request)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -42,13 +42,13 @@ func memoryNodeWith(t *testing.T, values *sync.Map, keeps func(nth int) bool) (a
 			if keeps(puts) {
 				values.Store(r.URL.Path, body)
 			}
-			w.Header().Set(api.HeaderVersion, "1.1")
+			w.Header().Set(kvwire.HeaderVersion, "1.1")
 			w.WriteHeader(http.StatusNoContent)
 		case r.Method == http.MethodDelete:
 			values.Delete(r.URL.Path)
 			w.WriteHeader(http.StatusNoContent)
 		case found:
-			w.Header().Set(api.HeaderVersion, "1.1")
+			w.Header().Set(kvwire.HeaderVersion, "1.1")
 			w.Write(value.([]byte))
 		default:
 			w.WriteHeader(http.StatusNotFound)

@@ -23,6 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/admin"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -263,7 +264,7 @@ func TestBundleOfBrokenNodes(t *testing.T) {
 			mux := http.NewServeMux()
 			mux.Handle("/health", reply(fmt.Sprintf(`{"node_id":%q}`, id)))
 			mux.HandleFunc("/clusterkit/debug/ping", func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Query().Get(api.QueryNode) != id {
+				if r.URL.Query().Get(kvwire.QueryNode) != id {
 					refuse(w, api.Errorf(api.CodeUnavailable, "%s cannot reach that node", id))
 					return
 				}

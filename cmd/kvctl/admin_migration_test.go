@@ -16,13 +16,14 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestMigrationsAreListedDespiteACutLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cutOff := containersBut(t, map[string]http.HandlerFunc{
-			api.PathMigrations: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
+			kvwire.PathMigrations: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
 		})
 		for endpoints, want := range map[string]int{cutOff: session.ExitUnavailable, cutOff + "," + serve(t, containers(t)): session.ExitOK} {
 			for _, command := range []string{"ls", "throttle"} {

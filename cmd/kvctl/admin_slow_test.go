@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -111,7 +112,7 @@ func TestExpensiveClientIsFoundAndDisconnected(t *testing.T) {
 		if len(busy.Clients) < 3 {
 			t.Fatalf("the clients are %+v", busy.Clients)
 		}
-		if first := busy.Clients[0]; first.Name != name[:api.MaxClientNameBytes] || first.Op != "keys" || first.Scanned != 1.1 {
+		if first := busy.Clients[0]; first.Name != name[:kvwire.MaxClientNameBytes] || first.Op != "keys" || first.Scanned != 1.1 {
 			t.Errorf("the most expensive client is %+v", first)
 		}
 		if second := busy.Clients[1]; second.Op != "set" || second.RequestBytes < 90_000 {

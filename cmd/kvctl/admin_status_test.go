@@ -12,7 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
@@ -40,7 +40,7 @@ func fakeCluster(t *testing.T, leader, deadNode, inSync, blocked string) (addr s
 			_, _ = io.WriteString(w, `{"holds_lease":true}`)
 			return
 		}
-		if r.URL.Path == api.PathPartitionStates {
+		if r.URL.Path == kvwire.PathPartitionStates {
 			io.WriteString(w, `{"partitions":[{"partition":"partition-0","primary":"node-1"},{"partition":"partition-1","blocked":"`+blocked+`"}]}`)
 			return
 		}

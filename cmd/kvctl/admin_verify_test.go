@@ -9,13 +9,14 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestVerifyWaitsOnceForAllUnavailablePartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		addr := containersBut(t, map[string]http.HandlerFunc{
-			api.PathPartitionStates:             reply(twoBlocked),
+			kvwire.PathPartitionStates:          reply(twoBlocked),
 			"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
 		})
 		got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "3s", "partition", "verify", "--all")

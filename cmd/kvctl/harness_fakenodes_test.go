@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
 )
@@ -59,7 +60,7 @@ func serve(t *testing.T, h http.HandlerFunc) (addr string) {
 // live answers /livez and the requests that only ask for the cluster. It passes all others to h.
 func live(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/livez" && r.Header.Get(api.HeaderCluster) != api.AnyCluster {
+		if r.URL.Path != "/livez" && r.Header.Get(kvwire.HeaderCluster) != kvwire.AnyCluster {
 			h(w, r)
 		}
 	}
@@ -107,41 +108,41 @@ func script(t *testing.T, answers map[string]string) (addr string) {
 func containers(t *testing.T) http.HandlerFunc {
 	advertised := serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s went to an advertised address", r.URL) })
 	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(api.HeaderVersion, "1.1")
+		w.Header().Set(kvwire.HeaderVersion, "1.1")
 		switch path := r.URL.Path; {
 		case path == "/cluster", path == "/nodes":
 			fmt.Fprintf(w, `{"leader":"n1","protocol":6,"config":{"partition_count":3},"nodes":[{"id":"n1","ip":%q,"alive":true},{"id":"n2","ip":%[1]q,"alive":true}]}`, advertised)
 		case path == "/health/detailed":
 			_, _ = io.WriteString(w, `{"holds_lease":true}`)
 		case path == "/health", path == "/clusterkit/debug/ping":
-			fmt.Fprintf(w, `{"node_id":%q}`, cmp.Or(r.URL.Query().Get(api.QueryNode), "n1"))
+			fmt.Fprintf(w, `{"node_id":%q}`, cmp.Or(r.URL.Query().Get(kvwire.QueryNode), "n1"))
 		case path == "/partitions":
 			fmt.Fprintf(w, `{"partitions":[{"id":"partition-0",%s},{"id":"partition-1",%[1]s},{"id":"partition-2",%[1]s}]}`, `"primary":"n2","in_sync":[{"node":"n2"}]`)
-		case path == api.PathMigrations:
-			fmt.Fprintf(w, `{"node":%q}`, r.URL.Query().Get(api.QueryNode))
-		case path == api.PathBatch, path == api.PathMGet:
+		case path == kvwire.PathMigrations:
+			fmt.Fprintf(w, `{"node":%q}`, r.URL.Query().Get(kvwire.QueryNode))
+		case path == kvwire.PathBatch, path == kvwire.PathMGet:
 			io.WriteString(w, `{"results":[{"found":true}]}`)
-		case path == api.PathCommands:
+		case path == kvwire.PathCommands:
 			io.WriteString(w, `{"replies":[null]}`)
 		case strings.HasSuffix(path, api.Verify):
 			io.WriteString(w, `{"ok":true,"copies":[{"node":"n2","state":"ok"}]}`)
-		case path == api.PathQuarantine:
+		case path == kvwire.PathQuarantine:
 			io.WriteString(w, `{"replicas":[{"id":"partition-0-1.2@n2","loss":"certain"}]}`)
-		case path == api.PathCut:
+		case path == kvwire.PathCut:
 			io.WriteString(w, orderedCut)
-		case path == api.PathChanges:
+		case path == kvwire.PathChanges:
 			unchangedLogs(w, r)
-		case path == api.PathClients:
+		case path == kvwire.PathClients:
 			fmt.Fprint(w, `{"connections":1}`)
-		case path == api.PathWatch:
+		case path == kvwire.PathWatch:
 			refuse(w, api.ErrHistoryGone)
-		case strings.HasPrefix(path, api.PathLocks) && r.Method == http.MethodGet:
+		case strings.HasPrefix(path, kvwire.PathLocks) && r.Method == http.MethodGet:
 			refuse(w, api.ErrNotFound)
-		case strings.HasPrefix(path, api.PathLocks) && r.Method == http.MethodPost:
+		case strings.HasPrefix(path, kvwire.PathLocks) && r.Method == http.MethodPost:
 			io.WriteString(w, `{"token":1,"ttl_ms":60000}`)
 		case r.Method == http.MethodPost && strings.HasPrefix(path, "/nodes/"):
 			w.WriteHeader(http.StatusNoContent)
-		case r.Method == http.MethodDelete, r.Method == http.MethodPut && !strings.HasPrefix(path, api.PathLocks):
+		case r.Method == http.MethodDelete, r.Method == http.MethodPut && !strings.HasPrefix(path, kvwire.PathLocks):
 			w.WriteHeader(http.StatusNoContent)
 		default:
 			io.WriteString(w, `{}`)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -67,8 +68,8 @@ func TestOperations(t *testing.T) {
 
 func TestGetInJSON(t *testing.T) {
 	addr := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(api.HeaderVersion, "1.2")
-		w.Header().Set(api.HeaderTTL, "1500")
+		w.Header().Set(kvwire.HeaderVersion, "1.2")
+		w.Header().Set(kvwire.HeaderTTL, "1500")
 		w.Write([]byte("v"))
 	})
 	want := result{session.ExitOK, `{"key":"k","found":true,"version":"1.2","ttl_ms":1500,"value":"v"}` + "\n", ""}
@@ -95,9 +96,9 @@ func TestScan(t *testing.T) {
 	addr := serve(t, func(w http.ResponseWriter, req *http.Request) {
 		q := req.URL.Query()
 		answer := api.ScanAnswer{Items: []api.ScanItem{{Key: []byte("p/a"), Value: []byte("v"), Version: "1.2", TTL: 1500}, {Key: []byte("p/\n"), Version: "1.3"}}, Cursor: "next"}
-		if q.Get(api.QueryCursor) == "next" {
+		if q.Get(kvwire.QueryCursor) == "next" {
 			answer = api.ScanAnswer{Items: []api.ScanItem{{Key: []byte("p/c"), Version: "1.4"}}}
-		} else if q.Get(api.QueryPrefix) != "p/" {
+		} else if q.Get(kvwire.QueryPrefix) != "p/" {
 			answer = api.ScanAnswer{}
 		}
 		json.NewEncoder(w).Encode(answer)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -17,7 +18,7 @@ import (
 func TestSetGetDel(t *testing.T) {
 	values := map[string][]byte{}
 	addr := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(api.HeaderVersion, "1.1")
+		w.Header().Set(kvwire.HeaderVersion, "1.1")
 		switch r.Method {
 		case http.MethodPut:
 			values[r.URL.Path], _ = io.ReadAll(r.Body)
@@ -114,7 +115,7 @@ func TestVersionConflictNamesTheCurrentVersion(t *testing.T) {
 		o.refused(want, "set", "k", "w", "--if-version", "1.1")
 		o.refused(want, "del", "k", "--if-version", "1.1")
 		const batch = `{"commands":[{"op":"set","key":"k","value":"w","if":"version","version":"1.1"}]}`
-		if _, body := o.request(http.MethodPost, api.PathBatch, batch); !strings.Contains(body, `the current version is \"1.2\"`) {
+		if _, body := o.request(http.MethodPost, kvwire.PathBatch, batch); !strings.Contains(body, `the current version is \"1.2\"`) {
 			t.Errorf("HTTP: %s", body)
 		}
 	})

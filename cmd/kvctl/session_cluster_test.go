@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -17,11 +18,11 @@ func nodeOfCluster(t *testing.T, uuid func() string, h http.HandlerFunc) (addr s
 	server := newServer(t, live(h))
 	next := server.Config.Handler
 	server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		own, expected := uuid(), r.Header.Get(api.HeaderCluster)
+		own, expected := uuid(), r.Header.Get(kvwire.HeaderCluster)
 		if expected != "" {
-			w.Header().Set(api.HeaderCluster, own)
+			w.Header().Set(kvwire.HeaderCluster, own)
 		}
-		if expected == "" || expected == api.AnyCluster || expected == own {
+		if expected == "" || expected == kvwire.AnyCluster || expected == own {
 			next.ServeHTTP(w, r)
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/connect"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
@@ -129,8 +130,8 @@ func TestLongCommandsFailWhenTheNodesVanish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running sync.WaitGroup
 		for lastPath, args := range map[string][]string{
-			api.Verify: {"partition", "verify", "--all"}, api.PathScan: {"backup", t.TempDir()},
-			"/decommission": {"node", "decommission", "n2"}, api.PathMigrations: {"migration", "watch"},
+			api.Verify: {"partition", "verify", "--all"}, kvwire.PathScan: {"backup", t.TempDir()},
+			"/decommission": {"node", "decommission", "n2"}, kvwire.PathMigrations: {"migration", "watch"},
 		} {
 			var gone atomic.Bool
 			healthy := containers(t)
@@ -156,11 +157,11 @@ func TestCommandsSayWhatTheyWaitFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var begun atomic.Bool
 		addr := containersBut(t, map[string]http.HandlerFunc{
-			api.PathPartitionStates: reply(twoBlocked),
-			api.PathLocks:           func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrConditionFailed) },
-			"/moves":                reply(`{"moves":[{}]}`),
-			api.PathWatch: func(w http.ResponseWriter, r *http.Request) {
-				lost := r.URL.Query().Get(api.QueryPrefix) == "lost"
+			kvwire.PathPartitionStates: reply(twoBlocked),
+			kvwire.PathLocks:           func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrConditionFailed) },
+			"/moves":                   reply(`{"moves":[{}]}`),
+			kvwire.PathWatch: func(w http.ResponseWriter, r *http.Request) {
+				lost := r.URL.Query().Get(kvwire.QueryPrefix) == "lost"
 				if lost && begun.Swap(true) {
 					panic(http.ErrAbortHandler)
 				}

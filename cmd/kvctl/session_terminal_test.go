@@ -8,14 +8,14 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 func TestTerminalGetsNoControlCharacters(t *testing.T) {
 	const value = "ä\x1b[2J\r\x7f\u009b\x9b\u202e\t\n."
 	addr := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(api.HeaderVersion, "1.1")
+		w.Header().Set(kvwire.HeaderVersion, "1.1")
 		io.WriteString(w, value)
 	})
 	args := []string{"get", "k", "--endpoints", addr}

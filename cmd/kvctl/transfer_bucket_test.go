@@ -13,7 +13,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 const (
@@ -29,7 +29,7 @@ type bucketUser struct {
 }
 
 func newBucketUser(t *testing.T) bucketUser {
-	return bucketUser{t, containersBut(t, map[string]http.HandlerFunc{api.PathScan: valueInEachPartition(20_000)})}
+	return bucketUser{t, containersBut(t, map[string]http.HandlerFunc{kvwire.PathScan: valueInEachPartition(20_000)})}
 }
 
 // expect demands the exit code, and a text in the output. It returns the output.

@@ -21,6 +21,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -323,22 +324,22 @@ func TestScansShowTheTypeOfACollectionAndNoValue(t *testing.T) {
 		runCommands(t, cluster.Client(), withElements("RPUSH jobs", 200, "#"))
 		o := operatorOf(t, cluster)
 		for _, query := range []string{"", "sorted=true", "partition=0&values=false", "partition=0&stream=true"} {
-			status, answer := o.request(http.MethodGet, api.PathScan+"?"+query, "")
+			status, answer := o.request(http.MethodGet, kvwire.PathScan+"?"+query, "")
 			if status != http.StatusOK || strings.Count(answer, `"key":"jobs"`) != 1 || !strings.Contains(answer, `"type":"list"`) || strings.Contains(answer, "value") {
 				t.Errorf("%s: %d %s", query, status, answer)
 			}
 		}
 		// An earlier release makes a backup with these requests.
-		_, answer := o.request(http.MethodPost, api.PathChanges, `{"logs":[{"partition":0}]}`)
+		_, answer := o.request(http.MethodPost, kvwire.PathChanges, `{"logs":[{"partition":0}]}`)
 		var ends api.ChangesAnswer
 		must(t, "read the end of the log", json.Unmarshal([]byte(answer), &ends))
 		runCommands(t, cluster.Client(), []string{"LPOP", "jobs"})
 		body, err := json.Marshal(api.ChangesRequest{Logs: []api.LogRange{{After: ends.Logs[0].Reached}}})
 		must(t, "encode", err)
-		if status, answer := o.request(http.MethodPost, api.PathChanges, string(body)); status != http.StatusConflict {
+		if status, answer := o.request(http.MethodPost, kvwire.PathChanges, string(body)); status != http.StatusConflict {
 			t.Errorf("%d %s", status, answer)
 		}
-		if status, answer := o.request(http.MethodGet, api.PathScan+"?partition=0", ""); status != http.StatusConflict {
+		if status, answer := o.request(http.MethodGet, kvwire.PathScan+"?partition=0", ""); status != http.StatusConflict {
 			t.Errorf("%d %s", status, answer)
 		}
 	})

@@ -19,6 +19,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -73,7 +74,7 @@ func TestImportAndExport(t *testing.T) {
 			t.Error("an equal value was written again")
 		}
 
-		owner.request(http.MethodPost, api.PathLocks+"job?ttl=1h", "")
+		owner.request(http.MethodPost, kvwire.PathLocks+"job?ttl=1h", "")
 		expect(session.ExitOK, "\"lock/job\"\n0 keys exported", "", "export", "--prefix", "lock/")
 		owner.run("set", "lock/counter", "5", "--ttl", "1h")
 		owner.says("export --prefix lock/", `"key":"lock/counter"`)

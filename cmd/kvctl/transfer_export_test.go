@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -20,8 +21,8 @@ func valueInEachPartition(size int) http.HandlerFunc {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	return func(w http.ResponseWriter, r *http.Request) {
 		var page api.ScanAnswer
-		if query := r.URL.Query(); query.Get(api.QueryDatabase) == "" || query.Get(api.QueryDatabase) == api.QueryAllDatabases {
-			page.Items = []api.ScanItem{{Key: []byte("k" + query.Get(api.QueryPartition)), Value: value}}
+		if query := r.URL.Query(); query.Get(kvwire.QueryDatabase) == "" || query.Get(kvwire.QueryDatabase) == kvwire.QueryAllDatabases {
+			page.Items = []api.ScanItem{{Key: []byte("k" + query.Get(kvwire.QueryPartition)), Value: value}}
 		}
 		json.NewEncoder(w).Encode(page)
 	}
@@ -57,8 +58,8 @@ func expectExport(t *testing.T, cut http.HandlerFunc, valueSize int, flags, reas
 	t.Helper()
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
 	addr := containersBut(t, map[string]http.HandlerFunc{
-		api.PathCut:  cut,
-		api.PathScan: valueInEachPartition(valueSize),
+		kvwire.PathCut:  cut,
+		kvwire.PathScan: valueInEachPartition(valueSize),
 	})
 	got := kvctlRun(t, "", strings.Fields("export --prefix k --timeout 1m --endpoints "+addr+" "+flags)...)
 	wantKeys := 3

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -16,21 +17,21 @@ import (
 func TestTransfersRejectAnOldCluster(t *testing.T) {
 	dir := t.TempDir()
 	saved := filepath.Join(dir, "saved")
-	current := containersBut(t, map[string]http.HandlerFunc{api.PathScan: valueInEachPartition(1)})
+	current := containersBut(t, map[string]http.HandlerFunc{kvwire.PathScan: valueInEachPartition(1)})
 	if got := kvctlRun(t, "", "backup", saved, "--endpoints", current); got.code != session.ExitOK {
 		t.Fatalf("the backup of a current cluster: %+v", got)
 	}
 
 	unexpected := func(_ http.ResponseWriter, r *http.Request) { t.Errorf("an old cluster gets %s %s", r.Method, r.URL) }
 	old := containersBut(t, map[string]http.HandlerFunc{
-		"/cluster":       reply(fmt.Sprintf(`{"leader":"n1","protocol":%d,"config":{"partition_count":3}}`, protocol.OldestPeer-1)),
-		api.PathScan:     unexpected,
-		api.PathCut:      unexpected,
-		api.PathBatch:    unexpected,
-		api.PathMinEpoch: unexpected,
+		"/cluster":          reply(fmt.Sprintf(`{"leader":"n1","protocol":%d,"config":{"partition_count":3}}`, protocol.OldestPeer-1)),
+		kvwire.PathScan:     unexpected,
+		kvwire.PathCut:      unexpected,
+		kvwire.PathBatch:    unexpected,
+		kvwire.PathMinEpoch: unexpected,
 	})
 	oldest := containersBut(t, map[string]http.HandlerFunc{ // release 0.0.1 lacks a part of the status
-		api.PathPartitionStates: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrNotFound) },
+		kvwire.PathPartitionStates: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrNotFound) },
 	})
 	for _, args := range [][]string{
 		{"backup", filepath.Join(dir, "new")},

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
@@ -42,7 +43,7 @@ func (o operator) wantPartial(named, stdin string, args ...string) {
 func TestImportOfAFileFailsBeforeItLeavesOutData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := operatorOf(t, kvtest.New(t, singleNode(1)))
-		o.request(http.MethodPost, api.PathLocks+"job?ttl=1h", "")
+		o.request(http.MethodPost, kvwire.PathLocks+"job?ttl=1h", "")
 		const etcd = `{"header":{"revision":4},"kvs":[{"key":"YQ==","value":"MQ=="},`
 		const consul = `{"key":"a","flags":0,"value":"aGk="}`
 		for named, file := range map[string]string{

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -57,9 +58,9 @@ func TestRestoreOfAPrefixRevivesNoLockAndNoTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := kvtest.New(t, singleNode(2))
 		c, o, place := cluster.Client(), operatorOf(t, cluster), t.TempDir()
-		o.run("set", api.ObjectPrefix+"cart/1", "{}")
+		o.run("set", kvwire.ObjectPrefix+"cart/1", "{}")
 		want := contentOf(t, c)
-		for _, key := range []string{api.LockKey("a"), api.TimersPausedKey, api.TimerPrefix + "a", api.ReceiptPrefix + "a", api.TimerNamePrefix + "a"} {
+		for _, key := range []string{kvwire.LockKey("a"), kvwire.TimersPausedKey, api.TimerPrefix + "a", kvwire.ReceiptPrefix + "a", kvwire.TimerNamePrefix + "a"} {
 			_, err := c.SetWith(t.Context(), key, []byte("1099511627778"), client.SetOptions{TTL: time.Hour})
 			must(t, "set", err)
 		}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -289,7 +290,7 @@ func TestRestoreBringsUsersAndLockTokens(t *testing.T) {
 		_, err := clientOf(old, app).Set(ctx, "app/a", []byte("1"))
 		must(t, "set", err)
 		for token, want := range map[string]int{app: http.StatusForbidden, writer: http.StatusNoContent} {
-			if status, answer := user(old, token).request("PUT", api.PathMinEpoch, `{"min_epoch":3000}`); status != want {
+			if status, answer := user(old, token).request("PUT", kvwire.PathMinEpoch, `{"min_epoch":3000}`); status != want {
 				t.Errorf("raise the epochs: %d %s, want %d", status, answer, want)
 			}
 		}

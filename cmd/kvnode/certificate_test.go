@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/kit/certtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -85,10 +85,10 @@ func TestNodeReportsItsCertificateWithoutAnyClient(t *testing.T) {
 	writePair(t, files, renewed, old)
 	awaitLog(t, log, "private key does not match", 1)
 	for path, want := range map[string]string{
-		api.PathPartitionStates: "TLS_CERT_FILE: the certificate for clients cannot be reloaded",
-		"/health/detailed":      "expires at",
-		"/metrics":              `clusterkit_certificate_problem{problem="not_renewed"} 1`,
-		"/readyz":               "ready",
+		kvwire.PathPartitionStates: "TLS_CERT_FILE: the certificate for clients cannot be reloaded",
+		"/health/detailed":         "expires at",
+		"/metrics":                 `clusterkit_certificate_problem{problem="not_renewed"} 1`,
+		"/readyz":                  "ready",
 	} {
 		if got, err := ask(t, env, secret, http.MethodGet, path, ""); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s lacks %q: %v %.2000s", path, want, err, got)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 const forkHelp = `Assign a new cluster identity to copied data directories.
@@ -32,7 +32,7 @@ func epochOf(tokenOrVersion string) (uint64, error) {
 	number, _, isVersion := strings.Cut(tokenOrVersion, ".")
 	epoch, err := strconv.ParseUint(number, 10, 64)
 	if !isVersion {
-		epoch >>= api.LockTokenLSNBits
+		epoch >>= kvwire.LockTokenLSNBits
 	}
 	if err != nil || !tokenOrVersionPattern.MatchString(tokenOrVersion) || epoch == 0 || epoch > topology.MaxRaisedEpoch-topology.EpochMargin {
 		return 0, fmt.Errorf("--tokens-above %q: use a fencing token such as 1102810162659335, or a version such as 1003.7", tokenOrVersion)

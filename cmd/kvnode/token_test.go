@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -70,7 +70,7 @@ func send(t *testing.T, env environment, token, method, path, body string) (stat
 // status returns the answer with the warnings. The node must have the token.
 func status(t *testing.T, env environment, token string) string {
 	t.Helper()
-	answer, err := ask(t, env, token, http.MethodGet, api.PathPartitionStates, "")
+	answer, err := ask(t, env, token, http.MethodGet, kvwire.PathPartitionStates, "")
 	must(t, err)
 	return answer
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
@@ -75,7 +75,7 @@ func TestUsersOnLoopback(t *testing.T) {
 		{http.MethodPatch, `{"prefixes":["b/"]}`, `"role":"read-only","prefixes":["b/"]}`},
 		{http.MethodPatch, `{"prefixes":[]}`, `"role":"read-only"}`},
 	} {
-		if got, err := ask(t, env, "", step.method, api.PathUsers+"app", step.body); err != nil || !strings.Contains(got, step.want) {
+		if got, err := ask(t, env, "", step.method, kvwire.PathUsers+"app", step.body); err != nil || !strings.Contains(got, step.want) {
 			t.Errorf("%+v: %s, %v", step, got, err)
 		}
 	}

@@ -1,13 +1,5 @@
 package api
 
-// The routes with which a backup gets the store at one moment.
-const (
-	// PathCut answers GET with a [Cut].
-	PathCut = "/v1/backup/cut"
-	// PathChanges takes a POST with a [ChangesRequest], and answers with a [ChangesAnswer].
-	PathChanges = "/v1/backup/changes"
-)
-
 // LogPosition is the position of an entry in the log of a partition.
 type LogPosition struct {
 	Epoch uint64 `json:"epoch"`
@@ -66,24 +58,6 @@ type LogChanges struct {
 	// Gone is set if the primary's log does not have the range any more.
 	Gone bool `json:"gone,omitempty"`
 }
-
-// HeaderCollections says what the client of a scan knows of collections. Without it, a scan with
-// [QueryPartition] and values fails with [CodeConflict] at a collection, unless [QueryStream] is
-// set. So a backup by a client that knows only strings loses none.
-const HeaderCollections = "Clusterkit-Collections"
-
-// The values of [HeaderCollections].
-const (
-	// CollectionTypes accepts a collection as its key and type.
-	CollectionTypes = "types"
-	// CollectionPieces also asks for each [Piece]. It has no effect on a scan that is sorted, leaves
-	// out the values or has [QueryNewer], nor before the cluster has collections.
-	CollectionPieces = "pieces"
-)
-
-// TypeDamaged is the type of an item in a scan with [CollectionPieces] whose value cannot be read from
-// the last copy of its partition. An item without a key says that the copy has lost keys.
-const TypeDamaged = "damaged"
 
 // Piece is a part of a collection as the nodes store it: its head, or one of its pages. The log has
 // only such changes, so a backup copies pieces and reads the elements from them at its end. Only the

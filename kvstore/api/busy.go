@@ -2,18 +2,8 @@ package api
 
 import "encoding/json"
 
-// PathBusy answers GET with [Busy]. Any node can answer: it asks all others. [QueryLimit] is the
-// number of keys and clients, from 1 to [MaxBusyKeys].
-const PathBusy = "/v1/busy"
-
-const (
-	// DefaultBusyKeys is the number of keys in a [Busy] if the request has no limit.
-	DefaultBusyKeys = 10
-	// MaxBusyKeys is the highest limit.
-	MaxBusyKeys = 100
-	// MaxBusyKeyBytes is how much of a key a [BusyKey] shows.
-	MaxBusyKeyBytes = 256
-)
+// MaxBusyKeys is the highest number of keys and clients that a request for a [Busy] may ask for.
+const MaxBusyKeys = 100
 
 // ReasonDown is the [MissingNode.Reason] of a node whose lease has ended.
 const ReasonDown = "it is down"
@@ -62,7 +52,7 @@ type BusyPartition struct {
 // BusyKey has the requests for one key. In JSON, the key has the same form as in a [ScanItem].
 type BusyKey struct {
 	Key []byte `json:"-"`
-	// Truncated is set if Key is only the first [MaxBusyKeyBytes]. The rates then cover all keys of the
+	// Truncated is set if Key is only the start of a long key. The rates then cover all keys of the
 	// partition that begin with it.
 	Truncated bool   `json:"truncated,omitempty"`
 	Database  int    `json:"db"`

@@ -1,16 +1,5 @@
 package api
 
-// PathClients responds to DELETE by closing the client connections that match a [ClientFilter], on all nodes. It
-// returns [ClosedClients], and needs [RoleAdmin]. [Busy] lists the most expensive clients.
-const PathClients = "/v1/clients"
-
-// The query parameters for the fields of a [ClientFilter].
-const (
-	QueryAddress = "address"
-	QueryUser    = "user"
-	QueryName    = "name"
-)
-
 // The values of [Sender.API].
 const (
 	APIRedis = "redis"
@@ -20,9 +9,6 @@ const (
 	// APIEmbedded is a call of an object by the application that embeds the node.
 	APIEmbedded = "embedded"
 )
-
-// MaxClientNameBytes is how much of a client's name a [Sender] shows.
-const MaxClientNameBytes = 64
 
 // Sender identifies a client.
 type Sender struct {

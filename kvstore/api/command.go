@@ -101,20 +101,20 @@ type Result struct {
 // RequestID makes it safe to retry a batch. For at least [RememberedFor], the
 // cluster answers a repeated batch like the first one and does not execute it
 // again. Client is a random string that is unique to one client, and Seq numbers
-// its batches. A request can also set them as [HeaderClient] and [HeaderSeq].
+// its batches. A request can also set them in the headers Clusterkit-Client and Clusterkit-Seq.
 type RequestID struct {
 	Client string `json:"client"`
 	Seq    uint64 `json:"seq"`
 }
 
-// Batch is the body of a request to [PathBatch]. Its commands are executed
+// Batch is the body of a request to /v1/batch. Its commands are executed
 // atomically, and their keys may be in any partitions.
 type Batch struct {
 	ID       *RequestID `json:"id,omitempty"`
 	Commands []Command  `json:"commands"`
 }
 
-// Keys is the body of a request to [PathMGet]: 1 to [MaxLargeBatchCommands] keys. The
+// Keys is the body of a request to /v1/mget: 1 to [MaxLargeBatchCommands] keys. The
 // response is a [BatchAnswer] with one get result for each key. Each read is
 // linearizable, but together they are not a consistent snapshot. In JSON the keys
 // are text in the field "keys". If one of them is not text, all are in base64 in
@@ -143,7 +143,7 @@ type ScanItem struct {
 	Database int `json:"db,omitempty"`
 	// Type is set for a collection, as in [Result.Type].
 	Type string `json:"type,omitempty"`
-	// Piece is set only in a scan with [CollectionPieces].
+	// Piece is set only in the scan of a backup.
 	Piece *Piece `json:"piece,omitempty"`
 }
 

@@ -7,10 +7,7 @@ import (
 	"fmt"
 )
 
-// PathCommands accepts POST with [Commands], and answers with [Replies].
-const PathCommands = "/v1/commands"
-
-// The limits of [PathCommands]. Like [MaxLargeBatchBytes], they are lower on some nodes.
+// The limits of [Commands]. Like [MaxLargeBatchBytes], they are lower on some nodes.
 const (
 	// MaxLargeCommandItems limits the commands and their arguments together, and the items of their replies.
 	MaxLargeCommandItems = 1 << 20

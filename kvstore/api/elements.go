@@ -2,19 +2,12 @@ package api
 
 import (
 	"encoding/json"
-	"strconv"
-	"strings"
+
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
-// PathElements is followed by the percent-encoded key of a collection. It answers GET with an
-// [ElementPage], and takes [QueryCursor] and [QueryLimit].
-const PathElements = "/v1/elements/"
-
-// The default and the maximum of [QueryLimit] for [PathElements].
-const (
-	DefaultElements = 100
-	MaxElements     = 1000
-)
+// MaxElements limits the number of elements in an [ElementPage].
+const MaxElements = 1000
 
 // The types of keys. All but the first are collections.
 const (
@@ -78,7 +71,7 @@ func (e Element) MarshalJSON() ([]byte, error) {
 		j.Value, j.ValueBase64 = Text(e.Value)
 	}
 	if e.Score != nil {
-		j.Score = &Reply{Kind: ReplyNumber, Text: FormatScore(*e.Score)}
+		j.Score = &Reply{Kind: ReplyNumber, Text: kvwire.FormatScore(*e.Score)}
 	}
 	return Marshal(j)
 }
@@ -101,13 +94,4 @@ func (e *Element) UnmarshalJSON(b []byte) error {
 	score, err := j.Score.Float()
 	e.Score = &score
 	return err
-}
-
-// FormatScore returns a score as an argument for a command, without any loss.
-func FormatScore(score float64) string {
-	if text, err := json.Marshal(score); err == nil { // it uses an exponent only for extreme numbers
-		return string(text)
-	}
-	infinity := strconv.FormatFloat(score, 'g', -1, 64)
-	return strings.ToLower(strings.TrimPrefix(infinity, "+"))
 }

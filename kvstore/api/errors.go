@@ -74,6 +74,14 @@ const (
 	ReasonOverflow   = "overflow"
 )
 
+// ReasonOtherCluster is the value of the detail "reason" if a request was not executed because it
+// would have reached another cluster than the intended one.
+const ReasonOtherCluster = "other_cluster"
+
+// ReasonBehindLarge is the value of the detail "reason" with [CodeUnavailable] if a request has waited for
+// a large one. The cluster is healthy, and a repetition succeeds when the large request has ended.
+const ReasonBehindLarge = "behind_large_request"
+
 // ReasonValueLost is the value of the detail "reason" if a command needs a value that is corrupt on
 // all reachable replicas. The key can still be overwritten or deleted.
 const ReasonValueLost = "value_lost"

@@ -2,18 +2,6 @@ package api
 
 import "time"
 
-// PathHistory answers GET with [History]: what this node has seen in the last hour.
-const PathHistory = "/v1/history"
-
-// QueryCluster is "true" to get the requests to all nodes from [PathHistory].
-const QueryCluster = "cluster"
-
-// PathClusterHistory is [PathHistory] for all nodes.
-const PathClusterHistory = PathHistory + "?" + QueryCluster + "=true"
-
-// QueryByNode is "true" to get [History.Nodes] too. It needs [QueryCluster].
-const QueryByNode = "by_node"
-
 // History has the requests and events of the last hour. It is lost when the node restarts.
 type History struct {
 	Node string `json:"node"`
@@ -24,7 +12,7 @@ type History struct {
 	// The samples lack some or all of the requests to them.
 	Cluster bool     `json:"cluster,omitempty"`
 	Missing []string `json:"missing,omitempty"`
-	// Nodes has the samples of each node, by its ID, if the request has [QueryByNode]. A node has
+	// Nodes has the samples of each node, by its ID, if the request asks for them. A node has
 	// no sample for an interval in which it was down.
 	Nodes map[string][]Sample `json:"nodes,omitempty"`
 }

@@ -1,38 +1,15 @@
 package api
 
-// The routes with which a restore or an import writes collections of any size. Both take
-// [QueryDatabase], and need the rights to their keys.
-const (
-	// PathLoad takes a POST with a [LoadRequest], and executes it atomically.
-	PathLoad = "/v1/backup/load"
-	// PathDigests takes a POST with a [DigestRequest], and answers with a [DigestAnswer].
-	PathDigests = "/v1/backup/digests"
-)
+import "github.com/skshohagmiah/clusterkit/internal/kvwire"
 
-// MaxLoadParts limits the parts or queries in one request to either route.
-const MaxLoadParts = 1024
-
-// MaxLargeLoadJSON limits the body of both routes. It has room for the largest element in base64.
+// MaxLargeLoadJSON limits the body of a [LoadRequest] or a [DigestRequest]. It has room for the
+// largest element in base64.
 const MaxLargeLoadJSON = 2 * MaxLargeValueBytes
 
-// LoadRequest has 1 to [MaxLoadParts] parts.
+// LoadRequest has 1 to [kvwire.MaxLoadParts] parts.
 type LoadRequest struct {
 	Parts []LoadPart `json:"parts"`
 }
-
-// LoadStep says what a [LoadPart] does. A collection that does not fit into one request is staged in
-// several. No client sees it before [LoadEnd]. The cluster deletes it if the next step does not come
-// within ten minutes.
-type LoadStep string
-
-// The steps. Each adds its elements, except for LoadDiscard.
-const (
-	LoadWhole   LoadStep = ""
-	LoadBegin   LoadStep = "begin"
-	LoadMore    LoadStep = "more"
-	LoadEnd     LoadStep = "end"
-	LoadDiscard LoadStep = "discard"
-)
 
 // LoadPart has elements of a collection. In JSON, all bytes are base64.
 type LoadPart struct {
@@ -41,12 +18,12 @@ type LoadPart struct {
 	Type string `json:"type"`
 	// Elements have these words: a field and its value in a hash, one value in a list or a set, a
 	// member and its score in a sorted set, and an ID with fields and values in a stream.
-	Elements [][][]byte `json:"elements_base64,omitempty"`
-	Step     LoadStep   `json:"step,omitempty"`
+	Elements [][][]byte      `json:"elements_base64,omitempty"`
+	Step     kvwire.LoadStep `json:"step,omitempty"`
 	// Generation is an odd random number that is the same in all steps of a staged collection.
 	Generation uint64 `json:"generation,string,omitempty"`
 
-	// The other fields are for [LoadWhole] and [LoadEnd], which replace the value of the key.
+	// The other fields are for [kvwire.LoadWhole] and [kvwire.LoadEnd], which replace the value of the key.
 
 	// If is [IfAny], [IfAbsent] or [IfPresent].
 	If Condition `json:"if,omitempty"`
@@ -56,7 +33,7 @@ type LoadPart struct {
 	State string `json:"state,omitempty"`
 }
 
-// DigestRequest has 1 to [MaxLoadParts] queries.
+// DigestRequest has 1 to [kvwire.MaxLoadParts] queries.
 type DigestRequest struct {
 	Queries []DigestQuery `json:"queries"`
 }

@@ -1,18 +1,5 @@
 package api
 
-// Paths of the migrations of one node.
-const (
-	// PathMigrations answers GET with [Migrations]: the copies that this node
-	// receives and sends, or the node in [QueryNode].
-	PathMigrations = "/v1/migrations"
-	// PathThrottle accepts PUT with a [Throttle], which applies to all nodes of the
-	// cluster. DELETE removes it, and each node uses its own settings again.
-	PathThrottle = PathMigrations + "/throttle"
-)
-
-// QueryNode is the ID of the node that [PathMigrations] reports on. Any node forwards the request.
-const QueryNode = "node"
-
 // Throttle limits the resources that copying partitions may use on a node. Fields
 // that are left out keep their current values.
 type Throttle struct {

@@ -2,14 +2,6 @@ package api
 
 import "time"
 
-// PathPartitionStates answers GET with [PartitionStates]. Any node can answer: it
-// collects the states from the primaries.
-const PathPartitionStates = "/v1/partitions"
-
-// PathSurvey answers GET with [Survey]. It is a route of clusterkit, and replaces
-// [PathPartitionStates] where an application imports clusterkit alone.
-const PathSurvey = "/health/detailed?survey"
-
 // Survey has the states that clusterkit knows: all but the usage, the resources and the time.
 type Survey struct {
 	States PartitionStates `json:"survey"`

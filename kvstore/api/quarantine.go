@@ -1,32 +1,9 @@
 package api
 
-import "time"
+import (
+	"time"
 
-// The routes for replicas with writes that the cluster has lost. Any node can serve them.
-const (
-	// PathQuarantine responds to GET with a [Quarantine]. The path of one replica continues with a slash, its
-	// ID, and one of the following suffixes. These two routes are for administrators.
-	PathQuarantine = "/v1/quarantine"
-	// QuarantineItems responds to GET with a [QuarantinePage]. It accepts [QueryCursor] and [QueryChanged].
-	QuarantineItems = "/items"
-	// QuarantineDismiss deletes the replica after a POST. It is idempotent.
-	QuarantineDismiss = "/dismiss"
-)
-
-// QueryChanged limits a [QuarantinePage] to the keys that the lost writes have changed.
-const QueryChanged = "changed"
-
-// Loss says how likely it is that clients got acknowledgements for the writes that only a quarantined replica has.
-type Loss string
-
-const (
-	// LossCertain means that the writes were committed.
-	LossCertain Loss = "certain"
-	// LossPossible means that the node cannot tell, or that an operator has accepted data loss in the partition.
-	LossPossible Loss = "possible"
-	// LossUnlikely means that the writes were in flight during a crash, unless other disks were restored.
-	// The node usually keeps only these writes.
-	LossUnlikely Loss = "unlikely"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 // Quarantine lists the quarantined replicas of all nodes.
@@ -40,10 +17,10 @@ type Quarantine struct {
 // QuarantinedReplica is a former replica with writes that its partition lacks.
 type QuarantinedReplica struct {
 	// ID is unique in the cluster, such as "partition-3-5.120@node-2".
-	ID        string `json:"id"`
-	Node      string `json:"node"`
-	Partition int    `json:"partition"`
-	Loss      Loss   `json:"loss"`
+	ID        string      `json:"id"`
+	Node      string      `json:"node"`
+	Partition int         `json:"partition"`
+	Loss      kvwire.Loss `json:"loss"`
 	// Time is when the node found the loss.
 	Time time.Time `json:"time,omitzero"`
 	// The partition lacks the log entries that follow After, through Last.

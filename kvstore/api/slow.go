@@ -4,19 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"time"
-)
 
-// PathSlow responds to GET with [SlowRequests]. Any node can respond: it asks all others, or only the one in
-// [QueryNode]. [QueryLimit] is the length of each list, from 1 to [MaxSlowRequests].
-const PathSlow = "/v1/slow"
-
-const (
-	// DefaultSlowRequests is the length of each list in [SlowRequests] if the request has no limit.
-	DefaultSlowRequests = 128
-	// MaxSlowRequests is the highest limit.
-	MaxSlowRequests = 1000
-	// MaxSlowKeyBytes is how much of a key a [SlowRequest] shows.
-	MaxSlowKeyBytes = 128
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 // SlowRequests are the latest slow requests of a cluster that the user may see. They contain no values.
@@ -76,20 +65,10 @@ func FormatWaits(waits []Wait) string {
 	var parts []string
 	for _, wait := range waits {
 		if wait.Seconds*negligible >= waits[0].Seconds {
-			parts = append(parts, wait.String()+" "+FormatSeconds(wait.Seconds))
+			parts = append(parts, wait.String()+" "+kvwire.FormatSeconds(wait.Seconds))
 		}
 	}
 	return strings.Join(parts, ", ")
-}
-
-// FormatSeconds returns a duration with at most three digits, such as "349ms" or "1.25s".
-func FormatSeconds(seconds float64) string {
-	d := time.Duration(seconds * float64(time.Second))
-	unit := time.Nanosecond
-	for d/unit >= 1000 {
-		unit *= 10
-	}
-	return d.Round(unit).String()
 }
 
 type plainSlowRequest SlowRequest

@@ -9,15 +9,9 @@ const (
 
 	MaxBatchCommands = 1024
 	MaxBatchBytes    = 1<<20 + MaxKeyBytes
-	MaxBatchJSON     = 2*MaxBatchBytes + 256*MaxBatchCommands
 	MaxAnswerBytes   = 4 << 20
-	MaxAnswerJSON    = 2*MaxAnswerBytes + 256*MaxBatchCommands
 
 	MaxCommandItems = 1 << 15
 	MaxCommandBytes = 3 << 20
-	MaxCommandJSON  = 2*MaxCommandBytes + 32*MaxCommandItems
 	MaxReplyBytes   = 16 << 20
-	MaxReplyJSON    = 2*MaxReplyBytes + 32*MaxCommandItems
-
-	MaxLoadJSON = 3 << 20
 )

@@ -1,9 +1,10 @@
 package api
 
-import "slices"
+import (
+	"slices"
 
-// PathUsers is the path of the users. A user has the path PathUsers + name.
-const PathUsers = "/v1/users/"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
+)
 
 // Role says what a user may do. Each role includes the ones before it.
 type Role string
@@ -38,12 +39,12 @@ type User struct {
 	Databases []int `json:"databases,omitzero"`
 }
 
-// MayUse reports whether the user has rights in a database, or in each of [AllDatabases].
+// MayUse reports whether the user has rights in a database, or in each one for [kvwire.AllDatabases].
 func (u User) MayUse(database int) bool {
 	switch {
 	case len(u.Databases) == 0:
 		return database == 0 || len(u.Prefixes) == 0
-	case database != AllDatabases:
+	case database != kvwire.AllDatabases:
 		return slices.Contains(u.Databases, database)
 	}
 	for each := range Databases {

@@ -1,15 +1,7 @@
 package api
 
-// PathPartitions is followed by the ID of a partition and [Verify]. POST compares
-// the copies of the partition and returns a [Verification]. Any node accepts it.
-const (
-	PathPartitions = "/v1/partitions/"
-	Verify         = "/verify"
-)
-
-// AcceptDataLoss follows [PathPartitions] and the ID of a partition. POST gives up the corrupt data that
-// no replica can repair. It is idempotent, and needs [RoleAdmin].
-const AcceptDataLoss = "/accept-data-loss"
+// Verify ends the path that compares the copies of a partition: POST /v1/partitions/ID/verify.
+const Verify = "/verify"
 
 // Verification is the result of comparing all in-sync copies of a partition at one
 // position of its log.

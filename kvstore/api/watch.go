@@ -5,11 +5,6 @@ import (
 	"encoding/json"
 )
 
-// PathWatch answers GET with a stream of server-sent events. Each event is a [WatchEvent],
-// and its ID is the cursor. [QueryPrefix] selects the keys. [QueryCursor], or the header
-// Last-Event-ID, continues after an earlier event.
-const PathWatch = "/v1/watch"
-
 // WatchEvent reports changes of keys in one partition. The changes of a key arrive in order. Those of a
 // batch are in the same event, unless it is a large request that has written more than about 1 MiB.
 type WatchEvent struct {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
@@ -42,7 +43,7 @@ func newBinaryConns(t *transport, login secured.Login, zone string) *binaryConns
 	s.waiters.New = newWaiter
 	s.pool = binaryconn.Pool{
 		Dial:       t.view.Dial,
-		Header:     http.Header{api.HeaderLarge: {api.LargeAsk}},
+		Header:     http.Header{kvwire.HeaderLarge: {kvwire.LargeAsk}},
 		Membership: t.view,
 		MinPause:   250 * time.Millisecond,
 		MaxPause:   15 * time.Second,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -81,7 +82,7 @@ func (c *Client) mgetRound(ctx context.Context, op *operation, keys []string, m 
 func (m *binaryMGet) learnFrom(failed *exchange) bool {
 	e, isAPI := errors.AsType[*api.Error](failed.err)
 	keys := len(failed.batch.Commands)
-	if !isAPI || e.Details["reason"] != api.ReasonLarge || keys == 1 || m.misjudged == maxMisjudged {
+	if !isAPI || e.Details["reason"] != kvwire.ReasonLarge || keys == 1 || m.misjudged == maxMisjudged {
 		return false
 	}
 	m.misjudged++

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -13,6 +14,6 @@ import (
 // A node that is down causes no error, but is listed in [api.Busy.Missing].
 func (c *Client) Busy(ctx context.Context, limit int) (api.Busy, error) {
 	var busy api.Busy
-	err := c.getJSON(ctx, api.PathBusy+"?"+api.QueryLimit+"="+strconv.Itoa(limit), &busy)
+	err := c.getJSON(ctx, kvwire.PathBusy+"?"+kvwire.QueryLimit+"="+strconv.Itoa(limit), &busy)
 	return busy, err
 }

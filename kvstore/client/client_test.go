@@ -20,6 +20,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -59,7 +60,9 @@ func liveNode(serve func(w http.ResponseWriter, r *http.Request, nth int64)) (ht
 }
 
 // asksForCluster reports whether a request only asks to which cluster an endpoint leads.
-func asksForCluster(r *http.Request) bool { return r.Header.Get(api.HeaderCluster) == api.AnyCluster }
+func asksForCluster(r *http.Request) bool {
+	return r.Header.Get(kvwire.HeaderCluster) == kvwire.AnyCluster
+}
 
 func fail(w http.ResponseWriter, code api.Code) {
 	w.WriteHeader(code.Status())
@@ -67,7 +70,7 @@ func fail(w http.ResponseWriter, code api.Code) {
 }
 
 func stored(w http.ResponseWriter) {
-	w.Header().Set(api.HeaderVersion, "3.7")
+	w.Header().Set(kvwire.HeaderVersion, "3.7")
 	w.WriteHeader(http.StatusNoContent)
 }
 
@@ -106,7 +109,7 @@ func TestOperations(t *testing.T) {
 				fail(w, api.CodeNotFound)
 				return
 			}
-			w.Header().Set(api.HeaderVersion, "3.7")
+			w.Header().Set(kvwire.HeaderVersion, "3.7")
 			w.Write(v)
 		case http.MethodDelete:
 			delete(values, r.URL.Path)
@@ -307,7 +310,7 @@ func TestReadLeavesSilentNode(t *testing.T) {
 		silent, _ := n.node(func(http.ResponseWriter, *http.Request, int64) { <-release })
 		defer close(release)
 		other, _ := n.node(func(w http.ResponseWriter, _ *http.Request, _ int64) {
-			w.Header().Set(api.HeaderVersion, "1.1")
+			w.Header().Set(kvwire.HeaderVersion, "1.1")
 			w.Write([]byte("v"))
 		})
 		c := n.client(Config{Endpoints: []string{silent, other}, ReadTimeout: 50 * time.Millisecond})
@@ -360,7 +363,7 @@ func TestReadRetriesWhateverIsTransient(t *testing.T) {
 			w.Header().Set("Content-Length", "100")
 			w.Write([]byte("cut"))
 		default:
-			w.Header().Set(api.HeaderVersion, "1.1")
+			w.Header().Set(kvwire.HeaderVersion, "1.1")
 			w.Write([]byte("whole"))
 		}
 	})
@@ -400,7 +403,7 @@ func cuttingNode(t *testing.T, nth int) (addr string, executed *atomic.Int64) {
 			if i >= nth {
 				return
 			}
-			fmt.Fprintf(conn, "HTTP/1.1 204 No Content\r\n%s: 1.1\r\n\r\n", api.HeaderVersion)
+			fmt.Fprintf(conn, "HTTP/1.1 204 No Content\r\n%s: 1.1\r\n\r\n", kvwire.HeaderVersion)
 		}
 	}
 	conns.Go(func() {
@@ -455,7 +458,7 @@ func TestStatus(t *testing.T) {
 		case "/partitions":
 			io.WriteString(w, `{"version":9,"partitions":[{"id":"partition-0","index":0,"epoch":4,"primary":"node-1",
 				"members":[{"node":"node-1","store":"s","incarnation":1}],"in_sync":[{"node":"node-1"}],"reason":"r"}]}`)
-		case api.PathPartitionStates:
+		case kvwire.PathPartitionStates:
 			io.WriteString(w, `{"partitions":[{"partition":"partition-0","blocked":"node-2 does not follow"}]}`)
 		default:
 			http.NotFound(w, r)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -61,9 +62,9 @@ func (c *Client) send(ctx context.Context, b api.Batch) ([]api.Result, error) {
 		return nil, err
 	}
 	if op.write {
-		_, err = c.write(ctx, http.MethodPost, api.PathBatch, body, op)
+		_, err = c.write(ctx, http.MethodPost, kvwire.PathBatch, body, op)
 	} else {
-		_, err = c.do(ctx, c.reads, http.MethodPost, api.PathBatch, body, op)
+		_, err = c.do(ctx, c.reads, http.MethodPost, kvwire.PathBatch, body, op)
 	}
 	return *results, err
 }
@@ -182,7 +183,7 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.do(ctx, c.reads, http.MethodPost, api.PathMGet, body, op); err != nil {
+	if _, err := c.do(ctx, c.reads, http.MethodPost, kvwire.PathMGet, body, op); err != nil {
 		return nil, fmt.Errorf("mget: %w", err)
 	}
 	return *results, nil

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -27,7 +28,7 @@ func TestCommands(t *testing.T) {
 	var got api.Batch
 	addr, _ := fakeNode(t, func(w http.ResponseWriter, r *http.Request, _ int64) {
 		got = api.Batch{}
-		if err := json.NewDecoder(r.Body).Decode(&got); err != nil || r.URL.Path != api.PathBatch || r.Method != http.MethodPost {
+		if err := json.NewDecoder(r.Body).Decode(&got); err != nil || r.URL.Path != kvwire.PathBatch || r.Method != http.MethodPost {
 			t.Errorf("%s %s: %v", r.Method, r.URL, err)
 		}
 		resultsFor(w, len(got.Commands), api.Result{Found: true, Value: []byte("value"), Number: 7, Version: "3.7"})
@@ -80,8 +81,8 @@ func TestCommands(t *testing.T) {
 
 func TestTimeLeft(t *testing.T) {
 	addr, _ := fakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int64) {
-		w.Header().Set(api.HeaderVersion, "3.7")
-		w.Header().Set(api.HeaderTTL, "1500")
+		w.Header().Set(kvwire.HeaderVersion, "3.7")
+		w.Header().Set(kvwire.HeaderTTL, "1500")
 	})
 	if v, err := newClient(t, addr).Get(t.Context(), "k"); err != nil || v.TTL != 1500*time.Millisecond {
 		t.Errorf("%v, %v", v.TTL, err)
@@ -95,7 +96,7 @@ func TestMGet(t *testing.T) {
 			panic(http.ErrAbortHandler) // the client repeats a read
 		}
 		got = api.Keys{}
-		if err := json.NewDecoder(r.Body).Decode(&got); err != nil || r.URL.Path != api.PathMGet {
+		if err := json.NewDecoder(r.Body).Decode(&got); err != nil || r.URL.Path != kvwire.PathMGet {
 			t.Errorf("%s: %v", r.URL, err)
 		}
 		resultsFor(w, len(got.Keys), api.Result{Found: true, Value: []byte(strings.Repeat("x", 100<<10))})
@@ -121,7 +122,7 @@ func TestWritesWithAnIDAreRepeated(t *testing.T) {
 		if r.Method == http.MethodPost {
 			seen[fmt.Sprint(*b.ID)]++
 		} else {
-			seen[r.Header.Get(api.HeaderClient)+" "+r.Header.Get(api.HeaderSeq)]++
+			seen[r.Header.Get(kvwire.HeaderClient)+" "+r.Header.Get(kvwire.HeaderSeq)]++
 		}
 		switch nth % 4 {
 		case 1:

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 // Database returns a client for the keys of another database, from 0 to below [api.Databases]. It
@@ -19,20 +19,20 @@ func (c *Client) Database(number int) *Client {
 	return &other
 }
 
-// databasePaths begin the paths that take [api.QueryDatabase].
+// databasePaths begin the paths that take [kvwire.QueryDatabase].
 var databasePaths = []string{
-	api.PathKV,
-	api.PathBatch,
-	api.PathMGet,
-	api.PathCommands,
-	api.PathElements,
-	api.PathScan,
-	api.PathCount,
-	api.PathKeys,
-	api.PathWatch,
-	api.PathLocks,
-	api.PathLoad,
-	api.PathDigests,
+	kvwire.PathKV,
+	kvwire.PathBatch,
+	kvwire.PathMGet,
+	kvwire.PathCommands,
+	kvwire.PathElements,
+	kvwire.PathScan,
+	kvwire.PathCount,
+	kvwire.PathKeys,
+	kvwire.PathWatch,
+	kvwire.PathLocks,
+	kvwire.PathLoad,
+	kvwire.PathDigests,
 }
 
 func takesDatabase(path string) bool {
@@ -49,5 +49,5 @@ func (c *Client) inDatabase(path string) string {
 	if strings.Contains(path, "?") {
 		separator = "&"
 	}
-	return path + separator + api.QueryDatabase + "=" + strconv.Itoa(c.database)
+	return path + separator + kvwire.QueryDatabase + "=" + strconv.Itoa(c.database)
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
@@ -71,8 +72,8 @@ func (c *Client) elementPage(ctx context.Context, key, cursor string, limit int)
 	if err := CheckKey(key); err != nil {
 		return page, err
 	}
-	query := url.Values{api.QueryLimit: {strconv.Itoa(limit)}, api.QueryCursor: {cursor}}
-	path := api.PathElements + strings.TrimPrefix(keyPath(key), api.PathKV) + "?" + query.Encode()
+	query := url.Values{kvwire.QueryLimit: {strconv.Itoa(limit)}, kvwire.QueryCursor: {cursor}}
+	path := kvwire.PathElements + strings.TrimPrefix(keyPath(key), kvwire.PathKV) + "?" + query.Encode()
 	decode := func(body []byte) error {
 		page = api.ElementPage{}
 		return json.Unmarshal(body, &page)

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -45,7 +46,7 @@ func keyPath(key string) string {
 	const hex = "0123456789ABCDEF"
 	dots := strings.Trim(key, ".") == ""
 	var b strings.Builder
-	b.WriteString(api.PathKV)
+	b.WriteString(kvwire.PathKV)
 	for i := range len(key) {
 		if c := key[i]; unreserved(c) && !dots {
 			b.WriteByte(c)

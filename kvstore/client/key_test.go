@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 func TestKeyPath(t *testing.T) {
@@ -32,8 +32,8 @@ func TestKeyPath(t *testing.T) {
 func TestKeyReachesServerUnchanged(t *testing.T) {
 	var got string
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		got, _ = url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathKV))
-		w.Header().Set(api.HeaderVersion, "1.1")
+		got, _ = url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), kvwire.PathKV))
+		w.Header().Set(kvwire.HeaderVersion, "1.1")
 		w.WriteHeader(http.StatusNoContent)
 	}))
 	defer srv.Close()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -17,7 +18,7 @@ func (c *Client) Load(ctx context.Context, parts ...api.LoadPart) error {
 		return err
 	}
 	op := &operation{want: wantBody, maxAnswer: maxErrorBytes, id: c.ids.next()}
-	if _, err := c.write(ctx, http.MethodPost, api.PathLoad, body, op); err != nil {
+	if _, err := c.write(ctx, http.MethodPost, kvwire.PathLoad, body, op); err != nil {
 		return fmt.Errorf("load collections: %w", err)
 	}
 	return nil
@@ -40,7 +41,7 @@ func (c *Client) Digests(ctx context.Context, queries ...api.DigestQuery) ([]api
 		}
 		return nil
 	}}
-	if _, err := c.do(ctx, c.reads, http.MethodPost, api.PathDigests, body, op); err != nil {
+	if _, err := c.do(ctx, c.reads, http.MethodPost, kvwire.PathDigests, body, op); err != nil {
 		return nil, fmt.Errorf("compare collections: %w", err)
 	}
 	return answer.Digests, nil

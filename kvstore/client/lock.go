@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
@@ -67,7 +68,7 @@ var errLateAnswer error = api.Errorf(api.CodeConditionFailed, "the answer came a
 
 func (c *Client) tryLock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
 	began := time.Now()
-	held, err := c.lock(ctx, c.writes, http.MethodPost, name, url.Values{api.QueryTTL: {ttl.String()}}, &operation{id: c.ids.next()})
+	held, err := c.lock(ctx, c.writes, http.MethodPost, name, url.Values{kvwire.QueryTTL: {ttl.String()}}, &operation{id: c.ids.next()})
 	if err != nil {
 		return nil, err
 	}
@@ -107,12 +108,12 @@ func (c *Client) lock(ctx context.Context, r retrier, method, name string, query
 	if method != http.MethodDelete {
 		op.want, op.decode = wantBody, func(body []byte) error { return json.Unmarshal(body, &held) }
 	}
-	_, err = c.do(ctx, r, method, api.PathLocks+url.PathEscape(name)+"?"+query.Encode(), nil, op)
+	_, err = c.do(ctx, r, method, kvwire.PathLocks+url.PathEscape(name)+"?"+query.Encode(), nil, op)
 	return held, err
 }
 
 func (c *Client) renewLock(ctx context.Context, name string, token uint64, ttl time.Duration) error {
-	query := url.Values{api.QueryTTL: {ttl.String()}, api.QueryToken: {strconv.FormatUint(token, 10)}}
+	query := url.Values{kvwire.QueryTTL: {ttl.String()}, kvwire.QueryToken: {strconv.FormatUint(token, 10)}}
 	_, err := c.lock(ctx, c.writes, http.MethodPut, name, query, &operation{id: c.ids.next()})
 	return err
 }
@@ -171,7 +172,7 @@ func (l *Lock) Check() api.Command {
 	if l.cluster != nil && l.cluster.Followed().Err() != nil {
 		token = noToken // the new cluster may have given the same token to another holder
 	}
-	return api.Command{Op: api.OpCheck, Key: []byte(api.LockKey(l.Name)), Value: []byte(token)}
+	return api.Command{Op: api.OpCheck, Key: []byte(kvwire.LockKey(l.Name)), Value: []byte(token)}
 }
 
 // Unlock releases the lock. The error matches [api.ErrConditionFailed] if the lock was lost
@@ -181,7 +182,7 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	<-l.done
 	c := l.client
 	op := &operation{id: c.ids.next(), onlyIn: l.cluster}
-	_, err := c.lock(ctx, c.writes, http.MethodDelete, l.Name, url.Values{api.QueryToken: {l.token()}}, op)
+	_, err := c.lock(ctx, c.writes, http.MethodDelete, l.Name, url.Values{kvwire.QueryToken: {l.token()}}, op)
 	if clusterview.IsFinal(err) {
 		err = api.Errorf(api.CodeConditionFailed, "the lock is lost: %v", err).With("reason", api.ReasonOtherCluster)
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -39,7 +40,7 @@ type lockWaiter struct {
 	ttl  time.Duration
 	// claim doubles if it was too short to renew the lock.
 	claim time.Duration
-	// ticket is the place in the queue, or [api.NewTicket].
+	// ticket is the place in the queue, or [kvwire.NewTicket].
 	ticket string
 	// id changes only after a refusal, so that the next request finds a lock whose answer was lost.
 	id *api.RequestID
@@ -56,7 +57,7 @@ func newLockWaiter(c *Client, name string, ttl time.Duration) *lockWaiter {
 		name:   name,
 		ttl:    ttl,
 		claim:  min(ttl, lockClaim),
-		ticket: api.NewTicket,
+		ticket: kvwire.NewTicket,
 		id:     c.ids.next(),
 	}
 }
@@ -120,7 +121,7 @@ func (w *lockWaiter) ask(ctx context.Context, ttl, wait time.Duration) (*Lock, e
 	began := time.Now()
 	held, err := w.post(ctx, ttl, wait)
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeConditionFailed {
-		w.ticket = cmp.Or(e.Details[api.QueryTicket], w.ticket)
+		w.ticket = cmp.Or(e.Details[kvwire.QueryTicket], w.ticket)
 		w.id = w.client.ids.next()
 	}
 	if err != nil {
@@ -152,11 +153,11 @@ func (w *lockWaiter) ask(ctx context.Context, ttl, wait time.Duration) (*Lock, e
 func (w *lockWaiter) post(ctx context.Context, ttl, wait time.Duration) (api.Lock, error) {
 	c := w.client
 	op := &operation{id: w.id, wait: wait}
-	query := url.Values{api.QueryTTL: {ttl.String()}, api.QueryTicket: {w.ticket}}
+	query := url.Values{kvwire.QueryTTL: {ttl.String()}, kvwire.QueryTicket: {w.ticket}}
 	if wait == 0 {
 		return c.lock(ctx, c.writes, http.MethodPost, w.name, query, op)
 	}
-	query.Set(api.QueryWait, wait.String())
+	query.Set(kvwire.QueryWait, wait.String())
 	var probing sync.WaitGroup
 	defer probing.Wait()
 	// The node must not see the caller's deadline, or it would end the wait before that.
@@ -195,5 +196,5 @@ func (c *Client) awaitSilence(ctx context.Context, addr string) {
 func (w *lockWaiter) withdraw(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lockCleanUp)
 	defer cancel()
-	_, _ = w.client.lock(ctx, w.once, http.MethodDelete, w.name, url.Values{api.QueryTicket: {w.ticket}}, &operation{id: w.id})
+	_, _ = w.client.lock(ctx, w.once, http.MethodDelete, w.name, url.Values{kvwire.QueryTicket: {w.ticket}}, &operation{id: w.id})
 }

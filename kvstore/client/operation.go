@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-retryablehttp"
 
 	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
@@ -43,7 +44,7 @@ type operation struct {
 	maxAnswer int
 	// id, if set, makes it safe to retry a write.
 	id *api.RequestID
-	// collections is the value of [api.HeaderCollections], if the request has one.
+	// collections is the value of [kvwire.HeaderCollections], if the request has one.
 	collections string
 	// accept is the value of the header Accept, if the request has one.
 	accept string
@@ -157,15 +158,15 @@ func (c *Client) attempts(
 		return nil, err
 	}
 	if op.id != nil {
-		req.Header.Set(api.HeaderClient, op.id.Client)
-		req.Header.Set(api.HeaderSeq, strconv.FormatUint(op.id.Seq, 10))
+		req.Header.Set(kvwire.HeaderClient, op.id.Client)
+		req.Header.Set(kvwire.HeaderSeq, strconv.FormatUint(op.id.Seq, 10))
 	}
-	req.Header.Set(api.HeaderLarge, api.LargeAsk)
+	req.Header.Set(kvwire.HeaderLarge, kvwire.LargeAsk)
 	if op.large {
-		req.Header.Set(api.HeaderLarge, api.LargeAllow)
+		req.Header.Set(kvwire.HeaderLarge, kvwire.LargeAllow)
 	}
 	if op.collections != "" {
-		req.Header.Set(api.HeaderCollections, op.collections)
+		req.Header.Set(kvwire.HeaderCollections, op.collections)
 	}
 	if op.accept != "" {
 		req.Header.Set("Accept", op.accept)
@@ -250,7 +251,7 @@ func (op *operation) conclude(a attempt) {
 	// A node with little memory may refuse a large request before it looks up the ID.
 	mayBeUnseen := op.large && errors.Is(err, api.ErrTooLarge)
 	switch {
-	case op.reason == api.ReasonLarge && !op.large:
+	case op.reason == kvwire.ReasonLarge && !op.large:
 		op.verdict = again
 	case op.verdict == unknown && op.id != nil:
 		op.verdict, op.unsure = again, true
@@ -268,7 +269,7 @@ func (op *operation) conclude(a attempt) {
 
 // turnsLarge reports whether the last answer has shown that the operation must set large.
 func (op *operation) turnsLarge() bool {
-	return !op.large && (op.reason == api.ReasonLarge || op.reason == api.ReasonBehindLarge)
+	return !op.large && (op.reason == kvwire.ReasonLarge || op.reason == api.ReasonBehindLarge)
 }
 
 // mayRetry reports whether the last verdict allows another attempt, and shouldRetry does. That is not asked
@@ -277,7 +278,7 @@ func (op *operation) mayRetry(ctx context.Context, shouldRetry func(Retry) bool)
 	if op.verdict != again || ctx.Err() != nil {
 		return false
 	}
-	return op.reason == api.ReasonLarge || shouldRetry(Retry{Stalled: op.stall.Duration, Cause: op.stall.Cause})
+	return op.reason == kvwire.ReasonLarge || shouldRetry(Retry{Stalled: op.stall.Duration, Cause: op.stall.Cause})
 }
 
 // blame records err as the cause of the failure, unless the operation continues
@@ -285,7 +286,7 @@ func (op *operation) mayRetry(ctx context.Context, shouldRetry func(Retry) bool)
 func (op *operation) blame(a attempt, err error) {
 	says := noAnswer
 	switch {
-	case op.reason == api.ReasonLarge: // it is no failure
+	case op.reason == kvwire.ReasonLarge: // it is no failure
 		says = timeUp
 	case a.answer != nil:
 		says = answered
@@ -349,9 +350,9 @@ func (op *operation) receive(resp *http.Response) (*answer, error) {
 	if len(body) > limit {
 		return nil, fmt.Errorf("the answer is longer than %d bytes", limit)
 	}
-	a := &answer{status: resp.StatusCode, version: resp.Header.Get(api.HeaderVersion), body: body}
+	a := &answer{status: resp.StatusCode, version: resp.Header.Get(kvwire.HeaderVersion), body: body}
 	a.libraryOnly = resp.Header.Get(protocol.StoreHeader) == protocol.NoStore
-	if ms, err := strconv.ParseInt(resp.Header.Get(api.HeaderTTL), 10, 64); err == nil {
+	if ms, err := strconv.ParseInt(resp.Header.Get(kvwire.HeaderTTL), 10, 64); err == nil {
 		a.ttl = time.Duration(ms) * time.Millisecond
 	}
 	switch {
@@ -367,7 +368,7 @@ func (op *operation) receive(resp *http.Response) (*answer, error) {
 
 // readBody reads up to limit bytes of a response. It allocates only once for a page of a known length.
 func readBody(resp *http.Response, limit int) ([]byte, error) {
-	if resp.ContentLength <= 0 || resp.ContentLength > int64(min(limit, 2*api.MaxScanBytes)) || resp.Body == http.NoBody {
+	if resp.ContentLength <= 0 || resp.ContentLength > int64(min(limit, 2*kvwire.MaxScanBytes)) || resp.Body == http.NoBody {
 		return io.ReadAll(io.LimitReader(resp.Body, int64(limit)))
 	}
 	body := make([]byte, resp.ContentLength)

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
@@ -25,16 +26,16 @@ type Range struct {
 // query returns the parameters for the range.
 func (r Range) query() (url.Values, error) {
 	query := url.Values{}
-	for name, key := range map[string]string{api.QueryPrefix: r.Prefix, api.QueryStart: r.Start, api.QueryEnd: r.End} {
+	for name, key := range map[string]string{kvwire.QueryPrefix: r.Prefix, kvwire.QueryStart: r.Start, kvwire.QueryEnd: r.End} {
 		switch {
 		case len(key) > api.MaxKeyBytes:
 			return nil, tooLarge(name, api.MaxKeyBytes)
 		case key == "":
 			continue
-		case name == api.QueryPrefix:
+		case name == kvwire.QueryPrefix:
 			query.Set(name, key)
 		default: // three percent-encoded keys could exceed the limit of a request
-			query.Set(name+api.Base64Suffix, base64.RawURLEncoding.EncodeToString([]byte(key)))
+			query.Set(name+kvwire.Base64Suffix, base64.RawURLEncoding.EncodeToString([]byte(key)))
 		}
 	}
 	return query, nil
@@ -51,7 +52,7 @@ func (c *Client) Count(ctx context.Context, r Range) (int64, error) {
 	count := int64(0)
 	err := inSteps(r, func(query url.Values) (string, error) {
 		var answer api.CountAnswer
-		_, err := c.do(ctx, c.reads, http.MethodGet, api.PathCount+"?"+query.Encode(), nil, rangeOperation(&answer))
+		_, err := c.do(ctx, c.reads, http.MethodGet, kvwire.PathCount+"?"+query.Encode(), nil, rangeOperation(&answer))
 		count += answer.Count
 		return answer.Cursor, err
 	})
@@ -80,13 +81,13 @@ func (c *Client) DeleteRange(ctx context.Context, r Range, o DeleteRangeOptions)
 	err := inSteps(r, func(query url.Values) (_ string, err error) {
 		var answer api.DeleteAnswer
 		if o.DryRun {
-			query.Set(api.QueryDryRun, "true")
-			_, err = c.do(ctx, c.reads, http.MethodDelete, api.PathKeys+"?"+query.Encode(), nil, rangeOperation(&answer))
+			query.Set(kvwire.QueryDryRun, "true")
+			_, err = c.do(ctx, c.reads, http.MethodDelete, kvwire.PathKeys+"?"+query.Encode(), nil, rangeOperation(&answer))
 		} else {
-			_, err = c.write(ctx, http.MethodDelete, api.PathKeys+"?"+query.Encode(), nil, rangeOperation(&answer))
+			_, err = c.write(ctx, http.MethodDelete, kvwire.PathKeys+"?"+query.Encode(), nil, rangeOperation(&answer))
 		}
 		if e, ok := errors.AsType[*api.Error](err); ok {
-			answer.Deleted, _ = strconv.ParseInt(e.Details[api.DetailDeleted], 10, 64) // 0 without the detail
+			answer.Deleted, _ = strconv.ParseInt(e.Details[kvwire.DetailDeleted], 10, 64) // 0 without the detail
 		}
 		total.Matched += answer.Matched
 		total.Deleted += answer.Deleted
@@ -117,24 +118,24 @@ func inSteps(r Range, step func(url.Values) (cursor string, err error)) error {
 	if err != nil {
 		return err
 	}
-	query.Set(api.QueryLimit, stepKeys)
+	query.Set(kvwire.QueryLimit, stepKeys)
 	if len(r.Prefix) > maxPlainPrefix { // the cursor needs room, too
-		query.Del(api.QueryPrefix)
-		query.Set(api.QueryPrefix+api.Base64Suffix, base64.RawURLEncoding.EncodeToString([]byte(r.Prefix)))
+		query.Del(kvwire.QueryPrefix)
+		query.Set(kvwire.QueryPrefix+kvwire.Base64Suffix, base64.RawURLEncoding.EncodeToString([]byte(r.Prefix)))
 	}
 	for {
 		cursor, err := step(query)
 		if err != nil || cursor == "" {
 			return err
 		}
-		query.Set(api.QueryCursor, cursor)
+		query.Set(kvwire.QueryCursor, cursor)
 	}
 }
 
 func rangeOperation(answer any) *operation {
 	return &operation{
 		want:      wantBody,
-		maxAnswer: 2 * api.MaxCursorBytes,
+		maxAnswer: 2 * kvwire.MaxCursorBytes,
 		decode:    func(body []byte) error { return json.Unmarshal(body, answer) },
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -23,9 +24,9 @@ func TestDeleteRangeAddsItsSteps(t *testing.T) {
 	} {
 		addr, _ := fakeNode(t, func(w http.ResponseWriter, r *http.Request, _ int64) {
 			switch q := r.URL.Query(); {
-			case r.Method != http.MethodDelete || q.Get(api.QueryPrefix) != "a/" || q.Get(api.QueryEnd+api.Base64Suffix) != "YS__":
+			case r.Method != http.MethodDelete || q.Get(kvwire.QueryPrefix) != "a/" || q.Get(kvwire.QueryEnd+kvwire.Base64Suffix) != "YS__":
 				t.Errorf("%s %s", r.Method, r.URL)
-			case q.Get(api.QueryCursor) == "":
+			case q.Get(kvwire.QueryCursor) == "":
 				fmt.Fprint(w, `{"matched":5,"deleted":5,"cursor":"next"}`)
 			default:
 				w.WriteHeader(tc.status)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/rediscommand"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -56,10 +57,10 @@ func (c *Client) sendCommands(ctx context.Context, commands [][]string) ([]api.R
 		if c.ids.policy != OnNoWrite && !slices.ContainsFunc(commands, runsAsScript) {
 			op.id = c.ids.next()
 		}
-		_, err = c.write(ctx, http.MethodPost, api.PathCommands, body, op)
+		_, err = c.write(ctx, http.MethodPost, kvwire.PathCommands, body, op)
 	} else {
 		op.near = c.binary.nearAddress(firstKey(commands))
-		_, err = c.do(ctx, c.reads, http.MethodPost, api.PathCommands, body, op)
+		_, err = c.do(ctx, c.reads, http.MethodPost, kvwire.PathCommands, body, op)
 	}
 	return *replies, err
 }

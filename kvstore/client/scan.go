@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -45,7 +46,8 @@ type ScanOptions struct {
 	// AllDatabases returns the keys of all databases instead of the client's. Those of a partition
 	// come from one snapshot, in the order of the databases. The scan cannot be sorted.
 	AllDatabases bool
-	// Pieces also returns the stored pieces of collections, as a backup needs them: see [api.CollectionPieces].
+	// Pieces also returns the stored pieces of collections, as a backup needs them: see [api.Piece].
+	// It has no effect on a sorted scan, nor with KeysOnly or Newer.
 	// The items of a page then share their memory, so copy the data that you keep for long.
 	Pieces bool
 	// Pacer, if set, decides the time and the size of each request, in place of PageItems.
@@ -98,7 +100,7 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 		from := c
 		if o.AllDatabases {
 			from = c.Database(0)
-			query.Set(api.QueryDatabase, api.QueryAllDatabases)
+			query.Set(kvwire.QueryDatabase, kvwire.QueryAllDatabases)
 		}
 		for left := cmp.Or(o.Limit, math.MaxInt); ; {
 			page, err := from.scanPage(ctx, query, o, left)
@@ -119,8 +121,8 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 			if page.Cursor == "" {
 				return
 			}
-			query.Del(api.QueryPrefix) // the cursor has it
-			query.Set(api.QueryCursor, page.Cursor)
+			query.Del(kvwire.QueryPrefix) // the cursor has it
+			query.Set(kvwire.QueryCursor, page.Cursor)
 		}
 	}
 }
@@ -134,23 +136,23 @@ func (o ScanOptions) query(prefix string) (url.Values, error) {
 	if err != nil {
 		return nil, err
 	}
-	for name, set := range map[string]bool{api.QueryNewer: o.Newer, api.QuerySorted: o.Sorted, api.QueryReverse: o.Reverse} {
+	for name, set := range map[string]bool{kvwire.QueryNewer: o.Newer, kvwire.QuerySorted: o.Sorted, kvwire.QueryReverse: o.Reverse} {
 		if set {
 			query.Set(name, "true")
 		}
 	}
 	if o.KeysOnly {
-		query.Set(api.QueryValues, "false")
+		query.Set(kvwire.QueryValues, "false")
 	}
 	if o.Partition != nil {
-		query.Set(api.QueryPartition, strconv.Itoa(*o.Partition))
+		query.Set(kvwire.QueryPartition, strconv.Itoa(*o.Partition))
 	}
 	return query, nil
 }
 
 // maxPageBytes limits the JSON of a page. The last item may exceed the limit of a
 // page, and each item has some overhead.
-const maxPageBytes = 2*(api.MaxScanBytes+api.MaxLargeValueBytes+api.MaxKeyBytes) + api.MaxScanItems*256 + api.MaxCursorBytes
+const maxPageBytes = 2*(kvwire.MaxScanBytes+api.MaxLargeValueBytes+api.MaxKeyBytes) + api.MaxScanItems*256 + kvwire.MaxCursorBytes
 
 // scanPage requests the next page, with at most maxItems items.
 func (c *Client) scanPage(ctx context.Context, query url.Values, o ScanOptions, maxItems int) (page api.ScanAnswer, err error) {
@@ -160,24 +162,24 @@ func (c *Client) scanPage(ctx context.Context, query url.Values, o ScanOptions, 
 			return page, err
 		}
 	}
-	query.Set(api.QueryLimit, strconv.Itoa(min(items, maxItems)))
+	query.Set(kvwire.QueryLimit, strconv.Itoa(min(items, maxItems)))
 
 	op := &operation{want: wantBody, accept: message.ScanPageType, maxAnswer: maxPageBytes, decode: func(body []byte) (err error) {
 		if page, err = message.DecodeScanPage(body); err != nil {
 			return err
 		}
-		if page.Cursor == query.Get(api.QueryCursor) && page.Cursor != "" {
+		if page.Cursor == query.Get(kvwire.QueryCursor) && page.Cursor != "" {
 			return errors.New("the scan makes no progress: the node returned the same cursor again")
 		}
 		return nil
 	}}
-	op.collections = api.CollectionTypes
+	op.collections = kvwire.CollectionTypes
 	if o.Pieces {
-		op.collections = api.CollectionPieces
+		op.collections = kvwire.CollectionPieces
 	}
 	if o.Pieces && o.Partition != nil {
 		op.near = c.binary.primaryAddress(*o.Partition) // any other node would forward the whole partition
 	}
-	_, err = c.do(ctx, c.reads, http.MethodGet, api.PathScan+"?"+query.Encode(), nil, op)
+	_, err = c.do(ctx, c.reads, http.MethodGet, kvwire.PathScan+"?"+query.Encode(), nil, op)
 	return page, err
 }

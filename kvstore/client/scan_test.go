@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -24,8 +25,8 @@ func pages(t *testing.T) http.HandlerFunc {
 		mu.Lock()
 		defer mu.Unlock()
 		q := r.URL.Query()
-		cursor := q.Get(api.QueryCursor)
-		if r.Method != http.MethodGet || r.URL.Path != api.PathScan || q.Get(api.QueryLimit) != "2" || (cursor == "") == (q.Get(api.QueryPrefix) != "k\xff&") {
+		cursor := q.Get(kvwire.QueryCursor)
+		if r.Method != http.MethodGet || r.URL.Path != kvwire.PathScan || q.Get(kvwire.QueryLimit) != "2" || (cursor == "") == (q.Get(kvwire.QueryPrefix) != "k\xff&") {
 			t.Errorf("%s %s", r.Method, r.URL)
 		}
 		if !lost[cursor] {

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -22,7 +23,7 @@ func TestStalledRequestsDoNotStarveOthers(t *testing.T) {
 			switch {
 			case strings.HasSuffix(r.URL.Path, "stalled"):
 				<-r.Context().Done()
-			case strings.HasPrefix(r.URL.Path, api.PathLocks):
+			case strings.HasPrefix(r.URL.Path, kvwire.PathLocks):
 				io.WriteString(w, `{"token":1}`)
 			default:
 				stored(w)

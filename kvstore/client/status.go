@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
@@ -44,7 +45,7 @@ type Status struct {
 	// LibraryOnly is true if the nodes run an application that imports clusterkit alone. They
 	// have no keys, and report no Usage and no Resources.
 	LibraryOnly bool `json:"library_only,omitempty"`
-	// WaitingCopies are only set with LibraryOnly. The store reports them at [api.PathMigrations].
+	// WaitingCopies are only set with LibraryOnly. The store reports them at /v1/migrations.
 	WaitingCopies []WaitingCopy `json:"waiting_copies,omitempty"`
 }
 
@@ -147,7 +148,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	if answer.libraryOnly {
 		states, waiting, err = c.libraryStates(ctx)
 	} else {
-		err = c.getJSON(ctx, api.PathPartitionStates, &states)
+		err = c.getJSON(ctx, kvwire.PathPartitionStates, &states)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cluster status: %w", err)
@@ -190,7 +191,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 // libraryStates returns what the nodes of an application without the store report.
 func (c *Client) libraryStates(ctx context.Context) (api.PartitionStates, []WaitingCopy, error) {
 	var health api.Survey
-	if err := c.getJSON(ctx, api.PathSurvey, &health); err != nil {
+	if err := c.getJSON(ctx, kvwire.PathSurvey, &health); err != nil {
 		return api.PartitionStates{}, nil, err
 	}
 	var pending struct {

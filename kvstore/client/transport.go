@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 )
@@ -113,14 +113,14 @@ func (t *transport) prepare(ctx context.Context, op *operation, conns *clustervi
 }
 
 // addressed returns a copy of req for the node at addr, with the remaining time in
-// [api.HeaderTimeout].
+// [kvwire.HeaderTimeout].
 func addressed(req *http.Request, addr string) *http.Request {
 	out, u := *req, *req.URL
 	u.Host = addr
 	out.URL, out.Host, out.Header = &u, addr, req.Header.Clone()
 	deadline, _ := req.Context().Deadline()
 	out.Header.Set(binaryconn.HeaderOffer, binaryconn.Protocol)
-	out.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
+	out.Header.Set(kvwire.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
 	return &out
 }
 

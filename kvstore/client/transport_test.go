@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -103,12 +104,12 @@ func TestProbesAreRare(t *testing.T) {
 func TestRequestsCarryTheTimeLeft(t *testing.T) {
 	told := make(chan string, 1)
 	addr, _ := fakeNode(t, func(w http.ResponseWriter, r *http.Request, nth int64) {
-		told <- r.Header.Get(api.HeaderTimeout)
+		told <- r.Header.Get(kvwire.HeaderTimeout)
 		if nth%2 == 1 {
 			fail(w, api.CodeUnavailable)
 			return
 		}
-		w.Header().Set(api.HeaderVersion, "1.1")
+		w.Header().Set(kvwire.HeaderVersion, "1.1")
 		if r.Method != http.MethodGet {
 			w.WriteHeader(http.StatusNoContent)
 		}

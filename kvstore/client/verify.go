@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -20,7 +21,7 @@ const maxVerificationBytes = 1 << 20
 func (c *Client) Verify(ctx context.Context, partition string) (api.Verification, error) {
 	var v api.Verification
 	op := &operation{class: slowRequest, probe: true, maxAnswer: maxVerificationBytes, decode: func(body []byte) error { return json.Unmarshal(body, &v) }}
-	if _, err := c.do(ctx, c.writes, http.MethodPost, api.PathPartitions+url.PathEscape(partition)+api.Verify, nil, op); err != nil {
+	if _, err := c.do(ctx, c.writes, http.MethodPost, kvwire.PathPartitions+url.PathEscape(partition)+api.Verify, nil, op); err != nil {
 		return api.Verification{}, fmt.Errorf("verify %s: %w", quote(partition), err)
 	}
 	return v, nil

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
@@ -209,8 +210,8 @@ func (w *watcher) open(ctx context.Context, addr string) (*clusterview.Cluster, 
 	if err != nil {
 		return nil, nil, err
 	}
-	query := url.Values{api.QueryPrefix: {w.prefix}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+c.inDatabase(api.PathWatch+"?"+query.Encode()), http.NoBody)
+	query := url.Values{kvwire.QueryPrefix: {w.prefix}}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+c.inDatabase(kvwire.PathWatch+"?"+query.Encode()), http.NoBody)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -131,12 +132,12 @@ func TestAdvancePassesTimersThatFailOrArePaused(t *testing.T) {
 		}
 
 		kv := c.Client()
-		_, err := kv.Set(t.Context(), api.TimersPausedKey, nil)
+		_, err := kv.Set(t.Context(), kvwire.TimersPausedKey, nil)
 		must(t, err)
 		begin(t, "b", hop{Delay: time.Minute, Path: []string{"b"}})
 		c.Advance(time.Hour)
 		expectTimes(t, "b", 1, 0, 0)
-		must(t, kv.Delete(t.Context(), api.TimersPausedKey))
+		must(t, kv.Delete(t.Context(), kvwire.TimersPausedKey))
 		c.Advance(0)
 		expectTimes(t, "b", 2, time.Hour, time.Second)
 	})

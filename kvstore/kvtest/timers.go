@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -33,7 +34,7 @@ func readTimers(kv *client.Client) (timers, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), scanTimeout)
 	defer cancel()
 	found := timers{}
-	_, err := kv.Get(ctx, api.TimersPausedKey)
+	_, err := kv.Get(ctx, kvwire.TimersPausedKey)
 	if !errors.Is(err, api.ErrNotFound) {
 		return found, err
 	}

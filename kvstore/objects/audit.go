@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
@@ -85,7 +86,7 @@ func awaitAudit(ctx context.Context, requested <-chan struct{}, hasFindings bool
 
 // written asks for another read if a key belongs to an unknown type, because no call would notice it.
 func (a *audit) written(partition int, key []byte) {
-	rest, isObject := bytes.CutPrefix(key, []byte(api.ObjectPrefix))
+	rest, isObject := bytes.CutPrefix(key, []byte(kvwire.ObjectPrefix))
 	typ, _, _ := bytes.Cut(rest, []byte("/"))
 	if !isObject || a.app.stored[string(typ)] != nil {
 		return
@@ -105,7 +106,7 @@ func (a *audit) read(ctx context.Context, partition int) (findings, error) {
 		return nil, ctx.Err()
 	}
 	found := findings{}
-	if err := a.scan(ctx, partition, api.ObjectPrefix, a.app.checkObject, found); err != nil {
+	if err := a.scan(ctx, partition, kvwire.ObjectPrefix, a.app.checkObject, found); err != nil {
 		return nil, err
 	}
 	return found, a.scan(ctx, partition, api.TimerPrefix, a.app.checkTimer, found)

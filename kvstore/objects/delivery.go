@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -76,17 +77,17 @@ func (rt *runtime) readTimer(ctx context.Context, key string) (timer, error) {
 	}
 }
 
-// errPaused is returned while [api.TimersPausedKey] exists.
-var errPaused = api.Errorf(api.CodeUnavailable, "the timers of objects are paused: complete the restore or import, or delete the key %s", api.TimersPausedKey)
+// errPaused is returned while [kvwire.TimersPausedKey] exists.
+var errPaused = api.Errorf(api.CodeUnavailable, "the timers of objects are paused: complete the restore or import, or delete the key %s", kvwire.TimersPausedKey)
 
 // checkPause returns nil if timers may be delivered. The caller has read its keys before, so it never
 // acts on those of a restore that is incomplete.
 func (rt *runtime) checkPause(ctx context.Context) error {
-	switch _, err := rt.client.Get(ctx, api.TimersPausedKey); {
+	switch _, err := rt.client.Get(ctx, kvwire.TimersPausedKey); {
 	case errors.Is(err, api.ErrNotFound):
 		return nil
 	case err != nil:
-		return api.Errorf(api.CodeUnavailable, "the key %s cannot be read: %v", api.TimersPausedKey, err)
+		return api.Errorf(api.CodeUnavailable, "the key %s cannot be read: %v", kvwire.TimersPausedKey, err)
 	default:
 		return errPaused
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -29,7 +30,7 @@ import (
 // MaxIDBytes is the maximum length of the ID of an object.
 const MaxIDBytes = 4000
 
-func typePrefix(typ string) string { return api.ObjectPrefix + typ + "/" }
+func typePrefix(typ string) string { return kvwire.ObjectPrefix + typ + "/" }
 
 func objectKey(typ, id string) (string, error) {
 	switch {
@@ -45,7 +46,7 @@ func objectKey(typ, id string) (string, error) {
 }
 
 func splitObjectKey(key string) (typ, id string) {
-	if rest, ok := strings.CutPrefix(key, api.ObjectPrefix); ok {
+	if rest, ok := strings.CutPrefix(key, kvwire.ObjectPrefix); ok {
 		typ, id, _ = strings.Cut(rest, "/")
 	}
 	return typ, id
@@ -64,11 +65,11 @@ func isTimerBeside(key, beside string) bool {
 // nameKey returns the key for a name that an object gives to a timer. Both can be too long for a key.
 func nameKey(object, name string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", object, name))
-	return fmt.Sprintf("%s%s%x", api.TimerNamePrefix, tagOf(object), sum)
+	return fmt.Sprintf("%s%s%x", kvwire.TimerNamePrefix, tagOf(object), sum)
 }
 
 func receiptKey(timer, receiver string) string {
-	return api.ReceiptPrefix + tagOf(receiver) + strings.TrimPrefix(timer, api.TimerPrefix)
+	return kvwire.ReceiptPrefix + tagOf(receiver) + strings.TrimPrefix(timer, api.TimerPrefix)
 }
 
 // timerOf returns the key of the timer that a receipt is for.

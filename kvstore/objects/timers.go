@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/machine"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -58,7 +59,7 @@ func newTimers(rt *runtime) *timers {
 // written tells the sender of a partition about a new timer or receipt.
 func (t *timers) written(partition int, key []byte) {
 	due, isTimer := message.TimerDue(key)
-	if !isTimer && !bytes.HasPrefix(key, []byte(api.ReceiptPrefix)) {
+	if !isTimer && !bytes.HasPrefix(key, []byte(kvwire.ReceiptPrefix)) {
 		return
 	}
 	found, _ := t.senders.Load(partition)
@@ -275,7 +276,7 @@ func (s *sender) tidy(ctx context.Context) {
 			return
 		}
 		checkPause := sync.OnceValue(func() error { return s.checkPause(ctx) })
-		if s.host.Each(ctx, s.partition, api.ReceiptPrefix, func(item api.ScanItem) bool {
+		if s.host.Each(ctx, s.partition, kvwire.ReceiptPrefix, func(item api.ScanItem) bool {
 			signal(s.untidy) // the next round shows whether it is gone
 			return checkPause() == nil && s.discard(ctx, string(item.Key)) == nil
 		}) != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
@@ -45,7 +46,7 @@ func TestTimersArriveInOrderAndNotEarlyAfterARestart(t *testing.T) {
 		})
 		b.start(1)
 		const many = 2*maxQueued + 10
-		b.set(api.TimersPausedKey, "")
+		b.set(kvwire.TimersPausedKey, "")
 		must(t, b.run("ann", func(_ *bank, c *Call, _ *account) error {
 			record.Schedule(c, 2*time.Second, "bob", note{many, c.Now().Add(2 * time.Second)})
 			for n := range many {
@@ -57,7 +58,7 @@ func TestTimersArriveInOrderAndNotEarlyAfterARestart(t *testing.T) {
 		b.expect("bob", -1)
 		b.Stop("node-1")
 		b.Restart("node-1")
-		must(t, b.kv.Delete(t.Context(), api.TimersPausedKey))
+		must(t, b.kv.Delete(t.Context(), kvwire.TimersPausedKey))
 		b.awaitDelivery()
 		if bob, err := b.accounts.Get(t.Context(), "bob"); len(bob.Log) != many+1 || !slices.IsSorted(bob.Log) {
 			t.Errorf("bob has got %v, %v", bob.Log, err)
@@ -127,9 +128,9 @@ func TestEveryStepOfADeliveryCanBeRepeated(t *testing.T) {
 		b.expect("bob", 95)
 
 		second := schedule()
-		b.set(api.TimersPausedKey, "")
+		b.set(kvwire.TimersPausedKey, "")
 		expectError(t, errorOf(rt.deliver(ctx, second, bob)), ErrUnavailable, "paused")
-		must(t, b.kv.Delete(ctx, api.TimersPausedKey))
+		must(t, b.kv.Delete(ctx, kvwire.TimersPausedKey))
 		deliver(second)
 		must(t, rt.discard(ctx, receiptKey(second, bob)))
 		deliver(second)

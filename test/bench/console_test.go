@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
@@ -17,7 +17,7 @@ func TestCostOfTheConsole(t *testing.T) {
 	ctx, c := startBalanced(t, 3)
 	writes := timing.Load{Clients: setters(t, harness.ClientOf(t, c, 0), 64, 100_000), Servers: pidsOf(c)}
 	console := timing.Load{Rate: 1, Clients: timing.Clients(1, func() error {
-		_, err := harness.Get(ctx, "http://"+c.Nodes()[0].HTTPAddr+api.PathPartitionStates)
+		_, err := harness.Get(ctx, "http://"+c.Nodes()[0].HTTPAddr+kvwire.PathPartitionStates)
 		return err
 	})}
 	cost := func() float64 {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -62,7 +63,7 @@ func TestLockWaiters(t *testing.T) {
 	}
 	await.True(t, "all waiters", func() bool {
 		var held api.Lock
-		body, err := harness.Get(ctx, "http://"+c.Nodes()[0].HTTPAddr+api.PathLocks+name)
+		body, err := harness.Get(ctx, "http://"+c.Nodes()[0].HTTPAddr+kvwire.PathLocks+name)
 		return err == nil && json.Unmarshal(body, &held) == nil && held.Waiters == waiters
 	})
 

@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
@@ -40,7 +41,7 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 		owner := harness.CallerOf(t, n, identity.Login{JoinToken: joinToken})
 		for key := i; key < keys; key += 3 {
 			await.True(t, "a key is written", func() bool {
-				status, _ := owner.Do("PUT", fmt.Sprintf("%sk%03d", api.PathKV, key), "v")
+				status, _ := owner.Do("PUT", fmt.Sprintf("%sk%03d", kvwire.PathKV, key), "v")
 				return status < 300
 			})
 		}
@@ -60,7 +61,7 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 	viewer := harness.CallerOf(t, c.Nodes()[0], identity.Login{Token: token})
 	await.True(t, "the history has the requests to all nodes", func() bool {
 		var hour api.History
-		_, body := viewer.Do("GET", api.PathHistory+"?cluster=true", "")
+		_, body := viewer.Do("GET", kvwire.PathHistory+"?cluster=true", "")
 		must(t, "decode", json.Unmarshal([]byte(body), &hour))
 		requests := uint64(0)
 		for _, s := range hour.Samples {
@@ -87,7 +88,7 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 	const rollCall = "no quorum: 1 of 3 voters reachable (node-1). No response from node-2, node-3"
 	sees(t, page, "#warnings", rollCall)
 	await.True(t, "a refused read names the voters", func() bool {
-		_, body := viewer.Do("GET", api.PathScan, "")
+		_, body := viewer.Do("GET", kvwire.PathScan, "")
 		return strings.Contains(body, rollCall)
 	})
 

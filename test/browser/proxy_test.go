@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
@@ -94,7 +95,7 @@ func (w consoleWorld) checkSilence(t *testing.T) {
 	sees(t, w.page, "#summary.good", "Healthy: 4 partitions available")
 
 	// It falls silent later, within an answer.
-	proxy.replace(map[string]http.HandlerFunc{api.PathPartitionStates: stallInTheBody})
+	proxy.replace(map[string]http.HandlerFunc{kvwire.PathPartitionStates: stallInTheBody})
 	saysNoAnswer()
 	sees(t, w.page, "#trouble", "timed out after 4 seconds. Last updated at")
 	proxy.replace(nil)
@@ -112,12 +113,12 @@ func (w consoleWorld) checkMessages(t *testing.T) {
 			"nodes": []object{{"id": "node-1", "name": odd, "zone": odd, "ip": proxy.Listener.Addr().String(), "alive": true}},
 		}),
 		"/moves": answerWith(object{"moves": []object{{"kind": "release", "node": "node-1", "waiting": odd}}}),
-		api.PathPartitionStates: answerWith(object{
+		kvwire.PathPartitionStates: answerWith(object{
 			"partitions": []object{{"partition": "partition-0", "blocked": odd}},
 			"warnings":   []object{{"cluster": true, "message": odd}},
 		}),
-		api.PathHistory: answerWith(api.History{Samples: []api.Sample{}, Events: []api.Event{{Time: time.Now(), Text: odd}}}),
-		api.PathScan:    func(w http.ResponseWriter, _ *http.Request) { http.Error(w, odd, http.StatusBadRequest) },
+		kvwire.PathHistory: answerWith(api.History{Samples: []api.Sample{}, Events: []api.Event{{Time: time.Now(), Text: odd}}}),
+		kvwire.PathScan:    func(w http.ResponseWriter, _ *http.Request) { http.Error(w, odd, http.StatusBadRequest) },
 	})
 	w.load(t, proxy.URL)
 	for _, selector := range []string{"#cluster", "#summary", "#warnings", "#node-node-1 p", "#node-node-1 dl", "#moves"} {
@@ -149,7 +150,7 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 		return api.Event{Time: start.Add(seconds * time.Second), Text: text}
 	}
 	proxy := w.newProxy(t)
-	proxy.replace(map[string]http.HandlerFunc{api.PathHistory: answerWith(api.History{
+	proxy.replace(map[string]http.HandlerFunc{kvwire.PathHistory: answerWith(api.History{
 		Node: "node-1", Cluster: true, Samples: samples(3, 8000),
 		Nodes:  map[string][]api.Sample{"node-1": samples(3, 7900), "node-2": samples(3, 100)},
 		Events: []api.Event{event(0, "node-2 has joined"), event(10, "node-3 is down"), event(11, "node-3 is back"), event(20, "node-3 is down")},
@@ -158,7 +159,7 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 	sees(t, w.page, "#rate", "800 requests/s at ")
 
 	opensView(t, w.page, "cluster")
-	proxy.replace(map[string]http.HandlerFunc{api.PathHistory: answerWith(api.History{
+	proxy.replace(map[string]http.HandlerFunc{kvwire.PathHistory: answerWith(api.History{
 		Node: "node-2", Cluster: true, Samples: samples(5, 100),
 		Nodes: map[string][]api.Sample{"node-2": samples(5, 100)},
 		Events: []api.Event{

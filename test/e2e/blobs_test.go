@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
@@ -60,7 +60,7 @@ func throttle(t *testing.T, ctx context.Context, c *localcluster.Cluster, bytesP
 	nodes := c.Endpoints()
 	for i := 0; ; i++ {
 		// A node that has just started has no cluster map yet.
-		got := harness.Request(t, ctx, http.MethodPut, "http://"+nodes[i%len(nodes)]+api.PathThrottle, strings.NewReader(fmt.Sprintf(`{"bytes_per_second":%d}`, bytesPerSecond)))
+		got := harness.Request(t, ctx, http.MethodPut, "http://"+nodes[i%len(nodes)]+kvwire.PathThrottle, strings.NewReader(fmt.Sprintf(`{"bytes_per_second":%d}`, bytesPerSecond)))
 		if got.Status == http.StatusNoContent {
 			return
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/durablefs"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -39,7 +40,7 @@ func awaitCopy(t *testing.T, ctx context.Context, n *localcluster.Node, what str
 	var found api.Migration
 	await.NoError(t, "a copy that "+what, func() error {
 		var now api.Migrations
-		decode(t, harness.Request(t, ctx, http.MethodGet, "http://"+n.HTTPAddr+api.PathMigrations, nil), &now)
+		decode(t, harness.Request(t, ctx, http.MethodGet, "http://"+n.HTTPAddr+kvwire.PathMigrations, nil), &now)
 		i := slices.IndexFunc(now.Migrations, matches)
 		if i < 0 {
 			return fmt.Errorf("%s has %+v", n.ID, now.Migrations)

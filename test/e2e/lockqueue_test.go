@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -38,7 +39,7 @@ func newLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster, na
 }
 
 func (q *lockQueue) url(node int) string {
-	return "http://" + q.c.Nodes()[node].HTTPAddr + api.PathLocks + q.name
+	return "http://" + q.c.Nodes()[node].HTTPAddr + kvwire.PathLocks + q.name
 }
 
 func (q *lockQueue) awaitWaiters(want int) {

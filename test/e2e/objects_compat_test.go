@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/release"
 )
@@ -47,7 +47,7 @@ func (b *bank) transfer() {
 func (b *bank) check() {
 	b.t.Helper()
 	b.awaitTimers()
-	stored := b.values(api.ObjectPrefix + "account/")
+	stored := b.values(kvwire.ObjectPrefix + "account/")
 	for i, want := range b.balances {
 		var got struct{ Balance int64 }
 		must(b.t, "read an account", json.Unmarshal(stored[fmt.Sprint(i)], &got))

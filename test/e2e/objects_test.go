@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -75,7 +76,7 @@ func (a *application) values(prefix string) (all map[string][]byte) {
 }
 
 func (a *application) awaitTimers() {
-	await.True(a.t, "all timers", func() bool { return len(a.values(api.TimerPrefix))+len(a.values(api.ReceiptPrefix)) == 0 })
+	await.True(a.t, "all timers", func() bool { return len(a.values(api.TimerPrefix))+len(a.values(kvwire.ReceiptPrefix)) == 0 })
 }
 
 func (a *application) kvctl(args ...string) {
@@ -93,7 +94,7 @@ func TestARestoredBankKeepsItsSum(t *testing.T) {
 	for i := range want {
 		a.post(fmt.Sprintf("/accounts/%d/deposit", i), &want[i], url.Values{"amount": {"1000"}})
 	}
-	a.kvctl("set", api.TimersPausedKey, "1")
+	a.kvctl("set", kvwire.TimersPausedKey, "1")
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 100 {
 		from, to := random.IntN(len(want)), random.IntN(len(want))
@@ -111,7 +112,7 @@ func TestARestoredBankKeepsItsSum(t *testing.T) {
 	check := func() {
 		t.Helper()
 		a.awaitTimers()
-		stored := a.values(api.ObjectPrefix + "account/")
+		stored := a.values(kvwire.ObjectPrefix + "account/")
 		for i := range want {
 			var got struct{ Balance int64 }
 			if err := json.Unmarshal(stored[fmt.Sprint(i)], &got); err != nil || got.Balance != want[i] {
@@ -157,7 +158,7 @@ func TestABankThatIsCopiedUnderLoadKeepsItsSum(t *testing.T) {
 		a.kvctl(command, source)
 		a.awaitTimers()
 		sum := 0
-		for _, value := range a.values(api.ObjectPrefix + "account/") {
+		for _, value := range a.values(kvwire.ObjectPrefix + "account/") {
 			var account struct{ Balance int }
 			must(t, "decode an account", json.Unmarshal(value, &account))
 			sum += account.Balance

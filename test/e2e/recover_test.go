@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -100,7 +101,7 @@ func TestOneSurvivorIsRecovered(t *testing.T) {
 		must(t, "start", c.Restart(ctx, 2))
 		wantAll(t, ctx, cl, "key", "before")
 		await.True(t, "a value expires", func() bool { _, err := cl.Get(ctx, "brief"); return errors.Is(err, api.ErrNotFound) })
-		status, answer := harness.CallerOf(t, survivor, identity.Login{Token: login}).Do("PUT", api.PathKV+"key0", "refused")
+		status, answer := harness.CallerOf(t, survivor, identity.Login{Token: login}).Do("PUT", kvwire.PathKV+"key0", "refused")
 		if status != http.StatusServiceUnavailable || !strings.Contains(answer, "writes need 2 in-sync copies, and it has 1") {
 			t.Fatalf("a write with one copy: %d %s", status, answer)
 		}

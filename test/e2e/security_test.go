@@ -16,7 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
@@ -43,7 +43,7 @@ func TestAttacks(t *testing.T) {
 	operator := harness.CallerOf(t, target, identity.Login{JoinToken: token})
 	create := func(name, rights string) identity.Login {
 		t.Helper()
-		status, answer := operator.Do("PUT", api.PathUsers+name, rights)
+		status, answer := operator.Do("PUT", kvwire.PathUsers+name, rights)
 		if status != http.StatusOK {
 			t.Fatalf("create %s: %d %s", name, status, answer)
 		}
@@ -76,8 +76,8 @@ func TestAttacks(t *testing.T) {
 		{"PUT", "/metadata/kvstore.user.reader", `{"value":"{}"}`, unknown, denied, denied},
 		{"POST", "/partitions/partition-0/accept-data-loss", `{"node":"node-2"}`, unknown, denied, denied},
 		{"POST", "/v1/partitions/partition-0/verify", "", unknown, denied, denied},
-		{"GET", api.PathUsers, "", unknown, denied, denied},
-		{"PUT", api.PathUsers + "me", `{"role":"admin"}`, unknown, denied, denied},
+		{"GET", kvwire.PathUsers, "", unknown, denied, denied},
+		{"PUT", kvwire.PathUsers + "me", `{"role":"admin"}`, unknown, denied, denied},
 		{"POST", "/cluster/join", `{"node_id":"ghost","store":"` + strings.Repeat("x", 400_000) + `"}`, denied, denied, denied},
 		{"POST", "/cluster/announce", `{}`, denied, denied, denied},
 		{"POST", "/internal/replication", "", denied, denied, denied},
@@ -123,7 +123,7 @@ func TestAttacks(t *testing.T) {
 		if status, answer := open.Do("GET", "/v1/kv/app/key", ""); status != http.StatusOK {
 			t.Fatalf("before: %d %s", status, answer)
 		}
-		operator.Do("DELETE", api.PathUsers+"reader", "")
+		operator.Do("DELETE", kvwire.PathUsers+"reader", "")
 		if status, _ := open.Do("GET", "/v1/kv/app/key", ""); status != unknown {
 			t.Errorf("after: %d", status)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
@@ -60,11 +60,11 @@ func checkTools(t *testing.T, ctx context.Context, c *localcluster.Cluster, join
 
 	viewer, throttles := harness.CallerOf(t, node, identity.Login{Token: reader}), operate("migration throttle")
 	for _, n := range c.Nodes() {
-		if _, got := viewer.Do("GET", api.PathMigrations+"?node="+n.ID, ""); !strings.HasPrefix(got, `{"node":"`+n.ID+`"`) || !strings.Contains(throttles, n.ID) {
+		if _, got := viewer.Do("GET", kvwire.PathMigrations+"?node="+n.ID, ""); !strings.HasPrefix(got, `{"node":"`+n.ID+`"`) || !strings.Contains(throttles, n.ID) {
 			t.Errorf("%s is missing in one of:\n%s\n%s", n.ID, got, throttles)
 		}
 	}
-	if status, got := viewer.Do("GET", api.PathMigrations+"?node=node-9", ""); status != http.StatusNotFound {
+	if status, got := viewer.Do("GET", kvwire.PathMigrations+"?node=node-9", ""); status != http.StatusNotFound {
 		t.Errorf("an unknown node: %d %s", status, got)
 	}
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
@@ -55,8 +55,8 @@ func TestCompatWaitersAndSubscribers(t *testing.T) {
 func (m *mixedCluster) queueForLocks(prefix string) (queues []*lockQueue) {
 	m.t.Helper()
 	for partition := range mixedPartitions {
-		key := keyInPartition(partition, api.LockKey(prefix))
-		q := newLockQueue(m.t, m.ctx, m.Cluster, strings.TrimPrefix(key, api.LockKey("")))
+		key := keyInPartition(partition, kvwire.LockKey(prefix))
+		q := newLockQueue(m.t, m.ctx, m.Cluster, strings.TrimPrefix(key, kvwire.LockKey("")))
 		for _, node := range allNodes {
 			q.addClient(node)
 		}

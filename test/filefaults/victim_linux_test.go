@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/faults/inject"
@@ -275,7 +276,7 @@ func (v *victim) work() {
 	v.supervise("verify the copies", v.verify)
 	v.supervise("write to Raft", func(ctx context.Context) error {
 		limit := strings.NewReader(fmt.Sprintf(`{"bytes_per_second":%d}`, 1<<30+v.random.IntN(1<<20)))
-		req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+v.HTTPAddr+api.PathThrottle, limit)
+		req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+v.HTTPAddr+kvwire.PathThrottle, limit)
 		if err != nil {
 			return err
 		}

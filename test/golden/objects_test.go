@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
@@ -37,7 +38,7 @@ func TestObjectsOpen(t *testing.T) {
 		if timers := c.countKeys(api.TimerPrefix); timers < bankAccounts {
 			t.Fatalf("only %d timers are stored", timers)
 		}
-		must(t, "resume the timers", c.owner.Delete(c.ctx, api.TimersPausedKey))
+		must(t, "resume the timers", c.owner.Delete(c.ctx, kvwire.TimersPausedKey))
 		c.checkBank(data)
 		c.checkReplicas()
 	})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
@@ -122,7 +123,7 @@ func recordObjects(t *testing.T) {
 	c := startApplication(t, "bank")
 	data := &bankData{Membership: c.membership(), Balances: map[string]int{}}
 	c.checkBank(data)
-	c.ctl("set", api.TimersPausedKey, "1")
+	c.ctl("set", kvwire.TimersPausedKey, "1")
 	// The nodes notice the pause after a moment.
 	await.True(t, "stored timers", func() bool {
 		c.transfer(data)

@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
@@ -94,7 +94,7 @@ func (w *Wired) Serves(nodes ...*localcluster.Node) error {
 	errs := make([]error, keys*len(nodes))
 	var writes sync.WaitGroup
 	for i := range errs {
-		writes.Go(func() { errs[i] = w.Ask(nodes[i/keys], http.MethodPut, fmt.Sprint(api.PathKV, "key-", i%keys)) })
+		writes.Go(func() { errs[i] = w.Ask(nodes[i/keys], http.MethodPut, fmt.Sprint(kvwire.PathKV, "key-", i%keys)) })
 	}
 	writes.Wait()
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -72,7 +73,7 @@ func (n *Node) call(ctx context.Context, method, path, body string, to any) erro
 func (c *Cluster) CreateUser(ctx context.Context, name string) (identity.Login, error) {
 	rights := fmt.Sprintf(`{"role":%q}`, api.RoleReadWrite)
 	var credential api.Credential
-	if err := c.Nodes()[0].call(ctx, http.MethodPut, api.PathUsers+url.PathEscape(name), rights, &credential); err != nil {
+	if err := c.Nodes()[0].call(ctx, http.MethodPut, kvwire.PathUsers+url.PathEscape(name), rights, &credential); err != nil {
 		return identity.Login{}, fmt.Errorf("create user %s: %w", name, err)
 	}
 	return identity.Login{Token: credential.Token}, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -30,13 +31,13 @@ func TestLimitsAreThoseOfTheCode(t *testing.T) {
 		fmt.Sprintf("JSON request size | %d bytes", api.MaxLargeBatchJSON),
 		fmt.Sprintf("Keys per `mget` | %d", api.MaxLargeBatchCommands),
 		fmt.Sprintf("Values per response | %g MiB", api.MaxLargeAnswerBytes/mib),
-		fmt.Sprintf("Client name in a request ID | %d bytes", api.MaxClientBytes),
+		fmt.Sprintf("Client name in a request ID | %d bytes", kvwire.MaxClientBytes),
 		fmt.Sprintf("Request ID lifetime | %g minutes", api.RememberedFor/minute),
-		fmt.Sprintf("Keys per scan page | %d | %d by default", api.MaxScanItems, api.DefaultScanItems),
-		fmt.Sprintf("Scan page size | %g MiB", api.MaxScanBytes/mib),
-		fmt.Sprintf("Lock name | %d bytes", api.MaxKeyBytes-len(api.LockKey(""))),
+		fmt.Sprintf("Keys per scan page | %d | %d by default", api.MaxScanItems, kvwire.DefaultScanItems),
+		fmt.Sprintf("Scan page size | %g MiB", kvwire.MaxScanBytes/mib),
+		fmt.Sprintf("Lock name | %d bytes", api.MaxKeyBytes-len(kvwire.LockKey(""))),
 		fmt.Sprintf("Lock TTL | %g s to %g hours", api.MinLockTTL/second, api.MaxLockTTL/hour),
-		fmt.Sprintf("Lock wait per request | %g hours", api.MaxLockWait/hour),
+		fmt.Sprintf("Lock wait per request | %g hours", kvwire.MaxLockWait/hour),
 		fmt.Sprintf("Stalled HTTP request body | %g s", httpkit.BodyTimeout.Seconds()),
 		fmt.Sprintf("HTTP wait for a primary | %g s", engine.RouteTimeout.Seconds()),
 		fmt.Sprintf("Partitions | %d", clusterkit.MaxPartitions),

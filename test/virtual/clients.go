@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -99,7 +100,7 @@ func (c *httpClient) call(ctx context.Context, id, method, path string, question
 	if err != nil {
 		return err
 	}
-	req.Header.Set(api.HeaderAPIVersion, api.Version)
+	req.Header.Set(kvwire.HeaderAPIVersion, api.Version)
 	c.login.Authorize(req.Header)
 	resp, err := c.http.Do(req)
 	if err != nil {
@@ -118,7 +119,7 @@ func (f *fleet) createUser(t *testing.T, u api.User) identity.Login {
 	var created struct{ Token string }
 	owner := f.newHTTP(t, identity.Login{JoinToken: joinToken})
 	u.Role = api.RoleReadWrite
-	err := owner.call(t.Context(), f.members[0], http.MethodPut, api.PathUsers+u.Name, u, &created)
+	err := owner.call(t.Context(), f.members[0], http.MethodPut, kvwire.PathUsers+u.Name, u, &created)
 	if err != nil {
 		t.Fatalf("create a user: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
@@ -117,7 +118,7 @@ func (e *episode) writeOnce(id string) error {
 	if e.rng.IntN(2) == 0 {
 		return e.newRedis(id).Incr(e.t.Context(), "first").Err()
 	}
-	path := fmt.Sprintf("%sfirst?%s=%s", api.PathKV, api.QueryOp, api.OpIncrement)
+	path := fmt.Sprintf("%sfirst?%s=%s", kvwire.PathKV, kvwire.QueryOp, api.OpIncrement)
 	return e.newHTTP(e.t, e.login).call(e.t.Context(), id, http.MethodPost, path, nil, new(api.Result))
 }
 

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
@@ -26,7 +27,7 @@ type backup struct {
 // startBackups must come before the first transfer.
 func startBackups(c *campaign) {
 	b := &backup{story: c.story, http: c.newHTTP(c.t, c.login), balances: map[string][]byte{}}
-	if err := b.http.call(c.t.Context(), c.members[0], http.MethodGet, api.PathCut, nil, &b.cut); err != nil {
+	if err := b.http.call(c.t.Context(), c.members[0], http.MethodGet, kvwire.PathCut, nil, &b.cut); err != nil {
 		c.t.Fatalf("the first cut: %v", err)
 	}
 	c.repeat(func(ctx context.Context, rng *rand.Rand) {
@@ -44,7 +45,7 @@ func startBackups(c *campaign) {
 // advance takes the next cut through a node, and checks it.
 func (b *backup) advance(ctx context.Context, id string) error {
 	var next api.Cut
-	if err := b.http.call(ctx, id, http.MethodGet, api.PathCut, nil, &next); err != nil {
+	if err := b.http.call(ctx, id, http.MethodGet, kvwire.PathCut, nil, &next); err != nil {
 		return err
 	}
 	var ranges []api.LogRange
@@ -56,7 +57,7 @@ func (b *backup) advance(ctx context.Context, id string) error {
 	balances := maps.Clone(b.balances)
 	for len(ranges) > 0 {
 		var answer api.ChangesAnswer
-		if err := b.http.call(ctx, id, http.MethodPost, api.PathChanges, api.ChangesRequest{Logs: ranges, Pieces: true}, &answer); err != nil {
+		if err := b.http.call(ctx, id, http.MethodPost, kvwire.PathChanges, api.ChangesRequest{Logs: ranges, Pieces: true}, &answer); err != nil {
 			return err
 		}
 		for _, log := range answer.Logs {

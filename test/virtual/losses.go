@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/measure/check"
@@ -40,7 +41,7 @@ func (d *disaster) judgeLosses() {
 // checkQuarantine returns an error unless the status warns, and the quarantined replicas have the keys.
 func (c *campaign) checkQuarantine(keys []string) error {
 	var quarantine api.Quarantine
-	if err := c.adminGet(api.PathQuarantine, &quarantine); err != nil {
+	if err := c.adminGet(kvwire.PathQuarantine, &quarantine); err != nil {
 		return err
 	}
 	values := map[string][]byte{}
@@ -67,11 +68,11 @@ func (c *campaign) checkQuarantine(keys []string) error {
 
 // exportLostWrites adds the archived keys that only a quarantined replica has to values.
 func (c *campaign) exportLostWrites(replica string, values map[string][]byte) error {
-	path := api.PathQuarantine + "/" + replica + api.QuarantineItems
+	path := kvwire.PathQuarantine + "/" + replica + kvwire.QuarantineItems
 	var cursor int64
 	for {
 		var page api.QuarantinePage
-		query := fmt.Sprintf("?%s=true&%s=%d", api.QueryChanged, api.QueryCursor, cursor)
+		query := fmt.Sprintf("?%s=true&%s=%d", kvwire.QueryChanged, kvwire.QueryCursor, cursor)
 		if err := c.adminGet(path+query, &page); err != nil {
 			return err
 		}
@@ -90,11 +91,11 @@ func (c *campaign) exportLostWrites(replica string, values map[string][]byte) er
 // forbidCertainLosses reports replicas with committed writes that their partitions lack.
 func (c *campaign) forbidCertainLosses() {
 	var quarantine api.Quarantine
-	if err := c.adminGet(api.PathQuarantine, &quarantine); err != nil {
+	if err := c.adminGet(kvwire.PathQuarantine, &quarantine); err != nil {
 		c.story.found(Unserved, "the quarantine", "%v", err)
 	}
 	for _, replica := range quarantine.Replicas {
-		if replica.Loss == api.LossCertain {
+		if replica.Loss == kvwire.LossCertain {
 			c.story.found(check.Lost, replica.ID, "it is quarantined with committed writes, but no fault allows a loss")
 		}
 	}

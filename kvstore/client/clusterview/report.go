@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -38,7 +39,7 @@ type report struct {
 	version   uint64
 	hasLeader bool
 	members   []string
-	// checksHeader is set if the node knows [api.HeaderCluster]. An application without the store does not.
+	// checksHeader is set if the node knows [kvwire.HeaderCluster]. An application without the store does not.
 	checksHeader bool
 }
 
@@ -85,8 +86,8 @@ func (c *connector) reportRequest(ctx context.Context, addr, path string) (*http
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(api.HeaderAPIVersion, api.Version)
-	req.Header.Set(api.HeaderCluster, api.AnyCluster)
+	req.Header.Set(kvwire.HeaderAPIVersion, api.Version)
+	req.Header.Set(kvwire.HeaderCluster, kvwire.AnyCluster)
 	c.login.Authorize(req.Header)
 	return req, nil
 }
@@ -107,7 +108,7 @@ func (r *report) decode(resp *http.Response) error {
 	}
 	_ = json.Unmarshal(body, &cluster) // any other body, such as the error page of a proxy, names no cluster
 
-	inHeader := resp.Header.Get(api.HeaderCluster)
+	inHeader := resp.Header.Get(kvwire.HeaderCluster)
 	r.status = resp.StatusCode
 	r.uuid = cmp.Or(inHeader, cluster.UUID)
 	r.checksHeader = inHeader != ""

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -31,10 +32,10 @@ func (t *Transport) Send(cluster *Cluster, req *http.Request) (*http.Response, e
 	v := t.view
 	addr := req.URL.Host
 	req.URL.Scheme = v.connector.scheme
-	req.Header.Set(api.HeaderAPIVersion, api.Version)
+	req.Header.Set(kvwire.HeaderAPIVersion, api.Version)
 	v.connector.login.Authorize(req.Header)
 	if cluster.UUID != "" {
-		req.Header.Set(api.HeaderCluster, cluster.UUID)
+		req.Header.Set(kvwire.HeaderCluster, cluster.UUID)
 	}
 
 	resp, err := t.roundTrip(cluster, req)
@@ -62,7 +63,7 @@ func (t *Transport) roundTrip(cluster *Cluster, req *http.Request) (*http.Respon
 	if err != nil {
 		return nil, err
 	}
-	found := resp.Header.Get(api.HeaderCluster)
+	found := resp.Header.Get(kvwire.HeaderCluster)
 	if found == "" || found == cluster.UUID {
 		return resp, nil
 	}

@@ -18,13 +18,14 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
 // prefix is that of the metadata keys which hold the users.
-const prefix = api.UserMetadataPrefix
+const prefix = kvwire.UserMetadataPrefix
 
 const (
 	maxPrefixes = 32
@@ -213,7 +214,7 @@ func (a *account) allowsKey(role api.Role, key []byte) error {
 	return api.Errorf(api.CodeForbidden, "user %s may only use keys that begin with %q", a.Name, a.Prefixes)
 }
 
-// CheckDatabase returns an error if the client may not use a database, or one of [api.AllDatabases].
+// CheckDatabase returns an error if the client may not use a database, or one of [kvwire.AllDatabases].
 func (s *Session) CheckDatabase(database int) error {
 	if s == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 // to the router. ClientOf checks no rights itself: the router does that when it executes the
 // request, which is after the body has arrived.
 //
-// The database is 0 unless the query has [api.QueryDatabase]. A route that allows other databases
+// The database is 0 unless the query has [kvwire.QueryDatabase]. A route that allows other databases
 // must declare that parameter.
 func ClientOf(r *http.Request) (route.Client, error) {
 	ticket := rest.TicketOf(r.Context())

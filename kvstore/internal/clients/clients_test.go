@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -73,7 +74,7 @@ func TestRequestsBelowTheThresholdDisplaceNoSlowOne(t *testing.T) {
 		wait(conn, "unrecorded", time.Hour)
 
 		slow, below := m.SlowRequests()
-		if len(slow) != 1 || len(slow[0].Key) != api.MaxSlowKeyBytes || !slow[0].Truncated {
+		if len(slow) != 1 || len(slow[0].Key) != kvwire.MaxSlowKeyBytes || !slow[0].Truncated {
 			t.Errorf("the slow requests are %+v", slow)
 		}
 		if len(below) != keptRequests || string(below[0].Key) != "128" || string(below[keptRequests-1].Key) != "255" {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -80,7 +81,7 @@ func (c *Conn) Add(sender Identity, usage Usage) {
 }
 
 // shortName returns as much of a client's name as a node keeps.
-func shortName(name string) string { return name[:min(len(name), api.MaxClientNameBytes)] }
+func shortName(name string) string { return name[:min(len(name), kvwire.MaxClientNameBytes)] }
 
 // ShownName returns a name as reports have it. It is valid UTF-8, so that it survives JSON and still matches.
 func ShownName(name string) string { return strings.ToValidUTF8(shortName(name), "?") }

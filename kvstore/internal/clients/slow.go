@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -112,8 +113,8 @@ func (c *Conn) describe(request Slow) api.SlowRequest {
 		Node:          node,
 		Sender:        c.sender(request.Sender),
 		Op:            request.Op,
-		Key:           bytes.Clone(request.Key[:min(len(request.Key), api.MaxSlowKeyBytes)]),
-		Truncated:     len(request.Key) > api.MaxSlowKeyBytes,
+		Key:           bytes.Clone(request.Key[:min(len(request.Key), kvwire.MaxSlowKeyBytes)]),
+		Truncated:     len(request.Key) > kvwire.MaxSlowKeyBytes,
 		Database:      request.Database,
 		RequestBytes:  request.Received,
 		ResponseBytes: request.Sent,

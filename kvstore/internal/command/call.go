@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
@@ -111,8 +112,8 @@ func (r *Request) addCall(args message.Args) error {
 		return reject("commands: %s must be the only one", args[0])
 	case string(args[0]) == Deliver:
 		return nil
-	case len(args[2]) == 0 || len(args[2]) > api.MaxClientBytes || len(args[3]) != 8:
-		return reject("caller: use 1 to %d random bytes, and a big-endian number of 8 bytes", api.MaxClientBytes)
+	case len(args[2]) == 0 || len(args[2]) > kvwire.MaxClientBytes || len(args[3]) != 8:
+		return reject("caller: use 1 to %d random bytes, and a big-endian number of 8 bytes", kvwire.MaxClientBytes)
 	}
 	r.record.key = callerKey(args[2])
 	return nil

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/collection"
@@ -73,7 +74,7 @@ func writePart(key LoadKey, argument []byte) error {
 		return err
 	}
 	key.Limit(c)
-	if part.Step == api.LoadDiscard {
+	if part.Step == kvwire.LoadDiscard {
 		key.SetMarker(part.Generation, []byte(pagekey.Abandoned))
 		return nil
 	}
@@ -85,7 +86,7 @@ func writePart(key LoadKey, argument []byte) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	if part.Step == api.LoadBegin || part.Step == api.LoadMore {
+	if part.Step == kvwire.LoadBegin || part.Step == kvwire.LoadMore {
 		stage(key, part.Generation, c)
 		return nil
 	}
@@ -101,7 +102,7 @@ func parsePart(argument []byte) (part api.LoadPart, kind valuetype.Type, err err
 	switch {
 	case !kind.IsCollection():
 		err = arg.Refuse("type: %.20q is not a collection: use hash, list, set, zset or stream", part.Type)
-	case part.Step == api.LoadWhole && part.Generation != 0, part.Step != api.LoadWhole && part.Generation%2 == 0:
+	case part.Step == kvwire.LoadWhole && part.Generation != 0, part.Step != kvwire.LoadWhole && part.Generation%2 == 0:
 		err = arg.Refuse("generation: use an odd random number with a step, and none without")
 	case part.If != api.IfAny && part.If != api.IfAbsent && part.If != api.IfPresent:
 		err = arg.Refuse("if: unknown condition %.20q: use absent or present", part.If)
@@ -113,7 +114,7 @@ func parsePart(argument []byte) (part api.LoadPart, kind valuetype.Type, err err
 
 // open returns the collection to which a part adds its elements.
 func open(key LoadKey, part api.LoadPart, kind valuetype.Type) (*collection.Collection, error) {
-	if part.Step == api.LoadWhole {
+	if part.Step == kvwire.LoadWhole {
 		return collection.New(kind), nil
 	}
 	marker, err := key.Marker(part.Generation)
@@ -121,13 +122,13 @@ func open(key LoadKey, part api.LoadPart, kind valuetype.Type) (*collection.Coll
 		return nil, err
 	}
 	switch part.Step {
-	case api.LoadBegin:
+	case kvwire.LoadBegin:
 		_, head := key.Describe()
 		if len(marker) > 0 || collection.Generation(head) == part.Generation {
 			return nil, api.Errorf(api.CodeConflict, "generation: the key has it already: use a new random number")
 		}
 		return collection.New(kind), nil
-	case api.LoadMore, api.LoadEnd, api.LoadDiscard:
+	case kvwire.LoadMore, kvwire.LoadEnd, kvwire.LoadDiscard:
 		return openStaged(key, part.Generation, marker, kind)
 	default:
 		return nil, arg.Refuse("step: unknown step %.20q: use begin, more, end or discard, or leave it out", part.Step)
@@ -189,7 +190,7 @@ func finish(key LoadKey, part api.LoadPart, c *collection.Collection) error {
 		return api.Errorf(api.CodeConditionFailed, "the key has no value")
 	}
 
-	if part.Step == api.LoadEnd {
+	if part.Step == kvwire.LoadEnd {
 		key.SetPage(collection.Page{ID: stagedHead(part.Generation)})
 		key.SetMarker(part.Generation, nil)
 	}

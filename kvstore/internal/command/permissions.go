@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -68,10 +69,10 @@ func (p PrefixPermissions) CheckKey(_ api.Role, key []byte) error {
 	return api.Errorf(api.CodeForbidden, "this user may only use keys that begin with %q", []string(p))
 }
 
-var lockPrefix = []byte(api.LockKey(""))
+var lockPrefix = []byte(kvwire.LockKey(""))
 
 // LockName returns the name of the lock that is stored under a key, such as "job" for "lock/job". It
-// is the inverse of [api.LockKey], and returns false for other keys.
+// is the inverse of [kvwire.LockKey], and returns false for other keys.
 func LockName(key []byte) (name []byte, ok bool) { return bytes.CutPrefix(key, lockPrefix) }
 
 // AllowLock returns an error unless the client may use a lock. Permissions for its name, such as "job", are
@@ -79,7 +80,7 @@ func LockName(key []byte) (name []byte, ok bool) { return bytes.CutPrefix(key, l
 // write that key in other ways.
 func AllowLock(permissions Permissions, role api.Role, name string) error {
 	err := permissions.CheckKey(role, []byte(name))
-	if err != nil && permissions.CheckKey(role, []byte(api.LockKey(name))) == nil {
+	if err != nil && permissions.CheckKey(role, []byte(kvwire.LockKey(name))) == nil {
 		return nil
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -73,8 +74,8 @@ func (r *Request) Parse(m message.Request, permissions Permissions) error {
 	if m.Database < 0 || m.Database >= api.Databases {
 		return reject("db: %d is out of range: use 0 to %d", m.Database, api.Databases-1)
 	}
-	if m.ID != nil && (m.ID.Client == "" || len(m.ID.Client) > api.MaxClientBytes) {
-		return reject("id.client: %d bytes, use 1 to %d random bytes", len(m.ID.Client), api.MaxClientBytes)
+	if m.ID != nil && (m.ID.Client == "" || len(m.ID.Client) > kvwire.MaxClientBytes) {
+		return reject("id.client: %d bytes, use 1 to %d random bytes", len(m.ID.Client), kvwire.MaxClientBytes)
 	}
 	if err := r.checkItems(); err != nil {
 		return err

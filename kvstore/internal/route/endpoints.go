@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -28,11 +29,11 @@ func Forwarding[Q, A any](e peer.Endpoint[Q, A]) *peer.Endpoint[Q, A] {
 }
 
 func forwardingHeaders(ctx context.Context, h http.Header) {
-	h.Set(api.HeaderAPIVersion, api.Version)
-	h.Set(api.HeaderNoForward, "1")
+	h.Set(kvwire.HeaderAPIVersion, api.Version)
+	h.Set(kvwire.HeaderNoForward, "1")
 	if deadline, ok := ctx.Deadline(); ok {
 		left := max(1, time.Until(deadline).Milliseconds())
-		h.Set(api.HeaderTimeout, strconv.FormatInt(left, 10))
+		h.Set(kvwire.HeaderTimeout, strconv.FormatInt(left, 10))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
@@ -118,5 +119,5 @@ func StaySmall() error { return rest.ErrRetryAsLarge }
 // That is no failure, so neither the metrics nor the warnings count it.
 func IsRetryAsLarge(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
-	return ok && e.Details["reason"] == api.ReasonLarge
+	return ok && e.Details["reason"] == kvwire.ReasonLarge
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/engine"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
@@ -99,7 +99,7 @@ func New(opts Options) (*Router, error) {
 	}
 	for _, pool := range []*binaryconn.Pool{&rt.conns, &rt.largeConns} {
 		pool.Dial = rt.engine.Peers().Dial
-		pool.Header = http.Header{api.HeaderNoForward: {"1"}}
+		pool.Header = http.Header{kvwire.HeaderNoForward: {"1"}}
 		pool.MinPause = 10 * time.Millisecond
 		pool.MaxPause = 50 * time.Millisecond
 	}

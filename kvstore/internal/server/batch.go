@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -34,12 +35,12 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 
 // checkTTLHeader returns an error if a batch would store a key forever, although a header asks for an expiry.
 func checkTTLHeader(h http.Header, b api.Batch) error {
-	if ttl := h.Get(api.HeaderTTL); ttl == "" || ttl == "0" {
+	if ttl := h.Get(kvwire.HeaderTTL); ttl == "" || ttl == "0" {
 		return nil
 	}
 	for _, c := range b.Commands {
 		if (c.Op == api.OpSet || c.Op == api.OpExpire) && c.TTL == 0 {
-			return api.Errorf(api.CodeBadRequest, "header %s: a batch does not apply it: use ttl_ms in each command", api.HeaderTTL)
+			return api.Errorf(api.CodeBadRequest, "header %s: a batch does not apply it: use ttl_ms in each command", kvwire.HeaderTTL)
 		}
 	}
 	return nil

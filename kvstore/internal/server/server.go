@@ -12,6 +12,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -34,25 +35,25 @@ func KeyRoutes(store Store) []rest.Route {
 	s := server{store}
 	return []rest.Route{
 		{
-			Path:    api.PathKV,
+			Path:    kvwire.PathKV,
 			Subtree: true,
 			Methods: []rest.Method{
-				rest.Get(s.get, api.QueryDatabase).With(httpkit.Conditional),
-				rest.Head(s.get, api.QueryDatabase).With(httpkit.Conditional),
-				rest.Put(s.put, api.QueryTTL, api.QueryDatabase).With(write),
-				rest.Post(s.operate, api.QueryOp, api.QueryDelta, api.QueryTTL, api.QueryDatabase).With(write),
-				rest.Delete(s.delete, api.QueryDatabase).With(write),
+				rest.Get(s.get, kvwire.QueryDatabase).With(httpkit.Conditional),
+				rest.Head(s.get, kvwire.QueryDatabase).With(httpkit.Conditional),
+				rest.Put(s.put, kvwire.QueryTTL, kvwire.QueryDatabase).With(write),
+				rest.Post(s.operate, kvwire.QueryOp, kvwire.QueryDelta, kvwire.QueryTTL, kvwire.QueryDatabase).With(write),
+				rest.Delete(s.delete, kvwire.QueryDatabase).With(write),
 			},
 			Role: api.RoleReadOnly,
 		},
 		{
-			Path:    api.PathBatch,
-			Methods: []rest.Method{rest.Post(s.batch, api.QueryDatabase).With(httpkit.Expiring | httpkit.Idempotent)},
+			Path:    kvwire.PathBatch,
+			Methods: []rest.Method{rest.Post(s.batch, kvwire.QueryDatabase).With(httpkit.Expiring | httpkit.Idempotent)},
 			Role:    api.RoleReadOnly,
 		},
 		{
-			Path:    api.PathMGet,
-			Methods: []rest.Method{rest.Post(s.mget, api.QueryDatabase).With(httpkit.ReadOnly)},
+			Path:    kvwire.PathMGet,
+			Methods: []rest.Method{rest.Post(s.mget, kvwire.QueryDatabase).With(httpkit.ReadOnly)},
 			Role:    api.RoleReadOnly,
 		},
 	}
@@ -64,7 +65,7 @@ func KeyRoutes(store Store) []rest.Route {
 func RegisterUnknown(r *mux.Router) {
 	r.PathPrefix("/v1/").Handler(rest.LimitTime(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		rest.Fail(w, api.Errorf(api.CodeNotFound, "%s: there is no such endpoint: the endpoints for keys are %sKEY, %sKEY, %s, %s, %s, %s, %s, %s and %s",
-			r.URL.Path, api.PathKV, api.PathElements, api.PathBatch, api.PathCommands, api.PathMGet, api.PathScan, api.PathCount, api.PathKeys, api.PathWatch))
+			r.URL.Path, kvwire.PathKV, kvwire.PathElements, kvwire.PathBatch, kvwire.PathCommands, kvwire.PathMGet, kvwire.PathScan, kvwire.PathCount, kvwire.PathKeys, kvwire.PathWatch))
 	})))
 }
 
@@ -88,7 +89,7 @@ func (s server) get(w http.ResponseWriter, r *http.Request) {
 	}
 	setVersion(w, v.Version)
 	if v.TTL != 0 {
-		w.Header().Set(api.HeaderTTL, strconv.FormatInt(v.TTL, 10))
+		w.Header().Set(kvwire.HeaderTTL, strconv.FormatInt(v.TTL, 10))
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.Itoa(len(v.Value)))
@@ -97,7 +98,7 @@ func (s server) get(w http.ResponseWriter, r *http.Request) {
 
 // request returns the store request for the key in the path.
 func request(w http.ResponseWriter, r *http.Request) (route.Client, []byte, bool) {
-	key, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathKV))
+	key, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), kvwire.PathKV))
 	if err != nil {
 		rest.Fail(w, api.Errorf(api.CodeBadRequest, "key: %v; percent-encode the key", err))
 		return route.Client{}, nil, false

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -141,25 +142,25 @@ func wantNotAsked(t *testing.T, store *fakeStore) {
 
 func TestSuccess(t *testing.T) {
 	base, store := start(t, nil)
-	target := base + api.PathKV + "key"
+	target := base + kvwire.PathKV + "key"
 
 	got := do(t, http.MethodGet, target, nil)
-	if got.StatusCode != http.StatusOK || string(got.body) != "value" || got.Header.Get(api.HeaderVersion) != "3.41" {
-		t.Errorf("GET: %s, %q, version %q", got.Status, got.body, got.Header.Get(api.HeaderVersion))
+	if got.StatusCode != http.StatusOK || string(got.body) != "value" || got.Header.Get(kvwire.HeaderVersion) != "3.41" {
+		t.Errorf("GET: %s, %q, version %q", got.Status, got.body, got.Header.Get(kvwire.HeaderVersion))
 	}
 	if asked := wantAsked(t, store, "get", "key"); asked.req.NoForward {
 		t.Error("GET: the request must allow forwarding")
 	}
 
 	got = do(t, http.MethodHead, target, nil)
-	if got.StatusCode != http.StatusOK || len(got.body) != 0 || got.ContentLength != int64(len("value")) || got.Header.Get(api.HeaderVersion) != "3.41" {
-		t.Errorf("HEAD: %s, %d bytes of %d, version %q", got.Status, len(got.body), got.ContentLength, got.Header.Get(api.HeaderVersion))
+	if got.StatusCode != http.StatusOK || len(got.body) != 0 || got.ContentLength != int64(len("value")) || got.Header.Get(kvwire.HeaderVersion) != "3.41" {
+		t.Errorf("HEAD: %s, %d bytes of %d, version %q", got.Status, len(got.body), got.ContentLength, got.Header.Get(kvwire.HeaderVersion))
 	}
 	wantAsked(t, store, "get", "key")
 
-	got = do(t, http.MethodPut, target, strings.NewReader("new"), api.HeaderNoForward, "1")
-	if got.StatusCode != http.StatusNoContent || len(got.body) != 0 || got.Header.Get(api.HeaderVersion) != "3.41" {
-		t.Errorf("PUT: %s, %q, version %q", got.Status, got.body, got.Header.Get(api.HeaderVersion))
+	got = do(t, http.MethodPut, target, strings.NewReader("new"), kvwire.HeaderNoForward, "1")
+	if got.StatusCode != http.StatusNoContent || len(got.body) != 0 || got.Header.Get(kvwire.HeaderVersion) != "3.41" {
+		t.Errorf("PUT: %s, %q, version %q", got.Status, got.body, got.Header.Get(kvwire.HeaderVersion))
 	}
 	if asked := wantAsked(t, store, "set", "key"); string(asked.value) != "new" || !asked.req.NoForward {
 		t.Errorf("PUT: the store was asked %+v", asked)
@@ -175,13 +176,13 @@ func TestSuccess(t *testing.T) {
 func TestEmptyValue(t *testing.T) {
 	base, store := start(t, nil)
 	store.value = nil
-	if got := do(t, http.MethodPut, base+api.PathKV+"key", http.NoBody); got.StatusCode != http.StatusNoContent {
+	if got := do(t, http.MethodPut, base+kvwire.PathKV+"key", http.NoBody); got.StatusCode != http.StatusNoContent {
 		t.Errorf("PUT: %s: %s", got.Status, got.body)
 	}
 	if asked := wantAsked(t, store, "set", "key"); len(asked.value) != 0 {
 		t.Errorf("PUT: the store was given %q", asked.value)
 	}
-	if got := do(t, http.MethodGet, base+api.PathKV+"key", nil); got.StatusCode != http.StatusOK || len(got.body) != 0 {
+	if got := do(t, http.MethodGet, base+kvwire.PathKV+"key", nil); got.StatusCode != http.StatusOK || len(got.body) != 0 {
 		t.Errorf("GET: %s: %q", got.Status, got.body)
 	}
 }
@@ -203,13 +204,13 @@ func TestErrors(t *testing.T) {
 			cause := api.Errorf(code, "because").With("detail", "fact")
 			base, store := start(t, fmt.Errorf("wrapped: %w", cause))
 			for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
-				got := wantError(t, do(t, method, base+api.PathKV+"key", http.NoBody), status, code)
+				got := wantError(t, do(t, method, base+kvwire.PathKV+"key", http.NoBody), status, code)
 				if got.Message != "because" || got.Details["detail"] != "fact" {
 					t.Errorf("%s: the error has become %+v", method, got)
 				}
 				<-store.asked
 			}
-			head := do(t, http.MethodHead, base+api.PathKV+"key", nil)
+			head := do(t, http.MethodHead, base+kvwire.PathKV+"key", nil)
 			if head.StatusCode != status || len(head.body) != 0 {
 				t.Errorf("HEAD: %s with %d bytes", head.Status, len(head.body))
 			}
@@ -217,7 +218,7 @@ func TestErrors(t *testing.T) {
 	}
 	t.Run("any other", func(t *testing.T) {
 		base, _ := start(t, errors.New("a fault"))
-		got := wantError(t, do(t, http.MethodPut, base+api.PathKV+"key", http.NoBody), http.StatusGatewayTimeout, api.CodeOutcomeUnknown)
+		got := wantError(t, do(t, http.MethodPut, base+kvwire.PathKV+"key", http.NoBody), http.StatusGatewayTimeout, api.CodeOutcomeUnknown)
 		if !strings.Contains(got.Message, "a fault") {
 			t.Errorf("the message is %q", got.Message)
 		}
@@ -255,7 +256,7 @@ func TestKeys(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%.20q", escaped), func(t *testing.T) {
 			base, store := start(t, nil)
-			if got := do(t, http.MethodGet, base+api.PathKV+escaped, nil); got.StatusCode != http.StatusOK {
+			if got := do(t, http.MethodGet, base+kvwire.PathKV+escaped, nil); got.StatusCode != http.StatusOK {
 				t.Fatalf("%s: %s", got.Status, got.body)
 			}
 			wantAsked(t, store, "get", key)
@@ -266,7 +267,7 @@ func TestKeys(t *testing.T) {
 func TestMethods(t *testing.T) {
 	base, store := start(t, nil)
 	for _, method := range []string{http.MethodPatch, http.MethodOptions, "FROB"} {
-		got := do(t, method, base+api.PathKV+"key", nil)
+		got := do(t, method, base+kvwire.PathKV+"key", nil)
 		_ = wantError(t, got, http.StatusMethodNotAllowed, api.CodeBadRequest)
 		for _, allowed := range []string{"GET", "HEAD", "PUT", "POST", "DELETE"} {
 			if !strings.Contains(got.Header.Get("Allow"), allowed) {
@@ -294,7 +295,7 @@ func TestLargestValue(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, store := start(t, nil)
-			if got := do(t, http.MethodPut, base+api.PathKV+"key", body); got.StatusCode != http.StatusNoContent {
+			if got := do(t, http.MethodPut, base+kvwire.PathKV+"key", body); got.StatusCode != http.StatusNoContent {
 				t.Fatalf("%s: %s", got.Status, got.body)
 			}
 			if asked := wantAsked(t, store, "set", "key"); !bytes.Equal(asked.value, value) {
@@ -311,7 +312,7 @@ func TestValueTooLarge(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, store := start(t, nil)
-			got := wantError(t, do(t, http.MethodPut, base+api.PathKV+"key", body), http.StatusRequestEntityTooLarge, api.CodeTooLarge)
+			got := wantError(t, do(t, http.MethodPut, base+kvwire.PathKV+"key", body), http.StatusRequestEntityTooLarge, api.CodeTooLarge)
 			if got.Details["limit"] != strconv.Itoa(api.MaxLargeValueBytes) {
 				t.Errorf("the details are %v", got.Details)
 			}
@@ -321,7 +322,7 @@ func TestValueTooLarge(t *testing.T) {
 	// A body that is far too large is refused without reading it to the end.
 	r := rest.NewRouter(server.KeyRoutes(&fakeStore{asked: make(chan asked, 1)})...)
 	body := &endless{}
-	req := httptest.NewRequest(http.MethodPut, api.PathKV+"key", body)
+	req := httptest.NewRequest(http.MethodPut, kvwire.PathKV+"key", body)
 	req.ContentLength = 1 << 40
 	w := httptest.NewRecorder()
 	r.ServeHTTP(w, req)
@@ -338,7 +339,7 @@ func TestUnknownEndpoint(t *testing.T) {
 	for _, path := range []string{"/v1/nothing", "/v1/kv"} {
 		w := httptest.NewRecorder()
 		r.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
-		if body := w.Body.String(); w.Code != http.StatusNotFound || !strings.Contains(body, path+": ") || !strings.Contains(body, api.PathScan) {
+		if body := w.Body.String(); w.Code != http.StatusNotFound || !strings.Contains(body, path+": ") || !strings.Contains(body, kvwire.PathScan) {
 			t.Errorf("%s: %d %s", path, w.Code, body)
 		}
 	}
@@ -400,7 +401,7 @@ func TestBodyThatEndsEarly(t *testing.T) {
 
 func TestBatch(t *testing.T) {
 	base, store := start(t, nil)
-	got := do(t, http.MethodPost, base+api.PathBatch, strings.NewReader(`{"commands":[{"op":"get","key":"a"}]}`), api.HeaderNoForward, "1")
+	got := do(t, http.MethodPost, base+kvwire.PathBatch, strings.NewReader(`{"commands":[{"op":"get","key":"a"}]}`), kvwire.HeaderNoForward, "1")
 	if got.StatusCode != http.StatusOK || strings.TrimSpace(string(got.body)) != `{"results":[{"found":true,"version":"3.41","value":"value"}]}` {
 		t.Errorf("%s: %s", got.Status, got.body)
 	}
@@ -420,17 +421,17 @@ func TestBatch(t *testing.T) {
 		"key not base64": {`{"commands":[{"op":"get","key_base64":"%"}]}`, http.StatusBadRequest},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := do(t, http.MethodPost, base+api.PathBatch, strings.NewReader(tt.body)); got.StatusCode != tt.status {
+			if got := do(t, http.MethodPost, base+kvwire.PathBatch, strings.NewReader(tt.body)); got.StatusCode != tt.status {
 				t.Errorf("%s: %s", got.Status, got.body)
 			}
 		})
 	}
-	tooLarge := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", api.PathBatch, api.MaxLargeBatchJSON+1)
+	tooLarge := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", kvwire.PathBatch, api.MaxLargeBatchJSON+1)
 	_ = wantError(t, exchange(t, base, tooLarge), http.StatusRequestEntityTooLarge, api.CodeTooLarge)
-	got = do(t, http.MethodPost, base+api.PathBatch+"?ttl=10s", strings.NewReader(`{"commands":[{"op":"get","key":"a"}]}`))
+	got = do(t, http.MethodPost, base+kvwire.PathBatch+"?ttl=10s", strings.NewReader(`{"commands":[{"op":"get","key":"a"}]}`))
 	_ = wantError(t, got, http.StatusBadRequest, api.CodeBadRequest)
 	wantNotAsked(t, store)
-	if got := do(t, http.MethodGet, base+api.PathBatch, nil); got.StatusCode != http.StatusMethodNotAllowed || got.Header.Get("Allow") != "POST" {
+	if got := do(t, http.MethodGet, base+kvwire.PathBatch, nil); got.StatusCode != http.StatusMethodNotAllowed || got.Header.Get("Allow") != "POST" {
 		t.Errorf("%s, Allow: %s", got.Status, got.Header.Get("Allow"))
 	}
 }
@@ -445,7 +446,7 @@ func TestLargestValueInABatch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := do(t, http.MethodPost, base+api.PathBatch, bytes.NewReader(body)); got.StatusCode != http.StatusOK {
+		if got := do(t, http.MethodPost, base+kvwire.PathBatch, bytes.NewReader(body)); got.StatusCode != http.StatusOK {
 			t.Fatalf("%q: %s: %s", c, got.Status, got.body)
 		}
 		if a := <-store.asked; !bytes.Equal(a.value, value) {
@@ -458,14 +459,14 @@ func TestLargestValueInABatch(t *testing.T) {
 func TestHeadersOfABatch(t *testing.T) {
 	base, store := start(t, nil)
 	const body = `{"commands":[{"op":"increment","key":"a"}]}`
-	if got := do(t, http.MethodPost, base+api.PathBatch, strings.NewReader(body), api.HeaderClient, "me", api.HeaderSeq, "7"); got.StatusCode != http.StatusOK {
+	if got := do(t, http.MethodPost, base+kvwire.PathBatch, strings.NewReader(body), kvwire.HeaderClient, "me", kvwire.HeaderSeq, "7"); got.StatusCode != http.StatusOK {
 		t.Fatalf("%s: %s", got.Status, got.body)
 	}
 	if a := <-store.asked; a.batch.ID == nil || *a.batch.ID != (api.RequestID{Client: "me", Seq: 7}) {
 		t.Errorf("the ID is %+v", a.batch.ID)
 	}
-	for _, header := range []string{"If-Match", "If-None-Match", api.HeaderSeq} {
-		got := wantError(t, do(t, http.MethodPost, base+api.PathBatch, strings.NewReader(body), header, "*"), http.StatusBadRequest, api.CodeBadRequest)
+	for _, header := range []string{"If-Match", "If-None-Match", kvwire.HeaderSeq} {
+		got := wantError(t, do(t, http.MethodPost, base+kvwire.PathBatch, strings.NewReader(body), header, "*"), http.StatusBadRequest, api.CodeBadRequest)
 		if !strings.Contains(got.Message, header) {
 			t.Errorf("%s: %s", header, got.Message)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -33,7 +34,7 @@ func AwaitStart(node Starter, routes *rest.Table, next http.Handler) http.Handle
 
 // waitsForMap is false for the requests of other nodes, which find another primary themselves.
 func waitsForMap(routes *rest.Table, r *http.Request) bool {
-	if r.Header.Get(api.HeaderNoForward) != "" {
+	if r.Header.Get(kvwire.HeaderNoForward) != "" {
 		return false
 	}
 	return strings.HasPrefix(r.URL.Path, "/v1/") && !routes.Find(r).WhileStarting
@@ -41,7 +42,7 @@ func waitsForMap(routes *rest.Table, r *http.Request) bool {
 
 // awaitWithinClientTimeout waits for the start, and takes that time off the client's timeout.
 func awaitWithinClientTimeout(node Starter, r *http.Request) error {
-	ms, err := rest.Milliseconds(r.Header, api.HeaderTimeout)
+	ms, err := rest.Milliseconds(r.Header, kvwire.HeaderTimeout)
 	if err != nil {
 		return err
 	}
@@ -59,6 +60,6 @@ func awaitWithinClientTimeout(node Starter, r *http.Request) error {
 		return api.Errorf(api.CodeUnavailable, "this node is still starting, and the request was not executed: retry, or use another node")
 	}
 	left := max(1, time.Until(deadline).Milliseconds())
-	r.Header.Set(api.HeaderTimeout, strconv.FormatInt(left, 10))
+	r.Header.Set(kvwire.HeaderTimeout, strconv.FormatInt(left, 10))
 	return nil
 }

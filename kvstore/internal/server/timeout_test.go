@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -46,9 +47,9 @@ func TestClientsTimeout(t *testing.T) {
 		t.Run(tc.header, func(t *testing.T) {
 			store := &timedStore{}
 			r := rest.NewRouter(KeyRoutes(store)...)
-			req := httptest.NewRequest(http.MethodDelete, api.PathKV+"k", nil)
+			req := httptest.NewRequest(http.MethodDelete, kvwire.PathKV+"k", nil)
 			if tc.header != "" {
-				req.Header.Set(api.HeaderTimeout, tc.header)
+				req.Header.Set(kvwire.HeaderTimeout, tc.header)
 			}
 			w := httptest.NewRecorder()
 			r.ServeHTTP(w, req)

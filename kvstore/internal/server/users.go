@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -21,20 +22,20 @@ type Users interface {
 	Delete(ctx context.Context, name string) error
 }
 
-// UserRoutes returns the routes of [api.PathUsers].
+// UserRoutes returns the routes of [kvwire.PathUsers].
 func UserRoutes(users Users) []rest.Route {
 	u := userRoutes{users}
 	forAdmins := func(path string, methods ...rest.Method) rest.Route {
 		return rest.Route{Path: path, Methods: methods, Timeout: rest.NodeTimeout, Role: api.RoleAdmin}
 	}
 	return []rest.Route{
-		forAdmins(api.PathUsers, rest.Get(u.list), rest.Head(u.list)),
-		forAdmins(api.PathUsers+"{name}",
+		forAdmins(kvwire.PathUsers, rest.Get(u.list), rest.Head(u.list)),
+		forAdmins(kvwire.PathUsers+"{name}",
 			rest.Put(u.put).With(httpkit.Idempotent),
 			rest.Patch(u.change).With(httpkit.Action),
 			rest.Delete(u.delete).With(httpkit.Action),
 		),
-		forAdmins(api.PathUsers+"{name}/token", rest.Post(u.rotate).With(httpkit.Action|httpkit.Bodyless)),
+		forAdmins(kvwire.PathUsers+"{name}/token", rest.Post(u.rotate).With(httpkit.Action|httpkit.Bodyless)),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -44,30 +45,30 @@ func (s server) operate(w http.ResponseWriter, r *http.Request) {
 // body, for example, the client would add 1 without noticing.
 func operation(r *http.Request) (api.Command, error) {
 	query := r.URL.Query()
-	c := api.Command{Op: api.Op(query.Get(api.QueryOp))}
+	c := api.Command{Op: api.Op(query.Get(kvwire.QueryOp))}
 	switch {
 	case c.Op == "":
-		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s; or store a value with PUT", api.QueryOp, rest.OrList(command.Operations))
+		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s; or store a value with PUT", kvwire.QueryOp, rest.OrList(command.Operations))
 	case !slices.Contains(command.Operations, c.Op):
-		return c, api.Errorf(api.CodeBadRequest, "query %s: unknown operation %q, use %s", api.QueryOp, c.Op, rest.OrList(command.Operations))
+		return c, api.Errorf(api.CodeBadRequest, "query %s: unknown operation %q, use %s", kvwire.QueryOp, c.Op, rest.OrList(command.Operations))
 	case r.ContentLength != 0 && !c.Op.TakesValue():
-		return c, api.Errorf(api.CodeBadRequest, "body: %s must not have one; its arguments belong in the query, as %s and %s", c.Op, api.QueryDelta, api.QueryTTL)
-	case query.Has(api.QueryDelta) && c.Op != api.OpIncrement:
-		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s supports it", api.QueryDelta, api.OpIncrement)
-	case query.Has(api.QueryTTL) && c.Op != api.OpSet && c.Op != api.OpExpire:
-		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s and %s support it", api.QueryTTL, api.OpSet, api.OpExpire)
-	case c.Op == api.OpExpire && !query.Has(api.QueryTTL) && r.Header.Get(api.HeaderTTL) == "":
-		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s=30m, or %[1]s=0 for no expiry", api.QueryTTL, api.QueryTTL)
+		return c, api.Errorf(api.CodeBadRequest, "body: %s must not have one; its arguments belong in the query, as %s and %s", c.Op, kvwire.QueryDelta, kvwire.QueryTTL)
+	case query.Has(kvwire.QueryDelta) && c.Op != api.OpIncrement:
+		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s supports it", kvwire.QueryDelta, api.OpIncrement)
+	case query.Has(kvwire.QueryTTL) && c.Op != api.OpSet && c.Op != api.OpExpire:
+		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s and %s support it", kvwire.QueryTTL, api.OpSet, api.OpExpire)
+	case c.Op == api.OpExpire && !query.Has(kvwire.QueryTTL) && r.Header.Get(kvwire.HeaderTTL) == "":
+		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s=30m, or %[1]s=0 for no expiry", kvwire.QueryTTL, kvwire.QueryTTL)
 	}
 	c.Report = c.Op == api.OpSet || c.Op == api.OpDelete
 	if c.Op != api.OpIncrement {
 		return c, nil
 	}
 	c.Delta = 1
-	if query.Has(api.QueryDelta) {
+	if query.Has(kvwire.QueryDelta) {
 		var err error
-		if c.Delta, err = strconv.ParseInt(query.Get(api.QueryDelta), 10, 64); err != nil {
-			return c, api.Errorf(api.CodeBadRequest, "query %s: %q is not a 64-bit integer", api.QueryDelta, query.Get(api.QueryDelta))
+		if c.Delta, err = strconv.ParseInt(query.Get(kvwire.QueryDelta), 10, 64); err != nil {
+			return c, api.Errorf(api.CodeBadRequest, "query %s: %q is not a 64-bit integer", kvwire.QueryDelta, query.Get(kvwire.QueryDelta))
 		}
 	}
 	return c, nil
@@ -173,7 +174,7 @@ func unquote(tag string) (version string, ok bool) {
 // setVersion sets the headers for the version of a value, if there is one.
 func setVersion(w http.ResponseWriter, version string) {
 	if version != "" {
-		w.Header().Set(api.HeaderVersion, version)
+		w.Header().Set(kvwire.HeaderVersion, version)
 		w.Header().Set("ETag", `"`+version+`"`)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -23,7 +24,7 @@ func TestCommands(t *testing.T) {
 		"set if absent":   {"PUT", "", "v", []string{"If-None-Match", "*"}, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: key, Value: []byte("v"), If: api.IfAbsent}}}, 204},
 		"set if present":  {"PUT", "", "v", []string{"If-Match", "*"}, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: key, Value: []byte("v"), If: api.IfPresent}}}, 204},
 		"set if version":  {"PUT", "", "v", []string{"If-Match", `"2.7"`}, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: key, Value: []byte("v"), If: api.IfVersion, Version: "2.7"}}}, 204},
-		"set once": {"PUT", "", "v", []string{api.HeaderClient, "me", api.HeaderSeq, "7"},
+		"set once": {"PUT", "", "v", []string{kvwire.HeaderClient, "me", kvwire.HeaderSeq, "7"},
 			api.Batch{ID: &api.RequestID{Client: "me", Seq: 7}, Commands: []api.Command{{Op: api.OpSet, Key: key, Value: []byte("v")}}}, 204},
 		"delete":                  {"DELETE", "", "", nil, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: key}}}, 204},
 		"delete if version":       {"DELETE", "", "", []string{"If-Match", `"2.7"`}, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: key, If: api.IfVersion, Version: "2.7"}}}, 204},
@@ -39,7 +40,7 @@ func TestCommands(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, store := start(t, nil)
-			got := do(t, tc.method, base+api.PathKV+"key"+tc.query, strings.NewReader(tc.body), tc.header...)
+			got := do(t, tc.method, base+kvwire.PathKV+"key"+tc.query, strings.NewReader(tc.body), tc.header...)
 			if got.StatusCode != tc.status {
 				t.Fatalf("%s: %s", got.Status, got.body)
 			}
@@ -49,8 +50,8 @@ func TestCommands(t *testing.T) {
 			if tc.method == "DELETE" {
 				return
 			}
-			if got.Header.Get(api.HeaderVersion) != "3.41" || got.Header.Get("ETag") != `"3.41"` {
-				t.Errorf("version %q, tag %q", got.Header.Get(api.HeaderVersion), got.Header.Get("ETag"))
+			if got.Header.Get(kvwire.HeaderVersion) != "3.41" || got.Header.Get("ETag") != `"3.41"` {
+				t.Errorf("version %q, tag %q", got.Header.Get(kvwire.HeaderVersion), got.Header.Get("ETag"))
 			}
 			if tc.status == 200 && strings.TrimSpace(string(got.body)) != `{"found":true,"version":"3.41","value":"value"}` {
 				t.Errorf("answered %s", got.body)
@@ -84,9 +85,9 @@ func TestInvalidRequests(t *testing.T) {
 		"TTL in words":           {"PUT", "?ttl=soon", nil, "not a duration"},
 		"empty TTL":              {"PUT", "?ttl=", nil, "not a duration"},
 		"two TTLs":               {"PUT", "?ttl=1s&ttl=2s", nil, "query ttl: use it only once"},
-		"TTL in two places":      {"PUT", "?ttl=5s", []string{api.HeaderTTL, "5000"}, "only the query"},
-		"TTL header with a unit": {"PUT", "", []string{api.HeaderTTL, "5s"}, "milliseconds"},
-		"needless TTL header":    {"POST", "?op=append", []string{api.HeaderTTL, "5000"}, "only set and expire"},
+		"TTL in two places":      {"PUT", "?ttl=5s", []string{kvwire.HeaderTTL, "5000"}, "only the query"},
+		"TTL header with a unit": {"PUT", "", []string{kvwire.HeaderTTL, "5s"}, "milliseconds"},
+		"needless TTL header":    {"POST", "?op=append", []string{kvwire.HeaderTTL, "5000"}, "only set and expire"},
 		"misspelt TTL":           {"PUT", "?tll=10s", nil, "query tll: unknown parameter, use ttl"},
 		"TTL of a DELETE":        {"DELETE", "?ttl=10s", nil, "unknown parameter"},
 		"database 16":            {"PUT", "?db=16", nil, "from 0 to 15"},
@@ -95,13 +96,13 @@ func TestInvalidRequests(t *testing.T) {
 		"no URL encoding":        {"PUT", "?ttl=%zz", nil, "percent-encode"},
 		"TTL of an increment":    {"POST", "?op=increment&ttl=10s", nil, "query ttl: only set and expire support it"},
 		"expiry without TTL":     {"POST", "?op=expire", nil, "ttl=0 for no expiry"},
-		"half an ID":             {"PUT", "", []string{api.HeaderClient, "me"}, api.HeaderSeq},
-		"the other half":         {"DELETE", "", []string{api.HeaderSeq, "1"}, api.HeaderClient},
-		"negative sequence":      {"PUT", "", []string{api.HeaderClient, "me", api.HeaderSeq, "-1"}, api.HeaderSeq},
+		"half an ID":             {"PUT", "", []string{kvwire.HeaderClient, "me"}, kvwire.HeaderSeq},
+		"the other half":         {"DELETE", "", []string{kvwire.HeaderSeq, "1"}, kvwire.HeaderClient},
+		"negative sequence":      {"PUT", "", []string{kvwire.HeaderClient, "me", kvwire.HeaderSeq, "-1"}, kvwire.HeaderSeq},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, store := start(t, nil)
-			got := wantError(t, do(t, tc.method, base+api.PathKV+"key"+tc.query, nil, tc.header...), http.StatusBadRequest, api.CodeBadRequest)
+			got := wantError(t, do(t, tc.method, base+kvwire.PathKV+"key"+tc.query, nil, tc.header...), http.StatusBadRequest, api.CodeBadRequest)
 			if !strings.Contains(got.Message, tc.word) {
 				t.Errorf("the message does not mention %s: %s", tc.word, got.Message)
 			}
@@ -116,7 +117,7 @@ func TestBodyOfAnOperationWithoutValue(t *testing.T) {
 	for _, op := range []api.Op{api.OpGet, api.OpDelete, api.OpIncrement, api.OpExpire} {
 		t.Run(string(op), func(t *testing.T) {
 			base, store := start(t, nil)
-			got := wantError(t, do(t, "POST", base+api.PathKV+"key?op="+string(op), strings.NewReader("5")), http.StatusBadRequest, api.CodeBadRequest)
+			got := wantError(t, do(t, "POST", base+kvwire.PathKV+"key?op="+string(op), strings.NewReader("5")), http.StatusBadRequest, api.CodeBadRequest)
 			if !strings.HasPrefix(got.Message, "body: ") || !strings.Contains(got.Message, "delta") {
 				t.Errorf("the message does not say where a delta goes: %s", got.Message)
 			}
@@ -142,7 +143,7 @@ func TestInvalidJSON(t *testing.T) {
 		``:                        "it is empty: send JSON like",
 		`{}`:                      "keys: use either keys or",
 	} {
-		got := wantError(t, do(t, "POST", base+api.PathMGet, strings.NewReader(body)), http.StatusBadRequest, api.CodeBadRequest)
+		got := wantError(t, do(t, "POST", base+kvwire.PathMGet, strings.NewReader(body)), http.StatusBadRequest, api.CodeBadRequest)
 		if !strings.Contains(got.Message, want) || strings.Contains(got.Message, "Go ") {
 			t.Errorf("%s: %s, want %q", body, got.Message, want)
 		}
@@ -152,27 +153,27 @@ func TestInvalidJSON(t *testing.T) {
 
 func TestTimeLeft(t *testing.T) {
 	base, store := start(t, nil)
-	if got := do(t, http.MethodGet, base+api.PathKV+"key", nil); got.Header.Get(api.HeaderTTL) != "" || got.Header.Get("ETag") != `"3.41"` {
+	if got := do(t, http.MethodGet, base+kvwire.PathKV+"key", nil); got.Header.Get(kvwire.HeaderTTL) != "" || got.Header.Get("ETag") != `"3.41"` {
 		t.Errorf("for ever: %v", got.Header)
 	}
 	<-store.asked
 	store.ttl = 70
-	if got := do(t, http.MethodGet, base+api.PathKV+"key", nil); got.Header.Get(api.HeaderTTL) != "70" {
+	if got := do(t, http.MethodGet, base+kvwire.PathKV+"key", nil); got.Header.Get(kvwire.HeaderTTL) != "70" {
 		t.Errorf("for a while: %v", got.Header)
 	}
 }
 
 func TestMGet(t *testing.T) {
 	base, store := start(t, nil)
-	got := do(t, http.MethodPost, base+api.PathMGet, strings.NewReader(`{"keys":["a","b"]}`), api.HeaderNoForward, "1")
+	got := do(t, http.MethodPost, base+kvwire.PathMGet, strings.NewReader(`{"keys":["a","b"]}`), kvwire.HeaderNoForward, "1")
 	if got.StatusCode != http.StatusOK || strings.TrimSpace(string(got.body)) != `{"results":[{},{}]}` {
 		t.Errorf("%s: %s", got.Status, got.body)
 	}
 	if a := <-store.asked; a.method != "mget" || !a.req.NoForward || !reflect.DeepEqual(a.keys, [][]byte{[]byte("a"), []byte("b")}) {
 		t.Errorf("asked %+v", a)
 	}
-	_ = wantError(t, do(t, http.MethodPost, base+api.PathMGet, strings.NewReader(`["a"]`)), http.StatusBadRequest, api.CodeBadRequest)
-	if got := do(t, http.MethodGet, base+api.PathMGet, nil); got.StatusCode != http.StatusMethodNotAllowed {
+	_ = wantError(t, do(t, http.MethodPost, base+kvwire.PathMGet, strings.NewReader(`["a"]`)), http.StatusBadRequest, api.CodeBadRequest)
+	if got := do(t, http.MethodGet, base+kvwire.PathMGet, nil); got.StatusCode != http.StatusMethodNotAllowed {
 		t.Errorf("GET: %s", got.Status)
 	}
 }
@@ -181,7 +182,7 @@ func TestMGet(t *testing.T) {
 // expects it to have an effect.
 func TestNeedlessBody(t *testing.T) {
 	base, store := start(t, nil)
-	for _, tc := range []struct{ method, path string }{{"GET", api.PathKV + "key"}, {"DELETE", api.PathKV + "key"}} {
+	for _, tc := range []struct{ method, path string }{{"GET", kvwire.PathKV + "key"}, {"DELETE", kvwire.PathKV + "key"}} {
 		got := wantError(t, do(t, tc.method, base+tc.path, strings.NewReader("x")), http.StatusBadRequest, api.CodeBadRequest)
 		if want := "body: a " + tc.method + " request must not have one"; got.Message != want {
 			t.Errorf("%s: %s", tc.method, got.Message)

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -46,12 +47,12 @@ func httpCallerFactory(ctx context.Context, cmd command, s *servers, keys *keySp
 }
 
 func (c *httpConn) set(_ context.Context, key string, value []byte) error {
-	_, err := c.do(http.MethodPut, api.PathKV+key, value)
+	_, err := c.do(http.MethodPut, kvwire.PathKV+key, value)
 	return err
 }
 
 func (c *httpConn) checkGet(_ context.Context, keys *keySpace, key string) error {
-	resp, err := c.send(http.MethodGet, api.PathKV+key, nil)
+	resp, err := c.send(http.MethodGet, kvwire.PathKV+key, nil)
 	if err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (c *httpConn) bodyOf(resp *http.Response) ([]byte, error) {
 
 // Batch implements [batchClient].
 func (c *httpConn) Batch(_ context.Context, commands ...api.Command) ([]api.Result, error) {
-	return c.post(api.PathBatch, api.Batch{Commands: commands})
+	return c.post(kvwire.PathBatch, api.Batch{Commands: commands})
 }
 
 // MGet implements [batchClient].
@@ -108,7 +109,7 @@ func (c *httpConn) MGet(_ context.Context, keys ...string) ([]api.Result, error)
 	for _, key := range keys {
 		request.Keys = append(request.Keys, []byte(key))
 	}
-	return c.post(api.PathMGet, request)
+	return c.post(kvwire.PathMGet, request)
 }
 
 func (c *httpConn) post(path string, request any) ([]api.Result, error) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -89,7 +90,7 @@ func (t *httpTarget) commit(ctx context.Context, commands []api.Command) error {
 	if err != nil {
 		return failed(err)
 	}
-	answer, err := t.send(ctx, httpRequest{method: http.MethodPost, path: api.PathBatch, body: body})
+	answer, err := t.send(ctx, httpRequest{method: http.MethodPost, path: kvwire.PathBatch, body: body})
 	if err != nil || answer.status == http.StatusOK {
 		return err
 	}
@@ -104,7 +105,7 @@ type httpRequest struct {
 }
 
 func requestOf(op Op) (httpRequest, error) {
-	r := httpRequest{method: http.MethodGet, path: api.PathKV + url.PathEscape(op.Key)}
+	r := httpRequest{method: http.MethodGet, path: kvwire.PathKV + url.PathEscape(op.Key)}
 	var (
 		body any
 		err  error
@@ -123,18 +124,18 @@ func requestOf(op Op) (httpRequest, error) {
 		r.method = http.MethodDelete
 	case Increment:
 		r.method = http.MethodPost
-		r.path += fmt.Sprintf("?%s=%s&%s=%d", api.QueryOp, api.OpIncrement, api.QueryDelta, op.Delta)
+		r.path += fmt.Sprintf("?%s=%s&%s=%d", kvwire.QueryOp, api.OpIncrement, kvwire.QueryDelta, op.Delta)
 	case Append:
 		r.method, r.body = http.MethodPost, op.Value
-		r.path += fmt.Sprintf("?%s=%s", api.QueryOp, api.OpAppend)
+		r.path += fmt.Sprintf("?%s=%s", kvwire.QueryOp, api.OpAppend)
 	case MGet:
 		keys := api.Keys{Keys: make([][]byte, len(op.Ops))}
 		for i, o := range op.Ops {
 			keys.Keys[i] = []byte(o.Key)
 		}
-		r.method, r.path, body = http.MethodPost, api.PathMGet, keys
+		r.method, r.path, body = http.MethodPost, kvwire.PathMGet, keys
 	case Batch, Transaction:
-		r.method, r.path = http.MethodPost, api.PathBatch
+		r.method, r.path = http.MethodPost, kvwire.PathBatch
 		b := api.Batch{}
 		b.Commands, err = commandsOf(op.Ops)
 		body = b
@@ -192,18 +193,18 @@ func (t *httpTarget) sendTo(ctx context.Context, addr string, r httpRequest) (a 
 	if err != nil {
 		return a, false, err
 	}
-	req.Header.Set(api.HeaderAPIVersion, api.Version)
+	req.Header.Set(kvwire.HeaderAPIVersion, api.Version)
 	t.login.Authorize(req.Header)
 	maps.Copy(req.Header, r.header)
 	if deadline, ok := ctx.Deadline(); ok {
-		req.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
+		req.Header.Set(kvwire.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
 	}
 	resp, err := t.transport.RoundTrip(req)
 	if err != nil {
 		return a, sent, fmt.Errorf("%s: %w", addr, err)
 	}
 	defer resp.Body.Close()
-	a = httpAnswer{status: resp.StatusCode, version: resp.Header.Get(api.HeaderVersion)}
+	a = httpAnswer{status: resp.StatusCode, version: resp.Header.Get(kvwire.HeaderVersion)}
 	if a.body, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1)); err == nil && len(a.body) > maxAnswer {
 		err = fmt.Errorf("the answer is longer than %d bytes", maxAnswer)
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
 
@@ -238,7 +238,7 @@ func TestHTTPLeavesOutDeadNodes(t *testing.T) {
 			if _, err := http.ReadRequest(in); err != nil {
 				return
 			}
-			fmt.Fprintf(conn, "HTTP/1.1 204 No Content\r\n%s: 1.1\r\n\r\n", api.HeaderVersion)
+			fmt.Fprintf(conn, "HTTP/1.1 204 No Content\r\n%s: 1.1\r\n\r\n", kvwire.HeaderVersion)
 		}
 	})
 	store := open(t, HTTP, Options{Endpoints: []string{dead, alive, dead}})

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -56,7 +57,7 @@ func (s *scanned) result(op Op) Result {
 // scan executes a [ScanPrefix].
 func (t *httpTarget) scan(ctx context.Context, op Op) (Result, error) {
 	var s scanned
-	query := url.Values{api.QueryPrefix: {op.Key}, api.QueryLimit: {strconv.Itoa(scanPage)}}
+	query := url.Values{kvwire.QueryPrefix: {op.Key}, kvwire.QueryLimit: {strconv.Itoa(scanPage)}}
 	for {
 		page, err := t.nextPage(ctx, query)
 		if err != nil {
@@ -74,9 +75,9 @@ func (t *httpTarget) scan(ctx context.Context, op Op) (Result, error) {
 // scanRange executes a [Scan]. It needs several pages only for large values.
 func (t *httpTarget) scanRange(ctx context.Context, op Op) (Result, error) {
 	var r Result
-	query := url.Values{api.QueryPrefix: {op.Prefix}, api.QueryStart: {op.Key}}
+	query := url.Values{kvwire.QueryPrefix: {op.Prefix}, kvwire.QueryStart: {op.Key}}
 	for {
-		query.Set(api.QueryLimit, strconv.Itoa(op.Limit-len(r.Results)))
+		query.Set(kvwire.QueryLimit, strconv.Itoa(op.Limit-len(r.Results)))
 		page, err := t.nextPage(ctx, query)
 		if err != nil {
 			return Result{}, failed(err)
@@ -92,7 +93,7 @@ func (t *httpTarget) scanRange(ctx context.Context, op Op) (Result, error) {
 
 // nextPage reads a page from the next node, and advances the query to the page after it.
 func (t *httpTarget) nextPage(ctx context.Context, query url.Values) (page api.ScanAnswer, err error) {
-	answer, err := t.send(ctx, httpRequest{method: http.MethodGet, path: api.PathScan + "?" + query.Encode()})
+	answer, err := t.send(ctx, httpRequest{method: http.MethodGet, path: kvwire.PathScan + "?" + query.Encode()})
 	if err != nil {
 		return page, err
 	}
@@ -102,8 +103,8 @@ func (t *httpTarget) nextPage(ctx context.Context, query url.Values) (page api.S
 	if err := json.Unmarshal(answer.body, &page); err != nil {
 		return page, fmt.Errorf("the answer is not a page of a scan: %w", err)
 	}
-	query.Del(api.QueryPrefix) // the cursor includes it
-	query.Set(api.QueryCursor, page.Cursor)
+	query.Del(kvwire.QueryPrefix) // the cursor includes it
+	query.Set(kvwire.QueryCursor, page.Cursor)
 	return page, nil
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -40,9 +41,9 @@ var clusterFiles = []struct {
 	{"nodes.json", "/cluster", false},
 	{"partitions.json", "/partitions", false},
 	{"moves.json", "/moves", false},
-	{"events.json", api.PathClusterHistory, true},
-	{"slow.json", api.PathSlow, true},
-	{"busy.json", api.PathBusy + "?" + api.QueryLimit + "=100", true},
+	{"events.json", kvwire.PathClusterHistory, true},
+	{"slow.json", kvwire.PathSlow, true},
+	{"busy.json", kvwire.PathBusy + "?" + kvwire.QueryLimit + "=100", true},
 }
 
 // reportFiles are requested for each node.
@@ -55,10 +56,10 @@ var reportFiles = map[string]diagnostic.Report{
 	"goroutines.txt": diagnostic.Goroutines,
 }
 
-// storeFiles are requested for each node of a store. Their routes take [api.QueryNode].
+// storeFiles are requested for each node of a store. Their routes take [kvwire.QueryNode].
 var storeFiles = map[string]string{
-	"migrations.json": api.PathMigrations,
-	"slow.json":       api.PathSlow,
+	"migrations.json": kvwire.PathMigrations,
+	"slow.json":       kvwire.PathSlow,
 }
 
 // BundleConfig has what [WriteBundle] needs.
@@ -147,7 +148,7 @@ func (c *collector) collectNode(ctx context.Context, n bundledNode) {
 	if c.Admin.LibraryOnly() {
 		return
 	}
-	ofNode := "?" + url.Values{api.QueryNode: {n.ID}}.Encode()
+	ofNode := "?" + url.Values{kvwire.QueryNode: {n.ID}}.Encode()
 	for name, path := range storeFiles {
 		collecting.Go(func() { c.collect(ctx, folder+name, path+ofNode, addr) })
 	}
@@ -220,7 +221,7 @@ func checkCoverage(path string, content []byte) error {
 		Cluster bool   `json:"cluster"`
 	}
 	_ = json.Unmarshal(content, &response) // a response of another form lacks nothing
-	if path == api.PathClusterHistory && !response.Cluster {
+	if path == kvwire.PathClusterHistory && !response.Cluster {
 		return fmt.Errorf("it has only the events that %s has seen", response.Node)
 	}
 	var ids []string

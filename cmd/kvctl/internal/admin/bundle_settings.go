@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -15,7 +16,7 @@ import (
 // other metadata, because that contains the application's values and the hashes of tokens.
 var overrides = map[string]string{
 	"migration_throttle":     migration.OverrideKey,
-	"notify_keyspace_events": api.KeyspaceEventsMetadataKey,
+	"notify_keyspace_events": kvwire.KeyspaceEventsMetadataKey,
 }
 
 func (c *collector) collectClusterSettings(ctx context.Context) {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -25,7 +26,7 @@ func (k *kvctl) busyCommand() *cobra.Command {
 		Args:  session.Named(),
 	}
 	o := session.OutputOf(cmd)
-	limit := cmd.Flags().Int("limit", api.DefaultBusyKeys, "number of partitions, keys and clients to show; JSON output includes all partitions")
+	limit := cmd.Flags().Int("limit", kvwire.DefaultBusyKeys, "number of partitions, keys and clients to show; JSON output includes all partitions")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *limit < 1 || *limit > api.MaxBusyKeys {
 			return fmt.Errorf("%w: --limit is %d: use 1 to %d", session.ErrUsage, *limit, api.MaxBusyKeys)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -29,8 +30,8 @@ its user with kvctl user delete.`,
 		Args:    cobra.ArbitraryArgs,
 	}
 	o := session.OutputOf(cmd)
-	cmd.Flags().String(api.QueryUser, "", "close only the connections of this user")
-	cmd.Flags().String(api.QueryName, "", "close only the connections with this name, from CLIENT SETNAME or User-Agent")
+	cmd.Flags().String(kvwire.QueryUser, "", "close only the connections of this user")
+	cmd.Flags().String(kvwire.QueryName, "", "close only the connections with this name, from CLIENT SETNAME or User-Agent")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		filter, err := clientFilter(cmd, args)
 		if err != nil {
@@ -39,7 +40,7 @@ its user with kvctl user delete.`,
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 			var closed api.ClosedClients
 			a.SkipSilent(ctx)
-			if _, err := a.Call(ctx, http.MethodDelete, api.PathClients+"?"+filter.Encode(), nil, &closed); err != nil {
+			if _, err := a.Call(ctx, http.MethodDelete, kvwire.PathClients+"?"+filter.Encode(), nil, &closed); err != nil {
 				return err
 			}
 			err := k.Print(o, closed, func() error {
@@ -62,9 +63,9 @@ func clientFilter(cmd *cobra.Command, args []string) (url.Values, error) {
 	}
 	filter := url.Values{}
 	if len(args) == 1 {
-		filter.Set(api.QueryAddress, args[0])
+		filter.Set(kvwire.QueryAddress, args[0])
 	}
-	for _, name := range []string{api.QueryUser, api.QueryName} {
+	for _, name := range []string{kvwire.QueryUser, kvwire.QueryName} {
 		if flag := cmd.Flags().Lookup(name); flag.Changed {
 			filter.Set(name, flag.Value.String())
 		}
@@ -115,7 +116,7 @@ func printBusyClients(w, destination io.Writer, busy api.Busy) {
 	}
 	for _, c := range busy.Clients {
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\t%.0f%%\n", senderCells(destination, c.Sender), c.Connections, orDash(c.Op),
-			perSecond(c.Requests), perSecond(c.Scanned), size(c.RequestBytes), size(c.ResponseBytes), api.FormatSeconds(c.Work), 100*c.Share)
+			perSecond(c.Requests), perSecond(c.Scanned), size(c.RequestBytes), size(c.ResponseBytes), kvwire.FormatSeconds(c.Work), 100*c.Share)
 	}
 }
 

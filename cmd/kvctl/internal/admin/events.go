@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -74,7 +75,7 @@ func (a *admin) history(ctx context.Context) (api.History, error) {
 	for range a.Endpoints() {
 		a.SkipSilent(ctx)
 		history = api.History{Events: []api.Event{}}
-		if _, err := a.Call(ctx, http.MethodGet, api.PathClusterHistory, nil, &history); err != nil {
+		if _, err := a.Call(ctx, http.MethodGet, kvwire.PathClusterHistory, nil, &history); err != nil {
 			return api.History{}, err
 		}
 		if history.Cluster {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -53,7 +54,7 @@ collections. No values are transferred. --timeout applies to each request.`,
 			return err
 		}
 		defer c.Close()
-		keys := bulk.Selection{Database: api.AllDatabases, Prefix: prefix}
+		keys := bulk.Selection{Database: kvwire.AllDatabases, Prefix: prefix}
 		if k.Database.Given {
 			keys.Database = k.Database.Number
 		}

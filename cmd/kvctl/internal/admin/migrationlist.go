@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -133,7 +134,7 @@ func (a *admin) copiesOn(ctx context.Context, n node) (api.Migrations, error) {
 
 func (a *admin) copiesThrough(ctx context.Context, endpoint string, n node) (api.Migrations, error) {
 	var of api.Migrations
-	_, err := a.Ask(ctx, endpoint, http.MethodGet, api.PathMigrations+"?"+url.Values{api.QueryNode: {n.ID}}.Encode(), nil, &of)
+	_, err := a.Ask(ctx, endpoint, http.MethodGet, kvwire.PathMigrations+"?"+url.Values{kvwire.QueryNode: {n.ID}}.Encode(), nil, &of)
 	return of, err
 }
 

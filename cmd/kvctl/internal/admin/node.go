@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -31,7 +32,7 @@ type node struct {
 	RaftID      string            `json:"raft_id"`
 	Incarnation uint64            `json:"incarnation"`
 	Alive       bool              `json:"alive"`
-	// These fields are from [api.PathPartitionStates], and like those of a client.Node.
+	// These fields are from [kvwire.PathPartitionStates], and like those of a client.Node.
 	Answers   *bool          `json:"answers,omitempty"`
 	Degraded  string         `json:"degraded,omitempty"`
 	Resources *api.Resources `json:"resources,omitempty"`
@@ -120,12 +121,12 @@ func (a *admin) nodes(ctx context.Context) ([]node, map[string]load, error) {
 func (a *admin) states(ctx context.Context) (states api.PartitionStates) {
 	if a.LibraryOnly() {
 		var survey api.Survey
-		if _, err := a.Call(ctx, http.MethodGet, api.PathSurvey, nil, &survey); err != nil {
+		if _, err := a.Call(ctx, http.MethodGet, kvwire.PathSurvey, nil, &survey); err != nil {
 			return api.PartitionStates{}
 		}
 		return survey.States
 	}
-	if _, err := a.Call(ctx, http.MethodGet, api.PathPartitionStates, nil, &states); err != nil {
+	if _, err := a.Call(ctx, http.MethodGet, kvwire.PathPartitionStates, nil, &states); err != nil {
 		return api.PartitionStates{}
 	}
 	return states

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -77,13 +78,13 @@ docs/operate/troubleshoot.md.`,
 }
 
 func (a *admin) slowRequests(ctx context.Context, options slowOptions) (api.SlowRequests, error) {
-	query := url.Values{api.QueryLimit: {strconv.Itoa(api.MaxSlowRequests)}}
+	query := url.Values{kvwire.QueryLimit: {strconv.Itoa(kvwire.MaxSlowRequests)}}
 	if options.node != "" {
-		query.Set(api.QueryNode, options.node)
+		query.Set(kvwire.QueryNode, options.node)
 	}
 	var list api.SlowRequests
 	a.SkipSilent(ctx)
-	if _, err := a.Call(ctx, http.MethodGet, api.PathSlow+"?"+query.Encode(), nil, &list); err != nil {
+	if _, err := a.Call(ctx, http.MethodGet, kvwire.PathSlow+"?"+query.Encode(), nil, &list); err != nil {
 		return list, err
 	}
 	if options.since > 0 {
@@ -128,7 +129,7 @@ func printSlowSummary(w io.Writer, list api.SlowRequests) {
 	case len(thresholds) == 1 && thresholds[0] == 0:
 		fmt.Fprintln(w, "The nodes record no slow requests, because SLOW_REQUEST is 0.")
 	case len(thresholds) == 1:
-		threshold += " (" + api.FormatSeconds(thresholds[0]) + ")"
+		threshold += " (" + kvwire.FormatSeconds(thresholds[0]) + ")"
 	}
 	if len(list.Requests)+len(list.BelowThreshold) == 0 {
 		fmt.Fprintf(w, "No request took even a tenth of %s.\n", threshold)
@@ -184,7 +185,7 @@ func slowRow(destination io.Writer, r api.SlowRequest) string {
 	}
 	return strings.Join([]string{
 		agoOf(r).String(),
-		api.FormatSeconds(r.Seconds),
+		kvwire.FormatSeconds(r.Seconds),
 		oneLine(api.FormatWaits(r.Waits)),
 		r.Node,
 		senderCells(destination, r.Sender),

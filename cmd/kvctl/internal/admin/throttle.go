@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -56,10 +57,10 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 			case k.LacksStore(ctx):
 				return k.throttleLibrary(ctx, a, change, reset)
 			case reset:
-				_, err := a.Call(ctx, http.MethodDelete, api.PathThrottle, nil, nil)
+				_, err := a.Call(ctx, http.MethodDelete, kvwire.PathThrottle, nil, nil)
 				return err
 			case change != api.Throttle{}:
-				_, err := a.Call(ctx, http.MethodPut, api.PathThrottle, change, nil)
+				_, err := a.Call(ctx, http.MethodPut, kvwire.PathThrottle, change, nil)
 				return err
 			default:
 				l, err := a.withCopies(ctx, moves{})

@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -31,7 +32,7 @@ func (k *kvctl) userCommand() *cobra.Command {
 	return cmd
 }
 
-func userPath(name string) string { return api.PathUsers + url.PathEscape(name) }
+func userPath(name string) string { return kvwire.PathUsers + url.PathEscape(name) }
 
 func (k *kvctl) userListCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -43,7 +44,7 @@ func (k *kvctl) userListCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 			var list api.Users
-			if _, err := a.Call(ctx, http.MethodGet, api.PathUsers, nil, &list); err != nil {
+			if _, err := a.Call(ctx, http.MethodGet, kvwire.PathUsers, nil, &list); err != nil {
 				return err
 			}
 			return k.Print(o, list.Users, func() error { return printUsers(k.Stdout, list.Users) })
@@ -67,8 +68,8 @@ func printUsers(w io.Writer, users []api.User) error {
 
 // databasesOf returns the databases of a user in the form of --databases.
 func databasesOf(u api.User) string {
-	if u.MayUse(api.AllDatabases) {
-		return api.QueryAllDatabases
+	if u.MayUse(kvwire.AllDatabases) {
+		return kvwire.QueryAllDatabases
 	}
 	var numbers []string
 	for database := range api.Databases {
@@ -84,7 +85,7 @@ func parseDatabases(text string) (list []int, err error) {
 	switch text {
 	case "default":
 		return []int{}, nil
-	case api.QueryAllDatabases:
+	case kvwire.QueryAllDatabases:
 		for database := range api.Databases {
 			list = append(list, database)
 		}

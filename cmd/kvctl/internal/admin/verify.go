@@ -16,6 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
@@ -107,7 +108,7 @@ func (k *kvctl) acceptDataLoss(ctx context.Context, id string, timeout time.Dura
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := k.AsAdmin(ctx, func(ctx context.Context, a *session.Admin) error {
-		return a.CallSlow(ctx, http.MethodPost, api.PathPartitions+url.PathEscape(id)+api.AcceptDataLoss, nil)
+		return a.CallSlow(ctx, http.MethodPost, kvwire.PathPartitions+url.PathEscape(id)+kvwire.AcceptDataLoss, nil)
 	})
 	if err != nil {
 		return err

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/majority"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
@@ -189,7 +189,7 @@ func (a *admin) survey(ctx context.Context) (surveyReasons, error) {
 		HoldsLease bool          `json:"holds_lease"`
 		Survey     surveyReasons `json:"survey"`
 	}
-	if _, err := a.Call(ctx, http.MethodGet, api.PathSurvey, nil, &health); err != nil {
+	if _, err := a.Call(ctx, http.MethodGet, kvwire.PathSurvey, nil, &health); err != nil {
 		return surveyReasons{}, err
 	}
 	asked := a.Endpoint()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -39,7 +40,7 @@ func TakeCopy(ctx context.Context, c Cluster, source *bulk.Cluster, o CopyOption
 	files := newBuffers[string](copyMemory)
 	r := newRun(c, source, temporaryPlace{files}, Options{Warn: o.Warn, Progress: func(Manifest) {}})
 	r.prefix = o.Keys.Prefix
-	if o.Keys.Database != api.AllDatabases {
+	if o.Keys.Database != kvwire.AllDatabases {
 		r.databases = []int{o.Keys.Database}
 	}
 	r.advance = o.Advance

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -34,7 +35,7 @@ func (m *model) takeCopy(keys bulk.Selection) (map[string]string, error) {
 
 func TestCopyHasTheSelectedKeysOfOneCut(t *testing.T) {
 	for start, keys := range map[string]bulk.Selection{
-		"":      {Database: api.AllDatabases},
+		"":      {Database: kvwire.AllDatabases},
 		"\x0f":  {Database: 15},
 		"\x0fb": {Database: 15, Prefix: "b"},
 	} {
@@ -84,7 +85,7 @@ func TestCopyLacksTheKeysThatExpireWhileItIsTaken(t *testing.T) {
 			}
 			return nil
 		}
-		got, err := m.takeCopy(bulk.Selection{Database: api.AllDatabases})
+		got, err := m.takeCopy(bulk.Selection{Database: kvwire.AllDatabases})
 		want := m.atCut
 		delete(want, "\x00a")
 		if err != nil || !maps.Equal(got, want) || got["\x00b"] != "short" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -249,7 +250,7 @@ func (r *run) snapshot(ctx context.Context, source *bulk.Cluster, partition int)
 // selections returns the keys that the run copies, in the parts that one scan can read.
 func (r *run) selections() (all []bulk.Selection) {
 	if len(r.databases) == 0 {
-		return []bulk.Selection{{Database: api.AllDatabases, Prefix: r.prefix}}
+		return []bulk.Selection{{Database: kvwire.AllDatabases, Prefix: r.prefix}}
 	}
 	for _, database := range r.databases {
 		all = append(all, bulk.Selection{Database: database, Prefix: r.prefix})

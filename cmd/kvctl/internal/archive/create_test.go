@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -106,12 +107,12 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/cluster":
 		fmt.Fprintf(w, `{"leader":"n1","protocol":%d,"config":{"partition_count":%d}}`, protocol.OldestPeer, modelPartitions)
-	case api.PathScan:
+	case kvwire.PathScan:
 		m.mu.Lock()
 		if m.scans++; m.busy {
 			m.commit()
 		}
-		p, _ := strconv.Atoi(r.URL.Query().Get(api.QueryPartition))
+		p, _ := strconv.Atoi(r.URL.Query().Get(kvwire.QueryPartition))
 		var page api.ScanAnswer
 		for key, value := range m.state(m.logs[p]) {
 			if isScanned(r.URL.Query(), key) {
@@ -128,15 +129,15 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // isScanned reports whether a scan returns a key of [model.state]. Without a database in the query, it has all.
 func isScanned(query url.Values, key string) bool {
-	if database, err := strconv.Atoi(query.Get(api.QueryDatabase)); err == nil && database != int(key[0]) {
+	if database, err := strconv.Atoi(query.Get(kvwire.QueryDatabase)); err == nil && database != int(key[0]) {
 		return false
 	}
-	return strings.HasPrefix(key[1:], query.Get(api.QueryPrefix))
+	return strings.HasPrefix(key[1:], query.Get(kvwire.QueryPrefix))
 }
 
 // call answers the routes for cuts and changes. An answer has a few changes of one partition.
 func (m *model) call(ctx context.Context, _, path string, body, answer any) error {
-	if path == api.PathCut {
+	if path == kvwire.PathCut {
 		_ = sleep.For(ctx, 100*time.Millisecond) // the cooldown between cuts
 	}
 	m.mu.Lock()

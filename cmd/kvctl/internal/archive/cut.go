@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -56,12 +57,12 @@ func (r *run) takeCut(ctx context.Context) ([]api.LogPosition, error) {
 }
 
 func (r *run) askCut(ctx context.Context) (cut api.Cut, err error) {
-	err = r.cluster.OutlastLarge(ctx, func() error { return r.cluster.Call(ctx, http.MethodGet, api.PathCut, nil, &cut) })
+	err = r.cluster.OutlastLarge(ctx, func() error { return r.cluster.Call(ctx, http.MethodGet, kvwire.PathCut, nil, &cut) })
 	switch {
 	case errors.Is(err, api.ErrUnavailable) && ctx.Err() == nil:
 		return cut, fmt.Errorf("%w: %w", ErrNoCut, err)
 	case err == nil && len(cut.Positions) != r.manifest.Partitions:
-		return cut, fmt.Errorf("the response to %s has %d partitions, and the cluster has %d: is the endpoint a node?", api.PathCut, len(cut.Positions), r.manifest.Partitions)
+		return cut, fmt.Errorf("the response to %s has %d partitions, and the cluster has %d: is the endpoint a node?", kvwire.PathCut, len(cut.Positions), r.manifest.Partitions)
 	default:
 		return cut, err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -137,11 +138,11 @@ func (r *run) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.LogC
 		request.Prefix = []byte(r.prefix)
 		request.Databases = r.databases
 	}
-	if err := r.cluster.Call(ctx, http.MethodPost, api.PathChanges, request, &answer); err != nil {
+	if err := r.cluster.Call(ctx, http.MethodPost, kvwire.PathChanges, request, &answer); err != nil {
 		return nil, fmt.Errorf("read the changes during the backup: %w", err)
 	}
 	if len(answer.Logs) == 0 || slices.ContainsFunc(answer.Logs, func(l api.LogChanges) bool { return l.Partition < 0 || l.Partition >= len(r.reached) }) {
-		return nil, fmt.Errorf("the response to %s does not contain the requested partitions: is the endpoint a node?", api.PathChanges)
+		return nil, fmt.Errorf("the response to %s does not contain the requested partitions: is the endpoint a node?", kvwire.PathChanges)
 	}
 	return answer.Logs, nil
 }

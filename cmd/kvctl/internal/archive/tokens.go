@@ -6,14 +6,14 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 // MaxTokensAbove is the highest value of [RestoreOptions.TokensAbove].
-const MaxTokensAbove uint64 = (topology.MaxRaisedEpoch - topology.EpochMargin) << api.LockTokenLSNBits
+const MaxTokensAbove uint64 = (topology.MaxRaisedEpoch - topology.EpochMargin) << kvwire.LockTokenLSNBits
 
 // NoTokensWarning is for a backup whose [Manifest.Epoch] is 0.
-var NoTokensWarning = fmt.Sprintf("this backup is from an earlier release, and does not record the highest fencing token. After a restore, fencing tokens begin above %d. If another system has seen a higher one, restore with --tokens-above TOKEN, which also works with --continue", uint64(topology.EpochMargin)<<api.LockTokenLSNBits)
+var NoTokensWarning = fmt.Sprintf("this backup is from an earlier release, and does not record the highest fencing token. After a restore, fencing tokens begin above %d. If another system has seen a higher one, restore with --tokens-above TOKEN, which also works with --continue", uint64(topology.EpochMargin)<<kvwire.LockTokenLSNBits)
 
 func highestEpoch(ctx context.Context, c Cluster) (epoch uint64, err error) {
 	status, err := c.Client.Status(ctx)
@@ -32,11 +32,11 @@ func continueTokens(ctx context.Context, c Cluster, m Manifest, o RestoreOptions
 	if m.Epoch == 0 && o.TokensAbove == 0 {
 		o.Warn(NoTokensWarning)
 	}
-	epoch := max(m.Epoch, o.TokensAbove>>api.LockTokenLSNBits)
+	epoch := max(m.Epoch, o.TokensAbove>>kvwire.LockTokenLSNBits)
 	if epoch > topology.MaxRaisedEpoch-topology.EpochMargin {
 		return fmt.Errorf(`%s says "epoch": %d, which no cluster can continue: remove that field, and use --tokens-above`, manifestName, epoch)
 	}
-	if err := c.Call(ctx, http.MethodPut, api.PathMinEpoch, api.MinEpoch{MinEpoch: epoch + topology.EpochMargin}, nil); err != nil {
+	if err := c.Call(ctx, http.MethodPut, kvwire.PathMinEpoch, kvwire.MinEpoch{MinEpoch: epoch + topology.EpochMargin}, nil); err != nil {
 		return fmt.Errorf("advance the fencing tokens: %w", err)
 	}
 	return nil

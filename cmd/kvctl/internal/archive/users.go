@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -44,7 +45,7 @@ func accounts(ctx context.Context, c Cluster) (map[string]string, error) {
 	}
 	byName := map[string]string{}
 	for key, account := range answer.Metadata {
-		if name, ok := strings.CutPrefix(key, api.UserMetadataPrefix); ok {
+		if name, ok := strings.CutPrefix(key, kvwire.UserMetadataPrefix); ok {
 			byName[name] = account
 		}
 	}
@@ -101,7 +102,7 @@ func restoreUsers(ctx context.Context, c Cluster, from Place, f UsersFile, warn 
 			continue
 		}
 		entry := map[string]string{"value": saved.Accounts[name]}
-		if err := c.Call(ctx, http.MethodPut, "/metadata/"+url.PathEscape(api.UserMetadataPrefix+name), entry, nil); err != nil {
+		if err := c.Call(ctx, http.MethodPut, "/metadata/"+url.PathEscape(kvwire.UserMetadataPrefix+name), entry, nil); err != nil {
 			return created, kept, fmt.Errorf("create the user %q: %w", name, err)
 		}
 		created++

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -71,7 +72,7 @@ func TestBatchesFitTheLimitsOfTheClusterAndOfMemory(t *testing.T) {
 				for _, r := range b.records {
 					seen[topology.PartitionOf(topology.HashCRC16Slots, r.Key, partitions)] = true
 				}
-				if len(seen) != 1 || n > api.MaxLoadParts || n*size > 1<<20 || (taken-sent-1)*size > windowBytes {
+				if len(seen) != 1 || n > kvwire.MaxLoadParts || n*size > 1<<20 || (taken-sent-1)*size > windowBytes {
 					t.Fatalf("a batch has %d values of %d bytes in %d partitions, and %d are waiting", n, size, len(seen), taken-sent)
 				}
 				sent += n
@@ -105,9 +106,9 @@ func TestDecide(t *testing.T) {
 		{"shifted by latency", inAnHour, stored(time.Hour + 20*time.Millisecond), Unchanged, Unchanged},
 		{"shifted by a failover", inAnHour, stored(time.Hour + 8*time.Second), Unchanged, Overwritten},
 		{"lifetime of an earlier import", Record{Value: one, TTL: time.Hour}, stored(time.Minute), Unchanged, Overwritten},
-		{"held lock", Record{Key: api.LockKey("a")}, api.Result{Found: true, Value: []byte("1099511627778"), TTL: 60_000}, Locked, Locked},
-		{"expiring counter named like a lock", Record{Key: api.LockKey("a")}, stored(time.Minute), Kept, Overwritten},
-		{"only named like a lock", Record{Key: api.LockKey("a")}, stored(0), Kept, Overwritten},
+		{"held lock", Record{Key: kvwire.LockKey("a")}, api.Result{Found: true, Value: []byte("1099511627778"), TTL: 60_000}, Locked, Locked},
+		{"expiring counter named like a lock", Record{Key: kvwire.LockKey("a")}, stored(time.Minute), Kept, Overwritten},
+		{"only named like a lock", Record{Key: kvwire.LockKey("a")}, stored(0), Kept, Overwritten},
 	} {
 		if a, b := decide(tc.record, tc.state, now, false), decide(tc.record, tc.state, now, true); a != tc.want || b != tc.overwrite {
 			t.Errorf("%s: %d and %d, want %d and %d", tc.name, a, b, tc.want, tc.overwrite)
@@ -170,7 +171,7 @@ func TestOneRejectedKeyDoesNotStopTheOthers(t *testing.T) {
 	for _, code := range []api.Code{api.CodeTooLarge, api.CodeBadRequest, api.CodeConditionFailed} {
 		c := fakeCluster(t, func(r *http.Request) (json.Marshaler, api.Code) {
 			var b api.Batch
-			if r.URL.Path == api.PathLoad || json.NewDecoder(r.Body).Decode(&b) != nil {
+			if r.URL.Path == kvwire.PathLoad || json.NewDecoder(r.Body).Decode(&b) != nil {
 				return nil, api.CodeConflict
 			}
 			for _, command := range b.Commands {

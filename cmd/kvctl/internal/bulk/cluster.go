@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -67,14 +68,14 @@ func (c *Cluster) Now() time.Time { return c.remote.Add(time.Since(c.local)).UTC
 
 // Selection chooses keys.
 type Selection struct {
-	// Database may be [api.AllDatabases].
+	// Database may be [kvwire.AllDatabases].
 	Database int
 	Prefix   string
 }
 
 // Has reports whether the key of a record is selected.
 func (s Selection) Has(r Record) bool {
-	return (s.Database == api.AllDatabases || s.Database == r.Database) && strings.HasPrefix(r.Key, s.Prefix)
+	return (s.Database == kvwire.AllDatabases || s.Database == r.Database) && strings.HasPrefix(r.Key, s.Prefix)
 }
 
 // Snapshot returns the selected keys of a partition, as of one moment. The larger collections are
@@ -82,7 +83,7 @@ func (s Selection) Has(r Record) bool {
 // The throttle may be nil.
 func (c *Cluster) Snapshot(ctx context.Context, partition int, keys Selection, throttle *Throttle) Records {
 	o := client.ScanOptions{Partition: &partition, Pieces: true, PageItems: api.MaxScanItems}
-	if keys.Database == api.AllDatabases {
+	if keys.Database == kvwire.AllDatabases {
 		keys.Database = 0
 		o.AllDatabases = true
 	}
@@ -106,9 +107,9 @@ func (c *Cluster) storedRecords(ctx context.Context, keys Selection, o client.Sc
 			}
 			r := Record{Database: item.Database, Key: item.Key, Value: item.Data, Expires: expiry(taken, item.TTL)}
 			switch {
-			case item.Type == api.TypeDamaged && item.Key == "" && hasLostKeys:
+			case item.Type == kvwire.TypeDamaged && item.Key == "" && hasLostKeys:
 				continue // each page of the scan may say so
-			case item.Type == api.TypeDamaged:
+			case item.Type == kvwire.TypeDamaged:
 				hasLostKeys = hasLostKeys || item.Key == ""
 				r = noteOfNode(r, *o.Partition)
 			case err == nil:

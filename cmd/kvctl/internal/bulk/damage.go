@@ -32,7 +32,7 @@ func noteFor(r Record, format string, args ...any) Record {
 	return Record{Database: r.Database, Key: r.Key, Piece: &Piece{Note: text}}
 }
 
-// noteOfNode returns the note for an item with [api.TypeDamaged].
+// noteOfNode returns the note for an item with [kvwire.TypeDamaged].
 func noteOfNode(r Record, partition int) Record {
 	if r.Key != "" {
 		return noteFor(r, "its value is damaged on the disk, and is left out")

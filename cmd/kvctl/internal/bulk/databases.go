@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -22,7 +23,7 @@ func ParseDatabase(text string) (int, error) {
 // Databases returns the numbers of the databases that may have selected keys. Of all databases, it leaves
 // out those that the user may not read.
 func (c *Cluster) Databases(ctx context.Context, keys Selection) (databases []int, err error) {
-	if keys.Database != api.AllDatabases {
+	if keys.Database != kvwire.AllDatabases {
 		return []int{keys.Database}, nil
 	}
 	first, err := c.FirstKeys(ctx, keys.Prefix)

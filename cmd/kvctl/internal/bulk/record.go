@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -58,7 +59,7 @@ func Quote(text string) string {
 }
 
 // IsLock reports whether the record is a lock that a client holds: a token that expires, under
-// an [api.LockKey] in database 0.
+// an [kvwire.LockKey] in database 0.
 func (r Record) IsLock() bool {
 	if r.Expires.IsZero() || !r.HasKeyOfLock() {
 		return false
@@ -70,7 +71,7 @@ func (r Record) IsLock() bool {
 
 // HasKeyOfLock reports whether a client could hold the key of the record as a lock.
 func (r Record) HasKeyOfLock() bool {
-	return r.Database == 0 && strings.HasPrefix(r.Key, api.LockKey(""))
+	return r.Database == 0 && strings.HasPrefix(r.Key, kvwire.LockKey(""))
 }
 
 // BeginsKey reports whether the record is the one that counts for its key: it is neither a page nor
@@ -90,7 +91,7 @@ func (r Record) Bytes() int {
 }
 
 // size estimates the memory that the record takes. The overhead also limits the records in a batch.
-func (r Record) size() int { return r.Bytes() + batchBytes/api.MaxLoadParts }
+func (r Record) size() int { return r.Bytes() + batchBytes/kvwire.MaxLoadParts }
 
 // JSON is a record as a line of a backup or an export. Keys and values that are not text are in
 // base64, as in the HTTP API.

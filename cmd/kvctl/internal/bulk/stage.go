@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 )
@@ -14,7 +15,7 @@ import (
 const stepBytes = 256 << 10
 
 // stager writes a collection in several steps. The key keeps its old state until the last one, so
-// an interrupted write leaves nothing that a client can see. See [api.LoadStep].
+// an interrupted write leaves nothing that a client can see. See [kvwire.LoadStep].
 type stager struct {
 	*writer
 	// existed is set if the key had a value at the first part. wanted is set if the elements are sent.
@@ -114,9 +115,9 @@ func (s *stager) fitting(elements []collection.Element) int {
 }
 
 func (s *stager) step(ctx context.Context, r Record, elements []collection.Element) error {
-	part := api.LoadPart{Key: []byte(r.Key), Type: r.Part.Type.String(), Elements: elements, Step: api.LoadMore, Generation: s.generation}
+	part := api.LoadPart{Key: []byte(r.Key), Type: r.Part.Type.String(), Elements: elements, Step: kvwire.LoadMore, Generation: s.generation}
 	if s.generation == 0 {
-		part.Step = api.LoadBegin
+		part.Step = kvwire.LoadBegin
 		part.Generation = rand.Uint64() | 1
 	}
 	err := s.client.Database(r.Database).Load(ctx, part)
@@ -165,14 +166,14 @@ func (s *stager) finish(ctx context.Context, r Record, outcome *Outcome) error {
 	case s.DryRun, !writes && s.generation == 0:
 		return nil
 	case !writes:
-		part = api.LoadPart{Key: part.Key, Type: part.Type, Step: api.LoadDiscard, Generation: s.generation}
+		part = api.LoadPart{Key: part.Key, Type: part.Type, Step: kvwire.LoadDiscard, Generation: s.generation}
 	case s.generation == 0:
 		// The key existed at the first part, so nothing was sent. The write takes effect at that moment:
 		// it has kept the key, and a client has deleted the key afterwards.
 		*outcome = Kept
 		return nil
 	default:
-		part.Step = api.LoadEnd
+		part.Step = kvwire.LoadEnd
 	}
 	return s.client.Database(r.Database).Load(ctx, part)
 }

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 func TestThrottleKeepsItsRateWithSmallPages(t *testing.T) {
@@ -26,7 +26,7 @@ func TestThrottleKeepsItsRateWithSmallPages(t *testing.T) {
 				for left := c.values; left > 0; {
 					before := time.Now()
 					items, err := throttle.NextPage(t.Context())
-					items = min(items, left, max(1, api.MaxScanBytes/c.valueBytes))
+					items = min(items, left, max(1, kvwire.MaxScanBytes/c.valueBytes))
 					if pause := time.Since(before); pause > maxPause || items*c.valueBytes > c.maxPageBytes {
 						t.Fatalf("%s: a page of %d items after %v", name, items, pause)
 					}

@@ -9,11 +9,12 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// pausedForWrite is the value of [api.TimersPausedKey], unless an operator has set that key.
+// pausedForWrite is the value of [kvwire.TimersPausedKey], unless an operator has set that key.
 const pausedForWrite = "a restore or import is incomplete"
 
 // writtenPrefix begins a key that shows that some records were all written. The key of their first
@@ -25,12 +26,12 @@ func (r Record) IsTimerState() bool {
 	if r.Database != 0 {
 		return false
 	}
-	for _, prefix := range []string{api.TimerPrefix, api.ReceiptPrefix, api.TimerNamePrefix, writtenPrefix} {
+	for _, prefix := range []string{api.TimerPrefix, kvwire.ReceiptPrefix, kvwire.TimerNamePrefix, writtenPrefix} {
 		if strings.HasPrefix(r.Key, prefix) {
 			return true
 		}
 	}
-	return r.Key == api.TimersPausedKey
+	return r.Key == kvwire.TimersPausedKey
 }
 
 // timerGuard makes the timers of objects among some records take effect once. It pauses them until all
@@ -55,14 +56,14 @@ func (g *timerGuard) filter(ctx context.Context, records Records) Records {
 				}
 				continue
 			}
-			ofTimer := strings.HasPrefix(r.Key, api.TimerPrefix) || strings.HasPrefix(r.Key, api.ReceiptPrefix)
+			ofTimer := strings.HasPrefix(r.Key, api.TimerPrefix) || strings.HasPrefix(r.Key, kvwire.ReceiptPrefix)
 			if err == nil && ofTimer && g.written == "" {
 				err = g.begin(ctx, r.Key)
 			}
 			if ofTimer {
 				g.sum += xxhash.Sum64String(r.Key)
 			}
-			ofOldCluster := r.Key == api.TimersPausedKey || strings.HasPrefix(r.Key, writtenPrefix)
+			ofOldCluster := r.Key == kvwire.TimersPausedKey || strings.HasPrefix(r.Key, writtenPrefix)
 			if err == nil && (ofTimer && g.earlier != "" || ofOldCluster) {
 				g.skipped++
 			} else if !yield(r, err) {
@@ -81,7 +82,7 @@ func (g *timerGuard) begin(ctx context.Context, first string) error {
 	if g.dryRun {
 		return nil
 	}
-	_, err = g.client.SetWith(ctx, api.TimersPausedKey, []byte(pausedForWrite), client.SetOptions{If: api.IfAbsent})
+	_, err = g.client.SetWith(ctx, kvwire.TimersPausedKey, []byte(pausedForWrite), client.SetOptions{If: api.IfAbsent})
 	if errors.Is(err, api.ErrConditionFailed) {
 		return nil
 	}
@@ -100,10 +101,10 @@ func (g *timerGuard) end(ctx context.Context) error {
 	_, err := g.client.Set(ctx, g.written, []byte(sum))
 	var pause client.Value
 	if err == nil {
-		pause, err = g.client.Get(ctx, api.TimersPausedKey)
+		pause, err = g.client.Get(ctx, kvwire.TimersPausedKey)
 	}
 	if err == nil && string(pause.Data) == pausedForWrite {
-		err = g.client.Delete(ctx, api.TimersPausedKey)
+		err = g.client.Delete(ctx, kvwire.TimersPausedKey)
 	}
 	if err != nil && !errors.Is(err, api.ErrNotFound) {
 		return fmt.Errorf("all keys are written, but object timers may still be paused: rerun the command: %w", err)

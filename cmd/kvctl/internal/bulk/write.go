@@ -20,7 +20,7 @@ import (
 const (
 	// windowBytes of records are grouped by partition at a time.
 	windowBytes = 4 << 20
-	// batchBytes keeps a batch within api.MaxLoadParts. A larger record is sent alone.
+	// batchBytes keeps a batch within kvwire.MaxLoadParts. A larger record is sent alone.
 	batchBytes = 128 << 10
 	// inFlightBytes allows 24 batches at a time. A value of this size or more is in flight alone.
 	inFlightBytes = 3 << 20

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -87,7 +88,7 @@ func elementColumns(w io.Writer, kind string, e api.Element) (columns []string) 
 		columns = append(columns, value)
 	}
 	if e.Score != nil {
-		columns = append(columns, api.FormatScore(*e.Score))
+		columns = append(columns, kvwire.FormatScore(*e.Score))
 	}
 	for _, field := range e.Fields {
 		columns = append(columns, elementColumns(w, kind, field)...)

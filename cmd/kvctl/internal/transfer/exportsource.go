@@ -6,7 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 // exportSource has the keys of an export. It is a [archive.Copy], a [directScan] or a [quarantineSource].
@@ -27,7 +27,7 @@ func (ex *exporter) openSource(ctx context.Context, c archive.Cluster) (exportSo
 		return nil, err
 	}
 	cluster.OutlastLarge = c.OutlastLarge
-	keys := bulk.Selection{Database: api.AllDatabases, Prefix: ex.prefix}
+	keys := bulk.Selection{Database: kvwire.AllDatabases, Prefix: ex.prefix}
 	if ex.Database.Given {
 		keys.Database = ex.Database.Number
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -129,7 +130,7 @@ func (k *kvctl) dismiss(ctx context.Context, c archive.Cluster, ids []string) er
 		return err
 	}
 	for _, r := range replicas {
-		if err := c.Call(ctx, http.MethodPost, quarantinePath(r)+api.QuarantineDismiss, nil, nil); err != nil {
+		if err := c.Call(ctx, http.MethodPost, quarantinePath(r)+kvwire.QuarantineDismiss, nil, nil); err != nil {
 			return fmt.Errorf("dismiss %s: %w", r.ID, err)
 		}
 	}
@@ -139,7 +140,7 @@ func (k *kvctl) dismiss(ctx context.Context, c archive.Cluster, ids []string) er
 
 func fetchQuarantine(ctx context.Context, c archive.Cluster) (api.Quarantine, error) {
 	var all api.Quarantine
-	err := c.Call(ctx, http.MethodGet, api.PathQuarantine, nil, &all)
+	err := c.Call(ctx, http.MethodGet, kvwire.PathQuarantine, nil, &all)
 	return all, err
 }
 
@@ -174,5 +175,5 @@ func selectQuarantined(ctx context.Context, c archive.Cluster, ids []string) ([]
 }
 
 func quarantinePath(r api.QuarantinedReplica) string {
-	return api.PathQuarantine + "/" + url.PathEscape(r.ID)
+	return kvwire.PathQuarantine + "/" + url.PathEscape(r.ID)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -112,9 +113,9 @@ func (s *quarantineSource) findColumns(items []api.Change) {
 func (s *quarantineSource) pages(ctx context.Context, r api.QuarantinedReplica) iter.Seq2[api.QuarantinePage, error] {
 	return func(yield func(api.QuarantinePage, error) bool) {
 		for cursor := int64(0); ; {
-			query := fmt.Sprintf("?%s=%d&%s=%t", api.QueryCursor, cursor, api.QueryChanged, s.changed)
+			query := fmt.Sprintf("?%s=%d&%s=%t", kvwire.QueryCursor, cursor, kvwire.QueryChanged, s.changed)
 			var page api.QuarantinePage
-			if err := s.cluster.Call(ctx, http.MethodGet, quarantinePath(r)+api.QuarantineItems+query, nil, &page); err != nil {
+			if err := s.cluster.Call(ctx, http.MethodGet, quarantinePath(r)+kvwire.QuarantineItems+query, nil, &page); err != nil {
 				yield(api.QuarantinePage{}, fmt.Errorf("%s: %w", r.ID, err))
 				return
 			}

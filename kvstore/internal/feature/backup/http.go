@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -17,22 +18,22 @@ const maxChangesJSON = 256 * topology.MaxPartitions
 func (s *Service) Routes() []rest.Route {
 	return []rest.Route{
 		{
-			Path:    api.PathCut,
+			Path:    kvwire.PathCut,
 			Methods: []rest.Method{rest.Get(s.getCut)},
 		},
 		{
-			Path:    api.PathChanges,
+			Path:    kvwire.PathChanges,
 			Methods: []rest.Method{rest.Post(s.postChanges).With(httpkit.ReadOnly)},
 			Role:    api.RoleReadOnly, // it only reads, although it is a POST
 		},
 		{
-			Path:    api.PathLoad,
-			Methods: []rest.Method{rest.Post(s.postLoad, api.QueryDatabase).With(httpkit.Idempotent)},
+			Path:    kvwire.PathLoad,
+			Methods: []rest.Method{rest.Post(s.postLoad, kvwire.QueryDatabase).With(httpkit.Idempotent)},
 			Role:    api.RoleReadOnly, // the router checks the rights for each key
 		},
 		{
-			Path:    api.PathDigests,
-			Methods: []rest.Method{rest.Post(s.postDigests, api.QueryDatabase).With(httpkit.ReadOnly)},
+			Path:    kvwire.PathDigests,
+			Methods: []rest.Method{rest.Post(s.postDigests, kvwire.QueryDatabase).With(httpkit.ReadOnly)},
 			Role:    api.RoleReadOnly,
 		},
 	}

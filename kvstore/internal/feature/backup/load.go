@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -18,7 +19,7 @@ import (
 
 // maxLoadItems limits the words and the other fields in a body. One entry of a stream may have as many words
 // as a request has arguments.
-const maxLoadItems = limits.MaxItems + 8*api.MaxLoadParts
+const maxLoadItems = limits.MaxItems + 8*kvwire.MaxLoadParts
 
 func (s *Service) postLoad(w http.ResponseWriter, r *http.Request) {
 	rest.Respond(w, struct{}{}, s.load(w, r))
@@ -86,12 +87,12 @@ func readJSON(w http.ResponseWriter, r *http.Request, body any) error {
 
 // execute runs commands with the rights and in the database of an HTTP request.
 func (s *Service) execute(r *http.Request, request message.Request) ([]message.Reply, error) {
-	if count := len(request.Commands); count == 0 || count > api.MaxLoadParts {
+	if count := len(request.Commands); count == 0 || count > kvwire.MaxLoadParts {
 		code := api.CodeTooLarge
 		if count == 0 {
 			code = api.CodeBadRequest
 		}
-		return nil, api.Errorf(code, "body: it names %d keys, use 1 to %d", count, api.MaxLoadParts)
+		return nil, api.Errorf(code, "body: it names %d keys, use 1 to %d", count, kvwire.MaxLoadParts)
 	}
 	client, err := access.ClientOf(r)
 	if err != nil {

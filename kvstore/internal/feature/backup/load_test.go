@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
@@ -19,7 +20,7 @@ func TestLargeAndSmallElementsAreLoaded(t *testing.T) {
 		load := func(key string, size int) error {
 			part := api.LoadPart{Key: []byte(key), Type: api.TypeList, Elements: [][][]byte{{make([]byte, size)}}}
 			body, _ := api.Marshal(api.LoadRequest{Parts: []api.LoadPart{part}})
-			return New(a.Core).load(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, api.PathLoad, bytes.NewReader(body)))
+			return New(a.Core).load(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, kvwire.PathLoad, bytes.NewReader(body)))
 		}
 		if err := load("large", limits.Small.Element+1); err != nil {
 			t.Errorf("a large element: %v", err)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 )
@@ -12,7 +13,7 @@ import (
 // others would give a client an incomplete backup without an error.
 func checkSelection(user *access.Session, req api.ChangesRequest) error {
 	if len(req.Databases) == 0 {
-		return user.CheckPrefix(api.RoleReadOnly, api.AllDatabases, req.Prefix)
+		return user.CheckPrefix(api.RoleReadOnly, kvwire.AllDatabases, req.Prefix)
 	}
 	for _, database := range req.Databases {
 		if database < 0 || database >= api.Databases {

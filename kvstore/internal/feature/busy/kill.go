@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -59,20 +60,20 @@ func (s *Service) killHere(ctx context.Context, filter api.ClientFilter) (int, e
 // would select more connections than intended.
 func filterOf(query url.Values) (filter api.ClientFilter, err error) {
 	if len(query) == 0 {
-		return filter, api.Errorf(api.CodeBadRequest, "no connection is selected: give %s, %s or %s", api.QueryAddress, api.QueryUser, api.QueryName)
+		return filter, api.Errorf(api.CodeBadRequest, "no connection is selected: give %s, %s or %s", kvwire.QueryAddress, kvwire.QueryUser, kvwire.QueryName)
 	}
 	for name := range query {
 		if query.Get(name) == "" {
 			return filter, api.Errorf(api.CodeBadRequest, "query %s is empty: give a value, or leave it out", name)
 		}
 	}
-	filter.User = query.Get(api.QueryUser)
-	filter.Name = clients.ShownName(query.Get(api.QueryName))
-	if len(filter.User) > api.MaxClientNameBytes {
-		return filter, api.Errorf(api.CodeBadRequest, "query %s: no user has such a long name", api.QueryUser)
+	filter.User = query.Get(kvwire.QueryUser)
+	filter.Name = clients.ShownName(query.Get(kvwire.QueryName))
+	if len(filter.User) > kvwire.MaxClientNameBytes {
+		return filter, api.Errorf(api.CodeBadRequest, "query %s: no user has such a long name", kvwire.QueryUser)
 	}
-	if query.Has(api.QueryAddress) {
-		filter.Address, err = canonicalAddress(query.Get(api.QueryAddress))
+	if query.Has(kvwire.QueryAddress) {
+		filter.Address, err = canonicalAddress(query.Get(kvwire.QueryAddress))
 	}
 	return filter, err
 }
@@ -85,5 +86,5 @@ func canonicalAddress(address string) (string, error) {
 	if withPort, err := netip.ParseAddrPort(address); err == nil {
 		return netip.AddrPortFrom(withPort.Addr().Unmap(), withPort.Port()).String(), nil
 	}
-	return "", api.Errorf(api.CodeBadRequest, "%s: %.100q is neither IP nor IP:PORT: copy it from kvctl busy or kvctl slow", api.QueryAddress, address)
+	return "", api.Errorf(api.CodeBadRequest, "%s: %.100q is neither IP nor IP:PORT: copy it from kvctl busy or kvctl slow", kvwire.QueryAddress, address)
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -107,7 +108,7 @@ func (s *sampler) addKey(key []byte, database int, sample count) {
 	s.atStride++
 	s.current.partitions[partition] = s.current.partitions[partition].plus(sample)
 
-	name := key[:min(len(key), api.MaxBusyKeyBytes)]
+	name := key[:min(len(key), kvwire.MaxBusyKeyBytes)]
 	id := keyID{database: database, partition: partition, name: string(name), truncated: len(name) < len(key)}
 	earlier, known := s.current.keys[id]
 	if known || len(s.current.keys) < maxSampledKeys {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
@@ -134,7 +135,7 @@ func TestLongKeyIsTruncated(t *testing.T) {
 	s.observe(planOf(t, "GET "+strings.Repeat("k", api.MaxKeyBytes)))
 	var w window
 	w.add(s.take(), nil, time.Second)
-	if keys := w.report().Keys; len(keys) != 1 || len(keys[0].Name) != api.MaxBusyKeyBytes || !keys[0].Truncated {
+	if keys := w.report().Keys; len(keys) != 1 || len(keys[0].Name) != kvwire.MaxBusyKeyBytes || !keys[0].Truncated {
 		t.Errorf("the keys are %+v", keys)
 	}
 }

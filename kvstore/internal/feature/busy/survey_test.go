@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -32,7 +33,7 @@ func start(t *testing.T, without ...string) map[string]*storetest.Node {
 func busyOf(t *testing.T, n *storetest.Node) (busy api.Busy) {
 	t.Helper()
 	<-time.After(2 * time.Second)
-	answer := n.Fetch(http.MethodGet, api.PathBusy, "")
+	answer := n.Fetch(http.MethodGet, kvwire.PathBusy, "")
 	if err := json.Unmarshal([]byte(strings.TrimPrefix(answer, "200 ")), &busy); err != nil {
 		t.Fatalf("%s: %v", answer, err)
 	}
@@ -87,7 +88,7 @@ func TestEachCommandCountsOnceForEachOfItsKeys(t *testing.T) {
 		if later := busyOf(t, nodes["b"]); len(later.Keys) > 0 || later.Partitions[0].Total() > 0 {
 			t.Errorf("old requests still count: %+v", later)
 		}
-		if got := nodes["a"].Fetch(http.MethodGet, api.PathBusy+"?limit=0", ""); !strings.HasPrefix(got, "400 ") || !strings.Contains(got, "from 1 to 100") {
+		if got := nodes["a"].Fetch(http.MethodGet, kvwire.PathBusy+"?limit=0", ""); !strings.HasPrefix(got, "400 ") || !strings.Contains(got, "from 1 to 100") {
 			t.Errorf("the limit 0 gets %s", got)
 		}
 	})

@@ -15,7 +15,7 @@ type tally struct {
 	keys       map[keyID]count
 }
 
-// keyID identifies a key. name is at most [api.MaxBusyKeyBytes] of it.
+// keyID identifies a key. name is at most [kvwire.MaxBusyKeyBytes] of it.
 type keyID struct {
 	database, partition int
 	name                string

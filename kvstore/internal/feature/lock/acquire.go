@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
@@ -62,7 +63,7 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 		l.leave(claim.Name, w)
 	}
 	if e, ok := errors.AsType[*api.Error](err); ok && !w.Ticket.isZero() {
-		err = e.With(api.QueryTicket, w.Ticket.String())
+		err = e.With(kvwire.QueryTicket, w.Ticket.String())
 	}
 	return api.Lock{}, err
 }

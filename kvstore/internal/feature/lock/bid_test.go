@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
@@ -179,7 +180,7 @@ func TestBidWithoutAnAnswerHasAnUnknownOutcome(t *testing.T) {
 
 func TestWaiterInDoubtOutlastsALongFailover(t *testing.T) {
 	inCluster(t, func(c *cluster) {
-		done := c.begin(c.t.Context(), "b", lock.Claim{Wait: time.Hour, TTL: api.DefaultLockTTL})
+		done := c.begin(c.t.Context(), "b", lock.Claim{Wait: time.Hour, TTL: kvwire.DefaultLockTTL})
 		<-time.After(2 * hop)
 		c.nodes["a"].Kill()
 		<-time.After(25 * time.Second) // a lock that the bid has got expires

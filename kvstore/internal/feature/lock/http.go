@@ -8,28 +8,29 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// Routes returns the route of [api.PathLocks]. Every user may send its requests, because the handlers
+// Routes returns the route of [kvwire.PathLocks]. Every user may send its requests, because the handlers
 // check the rights for the lock.
 func (l *Locks) Routes() []rest.Route {
 	const lease = httpkit.Expiring | httpkit.Idempotent | httpkit.Bodyless
 	h := handlers{l}
 	return []rest.Route{{
-		Path:    api.PathLocks,
+		Path:    kvwire.PathLocks,
 		Subtree: true,
 		Methods: []rest.Method{
 			rest.Get(withName(h.get)),
-			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket).With(lease | httpkit.OnlyCreates),
-			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken).With(lease | httpkit.NeverCreates),
-			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket).With(httpkit.Idempotent | httpkit.NeverCreates),
+			rest.Post(withName(h.acquire), kvwire.QueryTTL, kvwire.QueryWait, kvwire.QueryTicket).With(lease | httpkit.OnlyCreates),
+			rest.Put(withName(h.renew), kvwire.QueryTTL, kvwire.QueryToken).With(lease | httpkit.NeverCreates),
+			rest.Delete(withName(h.release), kvwire.QueryToken, kvwire.QueryTicket).With(httpkit.Idempotent | httpkit.NeverCreates),
 		},
 		Role:    api.RoleReadOnly,
-		Lasts:   func(r *http.Request) bool { return r.URL.Query().Has(api.QueryWait) },
+		Lasts:   func(r *http.Request) bool { return r.URL.Query().Has(kvwire.QueryWait) },
 		Recheck: mayKeepWaiting,
 	}}
 }
@@ -40,14 +41,14 @@ func mayKeepWaiting(r *http.Request, rights rest.Permissions) error {
 	if r.Method != http.MethodPost {
 		return rights.Check(api.RoleReadOnly)
 	}
-	return rights.CheckLock(api.RoleReadWrite, strings.TrimPrefix(r.URL.Path, api.PathLocks))
+	return rights.CheckLock(api.RoleReadWrite, strings.TrimPrefix(r.URL.Path, kvwire.PathLocks))
 }
 
 // withName returns a handler that passes the lock's name from the URL's path to handle. It responds
 // with the lock that handle returns, or without a body if that is nil.
 func withName(handle func(w http.ResponseWriter, r *http.Request, name string) (*api.Lock, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		name, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathLocks))
+		name, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), kvwire.PathLocks))
 		if err != nil || name == "" {
 			rest.Fail(w, api.Errorf(api.CodeBadRequest, "the name of the lock is missing or not percent-encoded"))
 			return
@@ -78,7 +79,7 @@ func authorize(r *http.Request, name string, id *api.RequestID) (*api.RequestID,
 
 func (h handlers) acquire(w http.ResponseWriter, r *http.Request, name string) (_ *api.Lock, err error) {
 	query := r.URL.Query()
-	claim := Claim{Name: name, Returns: query.Has(api.QueryTicket)}
+	claim := Claim{Name: name, Returns: query.Has(kvwire.QueryTicket)}
 	claim.TTL, err = lockTTL(r)
 	if err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (h handlers) renew(_ http.ResponseWriter, r *http.Request, name string) (*a
 }
 
 func (h handlers) release(_ http.ResponseWriter, r *http.Request, name string) (*api.Lock, error) {
-	if r.URL.Query().Has(api.QueryTicket) {
+	if r.URL.Query().Has(kvwire.QueryTicket) {
 		return nil, h.withdraw(r, name)
 	}
 	token, id, err := holderOf(r)
@@ -139,8 +140,8 @@ func (h handlers) release(_ http.ResponseWriter, r *http.Request, name string) (
 
 func (h handlers) withdraw(r *http.Request, name string) error {
 	query := r.URL.Query()
-	if query.Has(api.QueryToken) {
-		return api.Errorf(api.CodeBadRequest, "query %s: use it to leave the queue, or %s to release the lock, but not both", api.QueryTicket, api.QueryToken)
+	if query.Has(kvwire.QueryToken) {
+		return api.Errorf(api.CodeBadRequest, "query %s: use it to leave the queue, or %s to release the lock, but not both", kvwire.QueryTicket, kvwire.QueryToken)
 	}
 	ticket, err := lockTicket(query)
 	if err != nil {
@@ -168,10 +169,10 @@ func (h handlers) get(_ http.ResponseWriter, r *http.Request, name string) (*api
 // holderOf returns the fencing token and the optional request ID of a request that renews or releases
 // a lock.
 func holderOf(r *http.Request) (token uint64, id *api.RequestID, err error) {
-	text := r.URL.Query().Get(api.QueryToken)
+	text := r.URL.Query().Get(kvwire.QueryToken)
 	token, err = strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, nil, api.Errorf(api.CodeBadRequest, "query %s: %q is not the token of a lock", api.QueryToken, text)
+		return 0, nil, api.Errorf(api.CodeBadRequest, "query %s: %q is not the token of a lock", kvwire.QueryToken, text)
 	}
 	id, err = rest.RequestID(r.Header)
 	return token, id, err
@@ -181,8 +182,8 @@ func holderOf(r *http.Request) (token uint64, id *api.RequestID, err error) {
 // keeps it in memory while the client waits.
 func lockRequestID(r *http.Request) (*api.RequestID, error) {
 	id, err := rest.RequestID(r.Header)
-	if id != nil && len(id.Client) > api.MaxClientBytes {
-		return nil, api.Errorf(api.CodeBadRequest, "header %s: %d bytes, use 1 to %d random bytes", api.HeaderClient, len(id.Client), api.MaxClientBytes)
+	if id != nil && len(id.Client) > kvwire.MaxClientBytes {
+		return nil, api.Errorf(api.CodeBadRequest, "header %s: %d bytes, use 1 to %d random bytes", kvwire.HeaderClient, len(id.Client), kvwire.MaxClientBytes)
 	}
 	return id, err
 }
@@ -190,34 +191,34 @@ func lockRequestID(r *http.Request) (*api.RequestID, error) {
 func lockTTL(r *http.Request) (int64, error) {
 	ttl, err := rest.TimeToLive(r, api.OpSet)
 	if ttl == 0 {
-		ttl = api.DefaultLockTTL
+		ttl = kvwire.DefaultLockTTL
 	}
 	if err == nil && (ttl < api.MinLockTTL || ttl > api.MaxLockTTL) {
-		err = api.Errorf(api.CodeBadRequest, "query %s: use 1s to 24h", api.QueryTTL)
+		err = api.Errorf(api.CodeBadRequest, "query %s: use 1s to 24h", kvwire.QueryTTL)
 	}
 	return ttl, err
 }
 
 func lockWait(query url.Values) (time.Duration, error) {
-	if !query.Has(api.QueryWait) {
+	if !query.Has(kvwire.QueryWait) {
 		return 0, nil
 	}
-	text := query.Get(api.QueryWait)
+	text := query.Get(kvwire.QueryWait)
 	wait, err := time.ParseDuration(text)
-	if err != nil || wait < 0 || wait > api.MaxLockWait*time.Millisecond {
-		return 0, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a duration from 0s to 24h, such as 30s", api.QueryWait, text)
+	if err != nil || wait < 0 || wait > kvwire.MaxLockWait*time.Millisecond {
+		return 0, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a duration from 0s to 24h, such as 30s", kvwire.QueryWait, text)
 	}
 	return wait, nil
 }
 
 func lockTicket(query url.Values) (Ticket, error) {
-	text := query.Get(api.QueryTicket)
-	if !query.Has(api.QueryTicket) || text == api.NewTicket {
+	text := query.Get(kvwire.QueryTicket)
+	if !query.Has(kvwire.QueryTicket) || text == kvwire.NewTicket {
 		return Ticket{}, nil
 	}
 	ticket, ok := ParseTicket(text)
 	if !ok {
-		return ticket, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a ticket: use %s, or the ticket in the details of the last answer", api.QueryTicket, text, api.NewTicket)
+		return ticket, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a ticket: use %s, or the ticket in the details of the last answer", kvwire.QueryTicket, text, kvwire.NewTicket)
 	}
 	return ticket, nil
 }

@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -140,7 +141,7 @@ func (l *Locks) execute(ctx context.Context, id *api.RequestID, commands ...api.
 	return results[0], nil
 }
 
-func key(name string) []byte { return []byte(api.LockKey(name)) }
+func key(name string) []byte { return []byte(kvwire.LockKey(name)) }
 
 // check returns a command that fails unless the token holds the lock.
 func check(name string, token uint64) api.Command {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -16,7 +17,7 @@ import (
 const (
 	// keepPlace is how long a waiter stays in a lock's queue between two of its calls. If no call
 	// follows in that time, its client or its node counts as gone.
-	keepPlace = api.LockPlaceKept * time.Millisecond
+	keepPlace = kvwire.LockPlaceKept * time.Millisecond
 	// maxPlaces limits the waiters in all queues of one node, and so their memory. A primary's queues
 	// have the waiters of all nodes.
 	maxPlaces = 100_000

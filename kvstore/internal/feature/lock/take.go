@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -178,10 +179,10 @@ func unlessConditionFailed(err error) error {
 // gives a higher token.
 func tokenOf(version string) (uint64, error) {
 	before, after, _ := strings.Cut(version, ".")
-	epoch, errEpoch := strconv.ParseUint(before, 10, 64-api.LockTokenLSNBits)
-	lsn, errLSN := strconv.ParseUint(after, 10, api.LockTokenLSNBits)
+	epoch, errEpoch := strconv.ParseUint(before, 10, 64-kvwire.LockTokenLSNBits)
+	lsn, errLSN := strconv.ParseUint(after, 10, kvwire.LockTokenLSNBits)
 	if err := errors.Join(errEpoch, errLSN); err != nil {
 		return 0, api.Errorf(api.CodeUnavailable, "the version %q is too high for a lock: %v", version, err)
 	}
-	return epoch<<api.LockTokenLSNBits | lsn, nil
+	return epoch<<kvwire.LockTokenLSNBits | lsn, nil
 }

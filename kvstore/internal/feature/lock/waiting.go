@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -149,7 +150,7 @@ func (c *waitingClaim) awaitTurn(ctx context.Context, end time.Time) error {
 func (c *waitingClaim) replaceID() {
 	c.lostTurns++
 	client := c.claim.ID.Client
-	client = client[:min(len(client), api.MaxClientBytes-turnSuffixBytes)]
+	client = client[:min(len(client), kvwire.MaxClientBytes-turnSuffixBytes)]
 	c.bid.Question.Waiter.ID.Client = client + "/turn" + strconv.Itoa(c.lostTurns)
 	c.bid.InDoubt = false
 }

@@ -6,26 +6,27 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// Routes returns the routes below [api.PathQuarantine].
+// Routes returns the routes below [kvwire.PathQuarantine].
 func (s *Service) Routes() []rest.Route {
-	const replicaPath = api.PathQuarantine + "/{id}"
+	const replicaPath = kvwire.PathQuarantine + "/{id}"
 	return []rest.Route{
 		{
-			Path:    api.PathQuarantine,
+			Path:    kvwire.PathQuarantine,
 			Methods: []rest.Method{rest.Get(s.getList)},
 		},
 		{
-			Path:    replicaPath + api.QuarantineItems,
-			Methods: []rest.Method{rest.Get(s.getItems, api.QueryCursor, api.QueryChanged)},
+			Path:    replicaPath + kvwire.QuarantineItems,
+			Methods: []rest.Method{rest.Get(s.getItems, kvwire.QueryCursor, kvwire.QueryChanged)},
 			Role:    api.RoleAdmin,
 			AllKeys: true,
 		},
 		{
-			Path:    replicaPath + api.QuarantineDismiss,
+			Path:    replicaPath + kvwire.QuarantineDismiss,
 			Methods: []rest.Method{rest.Post(s.postDismiss).With(httpkit.Idempotent | httpkit.Bodyless)},
 			Role:    api.RoleAdmin,
 			AllKeys: true,
@@ -41,8 +42,8 @@ func (s *Service) getList(w http.ResponseWriter, r *http.Request) {
 
 func (s *Service) getItems(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	cursor, badCursor := rest.Number(api.QueryCursor, cmp.Or(query.Get(api.QueryCursor), "0"), 0, math.MaxInt)
-	changed, badChanged := rest.Boolean(query, api.QueryChanged, false)
+	cursor, badCursor := rest.Number(kvwire.QueryCursor, cmp.Or(query.Get(kvwire.QueryCursor), "0"), 0, math.MaxInt)
+	changed, badChanged := rest.Boolean(query, kvwire.QueryChanged, false)
 	if err := cmp.Or(badCursor, badChanged); err != nil {
 		rest.Fail(w, err)
 		return

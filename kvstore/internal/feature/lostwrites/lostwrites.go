@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine/quarantine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -60,7 +61,7 @@ func (s *Service) listLocal(context.Context, peer.None) (replicas []api.Quaranti
 			ID:        r.ID + nodeSeparator + s.core.ID,
 			Node:      s.core.ID,
 			Partition: int(r.Partition),
-			Loss:      api.Loss(r.Loss),
+			Loss:      kvwire.Loss(r.Loss),
 			Time:      r.Time,
 			After:     api.LogPosition(r.After),
 			Last:      api.LogPosition(r.Last),
@@ -86,7 +87,7 @@ func (s *Service) locate(id string) (node *clusterkit.Node, localID string, err 
 }
 
 func errNotFound(id string) error {
-	return api.Errorf(api.CodeNotFound, "there is no quarantined replica %.100q: use an ID from %s", id, api.PathQuarantine)
+	return api.Errorf(api.CodeNotFound, "there is no quarantined replica %.100q: use an ID from %s", id, kvwire.PathQuarantine)
 }
 
 // page reads a page of a replica on any node.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/engine/quarantine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -131,7 +132,7 @@ func (r *pageReader) addLost(item storage.Item) {
 	database, key, isClientKey := command.SplitKey(item.Key)
 	changed := r.replica.After.Before(partition.Position{Epoch: item.Epoch, LSN: item.LSN})
 	if isClientKey && (changed || !r.request.Changed) {
-		r.page.Items = append(r.page.Items, api.Change{Database: database, Key: key, Type: api.TypeDamaged})
+		r.page.Items = append(r.page.Items, api.Change{Database: database, Key: key, Type: kvwire.TypeDamaged})
 	}
 }
 

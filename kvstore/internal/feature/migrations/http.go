@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -23,19 +24,19 @@ type throttler interface {
 	ResetThrottle(ctx context.Context) error
 }
 
-// Routes returns the routes of [api.PathMigrations].
+// Routes returns the routes of [kvwire.PathMigrations].
 func (s *Service) Routes() []rest.Route { return migrationRoutes{of: s, limits: s}.routes() }
 
 func (m migrationRoutes) routes() []rest.Route {
 	return []rest.Route{
 		{
-			Path:          api.PathMigrations,
-			Methods:       []rest.Method{rest.Get(m.list, api.QueryNode), rest.Head(m.list, api.QueryNode)},
+			Path:          kvwire.PathMigrations,
+			Methods:       []rest.Method{rest.Get(m.list, kvwire.QueryNode), rest.Head(m.list, kvwire.QueryNode)},
 			Timeout:       rest.NodeTimeout,
 			WhileStarting: true,
 		},
 		{
-			Path:    api.PathThrottle,
+			Path:    kvwire.PathThrottle,
 			Methods: []rest.Method{rest.Put(m.throttle).With(httpkit.Action), rest.Delete(m.reset).With(httpkit.Action)},
 			Timeout: rest.NodeTimeout,
 		},
@@ -49,7 +50,7 @@ type migrationRoutes struct {
 
 func (m migrationRoutes) list(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	of, err := m.of.MigrationsOf(r.Context(), r.URL.Query().Get(api.QueryNode))
+	of, err := m.of.MigrationsOf(r.Context(), r.URL.Query().Get(kvwire.QueryNode))
 	rest.Respond(w, of, err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -39,21 +40,21 @@ func TestMigrations(t *testing.T) {
 		status             int
 		answer             string
 	}{
-		{method: "GET", path: api.PathMigrations, status: 200, answer: `"phase":"waiting"`},
-		{method: "GET", path: api.PathMigrations + "?node=n2", status: 200, answer: `"node":"n2"`},
-		{method: "GET", path: api.PathMigrations + "?node=n2", err: api.ErrUnavailable, status: 503, answer: "unavailable"},
-		{method: "POST", path: api.PathMigrations, status: 405, answer: "use GET"},
-		{method: "PUT", path: api.PathThrottle, body: `{"bytes_per_second":1048576}`, status: 204},
-		{method: "PUT", path: api.PathThrottle, body: `{"bytes_per_second":1}`, status: 400, answer: "bytes_per_second is 1: use 65536"},
-		{method: "PUT", path: api.PathThrottle, body: `{"rate":1}`, status: 400, answer: "rate"},
-		{method: "PUT", path: api.PathThrottle, body: strings.Repeat(" ", 5000), status: 413, answer: "4096"},
-		{method: "PUT", path: api.PathThrottle, body: `{}`, err: api.ErrUnavailable, status: 503, answer: "unavailable"},
-		{method: "PUT", path: api.PathThrottle, body: `{}`, err: api.ErrOutcomeUnknown, status: 504, answer: "outcome_unknown"},
-		{method: "DELETE", path: api.PathThrottle, status: 204},
-		{method: "GET", path: api.PathMigrations + "?x=1", status: 400, answer: "query x: "},
-		{method: "PUT", path: api.PathThrottle + "?copies=3", body: `{}`, status: 400, answer: "query copies: "},
-		{method: "DELETE", path: api.PathThrottle, body: `{"copies":3}`, status: 400, answer: "body: a DELETE request must not have one"},
-		{method: "GET", path: api.PathThrottle, status: 405, answer: "use PUT, DELETE"},
+		{method: "GET", path: kvwire.PathMigrations, status: 200, answer: `"phase":"waiting"`},
+		{method: "GET", path: kvwire.PathMigrations + "?node=n2", status: 200, answer: `"node":"n2"`},
+		{method: "GET", path: kvwire.PathMigrations + "?node=n2", err: api.ErrUnavailable, status: 503, answer: "unavailable"},
+		{method: "POST", path: kvwire.PathMigrations, status: 405, answer: "use GET"},
+		{method: "PUT", path: kvwire.PathThrottle, body: `{"bytes_per_second":1048576}`, status: 204},
+		{method: "PUT", path: kvwire.PathThrottle, body: `{"bytes_per_second":1}`, status: 400, answer: "bytes_per_second is 1: use 65536"},
+		{method: "PUT", path: kvwire.PathThrottle, body: `{"rate":1}`, status: 400, answer: "rate"},
+		{method: "PUT", path: kvwire.PathThrottle, body: strings.Repeat(" ", 5000), status: 413, answer: "4096"},
+		{method: "PUT", path: kvwire.PathThrottle, body: `{}`, err: api.ErrUnavailable, status: 503, answer: "unavailable"},
+		{method: "PUT", path: kvwire.PathThrottle, body: `{}`, err: api.ErrOutcomeUnknown, status: 504, answer: "outcome_unknown"},
+		{method: "DELETE", path: kvwire.PathThrottle, status: 204},
+		{method: "GET", path: kvwire.PathMigrations + "?x=1", status: 400, answer: "query x: "},
+		{method: "PUT", path: kvwire.PathThrottle + "?copies=3", body: `{}`, status: 400, answer: "query copies: "},
+		{method: "DELETE", path: kvwire.PathThrottle, body: `{"copies":3}`, status: 400, answer: "body: a DELETE request must not have one"},
+		{method: "GET", path: kvwire.PathThrottle, status: 405, answer: "use PUT, DELETE"},
 	} {
 		t.Run(tc.method+" "+tc.path+" "+tc.answer, func(t *testing.T) {
 			of := &fakeMigrations{err: tc.err}

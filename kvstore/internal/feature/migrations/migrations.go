@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -49,7 +50,7 @@ func New(c *core.Core) (*Service, error) {
 
 var migrationsEndpoint = route.Forwarding(peer.Endpoint[peer.None, api.Migrations]{
 	Method:  http.MethodGet,
-	Path:    api.PathMigrations,
+	Path:    kvwire.PathMigrations,
 	Answer:  peer.JSON[api.Migrations](),
 	Timeout: 3 * time.Second,
 })
@@ -67,7 +68,7 @@ func (s *Service) MigrationsOf(ctx context.Context, id string) (api.Migrations, 
 	}
 	n := m.Node(id)
 	if n == nil {
-		return api.Migrations{}, api.Errorf(api.CodeNotFound, "query %s: there is no node %q: GET /nodes lists them", api.QueryNode, id)
+		return api.Migrations{}, api.Errorf(api.CodeNotFound, "query %s: there is no node %q: GET /nodes lists them", kvwire.QueryNode, id)
 	}
 	answer, err := migrationsEndpoint.Call(ctx, c.Engine.Peers(), n.IP, peer.None{})
 	if err != nil || answer.Node != id {

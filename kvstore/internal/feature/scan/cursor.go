@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -58,10 +59,10 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// scope returns the database of the scan, or [api.AllDatabases].
+// scope returns the database of the scan, or [kvwire.AllDatabases].
 func (c *cursor) scope() int {
 	if c.all {
-		return api.AllDatabases
+		return kvwire.AllDatabases
 	}
 	return c.database
 }
@@ -122,7 +123,7 @@ func (c *cursor) encode() string {
 // decodeCursor decodes a cursor from a client. The result is well-formed, but
 // its partition, node or scan may not exist.
 func decodeCursor(text string) (c cursor, err error) {
-	if len(text) > api.MaxCursorBytes {
+	if len(text) > kvwire.MaxCursorBytes {
 		return c, errCursor
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)

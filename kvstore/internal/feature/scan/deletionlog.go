@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -16,7 +17,7 @@ type Deletion struct {
 	Command string
 	// User is "" for an anonymous client, and for one with the join token.
 	User string
-	// Database may be [api.AllDatabases].
+	// Database may be [kvwire.AllDatabases].
 	Database           int
 	Prefix, Start, End string
 }
@@ -38,11 +39,11 @@ func (d Deletion) logProgress(logger *slog.Logger, deleted int64) {
 
 func (d Deletion) describe(logger *slog.Logger) *slog.Logger {
 	database := slog.Any("db", d.Database)
-	if d.Database == api.AllDatabases {
+	if d.Database == kvwire.AllDatabases {
 		database = slog.Bool("all_dbs", true)
 	}
 	return logger.With("command", d.Command, "user", d.User, database,
-		keyAttribute(api.QueryPrefix, d.Prefix), keyAttribute(api.QueryStart, d.Start), keyAttribute(api.QueryEnd, d.End))
+		keyAttribute(kvwire.QueryPrefix, d.Prefix), keyAttribute(kvwire.QueryStart, d.Start), keyAttribute(kvwire.QueryEnd, d.End))
 }
 
 // keyAttribute shows a key as the HTTP API does, because a log in JSON would lose bytes that are not text.
@@ -51,7 +52,7 @@ func keyAttribute(name, key string) slog.Attr {
 		return slog.Attr{} // handlers omit it
 	}
 	if _, binary := api.Text([]byte(key)); binary != nil {
-		return slog.String(name+api.Base64Suffix, base64.StdEncoding.EncodeToString(binary))
+		return slog.String(name+kvwire.Base64Suffix, base64.StdEncoding.EncodeToString(binary))
 	}
 	return slog.String(name, key)
 }

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -23,12 +24,12 @@ func (sc *Scanner) Routes() []rest.Route {
 	return []rest.Route{
 		scanHandler{readPage: sc.scanForUser}.route(),
 		{
-			Path:    api.PathCount,
+			Path:    kvwire.PathCount,
 			Methods: []rest.Method{rest.Get(serveRange(sc.getCount), rangeParameters()...)},
 		},
 		{
-			Path:    api.PathKeys,
-			Methods: []rest.Method{rest.Delete(serveRange(sc.deleteKeys), rangeParameters(api.QueryDryRun)...)},
+			Path:    kvwire.PathKeys,
+			Methods: []rest.Method{rest.Delete(serveRange(sc.deleteKeys), rangeParameters(kvwire.QueryDryRun)...)},
 			Role:    api.RoleReadOnly, // DeleteRange checks the rights for the range
 		},
 	}
@@ -39,15 +40,15 @@ func (sc *Scanner) scanForUser(ctx context.Context, query Query) (api.ScanAnswer
 	return scanAs(ctx, access.From(ctx), sc, query)
 }
 
-// scanHandler serves [api.PathScan].
+// scanHandler serves [kvwire.PathScan].
 type scanHandler struct {
 	readPage func(ctx context.Context, query Query) (api.ScanAnswer, error)
 }
 
 func (h scanHandler) route() rest.Route {
-	parameters := rangeParameters(api.QuerySorted, api.QueryReverse, api.QueryPartition, api.QueryNewer, api.QueryValues, api.QueryStream)
+	parameters := rangeParameters(kvwire.QuerySorted, kvwire.QueryReverse, kvwire.QueryPartition, kvwire.QueryNewer, kvwire.QueryValues, kvwire.QueryStream)
 	return rest.Route{
-		Path:       api.PathScan,
+		Path:       kvwire.PathScan,
 		Methods:    []rest.Method{rest.Get(h.scan, parameters...)},
 		ResetIfCut: true,
 	}
@@ -60,8 +61,8 @@ func (h scanHandler) scan(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	query.NoForward = rest.NoForward(r)
-	knows := r.Header.Get(api.HeaderCollections)
-	query.Pieces = knows == api.CollectionPieces
+	knows := r.Header.Get(kvwire.HeaderCollections)
+	query.Pieces = knows == kvwire.CollectionPieces
 	if stream {
 		h.stream(w, r, query)
 		return
@@ -158,14 +159,14 @@ func scanRequest(params url.Values) (query Query, stream bool, err error) {
 	if query.Sorted && stream {
 		maxLimit = math.MaxInt
 	}
-	allDatabases := params.Get(api.QueryDatabase) == api.QueryAllDatabases
+	allDatabases := params.Get(kvwire.QueryDatabase) == kvwire.QueryAllDatabases
 	if allDatabases {
-		params.Del(api.QueryDatabase)
+		params.Del(kvwire.QueryDatabase)
 	}
 	keys, err := rangeRequest(params, maxLimit)
 	query.Database = keys.Database
 	if allDatabases {
-		query.Database = api.AllDatabases
+		query.Database = kvwire.AllDatabases
 	}
 	query.Prefix = keys.Prefix
 	query.Start = keys.Start
@@ -181,20 +182,20 @@ func scanOptions(params url.Values) (query Query, stream bool, err error) {
 		err = cmp.Or(err, invalid)
 		return value
 	}
-	hasKey := func(name string) bool { return params.Has(name) || params.Has(name+api.Base64Suffix) }
+	hasKey := func(name string) bool { return params.Has(name) || params.Has(name+kvwire.Base64Suffix) }
 
-	query = Query{Partition: -1, Cursor: params.Get(api.QueryCursor)}
-	query.Newer = flag(api.QueryNewer, false)
-	query.KeysOnly = !flag(api.QueryValues, true)
-	query.Reverse = flag(api.QueryReverse, false)
-	needsOrder := query.Reverse || IsSorted(query.Cursor) || hasKey(api.QueryStart) || hasKey(api.QueryEnd)
-	query.Sorted = flag(api.QuerySorted, needsOrder || params.Has(api.QueryReverse))
-	stream = flag(api.QueryStream, false)
+	query = Query{Partition: -1, Cursor: params.Get(kvwire.QueryCursor)}
+	query.Newer = flag(kvwire.QueryNewer, false)
+	query.KeysOnly = !flag(kvwire.QueryValues, true)
+	query.Reverse = flag(kvwire.QueryReverse, false)
+	needsOrder := query.Reverse || IsSorted(query.Cursor) || hasKey(kvwire.QueryStart) || hasKey(kvwire.QueryEnd)
+	query.Sorted = flag(kvwire.QuerySorted, needsOrder || params.Has(kvwire.QueryReverse))
+	stream = flag(kvwire.QueryStream, false)
 	if err == nil && needsOrder && !query.Sorted {
-		err = api.Errorf(api.CodeBadRequest, "query %s: a scan with %s, %s, %s or the cursor of a sorted scan is always sorted: leave it out", api.QuerySorted, api.QueryStart, api.QueryEnd, api.QueryReverse)
+		err = api.Errorf(api.CodeBadRequest, "query %s: a scan with %s, %s, %s or the cursor of a sorted scan is always sorted: leave it out", kvwire.QuerySorted, kvwire.QueryStart, kvwire.QueryEnd, kvwire.QueryReverse)
 	}
-	if err == nil && params.Has(api.QueryPartition) {
-		query.Partition, err = rest.Number(api.QueryPartition, params.Get(api.QueryPartition), 0, 1<<31-1)
+	if err == nil && params.Has(kvwire.QueryPartition) {
+		query.Partition, err = rest.Number(kvwire.QueryPartition, params.Get(kvwire.QueryPartition), 0, 1<<31-1)
 	}
 	return query, stream, err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -39,7 +40,7 @@ func (f *fakePages) serve(r *http.Request) *httptest.ResponseRecorder {
 }
 
 func (f *fakePages) get(query string) *httptest.ResponseRecorder {
-	return f.serve(httptest.NewRequest(http.MethodGet, api.PathScan+query, nil))
+	return f.serve(httptest.NewRequest(http.MethodGet, kvwire.PathScan+query, nil))
 }
 
 // wantError checks that the response is this error: status, type and code.
@@ -82,8 +83,8 @@ func TestScan(t *testing.T) {
 		}
 	}
 	store := new(fakePages)
-	r := httptest.NewRequest(http.MethodGet, api.PathScan, nil)
-	r.Header.Set(api.HeaderNoForward, "1")
+	r := httptest.NewRequest(http.MethodGet, kvwire.PathScan, nil)
+	r.Header.Set(kvwire.HeaderNoForward, "1")
 	store.serve(r)
 	if !store.asked[0].NoForward {
 		t.Error("a scan with NoForward may be forwarded")
@@ -100,12 +101,12 @@ func TestMisusedScan(t *testing.T) {
 	} {
 		_ = wantError(t, store.get(query), http.StatusBadRequest, api.CodeBadRequest)
 	}
-	got := store.serve(httptest.NewRequest(http.MethodPost, api.PathScan, nil))
+	got := store.serve(httptest.NewRequest(http.MethodPost, kvwire.PathScan, nil))
 	_ = wantError(t, got, http.StatusMethodNotAllowed, api.CodeBadRequest)
 	if allow := got.Header().Get("Allow"); allow != http.MethodGet {
 		t.Errorf("allowed is %q", allow)
 	}
-	got = store.serve(httptest.NewRequest(http.MethodGet, api.PathScan, strings.NewReader("x")))
+	got = store.serve(httptest.NewRequest(http.MethodGet, kvwire.PathScan, strings.NewReader("x")))
 	if e := wantError(t, got, http.StatusBadRequest, api.CodeBadRequest); e.Message != "body: a GET request must not have one" {
 		t.Errorf("with a body: %s", e.Message)
 	}
@@ -131,7 +132,7 @@ func TestScanStream(t *testing.T) {
 
 func TestAPageIsBinaryOnlyOnRequest(t *testing.T) {
 	for accept, want := range map[string]string{"*/*": "application/json", message.ScanPageType: message.ScanPageType} {
-		request := httptest.NewRequest(http.MethodGet, api.PathScan, nil)
+		request := httptest.NewRequest(http.MethodGet, kvwire.PathScan, nil)
 		request.Header.Set("Accept", accept)
 		response := new(fakePages).serve(request)
 		page, err := message.DecodeScanPage(response.Body.Bytes())

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -17,8 +18,8 @@ import (
 
 // rangeParameters returns the query parameters that select keys, and some others.
 func rangeParameters(others ...string) []string {
-	plain := []string{api.QueryPrefix, api.QueryStart, api.QueryEnd, api.QueryLimit, api.QueryCursor, api.QueryDatabase}
-	encoded := []string{api.QueryPrefix + api.Base64Suffix, api.QueryStart + api.Base64Suffix, api.QueryEnd + api.Base64Suffix}
+	plain := []string{kvwire.QueryPrefix, kvwire.QueryStart, kvwire.QueryEnd, kvwire.QueryLimit, kvwire.QueryCursor, kvwire.QueryDatabase}
+	encoded := []string{kvwire.QueryPrefix + kvwire.Base64Suffix, kvwire.QueryStart + kvwire.Base64Suffix, kvwire.QueryEnd + kvwire.Base64Suffix}
 	return slices.Concat(plain, others, encoded)
 }
 
@@ -28,7 +29,7 @@ func (sc *Scanner) getCount(r *http.Request, keys Range) (any, error) {
 
 func (sc *Scanner) deleteKeys(r *http.Request, keys Range) (any, error) {
 	query := r.URL.Query()
-	dryRun, err := rest.Boolean(query, api.QueryDryRun, false)
+	dryRun, err := rest.Boolean(query, kvwire.QueryDryRun, false)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func (sc *Scanner) deleteKeys(r *http.Request, keys Range) (any, error) {
 func checkDeletion(query url.Values) error {
 	for name := range query {
 		// An unset variable in a script must not widen the range.
-		if name != api.QueryCursor && query.Get(name) == "" {
+		if name != kvwire.QueryCursor && query.Get(name) == "" {
 			return api.Errorf(api.CodeBadRequest, "query %s is empty, and nothing was deleted: give a prefix, or both start and end", name)
 		}
 	}
@@ -69,9 +70,9 @@ func serveRange(work func(*http.Request, Range) (any, error)) http.HandlerFunc {
 // rangeRequest reads the [rangeParameters].
 func rangeRequest(query url.Values, maxLimit int) (Range, error) {
 	db, badDatabase := rest.Database(query)
-	prefix, badPrefix := keyParameter(query, api.QueryPrefix)
-	start, badStart := keyParameter(query, api.QueryStart)
-	end, badEnd := keyParameter(query, api.QueryEnd)
+	prefix, badPrefix := keyParameter(query, kvwire.QueryPrefix)
+	start, badStart := keyParameter(query, kvwire.QueryStart)
+	end, badEnd := keyParameter(query, kvwire.QueryEnd)
 	err := cmp.Or(badDatabase, badPrefix, badStart, badEnd)
 	if err != nil {
 		return Range{}, err
@@ -81,10 +82,10 @@ func rangeRequest(query url.Values, maxLimit int) (Range, error) {
 		Start:    start,
 		End:      end,
 		Database: db,
-		Cursor:   query.Get(api.QueryCursor),
+		Cursor:   query.Get(kvwire.QueryCursor),
 	}
-	if query.Has(api.QueryLimit) {
-		keys.Limit, err = rest.Number(api.QueryLimit, query.Get(api.QueryLimit), 1, maxLimit)
+	if query.Has(kvwire.QueryLimit) {
+		keys.Limit, err = rest.Number(kvwire.QueryLimit, query.Get(kvwire.QueryLimit), 1, maxLimit)
 	}
 	return keys, err
 }
@@ -95,7 +96,7 @@ var standardBase64 = strings.NewReplacer("-", "+", "_", "/", " ", "+")
 
 // keyParameter returns a query parameter that may also be given in base64, or nil.
 func keyParameter(query url.Values, name string) ([]byte, error) {
-	encoded := name + api.Base64Suffix
+	encoded := name + kvwire.Base64Suffix
 	switch {
 	case query.Has(name) && query.Has(encoded):
 		return nil, api.Errorf(api.CodeBadRequest, "query %s and %s: use only one of them", name, encoded)

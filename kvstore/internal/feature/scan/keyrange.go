@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -57,7 +58,7 @@ func (sc *Scanner) CountRange(ctx context.Context, keyRange Range) (api.CountAns
 // [api.ErrOutcomeUnknown], because every other error says that nothing was executed.
 func (sc *Scanner) DeleteRange(ctx context.Context, keyRange Range, dryRun bool) (api.DeleteAnswer, error) {
 	deletion := Deletion{
-		Command:  "DELETE " + api.PathKeys,
+		Command:  "DELETE " + kvwire.PathKeys,
 		User:     keyRange.Permissions.User().Name,
 		Database: keyRange.firstPage().KeyDatabase(),
 		Prefix:   string(keyRange.Prefix),
@@ -98,7 +99,7 @@ func deleteRange(ctx context.Context, pages pager, store keyDeleter, keyRange Ra
 	})
 	if err != nil && (answer.Deleted > 0 || errors.Is(err, api.ErrOutcomeUnknown)) {
 		incomplete := api.Errorf(api.CodeOutcomeUnknown, "the deletion is incomplete, repeat it to delete the rest: %v", err)
-		return answer, incomplete.With(api.DetailDeleted, strconv.FormatInt(answer.Deleted, 10))
+		return answer, incomplete.With(kvwire.DetailDeleted, strconv.FormatInt(answer.Deleted, 10))
 	}
 	return answer, err
 }
@@ -133,7 +134,7 @@ func walkRange(ctx context.Context, pages pager, keyRange Range, handle pageHand
 		case limited && (keys == int64(keyRange.Limit) || quarterPassed(ctx, began)):
 			return keys, page.Cursor, nil
 		case ctx.Err() != nil:
-			return keys, "", api.Errorf(api.CodeUnavailable, "the time was not enough for all keys: allow more, or use %s and continue with the cursor", api.QueryLimit)
+			return keys, "", api.Errorf(api.CodeUnavailable, "the time was not enough for all keys: allow more, or use %s and continue with the cursor", kvwire.QueryLimit)
 		}
 		next.Cursor = page.Cursor
 	}

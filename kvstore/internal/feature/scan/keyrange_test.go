@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
@@ -33,7 +34,7 @@ func TestInterruptedDeletionSaysWhatItDid(t *testing.T) {
 		t.Errorf("before any deletion: %v", err)
 	}
 	_, err := deleteFrom(&failingStore{1500})
-	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != api.CodeOutcomeUnknown || e.Details[api.DetailDeleted] != "1500" {
+	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != api.CodeOutcomeUnknown || e.Details[kvwire.DetailDeleted] != "1500" {
 		t.Errorf("after 1500 deletions: %#v", err)
 	}
 	for limit, want := range map[int]int64{1200: 1200, 9000: 1500} {

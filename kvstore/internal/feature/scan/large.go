@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
@@ -19,7 +20,7 @@ import (
 // of its keys. And a page with a large value is like one: its client must agree, and it needs a turn.
 
 // maxPageBytes limits a page or a run between nodes. JSON can double the size of the largest value.
-const maxPageBytes = 2*api.MaxLargeValueBytes + 4*api.MaxScanBytes
+const maxPageBytes = 2*api.MaxLargeValueBytes + 4*kvwire.MaxScanBytes
 
 var (
 	// errNeedsTurn drops a page, so that its request waits for a turn without the value in memory.
@@ -40,8 +41,8 @@ func reservePage(ctx context.Context, query Query) error {
 	if query.NoForward {
 		return nil
 	}
-	items := min(cmp.Or(query.Limit, api.DefaultScanItems), MaxSortedItems)
-	bytes := api.MaxScanBytes
+	items := min(cmp.Or(query.Limit, kvwire.DefaultScanItems), MaxSortedItems)
+	bytes := kvwire.MaxScanBytes
 	if query.KeysOnly {
 		bytes = min(bytes, items*api.MaxKeyBytes)
 	}
@@ -110,7 +111,7 @@ func askingForClient(e *peer.Endpoint[Query, api.ScanAnswer]) *peer.Endpoint[Que
 	e.Header = func(ctx context.Context, h http.Header) {
 		forwarding(ctx, h)
 		if ticket := rest.TicketOf(ctx); ticket.CheckClient() != nil || !ticket.HasRoom(maxPageBytes) {
-			h.Set(api.HeaderLarge, api.LargeAsk)
+			h.Set(kvwire.HeaderLarge, kvwire.LargeAsk)
 		}
 	}
 	return e

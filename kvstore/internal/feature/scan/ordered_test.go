@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
@@ -33,7 +34,7 @@ func sortedInTurns(t *testing.T, nodes []*storetest.Node, req scan.Query) (items
 		for _, item := range page.Items {
 			size += len(item.Key) + len(item.Value)
 		}
-		if err != nil || len(page.Items) > req.Limit || len(page.Items) > 1 && size > api.MaxScanBytes {
+		if err != nil || len(page.Items) > req.Limit || len(page.Items) > 1 && size > kvwire.MaxScanBytes {
 			t.Fatalf("%+v: %d items with %d bytes, %v", req, len(page.Items), size, err)
 		}
 		items, req.Cursor = append(items, page.Items...), page.Cursor

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
 )
@@ -51,7 +52,7 @@ func (sc *Scanner) cursorOf(query Query) (cursor, error) {
 		return cursor{}, err
 	}
 	if len(c.prefix) > api.MaxKeyBytes {
-		return cursor{}, errTooLong(api.QueryPrefix, c.prefix)
+		return cursor{}, errTooLong(kvwire.QueryPrefix, c.prefix)
 	}
 	partitions := len(sc.core.Cluster.Map().Partitions)
 	if int(c.partition) >= partitions {

@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -41,7 +42,7 @@ const (
 // question is a query with a cursor.
 var pageEndpoint = askingForClient(route.Forwarding(peer.Endpoint[Query, api.ScanAnswer]{
 	Method:         http.MethodGet,
-	Path:           api.PathScan,
+	Path:           kvwire.PathScan,
 	URL:            pageURL,
 	Accept:         message.ScanPageType,
 	Answer:         peer.Encoding[api.ScanAnswer]{Decode: message.DecodeScanPage},
@@ -91,14 +92,14 @@ func (sc *Scanner) forward(ctx context.Context, node *clusterkit.Node, query Que
 
 func pageURL(query Query) string {
 	values := url.Values{
-		api.QueryCursor: {query.Cursor},
-		api.QueryLimit:  {strconv.Itoa(query.Limit)},
-		api.QueryNewer:  {strconv.FormatBool(query.Newer)},
+		kvwire.QueryCursor: {query.Cursor},
+		kvwire.QueryLimit:  {strconv.Itoa(query.Limit)},
+		kvwire.QueryNewer:  {strconv.FormatBool(query.Newer)},
 	}
 	if query.KeysOnly {
-		values.Set(api.QueryValues, "false")
+		values.Set(kvwire.QueryValues, "false")
 	}
-	return api.PathScan + "?" + values.Encode()
+	return kvwire.PathScan + "?" + values.Encode()
 }
 
 // readRun reads a run on a primary, which may be this node.
@@ -169,7 +170,7 @@ func parseRunURL(r *http.Request) (runQuery, error) {
 	// After an error, the result of Atoi is out of range.
 	q.room.items, _ = strconv.Atoi(values.Get("items"))
 	q.room.bytes, _ = strconv.Atoi(values.Get("bytes"))
-	if q.room.items < 1 || q.room.items > MaxSortedItems || q.room.bytes < 1 || q.room.bytes > api.MaxScanBytes {
+	if q.room.items < 1 || q.room.items > MaxSortedItems || q.room.bytes < 1 || q.room.bytes > kvwire.MaxScanBytes {
 		return runQuery{}, errRunQuery
 	}
 

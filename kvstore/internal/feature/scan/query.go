@@ -3,6 +3,7 @@ package scan
 import (
 	"bytes"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -14,19 +15,19 @@ type Query struct {
 	// another.
 	Prefix    []byte
 	Partition int
-	// Database may be [api.AllDatabases], unless the scan is sorted.
+	// Database may be [kvwire.AllDatabases], unless the scan is sorted.
 	Database int
 	// Cursor continues after an earlier page. It determines the prefix, the
 	// partition and the database.
 	Cursor string
-	// Limit is the maximum number of items. 0 means [api.DefaultScanItems].
+	// Limit is the maximum number of items. 0 means [kvwire.DefaultScanItems].
 	Limit int
 	// Newer continues with a newer snapshot if the cursor's snapshot no longer
 	// exists.
 	Newer bool
 	// KeysOnly leaves out the values.
 	KeysOnly bool
-	// Pieces begins a scan with [api.CollectionPieces]. Its cursors imply it.
+	// Pieces begins a scan with [kvwire.CollectionPieces]. Its cursors imply it.
 	Pieces bool
 	// NoForward returns an error instead of forwarding the request to another
 	// node.
@@ -62,7 +63,7 @@ func (query Query) KeyPrefix() ([]byte, error) {
 	return c.prefix, nil
 }
 
-// KeyDatabase returns the database of the keys that the scan can return, or [api.AllDatabases].
+// KeyDatabase returns the database of the keys that the scan can return, or [kvwire.AllDatabases].
 // The result for an invalid cursor has no meaning.
 func (query Query) KeyDatabase() int {
 	switch {
@@ -90,7 +91,7 @@ func (query Query) cursor() (cursor, error) {
 			only:      query.Partition >= 0,
 			partition: uint32(max(0, query.Partition)),
 			database:  max(0, query.Database),
-			all:       query.Database == api.AllDatabases,
+			all:       query.Database == kvwire.AllDatabases,
 			pieces:    query.Pieces && !query.KeysOnly && !query.Newer,
 			prefix:    query.Prefix,
 			from:      query.Prefix,
@@ -107,7 +108,7 @@ func (query Query) cursor() (cursor, error) {
 		return cursor{}, api.Errorf(api.CodeBadRequest, "the cursor belongs to a scan with another prefix, database or partition")
 	}
 	if c.pieces && (query.Newer || query.KeysOnly) {
-		return cursor{}, api.Errorf(api.CodeBadRequest, "the scan of the cursor has pieces of collections, which need their values and one snapshot: leave out %s and %s", api.QueryNewer, api.QueryValues)
+		return cursor{}, api.Errorf(api.CodeBadRequest, "the scan of the cursor has pieces of collections, which need their values and one snapshot: leave out %s and %s", kvwire.QueryNewer, kvwire.QueryValues)
 	}
 	return c, nil
 }
@@ -150,9 +151,9 @@ func (query Query) checkBounds() error {
 		name string
 		key  []byte
 	}{
-		{api.QueryPrefix, query.Prefix},
-		{api.QueryStart, query.Start},
-		{api.QueryEnd, query.End},
+		{kvwire.QueryPrefix, query.Prefix},
+		{kvwire.QueryStart, query.Start},
+		{kvwire.QueryEnd, query.End},
 	}
 	for _, bound := range bounds {
 		if len(bound.key) > api.MaxKeyBytes {
@@ -162,8 +163,8 @@ func (query Query) checkBounds() error {
 	if len(query.End) > 0 && bytes.Compare(query.Start, query.End) > 0 {
 		return api.Errorf(api.CodeBadRequest, "start is above end: start is the lower bound, also in reverse, so exchange them")
 	}
-	if query.Database == api.AllDatabases {
-		return api.Errorf(api.CodeBadRequest, "%s: a sorted scan reads one database: use its number", api.QueryDatabase)
+	if query.Database == kvwire.AllDatabases {
+		return api.Errorf(api.CodeBadRequest, "%s: a sorted scan reads one database: use its number", kvwire.QueryDatabase)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package scan
 import (
 	"errors"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
@@ -10,7 +11,7 @@ import (
 
 // A scan fails at damaged data, because another replica will repair them. If there is none, or
 // none has the data, a backup salvages the partition: its scan returns all that can be read, and an
-// item with [api.TypeDamaged] for the rest.
+// item with [kvwire.TypeDamaged] for the rest.
 
 // isLastCopy reports whether a partition has no second copy with all its writes.
 func (sc *Scanner) isLastCopy(partition uint32) bool {
@@ -26,8 +27,8 @@ func (s *scan) salvages(err error) bool {
 // absence the reader notices when it assembles the collection.
 func damagedItem(stored []byte) (api.ScanItem, bool) {
 	database, key, ok := command.SplitKey(stored)
-	return api.ScanItem{Database: database, Key: key, Type: api.TypeDamaged}, ok
+	return api.ScanItem{Database: database, Key: key, Type: kvwire.TypeDamaged}, ok
 }
 
 // lostKeysItem says that the partition has lost keys, whose names are unknown.
-var lostKeysItem = api.ScanItem{Key: []byte{}, Type: api.TypeDamaged}
+var lostKeysItem = api.ScanItem{Key: []byte{}, Type: kvwire.TypeDamaged}

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -360,7 +361,7 @@ func TestScansThatAreRefused(t *testing.T) {
 			"no cursor of this cluster":  {func(r *scan.Query) { r.Cursor = "AAAA" }, api.ErrBadRequest},
 			"a cursor with a bit turned": {func(r *scan.Query) { r.Cursor = string(turned) }, api.ErrBadRequest},
 			"a cursor that is cut":       {func(r *scan.Query) { r.Cursor = good.Cursor[:len(good.Cursor)-3] }, api.ErrBadRequest},
-			"a long cursor":              {func(r *scan.Query) { r.Cursor = strings.Repeat("A", api.MaxCursorBytes+1) }, api.ErrBadRequest},
+			"a long cursor":              {func(r *scan.Query) { r.Cursor = strings.Repeat("A", kvwire.MaxCursorBytes+1) }, api.ErrBadRequest},
 			"another prefix":             {func(r *scan.Query) { r.Cursor, r.Prefix = good.Cursor, []byte("x") }, api.ErrBadRequest},
 			"another partition":          {func(r *scan.Query) { r.Cursor, r.Partition = good.Cursor, 1 }, api.ErrBadRequest},
 			"another primary":            {func(r *scan.Query) { r.NoForward, r.Partition = true, 1 }, api.ErrNotPrimary},

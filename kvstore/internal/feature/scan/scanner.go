@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -81,7 +82,7 @@ func (sc *Scanner) Scan(ctx context.Context, query Query) (answer api.ScanAnswer
 	}()
 
 	if query.Limit == 0 {
-		query.Limit = api.DefaultScanItems
+		query.Limit = kvwire.DefaultScanItems
 	}
 	if query.IsSorted() && query.Limit > 0 && query.Limit <= MaxSortedItems {
 		return outlastLarge(ctx, func() (api.ScanAnswer, error) { return sc.sorted(ctx, query) })

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
@@ -26,7 +27,7 @@ type scan struct {
 	id       uint64
 	view     replica.View
 	snapshot *replica.Snapshot
-	// database may be [api.AllDatabases].
+	// database may be [kvwire.AllDatabases].
 	database int
 	// prefix is as clients write it.
 	prefix []byte
@@ -47,7 +48,7 @@ func begin(ctx context.Context, r *replica.Replica, c cursor) (*scan, error) {
 		return nil, err
 	}
 	var storedPrefix []byte
-	if database != api.AllDatabases && !c.pieces {
+	if database != kvwire.AllDatabases && !c.pieces {
 		storedPrefix = command.StoredKey(database, prefix)
 	}
 	snapshot, err := view.Snapshot(ctx, storedPrefix)
@@ -115,7 +116,7 @@ func (s *scan) close() { s.snapshot.Close() }
 // Expired values are deleted before they are left out. The error is [engine.ErrNotServing] if that
 // is impossible because the view's epoch has ended, or if the snapshot is outdated.
 func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) (items []api.ScanItem, next []byte, err error) {
-	maxValue := api.MaxScanBytes
+	maxValue := kvwire.MaxScanBytes
 	if keysOnly {
 		maxValue = storage.KeysOnly
 	}
@@ -183,7 +184,7 @@ func (s *scan) read(ctx context.Context, from []byte, limit, maxValue int) (rawP
 			size += len(found.Key) + len(item.Data) + item.Unread
 			count := len(p.items) + len(p.expired)
 			switch {
-			case count == limit, count > 0 && size > api.MaxScanBytes:
+			case count == limit, count > 0 && size > kvwire.MaxScanBytes:
 				p.next = item.Key
 				return p, nil
 			case s.view.Expired(item.Value):
@@ -221,7 +222,7 @@ func (s *scan) spaces(ctx context.Context, from []byte, maxValue int) iter.Seq[i
 }
 
 func (s *scan) hasDatabase(database int) bool {
-	return s.database == database || s.database == api.AllDatabases
+	return s.database == database || s.database == kvwire.AllDatabases
 }
 
 // item returns an item as the client of this scan sees it. damage is set if its value cannot be read.

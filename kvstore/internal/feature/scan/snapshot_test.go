@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
@@ -57,10 +58,10 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 			}
 		}
 		prefix := rapid.SampledFrom([]string{"", "a", "ab", "b", "\xff", "c"}).Draw(t, "prefix")
-		database := rapid.SampledFrom([]int{0, 1, 15, api.AllDatabases, api.AllDatabases}).Draw(t, "database")
+		database := rapid.SampledFrom([]int{0, 1, 15, kvwire.AllDatabases, kvwire.AllDatabases}).Draw(t, "database")
 		maps.DeleteFunc(model, func(stored, _ string) bool {
 			in, key, ok := command.SplitKey([]byte(stored))
-			return !ok || !strings.HasPrefix(string(key), prefix) || database != in && database != api.AllDatabases
+			return !ok || !strings.HasPrefix(string(key), prefix) || database != in && database != kvwire.AllDatabases
 		})
 		snapshot, err := store.ReadSnapshot(next)
 		if err != nil {

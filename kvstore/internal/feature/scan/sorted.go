@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -50,7 +51,7 @@ func (sc *Scanner) sorted(ctx context.Context, query Query) (api.ScanAnswer, err
 	anySize := rest.TicketOf(ctx).HasTurn()
 	page := runQuery{
 		span:     s,
-		room:     room{items: query.Limit, bytes: api.MaxScanBytes, empty: anySize},
+		room:     room{items: query.Limit, bytes: kvwire.MaxScanBytes, empty: anySize},
 		keysOnly: query.KeysOnly,
 	}
 	retries := sc.core.Engine.Retries(ctx)

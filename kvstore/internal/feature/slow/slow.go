@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -35,7 +36,7 @@ var reportEndpoint = peer.Endpoint[peer.None, report]{
 	MaxAnswerBytes: maxReportBytes,
 }
 
-// Service serves [api.PathSlow].
+// Service serves [kvwire.PathSlow].
 type Service struct {
 	feature.Base
 
@@ -59,11 +60,11 @@ func (s *Service) report(context.Context, peer.None) (report, error) {
 // PeerRoutes adds the route on which other nodes ask for this node's report.
 func (s *Service) PeerRoutes(mux *http.ServeMux) { s.reports.Register(mux) }
 
-// Routes returns the route of [api.PathSlow].
+// Routes returns the route of [kvwire.PathSlow].
 func (s *Service) Routes() []rest.Route {
 	return []rest.Route{{
-		Path:          api.PathSlow,
-		Methods:       []rest.Method{rest.Get(s.get, api.QueryLimit, api.QueryNode), rest.Head(s.get, api.QueryLimit, api.QueryNode)},
+		Path:          kvwire.PathSlow,
+		Methods:       []rest.Method{rest.Get(s.get, kvwire.QueryLimit, kvwire.QueryNode), rest.Head(s.get, kvwire.QueryLimit, kvwire.QueryNode)},
 		Timeout:       rest.NodeTimeout,
 		WhileStarting: true,
 	}}
@@ -71,7 +72,7 @@ func (s *Service) Routes() []rest.Route {
 
 func (s *Service) get(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	limit, err := rest.Limit(query, api.DefaultSlowRequests, api.MaxSlowRequests)
+	limit, err := rest.Limit(query, kvwire.DefaultSlowRequests, kvwire.MaxSlowRequests)
 	if err != nil {
 		rest.Fail(w, err)
 		return
@@ -91,13 +92,13 @@ func (s *Service) get(w http.ResponseWriter, r *http.Request) {
 // nodesFor returns a map with the nodes that a query selects.
 func (s *Service) nodesFor(query url.Values) (*clusterkit.Map, error) {
 	m, err := s.core.Map()
-	if err != nil || !query.Has(api.QueryNode) {
+	if err != nil || !query.Has(kvwire.QueryNode) {
 		return m, err
 	}
-	id := query.Get(api.QueryNode)
+	id := query.Get(kvwire.QueryNode)
 	node := m.Node(id)
 	if node == nil {
-		return nil, api.Errorf(api.CodeNotFound, "query %s: there is no node %.100q: list them with kvctl node ls", api.QueryNode, id)
+		return nil, api.Errorf(api.CodeNotFound, "query %s: there is no node %.100q: list them with kvctl node ls", kvwire.QueryNode, id)
 	}
 	return &clusterkit.Map{Nodes: []clusterkit.Node{*node}}, nil
 }

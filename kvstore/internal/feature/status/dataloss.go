@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -14,8 +15,8 @@ import (
 // acceptLossEndpoint has no timeout, because the primary reads all data of the partition.
 var acceptLossEndpoint = route.Forwarding(peer.Endpoint[string, peer.None]{
 	Method: http.MethodPost,
-	Path:   api.PathPartitions + "{id}" + api.AcceptDataLoss,
-	URL:    func(id string) string { return api.PathPartitions + id + api.AcceptDataLoss },
+	Path:   kvwire.PathPartitions + "{id}" + kvwire.AcceptDataLoss,
+	URL:    func(id string) string { return kvwire.PathPartitions + id + kvwire.AcceptDataLoss },
 	Lane:   peer.Long,
 })
 

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -14,16 +15,16 @@ import (
 
 // Routes returns the routes for operators. Those that tell what is wrong answer on a starting node too.
 func (s *Service) Routes() []rest.Route {
-	historyParameters := []string{api.QueryCluster, api.QueryByNode}
+	historyParameters := []string{kvwire.QueryCluster, kvwire.QueryByNode}
 	return []rest.Route{
 		{
-			Path:          api.PathPartitionStates,
+			Path:          kvwire.PathPartitionStates,
 			Methods:       []rest.Method{rest.Get(s.getPartitionStates), rest.Head(s.getPartitionStates)},
 			Timeout:       rest.NodeTimeout,
 			WhileStarting: true,
 		},
 		{
-			Path:          api.PathHistory,
+			Path:          kvwire.PathHistory,
 			Methods:       []rest.Method{rest.Get(s.getHistory, historyParameters...), rest.Head(s.getHistory, historyParameters...)},
 			Timeout:       rest.NodeTimeout,
 			WhileStarting: true,
@@ -54,11 +55,11 @@ func (s *Service) getHistory(w http.ResponseWriter, r *http.Request) {
 
 // historyRequest reads the query of a request for the history.
 func historyRequest(query url.Values) (ofCluster, byNode bool, err error) {
-	ofCluster, badCluster := rest.Boolean(query, api.QueryCluster, false)
-	byNode, badByNode := rest.Boolean(query, api.QueryByNode, false)
+	ofCluster, badCluster := rest.Boolean(query, kvwire.QueryCluster, false)
+	byNode, badByNode := rest.Boolean(query, kvwire.QueryByNode, false)
 	err = cmp.Or(badCluster, badByNode)
 	if err == nil && byNode && !ofCluster {
-		err = api.Errorf(api.CodeBadRequest, "query %s divides the history of the cluster: add %s=true", api.QueryByNode, api.QueryCluster)
+		err = api.Errorf(api.CodeBadRequest, "query %s divides the history of the cluster: add %s=true", kvwire.QueryByNode, kvwire.QueryCluster)
 	}
 	return ofCluster, byNode, err
 }
@@ -81,7 +82,7 @@ func verifyRoute(v verifier) rest.Route {
 		rest.Respond(w, verdict, err)
 	}
 	return rest.Route{
-		Path:    api.PathPartitions + "{id}" + api.Verify,
+		Path:    kvwire.PathPartitions + "{id}" + api.Verify,
 		Methods: []rest.Method{rest.Post(verify).With(httpkit.Action | httpkit.Bodyless)},
 		Timeout: rest.NoTimeout,
 		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
@@ -33,7 +34,7 @@ func TestVerifyRoute(t *testing.T) {
 		{"", "{}", 400, "body: "},
 	} {
 		w := httptest.NewRecorder()
-		r.ServeHTTP(w, httptest.NewRequest(http.MethodPost, api.PathPartitions+"partition-1"+api.Verify+tc.query, strings.NewReader(tc.body)))
+		r.ServeHTTP(w, httptest.NewRequest(http.MethodPost, kvwire.PathPartitions+"partition-1"+api.Verify+tc.query, strings.NewReader(tc.body)))
 		if w.Code != tc.status || !strings.Contains(w.Body.String(), tc.answer) {
 			t.Errorf("%q %q: %d %s, want %d %s", tc.query, tc.body, w.Code, w.Body, tc.status, tc.answer)
 		}

@@ -9,11 +9,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 )
 
-// statesAnswer is the answer on [api.PathPartitionStates].
+// statesAnswer is the answer on [kvwire.PathPartitionStates].
 type statesAnswer struct {
 	api.PartitionStates
 	// Refusals are set if a node reports only on itself. The node that collects the reports makes warnings
@@ -36,7 +37,7 @@ func (check keyCheck) readable(all []Repeated) []Repeated {
 
 var statesEndpoint = route.Forwarding(peer.Endpoint[peer.None, statesAnswer]{
 	Method: http.MethodGet,
-	Path:   api.PathPartitionStates,
+	Path:   kvwire.PathPartitionStates,
 	Answer: peer.JSON[statesAnswer](),
 })
 

@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -103,8 +104,8 @@ var verifyEndpoint = newVerifyEndpoint()
 func newVerifyEndpoint() *peer.Endpoint[string, api.Verification] {
 	e := route.Forwarding(peer.Endpoint[string, api.Verification]{
 		Method:         http.MethodPost,
-		Path:           api.PathPartitions + "{id}" + api.Verify,
-		URL:            func(id string) string { return api.PathPartitions + id + api.Verify },
+		Path:           kvwire.PathPartitions + "{id}" + api.Verify,
+		URL:            func(id string) string { return kvwire.PathPartitions + id + api.Verify },
 		Answer:         peer.JSON[api.Verification](),
 		MaxAnswerBytes: 1 << 20,
 		Lane:           peer.Long,

@@ -8,16 +8,17 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// Routes returns the route of [api.PathWatch].
+// Routes returns the route of [kvwire.PathWatch].
 func (wr *Watcher) Routes() []rest.Route {
 	return []rest.Route{{
-		Path:    api.PathWatch,
-		Methods: []rest.Method{rest.Get(wr.getEvents, api.QueryPrefix, api.QueryCursor, api.QueryDatabase)},
+		Path:    kvwire.PathWatch,
+		Methods: []rest.Method{rest.Get(wr.getEvents, kvwire.QueryPrefix, kvwire.QueryCursor, kvwire.QueryDatabase)},
 		Lasts:   rest.IsRead,
 		Recheck: mayKeepWatching,
 	}}
@@ -26,8 +27,8 @@ func (wr *Watcher) Routes() []rest.Route {
 // mayKeepWatching returns an error if the user may no longer read the keys that it watches.
 func mayKeepWatching(r *http.Request, rights rest.Permissions) error {
 	query := r.URL.Query()
-	db, _ := strconv.Atoi(query.Get(api.QueryDatabase)) // the handler refuses what is no number
-	return rights.CheckPrefix(api.RoleReadOnly, db, []byte(query.Get(api.QueryPrefix)))
+	db, _ := strconv.Atoi(query.Get(kvwire.QueryDatabase)) // the handler refuses what is no number
+	return rights.CheckPrefix(api.RoleReadOnly, db, []byte(query.Get(kvwire.QueryPrefix)))
 }
 
 // getEvents sends the changes of keys as server-sent events until the client disconnects.
@@ -41,8 +42,8 @@ func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	subscription := Subscription{
 		Database: db,
-		Prefix:   []byte(query.Get(api.QueryPrefix)),
-		Cursor:   cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(api.QueryCursor)),
+		Prefix:   []byte(query.Get(kvwire.QueryPrefix)),
+		Cursor:   cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(kvwire.QueryCursor)),
 	}
 	session := access.From(r.Context())
 	if err := session.CheckPrefix(api.RoleReadOnly, subscription.Database, subscription.Prefix); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -20,7 +21,7 @@ const (
 // Subscription selects the keys of a watch.
 type Subscription struct {
 	Prefix []byte
-	// Database may be [api.AllDatabases].
+	// Database may be [kvwire.AllDatabases].
 	Database int
 	// Cursor continues an earlier watch. Without it, the watch starts with the next change.
 	Cursor string
@@ -159,7 +160,7 @@ func (w *watch) apply(segments []segment) (behind []int, err error) {
 // advance moves the position of a partition, and reports the changes up to there.
 func (w *watch) advance(i int, to partition.Position, changes []api.Change) error {
 	w.positions[i].At = to
-	if w.database != api.AllDatabases { // primaries send the changes of all databases
+	if w.database != kvwire.AllDatabases { // primaries send the changes of all databases
 		changes = slices.DeleteFunc(changes, func(c api.Change) bool { return c.Database != w.database })
 	}
 	if len(changes) == 0 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -30,12 +31,12 @@ const (
 const KeyOverhead = 128
 
 // PageMemory is the most memory that one page of [Keyspace.Each] takes.
-const PageMemory = api.MaxScanBytes + api.MaxScanItems*KeyOverhead
+const PageMemory = kvwire.MaxScanBytes + api.MaxScanItems*KeyOverhead
 
 // ScanMemory returns the most memory that the keys from one call of [Keyspace.Scan] take.
 func ScanMemory(count int) int {
 	count = min(count, maxScanKeys)
-	return min(count*api.MaxKeyBytes, maxScanBytes+api.MaxScanBytes) + count*KeyOverhead
+	return min(count*api.MaxKeyBytes, maxScanBytes+kvwire.MaxScanBytes) + count*KeyOverhead
 }
 
 // randomAmong is the number of keys among which [Keyspace.Random] chooses.
@@ -45,7 +46,7 @@ const randomAmong = 100
 type View struct {
 	// Local selects only the partitions whose primary is this node.
 	Local bool
-	// Database is the selected one. [Keyspace.Each] also takes [api.AllDatabases].
+	// Database is the selected one. [Keyspace.Each] also takes [kvwire.AllDatabases].
 	Database int
 	// Prefixes are the user's rights. Without any, the user sees all keys.
 	Prefixes []string

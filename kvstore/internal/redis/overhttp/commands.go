@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -38,12 +39,12 @@ func NewCommands(router *route.Router, keys script.Keyspace, broker *pubsub.Brok
 	return &Commands{router: router, store: store}
 }
 
-// Routes returns the route of [api.PathCommands]. Every user may send the request, because the store
+// Routes returns the route of [kvwire.PathCommands]. Every user may send the request, because the store
 // checks the permissions for each key.
 func (s *Commands) Routes() []rest.Route {
 	return []rest.Route{{
-		Path:    api.PathCommands,
-		Methods: []rest.Method{rest.Post(s.post, api.QueryDatabase).With(httpkit.Idempotent)},
+		Path:    kvwire.PathCommands,
+		Methods: []rest.Method{rest.Post(s.post, kvwire.QueryDatabase).With(httpkit.Idempotent)},
 		Role:    api.RoleReadOnly,
 	}}
 }

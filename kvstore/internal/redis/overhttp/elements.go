@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
@@ -32,7 +33,7 @@ type cursor struct{ kind, position string }
 
 func (c cursor) String() string { return c.kind + ":" + c.position }
 
-var errCursor = api.Errorf(api.CodeBadRequest, "query %s is not valid: use the cursor of the previous page", api.QueryCursor)
+var errCursor = api.Errorf(api.CodeBadRequest, "query %s is not valid: use the cursor of the previous page", kvwire.QueryCursor)
 
 func parseCursor(text string) (cursor, error) {
 	kind, position, _ := strings.Cut(text, ":")

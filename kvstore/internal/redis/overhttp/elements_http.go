@@ -5,17 +5,18 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// Routes returns the route of [api.PathElements].
+// Routes returns the route of [kvwire.PathElements].
 func (s *Elements) Routes() []rest.Route {
 	return []rest.Route{{
-		Path:    api.PathElements,
+		Path:    kvwire.PathElements,
 		Subtree: true,
-		Methods: []rest.Method{rest.Get(s.getPage, api.QueryCursor, api.QueryLimit, api.QueryDatabase)},
+		Methods: []rest.Method{rest.Get(s.getPage, kvwire.QueryCursor, kvwire.QueryLimit, kvwire.QueryDatabase)},
 	}}
 }
 
@@ -25,7 +26,7 @@ func (s *Elements) getPage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Elements) requestedPage(r *http.Request) (api.ElementPage, error) {
-	key, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathElements))
+	key, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), kvwire.PathElements))
 	if err != nil {
 		return api.ElementPage{}, api.Errorf(api.CodeBadRequest, "key: %v; percent-encode the key", err)
 	}
@@ -38,10 +39,10 @@ func (s *Elements) requestedPage(r *http.Request) (api.ElementPage, error) {
 	if err != nil {
 		return api.ElementPage{}, err
 	}
-	if query.Get(api.QueryCursor) == "" {
+	if query.Get(kvwire.QueryCursor) == "" {
 		return s.firstPage(r.Context(), client, []byte(key), limit)
 	}
-	at, err := parseCursor(query.Get(api.QueryCursor))
+	at, err := parseCursor(query.Get(kvwire.QueryCursor))
 	if err != nil {
 		return api.ElementPage{}, err
 	}
@@ -49,8 +50,8 @@ func (s *Elements) requestedPage(r *http.Request) (api.ElementPage, error) {
 }
 
 func limitOf(query url.Values) (int, error) {
-	if !query.Has(api.QueryLimit) {
-		return api.DefaultElements, nil
+	if !query.Has(kvwire.QueryLimit) {
+		return kvwire.DefaultElements, nil
 	}
-	return rest.Number(api.QueryLimit, query.Get(api.QueryLimit), 1, api.MaxElements)
+	return rest.Number(kvwire.QueryLimit, query.Get(kvwire.QueryLimit), 1, api.MaxElements)
 }

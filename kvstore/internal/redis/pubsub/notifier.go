@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
@@ -20,7 +21,7 @@ import (
 
 // eventsKey is the key in the cluster's metadata under which [Broker.SetEvents] stores
 // notify-keyspace-events. If it is set, it overrides each node's own setting.
-const eventsKey = api.KeyspaceEventsMetadataKey
+const eventsKey = kvwire.KeyspaceEventsMetadataKey
 
 // notifier makes the keyspace notifications for the subscribers of this node, from a watch of all keys
 // of the cluster. Each node makes its own, so notifications are never sent between nodes. [Broker.mu]
@@ -97,7 +98,7 @@ func (b *Broker) hearsEvents() error {
 // for example because a log no longer has the changes, it disconnects the subscribers of notifications
 // and starts a new watch.
 func (b *Broker) watchKeys(ctx context.Context) {
-	all := watch.Subscription{Database: api.AllDatabases}
+	all := watch.Subscription{Database: kvwire.AllDatabases}
 	for ctx.Err() == nil {
 		err := b.notifier.watcher.Watch(ctx, all, func(e api.WatchEvent) error { return b.notify(ctx, e.Changes) })
 		b.endWatch(ctx, err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
@@ -96,7 +97,7 @@ func flushDBCommand(c *client, a args) (reply, error) {
 	return deleteAll(c, a, c.caller.Database)
 }
 
-func flushAllCommand(c *client, a args) (reply, error) { return deleteAll(c, a, api.AllDatabases) }
+func flushAllCommand(c *client, a args) (reply, error) { return deleteAll(c, a, kvwire.AllDatabases) }
 
 // deleteAll deletes the keys of a database that the client may use. It scans them and deletes them
 // page by page, so it is not atomic, and may leave keys that other clients write meanwhile.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
@@ -154,7 +155,7 @@ func dataSections(c *client, partitions []api.PartitionState) []section {
 			databases = append(databases, fmt.Sprint("db", i), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", u.Keys, u.Expiring))
 		}
 	}
-	if c.checkDatabase(api.AllDatabases) != nil { // the figures of partitions include all databases
+	if c.checkDatabase(kvwire.AllDatabases) != nil { // the figures of partitions include all databases
 		return []section{{"Keyspace", databases}}
 	}
 	return []section{{"Partitions", append(summary, each...)}, {"Keyspace", databases}}

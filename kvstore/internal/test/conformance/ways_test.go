@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -236,7 +237,7 @@ func (v *visitor) post(u user, addr string, database int, commands [][]string) (
 	}
 	body, err := api.Marshal(api.Commands{Commands: commands})
 	must(v.t, err)
-	url := fmt.Sprintf("%s://%s%s?db=%d", scheme, addr, api.PathCommands, database)
+	url := fmt.Sprintf("%s://%s%s?db=%d", scheme, addr, kvwire.PathCommands, database)
 	req, err := http.NewRequestWithContext(v.t.Context(), http.MethodPost, url, bytes.NewReader(body))
 	must(v.t, err)
 	v.logins[u].Authorize(req.Header)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -75,7 +76,7 @@ func (w *world) throttle(bytesPerSecond int) {
 	w.t.Helper()
 	limit := fmt.Sprintf(`{"bytes_per_second":%d}`, bytesPerSecond)
 	w.Eventually("the throttle to be set", func() bool {
-		status, answer := w.Request("node-1", http.MethodPut, api.PathThrottle, limit)
+		status, answer := w.Request("node-1", http.MethodPut, kvwire.PathThrottle, limit)
 		if status != http.StatusNoContent && status != http.StatusServiceUnavailable {
 			w.t.Fatalf("throttle: %d %s", status, answer)
 		}
@@ -88,7 +89,7 @@ func (w *world) awaitCopy(what string, matches func(api.Migration) bool) (found 
 	w.t.Helper()
 	w.Eventually("a copy that "+what, func() bool {
 		var now api.Migrations
-		w.GetJSON(newcomer, api.PathMigrations, &now)
+		w.GetJSON(newcomer, kvwire.PathMigrations, &now)
 		i := slices.IndexFunc(now.Migrations, matches)
 		if i >= 0 {
 			found = now.Migrations[i]

@@ -8,7 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -62,7 +62,7 @@ func TestErrorNamesTheDeadOneOfTwoNodes(t *testing.T) {
 		var answer string
 		w.Eventually("a write to be refused", func() bool {
 			var status int
-			status, answer = w.Request(primary, http.MethodPut, api.PathKV+"a", "x")
+			status, answer = w.Request(primary, http.MethodPut, kvwire.PathKV+"a", "x")
 			return status == http.StatusServiceUnavailable && !strings.Contains(answer, "unknown")
 		})
 		if want := "writes need 2 in-sync replicas, 1 left: the primary is receiving no acknowledgments from " + dead; !strings.Contains(answer, want) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -93,10 +94,10 @@ func checkSizesOfValues(t *testing.T, w *world) {
 }
 
 func checkStatuses(t *testing.T, w *world) {
-	if got := w.exchange("node-1", "PUT", "/v1/kv/raw%2Fkey", strings.NewReader("v")); got.status != 204 || got.header.Get(api.HeaderVersion) == "" || got.body != "" {
+	if got := w.exchange("node-1", "PUT", "/v1/kv/raw%2Fkey", strings.NewReader("v")); got.status != 204 || got.header.Get(kvwire.HeaderVersion) == "" || got.body != "" {
 		t.Errorf("PUT: %+v", got)
 	}
-	if got := w.exchange("node-1", "GET", "/v1/kv/raw%2Fkey", nil); got.status != 200 || got.header.Get(api.HeaderVersion) == "" || got.body != "v" {
+	if got := w.exchange("node-1", "GET", "/v1/kv/raw%2Fkey", nil); got.status != 200 || got.header.Get(kvwire.HeaderVersion) == "" || got.body != "v" {
 		t.Errorf("GET: %+v", got)
 	}
 	if got := w.exchange("node-1", "DELETE", "/v1/kv/raw%2Fkey", nil); got.status != 204 {

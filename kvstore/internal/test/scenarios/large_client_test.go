@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -293,10 +294,10 @@ func TestRequestsOutlastASlowLargeRequest(t *testing.T) {
 			})
 		}
 		for _, request := range [][3]string{
-			{http.MethodGet, api.PathKV + keys[5]},
-			{http.MethodGet, api.PathScan + "?prefix=" + keys[5]},
-			{http.MethodPost, api.PathMGet, `{"keys":["` + keys[5] + `"]}`},
-			{http.MethodPost, api.PathCommands, `{"commands":[["GET","` + keys[5] + `"]]}`},
+			{http.MethodGet, kvwire.PathKV + keys[5]},
+			{http.MethodGet, kvwire.PathScan + "?prefix=" + keys[5]},
+			{http.MethodPost, kvwire.PathMGet, `{"keys":["` + keys[5] + `"]}`},
+			{http.MethodPost, kvwire.PathCommands, `{"commands":[["GET","` + keys[5] + `"]]}`},
 		} {
 			all.Go(func() {
 				if _, answer := w.Request(other, request[0], request[1], request[2]); !strings.Contains(answer, job(0)) {
@@ -318,7 +319,7 @@ func TestNodesWithLittleMemoryTakeLargeBodiesInTurn(t *testing.T) {
 		var writers sync.WaitGroup
 		for _, key := range keys {
 			writers.Go(func() {
-				if status, answer := w.Request("node-1", http.MethodPut, api.PathKV+key, string(value)); status != http.StatusNoContent {
+				if status, answer := w.Request("node-1", http.MethodPut, kvwire.PathKV+key, string(value)); status != http.StatusNoContent {
 					t.Errorf("PUT: %s", answer)
 				}
 			})

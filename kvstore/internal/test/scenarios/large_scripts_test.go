@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -88,9 +89,9 @@ func TestAScriptThatGrowsAsAGroupAsksItsClientFirst(t *testing.T) {
 		}
 		body, err := json.Marshal(map[string]any{"commands": [][]string{{"EVAL", chain, "0"}}})
 		must(t, "encode", err)
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+kvtest.HTTPAddr("node-1")+api.PathCommands, bytes.NewReader(body))
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+kvtest.HTTPAddr("node-1")+kvwire.PathCommands, bytes.NewReader(body))
 		must(t, "request", err)
-		req.Header.Set(api.HeaderLarge, api.LargeAsk)
+		req.Header.Set(kvwire.HeaderLarge, kvwire.LargeAsk)
 		req.Close = true
 		resp, err := w.HTTPClient().Do(req)
 		must(t, "EVAL", err)

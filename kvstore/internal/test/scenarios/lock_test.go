@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -124,11 +125,11 @@ func TestOutdatedHolder(t *testing.T) {
 		ctx := t.Context()
 		cl := w.kv
 		// This holder does not renew the lock.
-		a := w.exchange("node-1", "POST", api.PathLocks+"%7Bjob%7D?ttl=1s", nil)
+		a := w.exchange("node-1", "POST", kvwire.PathLocks+"%7Bjob%7D?ttl=1s", nil)
 		if a.status != 200 {
 			t.Fatalf("%d %s", a.status, a.body)
 		}
-		old, err := cl.Get(ctx, api.LockKey("{job}"))
+		old, err := cl.Get(ctx, kvwire.LockKey("{job}"))
 		must(t, "get", err)
 		next, err := cl.Lock(ctx, "{job}", 10*time.Second)
 		must(t, "lock", err)
@@ -157,7 +158,7 @@ func TestLockQueueOutlastsItsPrimary(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, partitions(3), func(t *testing.T, w *world) {
 				q := newLockQueue(w)
-				primary := w.WaitPrimary(api.LockKey(queuedLock))
+				primary := w.WaitPrimary(kvwire.LockKey(queuedLock))
 				survivors := slices.DeleteFunc(w.IDs(), func(id string) bool { return id == primary })
 				for i := range 3 {
 					q.addClient(w.clientFrom(i))
@@ -194,7 +195,7 @@ func newLockQueue(w *world) *lockQueue {
 
 // ask sends one HTTP request about the lock, as curl would.
 func (q *lockQueue) ask(id, method, query string) (held api.Lock, err error) {
-	url := "http://" + kvtest.HTTPAddr(id) + api.PathLocks + queuedLock + query
+	url := "http://" + kvtest.HTTPAddr(id) + kvwire.PathLocks + queuedLock + query
 	req, err := http.NewRequestWithContext(q.ctx, method, url, http.NoBody)
 	if err != nil {
 		return held, err
@@ -288,7 +289,7 @@ func (q *lockQueue) expectOrder() {
 func TestFreeLockTakesOneTripToThePrimaryAndOneCommit(t *testing.T) {
 	run(t, partitions(3), func(t *testing.T, w *world) {
 		ctx := t.Context()
-		primary := w.WaitPrimary(api.LockKey("job"))
+		primary := w.WaitPrimary(kvwire.LockKey("job"))
 		for _, id := range w.IDs() {
 			kv := w.Client(id)
 			var held *client.Lock
@@ -301,7 +302,7 @@ func TestFreeLockTakesOneTripToThePrimaryAndOneCommit(t *testing.T) {
 			}
 			withRequest := func(query string) func() {
 				return func() {
-					if status, answer := w.Request(id, http.MethodPost, api.PathLocks+"job"+query, ""); status != http.StatusOK {
+					if status, answer := w.Request(id, http.MethodPost, kvwire.PathLocks+"job"+query, ""); status != http.StatusOK {
 						t.Fatalf("%d %s", status, answer)
 					}
 				}
@@ -311,7 +312,7 @@ func TestFreeLockTakesOneTripToThePrimaryAndOneCommit(t *testing.T) {
 					must(t, "unlock", held.Unlock(ctx))
 					held = nil
 				}
-				w.Request(id, http.MethodDelete, api.PathKV+api.LockKey("job"), "")
+				w.Request(id, http.MethodDelete, kvwire.PathKV+kvwire.LockKey("job"), "")
 			}
 
 			want := 2

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -85,7 +86,7 @@ func TestHolderGivesUpBeforeAPrimaryWithALaterClockEndsItsLock(t *testing.T) {
 		var name string
 		w.Eventually("the distant node to lead a partition", func() bool {
 			name += "x"
-			return w.WaitPrimary(api.LockKey(name)) == distant
+			return w.WaitPrimary(kvwire.LockKey(name)) == distant
 		})
 		holder, err := w.Client(distant).Lock(t.Context(), name, clockedLockLife)
 		must(t, "lock", err)

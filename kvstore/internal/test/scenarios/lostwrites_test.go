@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -22,7 +23,7 @@ func (w *world) quarantined() []api.QuarantinedReplica {
 	var all api.Quarantine
 	w.Eventually("the quarantine files", func() bool {
 		all = api.Quarantine{}
-		w.GetJSON("node-2", api.PathQuarantine, &all)
+		w.GetJSON("node-2", kvwire.PathQuarantine, &all)
 		return !slices.ContainsFunc(all.Replicas, func(r api.QuarantinedReplica) bool { return r.Problem != "" })
 	})
 	return all.Replicas
@@ -34,7 +35,7 @@ func (w *world) lostValues() map[string]string {
 	values := map[string]string{}
 	for _, r := range w.quarantined() {
 		var page api.QuarantinePage
-		w.GetJSON("node-2", api.PathQuarantine+"/"+r.ID+api.QuarantineItems+"?changed=true", &page)
+		w.GetJSON("node-2", kvwire.PathQuarantine+"/"+r.ID+kvwire.QuarantineItems+"?changed=true", &page)
 		for _, item := range page.Items {
 			values[string(item.Key)] = string(item.Value)
 		}
@@ -89,7 +90,7 @@ func (w *world) wantLostKeysInQuarantine(warning string) {
 	w.wantAll("after", "kept")
 	w.verify()
 	for _, r := range w.quarantined() {
-		status, body := w.Request("node-2", http.MethodPost, api.PathQuarantine+"/"+r.ID+api.QuarantineDismiss, "")
+		status, body := w.Request("node-2", http.MethodPost, kvwire.PathQuarantine+"/"+r.ID+kvwire.QuarantineDismiss, "")
 		if status != http.StatusNoContent {
 			w.t.Fatalf("dismiss %s: %d %s", r.ID, status, body)
 		}
@@ -221,7 +222,7 @@ func TestACorruptDivergedReplicaStillGivesItsOtherKeys(t *testing.T) {
 		}
 		isIncomplete := func(r api.QuarantinedReplica) bool {
 			var page api.QuarantinePage
-			w.GetJSON("node-2", api.PathQuarantine+"/"+r.ID+api.QuarantineItems, &page)
+			w.GetJSON("node-2", kvwire.PathQuarantine+"/"+r.ID+kvwire.QuarantineItems, &page)
 			return page.Incomplete
 		}
 		if !slices.ContainsFunc(w.quarantined(), isIncomplete) {

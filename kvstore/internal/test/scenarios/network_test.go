@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -115,7 +116,7 @@ func (w *world) wantWarning(through string, words ...string) {
 	w.t.Helper()
 	await.Within(w.t, 5*time.Second, "the warning of "+through, func() error {
 		var states api.PartitionStates
-		w.GetJSON(through, api.PathPartitionStates, &states)
+		w.GetJSON(through, kvwire.PathPartitionStates, &states)
 		for _, word := range words {
 			if len(states.Warnings) != 1 || !strings.Contains(states.Warnings[0].Message, word) {
 				return fmt.Errorf("the warnings are %v, want one with %q", states.Warnings, word)

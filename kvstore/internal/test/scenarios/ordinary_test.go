@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
@@ -38,20 +38,20 @@ func TestUnrelatedClusterOnThePortOfADeadNodeGetsNoRequest(t *testing.T) {
 		unrelated = true
 		w.Restart(replaced)
 		await.True(t, "the unrelated cluster to have the key", func() bool {
-			status, _ := w.Request(replaced, http.MethodPut, api.PathKV+key, "unrelated")
+			status, _ := w.Request(replaced, http.MethodPut, kvwire.PathKV+key, "unrelated")
 			return status == http.StatusNoContent
 		})
 		if got := w.Get(survivor, "/partitions/key?key="+key); !strings.Contains(got, `"primary":{"id":"`+replaced+`"`) {
 			t.Fatalf("the survivor has another primary: %s", got)
 		}
 
-		for _, line := range []string{"PUT " + api.PathKV + key, "GET " + api.PathKV + key, "POST " + api.PathLocks + key + "?ttl=1m"} {
+		for _, line := range []string{"PUT " + kvwire.PathKV + key, "GET " + kvwire.PathKV + key, "POST " + kvwire.PathLocks + key + "?ttl=1m"} {
 			method, path, _ := strings.Cut(line, " ")
 			if status, answer := w.Request(survivor, method, path, ""); status != http.StatusServiceUnavailable {
 				t.Errorf("%s: %d %s", line, status, answer)
 			}
 		}
-		if got := w.Get(replaced, api.PathKV+key); got != "unrelated" {
+		if got := w.Get(replaced, kvwire.PathKV+key); got != "unrelated" {
 			t.Errorf("the unrelated cluster has the value %q", got)
 		}
 	})
@@ -82,7 +82,7 @@ func TestOnlyCopiesReturnAfterAStartWithoutTheVolume(t *testing.T) {
 		w.settle()
 		for i := range spreadKeys {
 			key := fmt.Sprint("key-", i)
-			await.True(t, key+" to be back", func() bool { return w.Get(id, api.PathKV+key) == "kept" })
+			await.True(t, key+" to be back", func() bool { return w.Get(id, kvwire.PathKV+key) == "kept" })
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -59,9 +60,9 @@ func TestEveryBatchRouteRejectsTooManyItemsWith413(t *testing.T) {
 		w.settle()
 		overLimit := func(item string, limit int) string { return "[" + strings.Repeat(item+",", limit) + item + "]" }
 		for path, body := range map[string]string{
-			api.PathMGet:     `{"keys":` + overLimit(`"k"`, api.MaxLargeBatchCommands) + `}`,
-			api.PathBatch:    `{"commands":` + overLimit(`{"op":"get","key":"k"}`, api.MaxLargeBatchCommands) + `}`,
-			api.PathCommands: `{"commands":[` + overLimit(`"k"`, api.MaxLargeCommandItems) + `]}`,
+			kvwire.PathMGet:     `{"keys":` + overLimit(`"k"`, api.MaxLargeBatchCommands) + `}`,
+			kvwire.PathBatch:    `{"commands":` + overLimit(`{"op":"get","key":"k"}`, api.MaxLargeBatchCommands) + `}`,
+			kvwire.PathCommands: `{"commands":[` + overLimit(`"k"`, api.MaxLargeCommandItems) + `]}`,
 		} {
 			status, answer := w.Request("node-1", http.MethodPost, path, body)
 			if status != http.StatusRequestEntityTooLarge || strings.Contains(answer, "MEMORY_BUDGET") {

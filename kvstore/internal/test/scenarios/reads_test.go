@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -83,9 +83,9 @@ func TestEveryNodeReadsWithoutARoundTrip(t *testing.T) {
 			}
 			embedded := w.Store(id).Client()
 			w.wantRoundTrips("HTTP and the embedded client on "+id, 0, func() {
-				_, many := w.Request(id, http.MethodPost, api.PathMGet, `{"keys":["a","b","c"]}`)
+				_, many := w.Request(id, http.MethodPost, kvwire.PathMGet, `{"keys":["a","b","c"]}`)
 				value, err := embedded.Get(ctx, "b")
-				if got := w.Get(id, api.PathKV+"a"); got != "1" || err != nil || string(value.Data) != "2" || !strings.Contains(many, `"3"`) {
+				if got := w.Get(id, kvwire.PathKV+"a"); got != "1" || err != nil || string(value.Data) != "2" || !strings.Contains(many, `"3"`) {
 					t.Errorf("%s answers %q, %s, and %q, %v", id, got, many, value.Data, err)
 				}
 			})

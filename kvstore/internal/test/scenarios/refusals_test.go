@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
@@ -72,7 +73,7 @@ func TestAnOperatorLearnsOfRefusalsThatRepeat(t *testing.T) {
 				p.Set(ctx, "first", "a longer value than the next", 0)
 				return p.SetBit(ctx, "bits", 8*beyondValues, 1).Err()
 			})
-			w.Request("node-3", http.MethodPost, api.PathCommands+"?db=2", fmt.Sprintf(`{"commands":[["SETRANGE","web","%d","x"]]}`, beyondValues))
+			w.Request("node-3", http.MethodPost, kvwire.PathCommands+"?db=2", fmt.Sprintf(`{"commands":[["SETRANGE","web","%d","x"]]}`, beyondValues))
 		}
 		want := []string{
 			fmt.Sprintf(`SETRANGE on key "%s" was rejected 3 times, most recently 0s ago: value: it would have 16777217 bytes, at most 16777216`, far),
@@ -105,7 +106,7 @@ func TestOnlyUsersThatMayReadAKeySeeItsRefusals(t *testing.T) {
 		<-time.After(time.Second) // the users reach all nodes
 		for range 3 {
 			body := fmt.Sprintf(`{"commands":[["SETRANGE","secret:key","%d","x"]]}`, beyondValues)
-			nodes[0].Send(owner, "POST "+api.PathCommands, strings.NewReader(body))
+			nodes[0].Send(owner, "POST "+kvwire.PathCommands, strings.NewReader(body))
 		}
 
 		wantSeen := func(node *testworld.World, path string, by []identity.Login, header ...string) {
@@ -118,8 +119,8 @@ func TestOnlyUsersThatMayReadAKeySeeItsRefusals(t *testing.T) {
 				}
 			}
 		}
-		wantSeen(nodes[1], api.PathPartitionStates, []identity.Login{owner, monitor})
-		wantSeen(nodes[0], api.PathPartitionStates, []identity.Login{owner, monitor}, api.HeaderNoForward, "1")
+		wantSeen(nodes[1], kvwire.PathPartitionStates, []identity.Login{owner, monitor})
+		wantSeen(nodes[0], kvwire.PathPartitionStates, []identity.Login{owner, monitor}, kvwire.HeaderNoForward, "1")
 		wantSeen(nodes[0], "/metrics", nil)
 	})
 }
@@ -131,7 +132,7 @@ func TestAnOperatorLearnsOfRefusalsThatNeverReachTheRouter(t *testing.T) {
 		w.refuseRepeatedly("node-1", "PUBLISH", strings.Repeat("c", api.MaxKeyBytes+1), "message")
 		w.refuseRepeatedly("node-1", "RPUSH", "jobs", tooLong)
 		for range 3 {
-			w.World("node-2").Send(identity.Login{}, "PUT "+api.PathKV+"page", strings.NewReader(tooLong))
+			w.World("node-2").Send(identity.Login{}, "PUT "+kvwire.PathKV+"page", strings.NewReader(tooLong))
 		}
 		want := []string{`PUBLISH on key "ccc`, `RPUSH on key "jobs" was rejected 3 times`, `SET on key "page" was rejected 3 times`}
 		if got := w.refusalWarnings(); !slices.EqualFunc(got, want, strings.Contains) {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/memory"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -74,7 +75,7 @@ var rawAPIs = []rawAPI{
 }
 
 func httpRequest(method, key string, body []byte) []byte {
-	return fmt.Appendf(nil, "%s %s%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", method, api.PathKV, key, crowdedNode, len(body), body)
+	return fmt.Appendf(nil, "%s %s%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", method, kvwire.PathKV, key, crowdedNode, len(body), body)
 }
 
 func receiveHTTP(in *bufio.Reader) error {
@@ -119,7 +120,7 @@ type frameHeader struct {
 
 func openBinary(conn net.Conn) error {
 	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n",
-		binaryconn.Path, crowdedNode, binaryconn.Protocol, api.HeaderLarge, api.LargeAsk)
+		binaryconn.Path, crowdedNode, binaryconn.Protocol, kvwire.HeaderLarge, kvwire.LargeAsk)
 	return receiveHTTP(bufio.NewReader(conn))
 }
 
@@ -328,7 +329,7 @@ func (c crowd) start(w *world, protocol rawAPI, keys []string) (finish func()) {
 // once over HTTP.
 func asksForHTTP(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
-	return ok && e.Details["reason"] == api.ReasonLarge
+	return ok && e.Details["reason"] == kvwire.ReasonLarge
 }
 
 // checkPromptClients writes and reads small and large values in all APIs, each within a time.

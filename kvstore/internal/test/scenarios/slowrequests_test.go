@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -42,7 +43,7 @@ func (w *world) keyLedBy(id, hidden, prefix string) string {
 // slowSince returns the slow requests that have ended after a time, as node-1 reports them.
 func (w *world) slowSince(began time.Time) []api.SlowRequest {
 	var list api.SlowRequests
-	w.GetJSON("node-1", api.PathSlow, &list)
+	w.GetJSON("node-1", kvwire.PathSlow, &list)
 	return slices.DeleteFunc(list.Requests, func(r api.SlowRequest) bool { return !r.Time.After(began) })
 }
 
@@ -85,11 +86,11 @@ func (w *world) writers(primary string) map[string]func() error {
 			_, err := kv.Set(ctx, key("binary"), []byte("v"))
 			return err
 		},
-		"http set":  request(http.MethodPut, api.PathKV+key("http"), "value"),
-		"http hset": request(http.MethodPost, api.PathCommands, `{"commands":[["HSET","`+key("hash")+`","f","v"]]}`),
+		"http set":  request(http.MethodPut, kvwire.PathKV+key("http"), "value"),
+		"http hset": request(http.MethodPost, kvwire.PathCommands, `{"commands":[["HSET","`+key("hash")+`","f","v"]]}`),
 		"http lock": func() error {
 			lock++
-			return request(http.MethodPost, api.PathLocks+w.keyLedBy(primary, "lock/", fmt.Sprint("lock", lock, "-"))+"?ttl=1s", "")()
+			return request(http.MethodPost, kvwire.PathLocks+w.keyLedBy(primary, "lock/", fmt.Sprint("lock", lock, "-"))+"?ttl=1s", "")()
 		},
 	}
 }
@@ -145,7 +146,7 @@ func TestEventsNameADegradedNodeAndItsRecovery(t *testing.T) {
 	run(t, partitions(6), func(t *testing.T, w *world) {
 		w.settle()
 		plain, key := w.Redis("node-1"), w.keyLedBy("node-1", "", "key")
-		hasEvent := func(text string) bool { return strings.Contains(w.Get("node-1", api.PathClusterHistory), text) }
+		hasEvent := func(text string) bool { return strings.Contains(w.Get("node-1", kvwire.PathClusterHistory), text) }
 
 		w.Disk("node-3").SetDelay(120 * time.Millisecond)
 		w.Eventually("the event of the degradation", func() bool {
@@ -185,7 +186,7 @@ func TestSlowRequestsNameAPausedNodeAndTheFailover(t *testing.T) {
 			t.Errorf("with %s paused, the causes are %v", paused, causes)
 		}
 		w.Eventually("the event", func() bool {
-			return strings.Contains(w.Get("node-1", api.PathClusterHistory), paused+" was paused or cut off")
+			return strings.Contains(w.Get("node-1", kvwire.PathClusterHistory), paused+" was paused or cut off")
 		})
 	})
 }
@@ -196,9 +197,9 @@ func TestSlowRequestsNameLocksAndSlowClientsButNoIntendedWait(t *testing.T) {
 		ctx, plain := t.Context(), w.Redis("node-1")
 		began := time.Now()
 		plain.BLPop(ctx, 2*time.Second, "empty")
-		w.Request("node-1", http.MethodPost, api.PathLocks+"held?ttl=1m", "")
+		w.Request("node-1", http.MethodPost, kvwire.PathLocks+"held?ttl=1m", "")
 		for _, id := range w.IDs() {
-			w.Request(id, http.MethodPost, api.PathLocks+"held?ttl=1m&wait=2s", "")
+			w.Request(id, http.MethodPost, kvwire.PathLocks+"held?ttl=1m&wait=2s", "")
 		}
 		if found := w.slowSince(began); len(found) > 0 {
 			t.Errorf("requests that wait on purpose are slow: %+v", found)
@@ -206,7 +207,7 @@ func TestSlowRequestsNameLocksAndSlowClientsButNoIntendedWait(t *testing.T) {
 
 		reserved := w.keyLedBy("node-2", "", "reserved")
 		reserve := fmt.Sprintf(`{"id":{"client":"owner","seq":1},"commands":[{"op":"reserve","key":%q}]}`, reserved)
-		if status, response := w.Request("node-1", http.MethodPost, api.PathBatch, reserve); status != http.StatusOK {
+		if status, response := w.Request("node-1", http.MethodPost, kvwire.PathBatch, reserve); status != http.StatusOK {
 			t.Fatalf("reserve: %s", response)
 		}
 		must(t, "set", plain.Set(ctx, reserved, "v", 0).Err())
@@ -214,7 +215,7 @@ func TestSlowRequestsNameLocksAndSlowClientsButNoIntendedWait(t *testing.T) {
 		conn, err := w.Dial(ctx, "tcp", kvtest.HTTPAddr("node-1"))
 		must(t, "dial", err)
 		defer conn.Close()
-		fmt.Fprintf(conn, "PUT %sdrip HTTP/1.1\r\nHost: node-1\r\nContent-Length: 2\r\n\r\na", api.PathKV)
+		fmt.Fprintf(conn, "PUT %sdrip HTTP/1.1\r\nHost: node-1\r\nContent-Length: 2\r\n\r\na", kvwire.PathKV)
 		<-time.After(time.Second)
 		fmt.Fprint(conn, "b")
 		<-time.After(time.Second)
@@ -245,7 +246,7 @@ func TestSlowLockNamesTheHandOverOfItsPrimary(t *testing.T) {
 			w.movePrimary(partition, tc.to)
 
 			began := time.Now()
-			if status, response := w.Request("node-1", http.MethodPost, api.PathLocks+name+tc.query, ""); status != http.StatusOK {
+			if status, response := w.Request("node-1", http.MethodPost, kvwire.PathLocks+name+tc.query, ""); status != http.StatusOK {
 				t.Fatalf("%+v: %s", tc, response)
 			}
 			if found := w.slowSince(began); len(found) != 1 || found[0].Waits[0].Cause != "failover" {
@@ -280,10 +281,10 @@ func TestEachRequestOfAClientCountsOnce(t *testing.T) {
 			{"MGET", do("MGET", "key1", "key2", "key3", "key4")},
 			{"BLPOP", do("BLPOP", "a", "b", "c", 1)},
 			{"a script with undeclared keys", do("EVAL", "for i = 1, 9 do redis.call('incr', 'n' .. i) end", 0)},
-			{"a count", request(http.MethodGet, api.PathCount+"?prefix=key", "")},
-			{"a stream", request(http.MethodGet, api.PathScan+"?stream=true&limit=5", "")},
-			{"a lock", request(http.MethodPost, api.PathLocks+w.keyLedBy("node-2", "lock/", "lock")+"?ttl=1m", "")},
-			{"a deletion by prefix", request(http.MethodDelete, api.PathKeys+"?prefix=key1", "")},
+			{"a count", request(http.MethodGet, kvwire.PathCount+"?prefix=key", "")},
+			{"a stream", request(http.MethodGet, kvwire.PathScan+"?stream=true&limit=5", "")},
+			{"a lock", request(http.MethodPost, kvwire.PathLocks+w.keyLedBy("node-2", "lock/", "lock")+"?ttl=1m", "")},
+			{"a deletion by prefix", request(http.MethodDelete, kvwire.PathKeys+"?prefix=key1", "")},
 			{"FLUSHALL", do("FLUSHALL")},
 		} {
 			before := total()

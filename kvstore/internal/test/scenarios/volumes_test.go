@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
@@ -66,7 +66,7 @@ func TestRestoredVolumesReissueNoTokenAndNoVersion(t *testing.T) {
 			t.Errorf("the watch has not reported the restore: %v", err)
 		}
 
-		restore(clusterkit.ForkOptions{Name: "tuesday", EpochsAbove: lastToken >> api.LockTokenLSNBits})
+		restore(clusterkit.ForkOptions{Name: "tuesday", EpochsAbove: lastToken >> kvwire.LockTokenLSNBits})
 		use()
 		w.wantAll("key", "saved")
 		w.settle()

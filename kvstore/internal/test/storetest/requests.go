@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -41,7 +42,7 @@ func (p *Node) send(ctx context.Context, method, path, body string, header http.
 
 // Request sends one request for a key to the node's HTTP address.
 func (p *Node) Request(ctx context.Context, method, key, value string) (string, error) {
-	status, body, err := p.send(ctx, method, api.PathKV+url.PathEscape(key), value, nil)
+	status, body, err := p.send(ctx, method, kvwire.PathKV+url.PathEscape(key), value, nil)
 	switch {
 	case err != nil:
 		return "", err
@@ -149,7 +150,7 @@ func (p *Node) ScanAll(req scan.Query) (found map[string]string, pages int, err 
 		pages++
 		limit := req.Limit
 		if limit == 0 {
-			limit = api.DefaultScanItems
+			limit = kvwire.DefaultScanItems
 		}
 		if len(page.Items) > limit {
 			p.T.Errorf("a page of %d items, at most %d were wanted", len(page.Items), limit)

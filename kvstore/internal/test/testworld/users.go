@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -14,7 +15,7 @@ func (w *World) CreateUser(user api.User) (token string) {
 	w.T.Helper()
 	body, err := json.Marshal(user)
 	must(w.T, err)
-	answer := w.sendAsAdmin("PUT "+api.PathUsers+user.Name, bytes.NewReader(body))
+	answer := w.sendAsAdmin("PUT "+kvwire.PathUsers+user.Name, bytes.NewReader(body))
 	var created struct{ Token string }
 	must(w.T, json.Unmarshal([]byte(answer), &created))
 	return created.Token
@@ -23,7 +24,7 @@ func (w *World) CreateUser(user api.User) (token string) {
 // DeleteUser deletes a user as an operator would.
 func (w *World) DeleteUser(name string) {
 	w.T.Helper()
-	w.sendAsAdmin("DELETE "+api.PathUsers+name, nil)
+	w.sendAsAdmin("DELETE "+kvwire.PathUsers+name, nil)
 }
 
 // sendAsAdmin sends a request that must succeed, and returns the body of its response.

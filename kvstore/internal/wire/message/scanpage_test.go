@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -37,7 +38,7 @@ func drawItem(t *rapid.T) api.ScanItem {
 		Version:  rapid.String().Draw(t, "version"),
 		TTL:      rapid.Int64().Draw(t, "ttl"),
 		Database: rapid.IntRange(0, api.Databases-1).Draw(t, "database"),
-		Type:     rapid.SampledFrom([]string{"", "hash", api.TypeDamaged}).Draw(t, "type"),
+		Type:     rapid.SampledFrom([]string{"", "hash", kvwire.TypeDamaged}).Draw(t, "type"),
 	}
 	if rapid.Bool().Draw(t, "has piece") {
 		item.Piece = &api.Piece{Generation: rapid.Uint64().Draw(t, "generation"), Number: 1, Data: data.Draw(t, "piece")}

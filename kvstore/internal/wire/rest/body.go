@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
@@ -42,7 +43,7 @@ func ReadBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	}
 	text, err := read(w, r, t, allowed)
 	if errors.Is(err, errLongBody) {
-		e := api.Errorf(api.CodeTooLarge, "body: more than %d bytes: split the request, and send large values with PUT %sKEY", allowed, api.PathKV)
+		e := api.Errorf(api.CodeTooLarge, "body: more than %d bytes: split the request, and send large values with PUT %sKEY", allowed, kvwire.PathKV)
 		return nil, t.withLimit(e, allowed, limit)
 	}
 	if err == nil && len(text) > limits.Small.Arguments {

@@ -4,21 +4,22 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // NoForward reports whether the sender wants an error if another node is responsible.
-func NoForward(r *http.Request) bool { return r.Header.Get(api.HeaderNoForward) != "" }
+func NoForward(r *http.Request) bool { return r.Header.Get(kvwire.HeaderNoForward) != "" }
 
 // RequestID returns the ID of the request, or nil if it has none.
 func RequestID(h http.Header) (*api.RequestID, error) {
-	client, seq := h.Get(api.HeaderClient), h.Get(api.HeaderSeq)
+	client, seq := h.Get(kvwire.HeaderClient), h.Get(kvwire.HeaderSeq)
 	if client == "" && seq == "" {
 		return nil, nil
 	}
 	n, err := strconv.ParseUint(seq, 10, 64)
 	if client == "" || err != nil {
-		return nil, api.Errorf(api.CodeBadRequest, "headers %s and %s: set both, the second to an unsigned 64-bit integer", api.HeaderClient, api.HeaderSeq)
+		return nil, api.Errorf(api.CodeBadRequest, "headers %s and %s: set both, the second to an unsigned 64-bit integer", kvwire.HeaderClient, kvwire.HeaderSeq)
 	}
 	return &api.RequestID{Client: client, Seq: n}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -41,10 +42,10 @@ func (m Method) check(r *http.Request) error {
 func (m Method) checkDatabaseHeader(r *http.Request) error {
 	for _, name := range []string{"Clusterkit-Db", "Clusterkit-Database"} {
 		named := r.Header.Get(name)
-		if named == "" || !slices.Contains(m.Parameters, api.QueryDatabase) {
+		if named == "" || !slices.Contains(m.Parameters, kvwire.QueryDatabase) {
 			continue
 		}
-		if named != cmp.Or(r.URL.Query().Get(api.QueryDatabase), "0") {
+		if named != cmp.Or(r.URL.Query().Get(kvwire.QueryDatabase), "0") {
 			return api.Errorf(api.CodeBadRequest, "header %s: it is not supported: select a database with the query parameter db", name)
 		}
 	}
@@ -100,10 +101,10 @@ func Boolean(query url.Values, name string, ifAbsent bool) (bool, error) {
 
 // Database returns the database that a query names, or 0.
 func Database(query url.Values) (int, error) {
-	if !query.Has(api.QueryDatabase) {
+	if !query.Has(kvwire.QueryDatabase) {
 		return 0, nil
 	}
-	return Number(api.QueryDatabase, query.Get(api.QueryDatabase), 0, api.Databases-1)
+	return Number(kvwire.QueryDatabase, query.Get(kvwire.QueryDatabase), 0, api.Databases-1)
 }
 
 // OrList joins words in the form "a, b or c".
@@ -121,10 +122,10 @@ func OrList[S ~string](words []S) string {
 	return b.String()
 }
 
-// Limit returns the parameter [api.QueryLimit], which may be from 1 to highest.
+// Limit returns the parameter [kvwire.QueryLimit], which may be from 1 to highest.
 func Limit(query url.Values, ifAbsent, highest int) (int, error) {
-	if !query.Has(api.QueryLimit) {
+	if !query.Has(kvwire.QueryLimit) {
 		return ifAbsent, nil
 	}
-	return Number(api.QueryLimit, query.Get(api.QueryLimit), 1, highest)
+	return Number(kvwire.QueryLimit, query.Get(kvwire.QueryLimit), 1, highest)
 }

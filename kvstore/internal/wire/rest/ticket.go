@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
@@ -14,9 +15,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
 
-// ErrRetryAsLarge refuses a large request of a client that has sent [api.LargeAsk].
+// ErrRetryAsLarge refuses a large request of a client that has sent [kvwire.LargeAsk].
 var ErrRetryAsLarge = api.Errorf(api.CodeTooLarge, "the request is large, and was not executed: repeat it with the header %s: %s",
-	api.HeaderLarge, api.LargeAllow).With("reason", api.ReasonLarge).With("limited_by", "client")
+	kvwire.HeaderLarge, kvwire.LargeAllow).With("reason", kvwire.ReasonLarge).With("limited_by", "client")
 
 const (
 	// smallBytes is the size up to which a body or a response counts towards a quota, while that has room.
@@ -96,7 +97,7 @@ func (t *Ticket) Reservation() *admission.Reservation {
 
 // CheckClient returns [ErrRetryAsLarge] if the client does not want a large request or a large answer now.
 func (t *Ticket) CheckClient() error {
-	if t != nil && t.request.Header.Get(api.HeaderLarge) == api.LargeAsk {
+	if t != nil && t.request.Header.Get(kvwire.HeaderLarge) == kvwire.LargeAsk {
 		return ErrRetryAsLarge
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
 const (
@@ -24,7 +24,7 @@ type Timeout int
 
 const (
 	// ClientTimeout is like NodeTimeout. In addition, the context of a request ends shortly before the
-	// timeout that the client names in [api.HeaderTimeout].
+	// timeout that the client names in [kvwire.HeaderTimeout].
 	ClientTimeout Timeout = iota
 	// NodeTimeout allows [AnswerTimeout] for the response, and ends a request whose body stops arriving.
 	NodeTimeout
@@ -69,7 +69,7 @@ func RenewDeadline(w http.ResponseWriter) error {
 // first, it would have to treat the outcome as unknown.
 func applyClientTimeout(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ms, err := Milliseconds(r.Header, api.HeaderTimeout)
+		ms, err := Milliseconds(r.Header, kvwire.HeaderTimeout)
 		if err != nil {
 			Fail(w, err)
 			return
