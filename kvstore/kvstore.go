@@ -44,7 +44,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/machine"
 	"github.com/skshohagmiah/clusterkit/internal/memory"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
@@ -90,7 +89,7 @@ type Options struct {
 	// ScrubBytesPerSecond is how fast all stored data are verified, once a day. A negative
 	// value turns this off.
 	ScrubBytesPerSecond int
-	// Migration limits how much the copies of partitions take. Default DefaultMigration.
+	// Migration limits how much the copies of partitions take. Default: 32 MiB per second, and 2 copies.
 	Migration Migration
 	// CleanupKeysPerSecond is how fast the keys of released copies are deleted.
 	CleanupKeysPerSecond int
@@ -117,12 +116,6 @@ type Migration struct {
 	BytesPerSecond int64
 	Copies         int
 }
-
-// DefaultMigration returns the default limits.
-func DefaultMigration() Migration { return Migration(migration.Defaults()) }
-
-// CheckMigration returns an error that names the first limit that cannot be used.
-func CheckMigration(t api.Throttle) error { return migrations.CheckThrottle(t) }
 
 const (
 	// drainTimeout bounds the requests that are under way when a node stops.
@@ -170,12 +163,12 @@ type Node struct {
 // If the node cannot work, the error matches [clusterkit.ErrOptions] and names each option to
 // fix. Options that only limit the node, for example to a cluster of one, cause warnings.
 func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
-	return OpenContext(context.Background(), ck, o)
+	return openContext(context.Background(), ck, o)
 }
 
-// OpenContext is like [Open]. The context can interrupt the conversion of data from release
+// openContext is like [Open]. The context can interrupt the conversion of data from release
 // 0.0.1, which takes minutes for a large store. It has no effect on the open node.
-func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
+func openContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	logs := logqueue.Of(ck.Logger())
 	o.Logger = logs.Logger(cmp.Or(o.Logger, slog.Default()))
 	if o.Registerer == nil {

@@ -89,7 +89,7 @@ func needsOtherNodes(ck *clusterkit.ClusterKit) bool {
 // withDefaults fills in the options that [checkSetup] needs.
 func (o Options) withDefaults(ck *clusterkit.ClusterKit) Options {
 	o.DataDir = cmp.Or(o.DataDir, defaultDataDir(ck))
-	o.Migration = cmp.Or(o.Migration, DefaultMigration())
+	o.Migration = cmp.Or(o.Migration, Migration(migration.Defaults()))
 	o.Migration.Copies = cmp.Or(o.Migration.Copies, migration.DefaultCopies)
 	return o
 }

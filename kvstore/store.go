@@ -112,8 +112,8 @@ func (s *Store) resignIfFailed() {
 
 // Attach is [New] for a ClusterKit that the caller has created with [ControlOptions], and has
 // not started. The store owns it, unless Attach returns an error. The caller reports the
-// warnings of the ClusterKit, and ends the program if the disk fails. The context is that of
-// [OpenContext].
+// warnings of the ClusterKit, and ends the program if the disk fails. The context can interrupt
+// the conversion of data from release 0.0.1, and has no effect on the open store.
 func Attach(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Store, error) {
 	control := ck.Options()
 	if err := checkStore(control, o); err != nil {
@@ -137,7 +137,7 @@ func Attach(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Store, 
 	if err != nil {
 		return nil, err
 	}
-	s.node, err = OpenContext(ctx, ck, o)
+	s.node, err = openContext(ctx, ck, o)
 	if err != nil {
 		endClient()
 		s.client.Close()

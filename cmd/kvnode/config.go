@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // defaultDataDir is the default of DATA_DIR.
@@ -84,8 +84,8 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.DurationVar(&c.control.Config.LeaseDuration, "lease-duration", 0, "how long a primary keeps serving without reaching the Raft leader, 100ms to 1m; a longer lease tolerates slower networks but delays failover. Fixed at bootstrap (default 1s)")
 	f.Int64Var(&c.store.MemoryBudget, "memory-budget", 0, "memory that this node may use, at least 128MiB; up to half is used for caches (default: the container limit, or a quarter of the machine's memory)")
 	f.IntVar(&c.store.ScrubBytesPerSecond, "scrub-bytes-per-second", 0, "read rate of the daily scrub, which detects corrupted data; a negative value disables it (default 4194304)")
-	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", kvstore.DefaultMigration().BytesPerSecond, "rate limit for rebalancing and re-replication on this node, in each direction; 0: unlimited. kvctl migration throttle overrides it on all nodes")
-	f.IntVar(&c.store.Migration.Copies, "migration-copies", kvstore.DefaultMigration().Copies, "maximum concurrent replica migrations on this node, in each direction")
+	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", migration.DefaultBytesPerSecond, "rate limit for rebalancing and re-replication on this node, in each direction; 0: unlimited. kvctl migration throttle overrides it on all nodes")
+	f.IntVar(&c.store.Migration.Copies, "migration-copies", migration.DefaultCopies, "maximum concurrent replica migrations on this node, in each direction")
 	f.DurationVar(&c.control.ReReplicationDelay, "re-replication-delay", 0, "how long the cluster waits for a node that is down before it rebuilds the node's replicas elsewhere; the longest delay among the nodes applies (default 5m)")
 	f.IntVar(&c.store.CleanupKeysPerSecond, "cleanup-keys-per-second", 200_000, "rate limit for deleting replicas that have moved to other nodes")
 	f.Int64Var(&c.store.LogRetainBytes, "log-retain-bytes", 256<<20, "write-ahead log (WAL) to retain so that replicas can catch up; a replica that is further behind receives a snapshot")
@@ -248,11 +248,11 @@ func (c *config) validatePprof() error {
 // validateMigration applies the limits of the cluster-wide throttle to the
 // settings.
 func (c *config) validateMigration() error {
-	for setting, t := range map[string]api.Throttle{
+	for setting, limit := range map[string]migration.Override{
 		"MIGRATION_BYTES_PER_SECOND": {BytesPerSecond: &c.store.Migration.BytesPerSecond},
 		"MIGRATION_COPIES":           {Copies: &c.store.Migration.Copies},
 	} {
-		if err := kvstore.CheckMigration(t); err != nil {
+		if err := limit.Check(); err != nil {
 			return fmt.Errorf("%s: %w", setting, err)
 		}
 	}

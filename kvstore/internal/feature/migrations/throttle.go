@@ -43,7 +43,7 @@ func overrideOf(t api.Throttle) migration.Override {
 // Throttle changes the throttle for copies on all nodes of the cluster. Fields
 // that are not set in change keep their values.
 func (s *Service) Throttle(ctx context.Context, change api.Throttle) error {
-	if err := CheckThrottle(change); err != nil {
+	if err := checkThrottle(change); err != nil {
 		return api.Errorf(api.CodeBadRequest, "%v", err)
 	}
 	m := s.core.Cluster.Map()
@@ -65,8 +65,8 @@ func (s *Service) ResetThrottle(ctx context.Context) error {
 	return route.MetadataError(s.core.Cluster.DeleteMetadata(ctx, migration.OverrideKey))
 }
 
-// CheckThrottle returns an error that names the first field that cannot be used.
-func CheckThrottle(t api.Throttle) error { return overrideOf(t).Check() }
+// checkThrottle returns an error that names the first field that cannot be used.
+func checkThrottle(t api.Throttle) error { return overrideOf(t).Check() }
 
 // DecodeThrottle decodes a throttle from JSON. It refuses unknown fields and
 // values that cannot be used.
@@ -74,5 +74,5 @@ func DecodeThrottle(b []byte) (t api.Throttle, err error) {
 	if err := api.Unmarshal(b, &t); err != nil {
 		return api.Throttle{}, fmt.Errorf(`%w: send {"bytes_per_second":33554432,"copies":2}, or one of these fields`, err)
 	}
-	return t, CheckThrottle(t)
+	return t, checkThrottle(t)
 }

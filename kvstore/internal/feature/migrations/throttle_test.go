@@ -32,7 +32,7 @@ func TestThrottlesThatCannotBe(t *testing.T) {
 func FuzzDecodeThrottle(f *testing.F) {
 	f.Add([]byte(`{"bytes_per_second":1048576,"copies":3}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if got, err := DecodeThrottle(b); err == nil && CheckThrottle(got) != nil {
+		if got, err := DecodeThrottle(b); err == nil && checkThrottle(got) != nil {
 			t.Errorf("%s is taken and refused", b)
 		}
 	})
