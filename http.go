@@ -150,3 +150,6 @@ type Endpoint[Request, Response any] = control.Endpoint[Request, Response]
 // The cluster API refuses a foreign host from clients without the token. The routes of
 // [ClusterKit.HandleFunc] do so on a loopback address without a Token.
 func (ck *ClusterKit) IsForeignHost(host string) bool { return ck.plane().IsForeignHost(host) }
+
+// OpenAPI returns the description of the endpoints of [ClusterKit.Handler] in JSON.
+func OpenAPI() []byte { return control.OpenAPI() }

@@ -110,6 +110,7 @@ var (
 	NewClusterKit = clusterkit.NewClusterKit
 	NewDB         = clusterkit.NewDB
 	NodePaths     = clusterkit.NodePaths
+	OpenAPI       = clusterkit.OpenAPI
 	PlanRecovery  = clusterkit.PlanRecovery
 	Recover       = clusterkit.Recover
 	Run           = clusterkit.Run

@@ -26,7 +26,7 @@ const (
 )
 
 // removed matches the packages, names and examples whose removal the changelog explains.
-var removed = regexp.MustCompile(`^/(replicated|examples/cache|clusterkit/placement)\b|\.CopyAnew|\.ThrottleState\.Rate$`)
+var removed = regexp.MustCompile(`^/(replicated|examples/cache|clusterkit/placement)\b|\.CopyAnew|\.InSyncChange\b|\.ThrottleState\.Rate$`)
 
 func TestCompatExamplesCompile(t *testing.T) {
 	t.Parallel()
