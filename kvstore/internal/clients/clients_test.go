@@ -113,13 +113,13 @@ func TestPoolIsOneClientAndARunawayConnectionStandsOut(t *testing.T) {
 	m, _ := newMonitor()
 	redis := Identity{API: api.APIRedis}
 	for port := range 100 {
-		m.Open(&socket{from: fmt.Sprint("10.0.0.1:", port)}).Add(redis, ForRequest("get", time.Millisecond))
+		m.Open(&socket{from: fmt.Sprint("10.0.0.1:", port)}).Add(redis, forRequest("get", time.Millisecond))
 	}
 	runaway := m.Open(&socket{from: "10.0.0.1:999"})
 	for range 10 {
-		runaway.Add(redis, ForRequest("ping", time.Microsecond))
-		runaway.Add(redis, ForRequest("ping", time.Microsecond))
-		runaway.Add(redis, ForRequest("keys", 90*time.Millisecond))
+		runaway.Add(redis, forRequest("ping", time.Microsecond))
+		runaway.Add(redis, forRequest("ping", time.Microsecond))
+		runaway.Add(redis, forRequest("keys", 90*time.Millisecond))
 	}
 	for port := range 3 { // a client that connects for each request
 		conn := m.Open(&socket{from: fmt.Sprint("[::1]:", port)})
@@ -127,8 +127,8 @@ func TestPoolIsOneClientAndARunawayConnectionStandsOut(t *testing.T) {
 		conn.Close()
 	}
 	proxy := m.Open(&socket{from: "10.0.0.2:1"})
-	proxy.Add(Identity{API: api.APIHTTP, User: "ann"}, ForRequest("scan", 2*time.Millisecond))
-	proxy.Add(Identity{API: api.APIHTTP, User: "bob"}, ForRequest("get", time.Millisecond))
+	proxy.Add(Identity{API: api.APIHTTP, User: "ann"}, forRequest("scan", 2*time.Millisecond))
+	proxy.Add(Identity{API: api.APIHTTP, User: "bob"}, forRequest("get", time.Millisecond))
 
 	const want = "10.0.0.1:999//keys/1 ::1//set/3 10.0.0.1//get/100 10.0.0.2/ann/scan/1 10.0.0.2:1/bob/get/1"
 	if got := ranking(m.TakeUsage().ByClient()); got != want {
@@ -142,9 +142,9 @@ func TestPoolIsOneClientAndARunawayConnectionStandsOut(t *testing.T) {
 func TestChangingNamesTakeBoundedMemoryAndHideNoExpensiveClient(t *testing.T) {
 	m, _ := newMonitor()
 	conn := m.Open(&socket{from: "10.0.0.1:1"})
-	conn.Add(Identity{API: api.APIHTTP, User: "ann"}, ForRequest("scan", time.Second))
+	conn.Add(Identity{API: api.APIHTTP, User: "ann"}, forRequest("scan", time.Second))
 	for i := range 3 * maxSettled {
-		conn.Add(Identity{API: api.APIHTTP, Name: fmt.Sprint(i)}, ForRequest("get", time.Microsecond))
+		conn.Add(Identity{API: api.APIHTTP, Name: fmt.Sprint(i)}, forRequest("get", time.Microsecond))
 	}
 	tally := m.TakeUsage()
 	if len(tally) > maxSettled+1 || tally.Ranking()[0].User != "ann" {

@@ -30,18 +30,29 @@ const (
 type Slow struct {
 	Sender Identity
 	trace.Subject
-	Took  time.Duration
-	Waits []trace.Wait
+	Took time.Duration
 	// Received and Sent are the sizes of the request and its response, in bytes.
 	Received, Sent int
 	Err            error
+	// Command is set for a Redis command that SLOWLOG should show.
+	Command *Command
+}
+
+// Entry is a request that has reached the threshold. IDs increase by one.
+type Entry struct {
+	api.SlowRequest
+	ID int
+	// Command is nil if SLOWLOG does not show the request.
+	Command *Command
 }
 
 // slowRequests are the latest notable requests of a node, the oldest first. They are two lists, so that the many
 // below the threshold do not displace the few above it.
 type slowRequests struct {
-	mu           sync.Mutex
-	above, below []api.SlowRequest
+	mu     sync.Mutex
+	above  []Entry
+	below  []api.SlowRequest
+	nextID int
 	// loggedAt is the time of the last log line. skipped counts the slow requests since then.
 	loggedAt time.Time
 	skipped  int
@@ -59,8 +70,8 @@ func (m *Monitor) IsSlow(took time.Duration) bool {
 	return threshold > 0 && took >= threshold
 }
 
-// IsNotable reports whether a request should be passed to [Conn.Report].
-func (m *Monitor) IsNotable(took time.Duration) bool { return m.IsSlow(took * notableDivisor) }
+// isNotable reports whether the node keeps a request.
+func (m *Monitor) isNotable(took time.Duration) bool { return m.IsSlow(took * notableDivisor) }
 
 // Detail returns the argument of [trace.Request.SetDetail] for a client's request.
 func (m *Monitor) Detail() time.Duration {
@@ -75,20 +86,23 @@ func (m *Monitor) Detail() time.Duration {
 func (m *Monitor) SlowRequests() (slow, belowThreshold []api.SlowRequest) {
 	m.slow.mu.Lock()
 	defer m.slow.mu.Unlock()
-	return slices.Clone(m.slow.above), slices.Clone(m.slow.below)
+	for _, entry := range m.slow.above {
+		slow = append(slow, entry.SlowRequest)
+	}
+	return slow, slices.Clone(m.slow.below)
 }
 
-// Report keeps a notable request of the connection, and logs it if it is slow.
-func (c *Conn) Report(request Slow) {
-	m := c.monitor
-	request.Partition = m.partitionOf(request.Subject)
-	entry := c.describe(request)
-	if !m.IsSlow(request.Took) {
-		m.slow.addBelow(entry)
+// Report keeps a notable request with the waits in the trace, and logs it if it is slow.
+func (m *Meter) Report(request Slow) {
+	monitor := m.Conn.monitor
+	request.Partition = monitor.partitionOf(request.Subject)
+	entry := m.Conn.describe(request, m.Trace.Waits(request.Took))
+	if !monitor.IsSlow(request.Took) {
+		monitor.slow.addBelow(entry)
 		return
 	}
-	if skipped, due := m.slow.addAbove(entry); due {
-		m.log(request, entry, skipped)
+	if skipped, due := monitor.slow.addAbove(entry, request.Command); due {
+		monitor.log(request, entry, skipped)
 	}
 }
 
@@ -106,7 +120,7 @@ func (m *Monitor) partitionOf(subject trace.Subject) int {
 }
 
 // describe returns a request as the API shows it. The result shares no memory with the request.
-func (c *Conn) describe(request Slow) api.SlowRequest {
+func (c *Conn) describe(request Slow, waits []trace.Wait) api.SlowRequest {
 	node := c.monitor.opts.Node
 	entry := api.SlowRequest{
 		Time:          time.Now(),
@@ -126,7 +140,7 @@ func (c *Conn) describe(request Slow) api.SlowRequest {
 	if request.Partition >= 0 {
 		entry.Partition = "partition-" + strconv.Itoa(request.Partition)
 	}
-	for _, wait := range request.Waits {
+	for _, wait := range waits {
 		cause := wait.On(node)
 		entry.Waits = append(entry.Waits, api.Wait{Cause: cause.Kind.String(), Node: cause.Node, Seconds: wait.Took.Seconds()})
 	}
@@ -151,10 +165,11 @@ func (s *slowRequests) addBelow(entry api.SlowRequest) {
 }
 
 // addAbove keeps a slow request, and reports whether a log line is due. skipped is the number of those without one.
-func (s *slowRequests) addAbove(entry api.SlowRequest) (skipped int, due bool) {
+func (s *slowRequests) addAbove(entry api.SlowRequest, command *Command) (skipped int, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.above = appendLatest(s.above, entry)
+	s.above = appendLatest(s.above, Entry{SlowRequest: entry, ID: s.nextID, Command: command})
+	s.nextID++
 	if entry.Time.Sub(s.loggedAt) < logInterval {
 		s.skipped++
 		return 0, false
@@ -165,7 +180,7 @@ func (s *slowRequests) addAbove(entry api.SlowRequest) (skipped int, due bool) {
 	return skipped, true
 }
 
-func appendLatest(list []api.SlowRequest, entry api.SlowRequest) []api.SlowRequest {
+func appendLatest[T any](list []T, entry T) []T {
 	if len(list) == keptRequests {
 		list = list[1:] // append moves the list when its array is used up
 	}

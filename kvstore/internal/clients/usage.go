@@ -35,8 +35,8 @@ type Usage struct {
 	Lead time.Duration `json:"lead"`
 }
 
-// ForRequest returns the usage of one request, without its traffic.
-func ForRequest(op string, work time.Duration) Usage {
+// forRequest returns the usage of one request, without its traffic.
+func forRequest(op string, work time.Duration) Usage {
 	work = max(work, 0)
 	return Usage{Requests: 1, Work: work, Op: op, Lead: work + 1}
 }

@@ -6,11 +6,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/internal/trace"
 )
 
-// activity records what a connection does, and times its commands for the [observer] and for SLOWLOG. Other
+// activity records what a connection does, and times its commands for its [clients.Meter]. Other
 // clients read only origin and the atomic fields. All times count from the start of the server.
 type activity struct {
 	client *client
@@ -61,7 +59,7 @@ func (act *activity) expireClock() { act.outdated = true }
 // notePause records that the connection has waited for its client. That time counts for no command.
 func (act *activity) notePause() {
 	act.readClock()
-	act.client.observer.skipTo(act.now)
+	act.client.meter.SkipTo(act.now)
 }
 
 // noteInput records that commands have arrived.
@@ -69,7 +67,7 @@ func (act *activity) noteInput() {
 	c := act.client
 	act.notePause()
 	act.lastInput.Store(int64(act.now))
-	c.observer.trace.SetDetail(c.server.opts.Clients.Detail())
+	c.meter.Trace.SetDetail(c.server.opts.Clients.Detail())
 }
 
 // noteStart records the start of a valid command. The responses to all earlier commands must be sent
@@ -81,13 +79,13 @@ func (act *activity) noteStart(cmd *row, a args) {
 	}
 	c := act.client
 	size := sizeOf(a)
-	c.observer.usage.Received += int64(size)
+	c.meter.Usage.Received += int64(size)
 	if c.features.queuesInTransaction(cmd) {
 		return // it runs as a part of EXEC
 	}
 	if !c.features.hasQueuedResponses() {
 		act.forgetArguments()
-		c.observer.trace.Reset()
+		c.meter.Trace.Reset()
 	}
 	first := len(act.arguments)
 	act.arguments = append(act.arguments, a[:min(len(a), MaxSlowArgs)]...)
@@ -99,10 +97,8 @@ func (act *activity) noteStart(cmd *row, a args) {
 
 // addInputDelay counts the current command from before its waits for memory.
 func (act *activity) addInputDelay() {
-	o := &act.client.observer
 	act.current.at -= act.inputDelay
-	o.chargedUntil -= act.inputDelay
-	o.trace.Add(trace.Cause{Kind: trace.Admission}, act.inputDelay)
+	act.client.meter.AddDelay(act.inputDelay)
 	act.inputDelay = 0
 }
 
@@ -112,8 +108,8 @@ func (act *activity) noteBlocked(start commandStart) {
 	start.blocked = true
 	act.current = start
 	act.publishState()
-	act.client.observer.trace.Reset()
-	act.client.observer.flush()
+	act.client.meter.Trace.Reset()
+	act.client.meter.Flush(act.client.sender())
 }
 
 // noteArguments records a command that was not executed, for [countRejection].
@@ -136,7 +132,7 @@ func (act *activity) takeStart() commandStart {
 	return start
 }
 
-// noteEnd passes a command that has its response to the observer, and to SLOWLOG if it has taken long.
+// noteEnd passes a command that has its response to the meter.
 func (act *activity) noteEnd(r *response) {
 	c := act.client
 	switch {
@@ -151,31 +147,10 @@ func (act *activity) noteEnd(r *response) {
 	case r.start.cmd == nil:
 	case r.start.blocked:
 		act.notePause()
-		c.observer.commandEnded(r, c.observer.trace.Total(), act.now)
+		act.count(r, c.meter.Trace.Total())
 	default:
-		took := act.now - r.start.at
-		c.observer.commandEnded(r, took, act.now)
-		if c.server.opts.Clients.IsSlow(took) {
-			act.logSlow(r.start, r.attached.exec, took)
-		}
+		act.count(r, act.now-r.start.at)
 	}
-}
-
-// logSlow adds a command of this client to the slow log. An EXEC gets its commands as arguments.
-func (act *activity) logSlow(start commandStart, exec *transaction, took time.Duration) {
-	c := act.client
-	shown := ShownArgs(start.args, start.count)
-	if exec != nil {
-		shown = ShownTransaction(start.args[0], exec.commands)
-	}
-	c.server.slowLog.Add(&SlowEntry{
-		Ended:   time.Now(),
-		Took:    took,
-		Args:    shown,
-		Address: act.origin.remote,
-		Name:    strings.Clone(shortName(c.name)),
-		User:    c.user(),
-	})
 }
 
 // noteIdle records that all commands which have arrived have their replies.
@@ -216,9 +191,4 @@ func (act *activity) publishState() {
 	if published := act.state.Load(); published == nil || *published != state {
 		act.state.Store(new(state))
 	}
-}
-
-// slowLogCommand implements SLOWLOG.
-func slowLogCommand(c *client, a args) (reply, error) {
-	return c.server.slowLog.Command(a, c.caller.Permissions, viewerOf(c).seesCommandOf)
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"regexp"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 )
 
 // inMemory runs a test on virtual time, with a server whose slow log has the threshold of a second.
@@ -64,7 +66,7 @@ func TestSlowLogHasOnlyTheSlowCommands(t *testing.T) {
 		c.want("SLOWLOG GET", "["+exec+" "+set+"]")
 		c.want("SLOWLOG GET 1", "["+exec+"]")
 
-		for range MaxSlowEntries {
+		for range 128 {
 			c.slowly(s, "SET k v")
 		}
 		c.want("SLOWLOG LEN", ":128")
@@ -73,6 +75,27 @@ func TestSlowLogHasOnlyTheSlowCommands(t *testing.T) {
 		}
 		c.want("SLOWLOG RESET", "+OK")
 		c.want("SLOWLOG LEN", ":0")
+	})
+}
+
+func TestSlowLogShowsTheCommandsAmongTheSlowRequests(t *testing.T) {
+	monitor := clients.New(clients.Options{Logger: slog.New(slog.DiscardHandler)})
+	inMemory(t, Options{Clients: monitor}, func(t *testing.T, s *store, connect func() *talker) {
+		var overHTTP clients.Request
+		overHTTP.Begin(monitor.Embedded(), clients.Identity{API: api.APIHTTP})
+		<-time.After(time.Second)
+		overHTTP.End("scan", nil)
+
+		c := connect()
+		c.slowly(s, "SET k secret")
+		c.want("SLOWLOG LEN", ":1")
+		c.want("SLOWLOG RESET", "+OK")
+		c.want("SLOWLOG LEN", ":0")
+
+		slow, _ := monitor.SlowRequests()
+		if len(slow) != 2 || slow[0].Op != "scan" || slow[1].Op != "set" {
+			t.Errorf("after SLOWLOG RESET, the slow requests are %+v", slow)
+		}
 	})
 }
 
@@ -204,6 +227,7 @@ func BenchmarkActivity(b *testing.B) {
 			defer server.Shutdown(context.Background()) //nolint:errcheck // it has no clients
 			server.opts.Clients.SetThreshold(time.Second)
 			c := server.newClient(1)
+			c.meter.Conn = server.opts.Clients.Embedded()
 			cmd, a := server.commands["get"], args{[]byte("GET"), []byte("key")}
 			for b.Loop() {
 				c.activity.noteInput()

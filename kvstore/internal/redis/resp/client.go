@@ -3,6 +3,7 @@ package resp
 import (
 	"errors"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/clients"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
@@ -12,7 +13,7 @@ import (
 const commandsPerYield = 128
 
 // client is one connection. A single task reads its commands, executes them in order, and writes
-// the replies. Other goroutines may use server and id, and those methods of conn, activity, observer
+// the replies. Other goroutines may use server and id, and those methods of conn, activity, meter
 // and memory that say so.
 type client struct {
 	server *Server
@@ -41,7 +42,7 @@ type client struct {
 	single [1]args
 
 	activity activity
-	observer observer
+	meter    clients.Meter
 	memory   memoryAccount
 	features features
 }
@@ -116,7 +117,7 @@ func (c *client) rejectInput(err error) {
 func (c *client) read() (open bool) {
 	c.single[0] = nil // it points into the input buffer
 	c.in.Release()
-	c.observer.flush()
+	c.meter.Flush(c.sender())
 	if admitted := c.memory.admitInput(); !admitted {
 		return false
 	}

@@ -127,7 +127,7 @@ func (f *killFilter) kill(sender *client) (killed int) {
 		switch {
 		case !f.selects(c):
 		case c != sender:
-			others = append(others, c.observer.conn)
+			others = append(others, c.meter.Conn)
 			killed++
 		case !f.skipsSender:
 			sender.quit = true
@@ -141,4 +141,4 @@ func (f *killFilter) kill(sender *client) (killed int) {
 }
 
 // killed reports whether an administrator has closed the connection. Any task may call it.
-func (c *client) killed() bool { return c.observer.conn.Killed() }
+func (c *client) killed() bool { return c.meter.Conn.Killed() }

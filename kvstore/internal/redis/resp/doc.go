@@ -21,7 +21,7 @@
 //  2. execute.go checks one command, admits it with admit.go, passes it to [route.Router.Do], and responds.
 //  3. writer.go encodes the reply and writes it.
 //
-// On the way, auth.go checks the login, activity.go times the command, observer.go reports it, and
+// On the way, auth.go checks the login, activity.go times and reports the command, and
 // memory.go holds the connection's reservation. server.go accepts connections, and command.go lists the
 // commands.
 //

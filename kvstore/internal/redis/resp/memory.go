@@ -111,7 +111,7 @@ func (m *memoryAccount) admitLarge() error {
 // reserve waits until the pool covers the connection's current usage and some more bytes.
 func (m *memoryAccount) reserve(more int) error {
 	m.record()
-	defer m.client.observer.trace.Since(trace.Admission, time.Now())
+	defer m.client.meter.Trace.Since(trace.Admission, time.Now())
 	if !m.reservation.AwaitLarge(m.usage()+more, m.sleepFor(txn.LargeTimeout)) {
 		return admission.ErrNoRoom
 	}

@@ -73,7 +73,7 @@ type Options struct {
 	Parts    Parts
 	Keyspace Keyspace
 	Replicas Replicas
-	// Clients observes the connections and their commands, and has the threshold for SLOWLOG. The default
+	// Clients observes the connections and their commands, and has the entries of SLOWLOG. The default
 	// considers no command slow.
 	Clients *clients.Monitor
 	// AdmitWrites, if set, is [route.Router.AdmitWrites].
@@ -145,7 +145,6 @@ type Server struct {
 	buffers *admission.Buffers
 	// refusalLog limits the lines about commands that Redis would have executed.
 	refusalLog rate.Sometimes
-	slowLog    SlowLog
 	// started is the time from which the clients count, because an interval is cheaper than the time of day.
 	started time.Time
 
@@ -282,14 +281,14 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	c.attach(raw, port.Secure)
 	if s.conns.MakeRoom() {
 		c.conn.counted = s.conns.Add(raw)
-		c.observer.conn = s.opts.Clients.Open(raw)
-		c.observer.flush()
+		c.meter.Conn = s.opts.Clients.Open(raw)
+		c.meter.Flush(c.sender())
 		s.clients[c] = struct{}{}
 	}
 	start(func(t *task.Task) {
 		defer c.conn.Close()
 		c.caller.Task = t
-		t.Trace = &c.observer.trace
+		t.Trace = &c.meter.Trace
 		if c.conn.counted == nil {
 			_ = raw.SetDeadline(time.Now().Add(time.Second)) // with TLS, the write waits for the client
 			_, _ = c.conn.Conn.Write([]byte("-ERR max number of clients reached\r\n"))
@@ -311,13 +310,12 @@ func (s *Server) newClient(id int64) *client {
 	c := &client{server: s, id: id}
 	c.out = writer{client: c}
 	c.activity = activity{client: c}
-	c.observer.client = c
-	c.observer.trace.Name(trace.Subject{}) // the observer names each command, so the router need not
+	c.meter.Trace.Name(trace.Subject{}) // the connection names each command, so the router need not
 	c.features = features{client: c}
 	c.memory = memoryAccount{client: c}
 	c.memory.reservation = s.opts.Admission.ForConnection(&c.memory, s.buffers)
 	c.caller = route.Caller{
-		Context:           trace.With(s.ctx, &c.observer.trace),
+		Context:           trace.With(s.ctx, &c.meter.Trace),
 		Timeout:           s.opts.Timeout,
 		Patient:           true,
 		BeforeLarge:       c.memory.admitLarge,
@@ -341,8 +339,8 @@ func (s *Server) startLoops() {
 }
 
 func (s *Server) forget(c *client) {
-	defer c.observer.conn.Close() // last, because CLIENT KILL waits for it
-	c.observer.flush()
+	defer c.meter.Conn.Close() // last, because CLIENT KILL waits for it
+	c.meter.Flush(c.sender())
 	c.features.onClose()
 	c.conn.counted.Remove()
 	c.memory.reservation.Release()

@@ -586,7 +586,7 @@ func TestVisits(t *testing.T) {
 		c := New(Options{Store: s, Map: testMap}).newClient(1)
 		c.attach(conn, nil)
 		c.conn.counted = c.server.conns.Add(conn)
-		c.observer.conn = c.server.opts.Clients.Embedded()
+		c.meter.Conn = c.server.opts.Clients.Embedded()
 		tasks, rounds := task.NewScheduler(func() {}), 0
 		tasks.Go(func(t *task.Task) {
 			c.caller.Task = t

@@ -9,7 +9,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// ShownArgs returns a command as the log shows it. a has at least the first MaxArgs of its count
+// The limits of an entry in SLOWLOG are those of Redis.
+const (
+	MaxSlowArgs = 32
+	maxArgBytes = 128
+)
+
+// ShownArgs returns a command as the log shows it. a has at least the first [MaxSlowArgs] of its count
 // arguments.
 func ShownArgs(a message.Args, count int) []string {
 	a = withoutSecrets(a[:min(count, MaxSlowArgs)])

@@ -156,7 +156,7 @@ func (w *writer) write(b []byte) {
 		return
 	}
 	c := w.client
-	c.observer.usage.Sent += int64(len(b))
+	c.meter.Usage.Sent += int64(len(b))
 	c.memory.beginTransfer()
 	_, err := c.conn.Write(b)
 	c.memory.endTransfer(max(0, len(b)-c.conn.outbox.Len()))
