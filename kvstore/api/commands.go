@@ -1,10 +1,11 @@
 package api
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // The limits of [Commands]. Like [MaxLargeBatchBytes], they are lower on some nodes.
@@ -73,17 +74,20 @@ func (l commandList) MarshalJSON() ([]byte, error) {
 	return Marshal(commands)
 }
 
-// UnmarshalJSON decodes one argument at a time, so that it stops at [MaxLargeCommandItems]. Unlike a
-// [json.Decoder], it makes no copy of b, which may have many megabytes.
-func (l *commandList) UnmarshalJSON(b []byte) error {
-	if b[0] != '[' {
+// UnmarshalJSONFrom decodes one argument at a time, so that it stops at [MaxLargeCommandItems].
+func (l *commandList) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	first, err := d.ReadToken()
+	if err != nil {
+		return err
+	}
+	if first.Kind() != '[' {
 		return errors.New("commands: expected an array")
 	}
 	items := 0
-	for command := range elementsOf(b) {
-		args, err := decodeCommand(command, MaxLargeCommandItems-items-1)
+	for d.PeekKind() != ']' {
+		args, err := decodeCommand(d, MaxLargeCommandItems-items-1)
 		if err != nil {
-			return fmt.Errorf("command %d: %w", len(*l), inWords(err))
+			return fmt.Errorf("command %d: %w", len(*l), err)
 		}
 		items += 1 + len(args)
 		if items > MaxLargeCommandItems {
@@ -91,41 +95,46 @@ func (l *commandList) UnmarshalJSON(b []byte) error {
 		}
 		*l = append(*l, args)
 	}
-	return nil
+	_, err = d.ReadToken()
+	return err
 }
 
 // decodeCommand decodes the arguments of a command. It stops after the first one beyond the limit.
-func decodeCommand(b []byte, limit int) (args []string, err error) {
-	if b[0] != '[' {
-		return nil, json.Unmarshal(b, new([]string)) // its error names the type
+func decodeCommand(d *jsontext.Decoder, limit int) (args []string, err error) {
+	first, err := d.ReadToken()
+	if err != nil || first.Kind() == 'n' {
+		return nil, err
 	}
-	for element := range elementsOf(b) {
-		arg, err := decodeArgument(element)
+	if first.Kind() != '[' {
+		return nil, fmt.Errorf("expected an array, got %s", kindNames[first.Kind()])
+	}
+	for d.PeekKind() != ']' {
+		arg, err := decodeArgument(d)
 		if err != nil {
 			return nil, err
 		}
 		args = append(args, arg)
 		if len(args) > limit {
-			break
+			return args, nil
 		}
 	}
-	return args, nil
+	_, err = d.ReadToken()
+	return args, err
 }
 
 // decodeArgument decodes an argument of a command. A number stands for its digits, as they are written.
-func decodeArgument(b []byte) (arg string, err error) {
-	switch {
-	case b[0] == '"' && bytes.IndexByte(b, '\\') < 0:
-		return string(b[1 : len(b)-1]), nil
-	case b[0] == '"':
-		err := json.Unmarshal(b, &arg)
-		return arg, err
-	case b[0] != '{' && isNumber(b):
-		return string(b), nil
+func decodeArgument(d *jsontext.Decoder) (string, error) {
+	if kind := d.PeekKind(); kind == '"' || kind == '0' {
+		token, err := d.ReadToken()
+		return token.String(), err
+	}
+	value, err := d.ReadValue()
+	if err != nil {
+		return "", err
 	}
 	var binary binaryJSON
-	if b[0] == '{' {
-		if err := Unmarshal(b, &binary); err != nil {
+	if value.Kind() == '{' {
+		if err := Unmarshal(value, &binary); err != nil {
 			return "", err
 		}
 	}

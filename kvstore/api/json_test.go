@@ -87,6 +87,8 @@ func TestAmbiguousJSONIsRefused(t *testing.T) {
 		`{"commands":[{"op":"get","key":"\udcff"}]}`:                                   "not valid Unicode",
 		`{"commands":[{"op":"get","key":"\\\ud83d\u0041"}]}`:                           "not valid Unicode",
 		`{"commands":[{"op":"set","key":"\ud83d\ude00","value":"\\ud800 \"a\": \\"}]}`: "",
+		`{"Commands":[{"op":"set","KEY":"a","value_base64":"YQ\n=="}]}`:                "",
+		`{"commands":[{"op":"set","key":"a","value":"a","ttl_ms":1.5}]}`:               "commands.ttl_ms: expected a whole number, got number 1.5",
 		`{"commands":[{"op":"get","key":"a"},{"op":"get","key":"a"}]}`:                 "",
 	} {
 		var b Batch

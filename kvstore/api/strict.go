@@ -3,59 +3,91 @@ package api
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"reflect"
-	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// Unmarshal decodes a request that is one JSON value. Unlike [json.Unmarshal] it
+// strict accepts what encoding/json accepts, such as names in another case, but nothing that it would drop or replace.
+var strict = json.JoinOptions(
+	jsonv1.DefaultOptionsV1(),
+	json.RejectUnknownMembers(true),
+	jsontext.AllowDuplicateNames(false),
+	jsontext.AllowInvalidUTF8(false),
+	jsonv1.ReportErrorsWithLegacySemantics(false), // it would read the text twice
+)
+
+var errNotUnicode = Errorf(CodeBadRequest, "a string is not valid Unicode: send binary data as base64 in key_base64, keys_base64 or value_base64")
+
+// Unmarshal decodes a request that is one JSON value. Unlike encoding/json it
 // returns an error for unknown fields, repeated fields and invalid Unicode.
 func Unmarshal(b []byte, into any) error {
-	decoder := json.NewDecoder(bytes.NewReader(b))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(into); err != nil {
-		return inWords(err)
+	err := json.Unmarshal(b, into, strict)
+	if malformed, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return explainSyntax(b, malformed)
 	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("there is more data after the JSON value")
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+		return explainValue(wrong)
 	}
-	return checkStrings(b)
+	return err
 }
 
-// inWords rewrites an error of encoding/json in terms of JSON instead of Go types.
-func inWords(err error) error {
-	var wrong *json.UnmarshalTypeError
-	var notBase64 base64.CorruptInputError
+// explainSyntax returns why a text is not strict JSON. The library has no error value for invalid Unicode, but
+// that is the only cause left if a lenient decoder accepts the text.
+func explainSyntax(b []byte, malformed *jsontext.SyntacticError) error {
+	if errors.Is(malformed, jsontext.ErrDuplicateName) {
+		return fmt.Errorf("field %q appears twice", malformed.JSONPointer.LastToken())
+	}
+	lenient := jsonv1.NewDecoder(bytes.NewReader(b))
+	err := lenient.Decode(new(struct{}))
 	switch {
-	case errors.As(err, new(*Error)):
-		return err
 	case errors.Is(err, io.EOF):
 		return errors.New("it is empty")
-	case errors.As(err, &notBase64):
-		return fmt.Errorf("a field is not valid base64 (use the standard alphabet): %w", err)
-	case errors.As(err, &wrong) && fieldOf(wrong) == "":
-		return fmt.Errorf("expected %s, got %s", nameOf(wrong.Type), wrong.Value)
-	case errors.As(err, &wrong):
-		return fmt.Errorf("%s: expected %s, got %s", fieldOf(wrong), nameOf(wrong.Type), wrong.Value)
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.As(err, new(*jsonv1.SyntaxError)):
+		return err
+	case !jsonv1.Valid(b):
+		return errors.New("there is more data after the JSON value")
+	default:
+		return errNotUnicode
 	}
-	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
 }
 
-// fieldOf returns the path of the field that has the wrong type, such as "commands.key". It is the
-// same with each version of Go: 1.26 adds the names of embedded structs, and 1.27 the indexes in arrays.
-func fieldOf(wrong *json.UnmarshalTypeError) string {
-	path := slices.DeleteFunc(strings.Split(wrong.Field, "."), func(part string) bool {
-		isIndex := strings.Trim(part, "0123456789") == ""
-		return isIndex || part == "Command" // commandJSON embeds it
-	})
+// explainValue returns why a value does not fit its field, in terms of JSON instead of Go types.
+func explainValue(wrong *json.SemanticError) error {
+	got := kindNames[wrong.JSONKind]
+	switch {
+	case errors.Is(wrong, json.ErrUnknownName):
+		return fmt.Errorf("unknown field %q", wrong.JSONPointer.LastToken())
+	case errors.As(wrong, new(base64.CorruptInputError)):
+		return fmt.Errorf("a field is not valid base64 (use the standard alphabet): %w", wrong.Err)
+	case len(wrong.JSONValue) > 0: // a fraction, or a number out of range
+		got += " " + string(wrong.JSONValue)
+	case wrong.Err != nil: // the error of a type that decodes itself
+		return wrong.Err
+	}
+	if field := fieldOf(wrong.JSONPointer); field != "" {
+		return fmt.Errorf("%s: expected %s, got %s", field, nameOf(wrong.GoType), got)
+	}
+	return fmt.Errorf("expected %s, got %s", nameOf(wrong.GoType), got)
+}
+
+// kindNames has the word for each kind of value, except null, which fits every field.
+var kindNames = map[jsontext.Kind]string{'t': "bool", 'f': "bool", '"': "string", '0': "number", '[': "array", '{': "object"}
+
+// fieldOf returns the path of a field without the indexes in arrays, such as "commands.key".
+func fieldOf(pointer jsontext.Pointer) string {
+	var path []string
+	for part := range pointer.Tokens() {
+		if isIndex := strings.Trim(part, "0123456789") == ""; !isIndex {
+			path = append(path, part)
+		}
+	}
 	return strings.Join(path, ".")
 }
 
@@ -80,110 +112,4 @@ func nameOf(t reflect.Type) string {
 	default:
 		return "a whole number"
 	}
-}
-
-// checkStrings returns an error if an object has a repeated field, or if a string
-// is not valid Unicode. b must be valid JSON.
-func checkStrings(b []byte) error {
-	if !utf8.Valid(b) {
-		return errNotUnicode
-	}
-	var names [][]byte // field names of all objects that are open at b[i]
-	var first []int    // for each open object, the index of its first name
-	for i := 0; i < len(b); i++ {
-		switch b[i] {
-		case '{':
-			first = append(first, len(names))
-		case '}':
-			names = names[:first[len(first)-1]]
-			first = first[:len(first)-1]
-		case '"':
-			begin := i + 1
-			i = endOfString(b, i)
-			s := b[begin:i]
-			if hasLoneSurrogate(s) {
-				return errNotUnicode
-			}
-			if !bytes.HasPrefix(bytes.TrimLeft(b[i+1:], " \t\r\n"), []byte(":")) {
-				continue // it is a value
-			}
-			if bytes.IndexByte(s, '\\') >= 0 { // "k\u0065y" repeats "key"
-				var name string
-				_ = json.Unmarshal(b[begin-1:i+1], &name) // the JSON is valid
-				s = []byte(name)
-			}
-			if slices.ContainsFunc(names[first[len(first)-1]:], func(name []byte) bool { return bytes.EqualFold(name, s) }) {
-				return fmt.Errorf("field %q appears twice", s)
-			}
-			names = append(names, s)
-		}
-	}
-	return nil
-}
-
-// endOfString returns the index of the quote that ends the string which begins at b[i]. b must be valid JSON.
-func endOfString(b []byte, i int) int {
-	for i++; b[i] != '"'; i++ {
-		if b[i] == '\\' {
-			i++
-		}
-	}
-	return i
-}
-
-// elementsOf yields the JSON of each element of an array, which must be valid JSON.
-func elementsOf(array []byte) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		begin, depth := 1, 0
-		last := bytes.LastIndexByte(array, ']')
-		for i := 1; i <= last; i++ {
-			switch c := array[i]; {
-			case c == '"':
-				i = endOfString(array, i)
-			case i == last, c == ',' && depth == 0:
-				element := bytes.TrimSpace(array[begin:i])
-				if len(element) > 0 && !yield(element) {
-					return
-				}
-				begin = i + 1
-			case c == '[', c == '{':
-				depth++
-			case c == ']', c == '}':
-				depth--
-			}
-		}
-	}
-}
-
-var errNotUnicode = Errorf(CodeBadRequest, "a string is not valid Unicode: send binary data as base64 in key_base64, keys_base64 or value_base64")
-
-// hasLoneSurrogate reports whether a JSON string contains half of a surrogate
-// pair, such as \udcff. Some languages write that for bytes that are not UTF-8.
-func hasLoneSurrogate(s []byte) bool {
-	for {
-		i := bytes.IndexByte(s, '\\')
-		if i < 0 {
-			return false
-		}
-		s = s[i:]
-		unit := escaped(s)
-		switch {
-		case !utf16.IsSurrogate(unit):
-			s = s[2:]
-		case utf16.DecodeRune(unit, escaped(s[6:])) == utf8.RuneError:
-			return true
-		default:
-			s = s[12:]
-		}
-	}
-}
-
-// escaped returns the code unit of an escape like \u00e9 at the start of s, or 0 if
-// there is none.
-func escaped(s []byte) rune {
-	if !bytes.HasPrefix(s, []byte(`\u`)) {
-		return 0
-	}
-	n, _ := strconv.ParseUint(string(s[2:6]), 16, 16) // the JSON is valid
-	return rune(n)
 }

@@ -139,7 +139,7 @@ func TestInvalidJSON(t *testing.T) {
 		`{"keys":["a"]} x`:        "there is more data after the JSON value",
 		`{"keys":["a"`:            "unexpected EOF",
 		`{"keys":["\udcff"]}`:     "not valid Unicode",
-		`{"keys":["a"],"keys":0}`: "keys: expected an array, got number",
+		`{"keys":["a"],"keys":0}`: `field "keys" appears twice`,
 		``:                        "it is empty: send JSON like",
 		`{}`:                      "keys: use either keys or",
 	} {
