@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
@@ -67,10 +68,10 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			err = api.Errorf(api.CodeForbidden, "%v: a browser sent this request for a page of another site", foreign)
 		}
 		if role.Includes(api.RoleOperator) {
-			answer := &recorder{ResponseWriter: w}
+			answer := &httpkit.Recorder{ResponseWriter: w}
 			w = answer
 			defer func() {
-				n.log.Info("administration", "by", sender, "from", r.RemoteAddr, "request", fmt.Sprintf("%s %.200s", r.Method, r.URL.Path), "status", answer.status)
+				n.log.Info("administration", "by", sender, "from", r.RemoteAddr, "request", fmt.Sprintf("%s %.200s", r.Method, r.URL.Path), "status", answer.Status)
 			}()
 		}
 		if err != nil {
@@ -163,7 +164,7 @@ func neededRole(declared *rest.Route, r *http.Request) api.Role {
 		return declared.Role
 	case strings.HasPrefix(path, "/metadata"), strings.HasPrefix(path, diagnostic.Path):
 		return api.RoleAdmin
-	case rest.IsRead(r):
+	case httpkit.IsRead(r):
 		return api.RoleReadOnly
 	case path == kvwire.PathMinEpoch: // it is part of a restore
 		return api.RoleReadWrite
@@ -178,22 +179,3 @@ func neededRole(declared *rest.Route, r *http.Request) api.Role {
 func coversAllKeys(declared *rest.Route, r *http.Request) bool {
 	return declared.AllKeys || r.URL.Path == kvwire.PathMinEpoch
 }
-
-// recorder records the status of a response. It is 0 until the response begins.
-type recorder struct {
-	http.ResponseWriter
-	status int
-}
-
-func (r *recorder) WriteHeader(status int) {
-	r.status = status
-	r.ResponseWriter.WriteHeader(status)
-}
-
-func (r *recorder) Write(b []byte) (int, error) {
-	r.status = cmp.Or(r.status, http.StatusOK)
-	return r.ResponseWriter.Write(b)
-}
-
-// Unwrap is for [http.ResponseController].
-func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }

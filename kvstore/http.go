@@ -1,7 +1,6 @@
 package kvstore
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
@@ -22,14 +21,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// peerTimeout limits the time in which another node reads an answer.
-const peerTimeout = 30 * time.Second
-
 // recoverPanics answers a request that panics with an error. If the response has begun, it
 // breaks the connection, so that the client does not take a part for the whole.
 func (n *Node) recoverPanics(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer := &recorder{ResponseWriter: w}
+		answer := &httpkit.Recorder{ResponseWriter: w}
 		defer func() {
 			value := recover()
 			if value == nil {
@@ -39,7 +35,7 @@ func (n *Node) recoverPanics(next http.Handler) http.Handler {
 				panic(value)
 			}
 			err := n.core.Router.Recovered(value)
-			if answer.status != 0 {
+			if answer.Status != 0 {
 				panic(http.ErrAbortHandler)
 			}
 			clear(w.Header())
@@ -85,9 +81,7 @@ func leaveRoom(conns *connlimit.Limit, fromNode func(*http.Request) bool, next h
 		// Without this deadline the server would wait for the rest of the body.
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now())
 		w.Header().Set("Connection", "close")
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_ = json.NewEncoder(w).Encode(api.ErrorBody{Error: api.Errorf(api.CodeUnavailable, "this node has too many clients, the request was not executed: retry, or use another node")})
+		rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node has too many clients, the request was not executed: retry, or use another node"))
 	})
 }
 
@@ -114,7 +108,7 @@ func (n *Node) router() http.Handler {
 	peers := r.NewRoute().Subrouter()
 	peers.Use(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			next.ServeHTTP(w, httpkit.KeepMoving(w, r, peerTimeout))
+			next.ServeHTTP(w, httpkit.KeepMoving(w, r))
 		})
 	})
 	internal := http.NewServeMux()

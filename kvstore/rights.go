@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -49,7 +50,7 @@ func (n *Node) serveWhile(w http.ResponseWriter, r *http.Request, check func() e
 
 // lastsLong reports whether the request is a long poll of clusterkit, or one that its route says lasts.
 func lastsLong(declared *rest.Route, r *http.Request) bool {
-	if rest.IsRead(r) && r.URL.Query().Has("wait") {
+	if httpkit.IsRead(r) && r.URL.Query().Has("wait") {
 		return true
 	}
 	return declared.Lasts != nil && declared.Lasts(r)

@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/memnet"
@@ -286,7 +287,7 @@ func TestNodeThatStopsCreatesNoCluster(t *testing.T) {
 		var ck *Plane
 		o.JoinAddr = startPeer(t, network, "peer", func(w http.ResponseWriter, _ *http.Request) {
 			ck.life.BeginStop()
-			(&httpapi.Responder{ResponseWriter: w}).Fail(fault.ErrNotReady)
+			(&httpapi.Responder{Recorder: httpkit.Recorder{ResponseWriter: w}}).Fail(fault.ErrNotReady)
 		})
 		ck = newNode(t, o)
 		if bootstrapped, err := ck.start(); bootstrapped || !errors.Is(err, fault.ErrStopped) {

@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/apitest"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
@@ -102,13 +103,12 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		methods, err := route.GetMethods()
-		for _, method := range methods {
+		for _, method := range route.GetHandler().(*httpkit.Methods).Names {
 			if method != http.MethodHead {
 				served[strings.ToLower(method)+" "+path] = true
 			}
 		}
-		return err
+		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}

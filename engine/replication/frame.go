@@ -92,7 +92,7 @@ func readFrame(r io.Reader, longest int) ([]byte, error) {
 	if size == 0 || size > maxFrameBytes {
 		return nil, Reject(BadLength, "body of %d bytes, at most %d are allowed", size, maxFrameBytes)
 	}
-	frame, err := httpkit.ReadBodyTrusting(r, int(size), 2*longest)
+	frame, err := httpkit.ReadBody(r, int(size), 2*longest)
 	if err != nil {
 		return nil, err
 	}

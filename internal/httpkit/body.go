@@ -17,15 +17,15 @@ const BodyTimeout = 10 * time.Second
 
 // KeepMoving returns r with a body whose reads fail with
 // [os.ErrDeadlineExceeded] if no data arrive for [BodyTimeout]. After the end of
-// the body, the client has answerTimeout to receive the response.
+// the body, the client has [ResponseTimeout] to receive the response.
 //
 // This also works if the handler does not read the body, because the server
 // reads the rest of it before it responds.
-func KeepMoving(w http.ResponseWriter, r *http.Request, answerTimeout time.Duration) *http.Request {
+func KeepMoving(w http.ResponseWriter, r *http.Request) *http.Request {
 	if r.ContentLength == 0 {
 		return r
 	}
-	b := &moving{ReadCloser: r.Body, conn: http.NewResponseController(w), answerTimeout: answerTimeout}
+	b := &moving{ReadCloser: r.Body, conn: http.NewResponseController(w)}
 	b.extend()
 	with := r.WithContext(r.Context())
 	with.Body = b
@@ -34,8 +34,7 @@ func KeepMoving(w http.ResponseWriter, r *http.Request, answerTimeout time.Durat
 
 type moving struct {
 	io.ReadCloser
-	conn          *http.ResponseController
-	answerTimeout time.Duration
+	conn *http.ResponseController
 }
 
 // extend ignores errors, because connections in some tests have no deadlines.
@@ -45,7 +44,7 @@ func (b *moving) Read(p []byte) (int, error) {
 	b.extend()
 	n, err := b.ReadCloser.Read(p)
 	if err != nil {
-		_ = b.conn.SetWriteDeadline(time.Now().Add(b.answerTimeout))
+		_ = b.conn.SetWriteDeadline(time.Now().Add(ResponseTimeout))
 	}
 	if errors.Is(err, io.EOF) {
 		// The server keeps reading to notice when the client disconnects, so remove
@@ -61,12 +60,9 @@ const firstPart = 64 << 10
 
 // ReadBody reads exactly size bytes. It allocates memory as the data arrive, so
 // that a wrong size costs little. It returns [io.ErrUnexpectedEOF] if r ends
-// early.
-func ReadBody(r io.Reader, size int) ([]byte, error) { return ReadBodyTrusting(r, size, 0) }
-
-// ReadBodyTrusting is like [ReadBody], but allocates up to trusted bytes before any data
-// arrive. That spares the copies for a sender which has sent as much before.
-func ReadBodyTrusting(r io.Reader, size, trusted int) ([]byte, error) {
+// early. It allocates up to trusted bytes before any data arrive, which spares the
+// copies for a sender that has sent as much before.
+func ReadBody(r io.Reader, size, trusted int) ([]byte, error) {
 	b := make([]byte, min(size, max(trusted, firstPart)))
 	for read := 0; ; {
 		n, err := io.ReadFull(r, b[read:])

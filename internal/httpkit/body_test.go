@@ -35,10 +35,9 @@ func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
 // serve runs the handler and returns a connection to it.
 func serve(t *testing.T, handle http.HandlerFunc) net.Conn {
 	t.Helper()
-	const answerTimeout = time.Minute
 	l := make(pipes, 1)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		handle(w, httpkit.KeepMoving(w, r, answerTimeout))
+		handle(w, httpkit.KeepMoving(w, r))
 	})}
 	closed := make(chan struct{})
 	server.ConnState = func(_ net.Conn, state http.ConnState) {
@@ -132,11 +131,11 @@ func TestSlowBodiesContinue(t *testing.T) {
 func TestRead(t *testing.T) {
 	for _, size := range []int{0, 1, 64 << 10, 64<<10 + 1, 1<<20 - 1} {
 		want := bytes.Repeat([]byte("abc"), size/3+1)[:size]
-		got, err := httpkit.ReadBody(iotest.HalfReader(io.MultiReader(bytes.NewReader(want), strings.NewReader("more"))), size)
+		got, err := httpkit.ReadBody(iotest.HalfReader(io.MultiReader(bytes.NewReader(want), strings.NewReader("more"))), size, 0)
 		if err != nil || !bytes.Equal(got, want) || cap(got) != len(got) {
 			t.Errorf("%d bytes: got %d, of %d, %v", size, len(got), cap(got), err)
 		}
-		if _, err := httpkit.ReadBody(bytes.NewReader(want), size+1); !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, err := httpkit.ReadBody(bytes.NewReader(want), size+1, 0); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("%d bytes of %d: %v", size, size+1, err)
 		}
 	}
@@ -146,7 +145,7 @@ func TestRead(t *testing.T) {
 func TestReadAllocatesWhatArrives(t *testing.T) {
 	result := testing.Benchmark(func(b *testing.B) {
 		for range b.N {
-			_, _ = httpkit.ReadBody(strings.NewReader("few bytes"), 1<<30)
+			_, _ = httpkit.ReadBody(strings.NewReader("few bytes"), 1<<30, 0)
 		}
 	})
 	if got := result.AllocedBytesPerOp(); got > 128<<10 {
@@ -169,7 +168,7 @@ func TestATrustedSizeIsReadAtOnce(t *testing.T) {
 	const size = 1 << 20
 	text := strings.Repeat("x", size)
 	r := &countedReads{Reader: strings.NewReader(text)}
-	if b, err := httpkit.ReadBodyTrusting(r, size, size); string(b) != text || err != nil || r.calls != 1 {
+	if b, err := httpkit.ReadBody(r, size, size); string(b) != text || err != nil || r.calls != 1 {
 		t.Errorf("%d calls have read %d bytes: %v", r.calls, len(b), err)
 	}
 }

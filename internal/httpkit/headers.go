@@ -1,9 +1,3 @@
-// Package httpkit rejects the parts of an HTTP request that would change its meaning, if the handler
-// does not implement them. For example, a handler that ignored If-Match would write unconditionally and
-// report success. The APIs of the library and of the store share these checks.
-//
-// Input is rejected only if ignoring it gives a wrong result. Everything else passes, however needless it is,
-// because proxies and HTTP libraries may add it.
 package httpkit
 
 import (
@@ -12,6 +6,12 @@ import (
 	"net/http"
 	"strings"
 )
+
+// This file rejects the parts of a request that would change its meaning, if the handler does not implement
+// them. For example, a handler that ignored If-Match would write unconditionally and report success.
+//
+// Input is rejected only if ignoring it gives a wrong result. Everything else passes, however needless it is,
+// because proxies and HTTP libraries may add it.
 
 // Traits says which optional parts of a request a handler implements.
 type Traits uint8
@@ -40,7 +40,7 @@ const (
 func (t Traits) Has(trait Traits) bool { return t&trait != 0 }
 
 func isWrite(r *http.Request, traits Traits) bool {
-	return r.Method != http.MethodGet && r.Method != http.MethodHead && !traits.Has(ReadOnly)
+	return !IsRead(r) && !traits.Has(ReadOnly)
 }
 
 // CheckRequest returns an error for a header or a body that a handler with these traits must not ignore.

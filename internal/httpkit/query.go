@@ -8,6 +8,40 @@ import (
 	"strings"
 )
 
+// StrictQuery returns an error if a query is malformed, or has an unknown or a repeated parameter.
+func StrictQuery(r *http.Request, known ...string) error {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return fmt.Errorf("query: %w; percent-encode the parameters", err)
+	}
+	for name, values := range query {
+		switch {
+		case len(known) == 0:
+			return fmt.Errorf("query %s: this request takes no parameters", name)
+		case !slices.Contains(known, name):
+			return fmt.Errorf("query %s: unknown parameter, use %s", name, OrList(known))
+		case len(values) > 1:
+			return fmt.Errorf("query %s: use it only once", name)
+		}
+	}
+	return nil
+}
+
+// OrList joins words in the form "a, b or c".
+func OrList[S ~string](words []S) string {
+	var b strings.Builder
+	for i, word := range words {
+		switch {
+		case i > 0 && i == len(words)-1:
+			b.WriteString(" or ")
+		case i > 0:
+			b.WriteString(", ")
+		}
+		b.WriteString(string(word))
+	}
+	return b.String()
+}
+
 // LenientQuery checks the query of a route that has always accepted unknown parameters. A known
 // parameter must be well formed, and its first value counts. Others pass unless they ask for another effect
 // of a write, as dry_run=true does.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,16 +13,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
-// answerTimeout is how long a client may take to receive the response.
-const answerTimeout = 30 * time.Second
-
 // Endpoint handles a request, or returns an error that becomes the response.
 type Endpoint func(w *Responder, r *http.Request) error
 
 // Responder is a [http.ResponseWriter] that records what the metrics need.
 type Responder struct {
-	http.ResponseWriter
-	status int
+	httpkit.Recorder
 	// waits is true if the client asked the request to wait.
 	waits bool
 }
@@ -44,7 +39,7 @@ func NewEndpoints() *Endpoints {
 func (a *Endpoints) Handler(route string, e Endpoint) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		began := time.Now()
-		w := &Responder{ResponseWriter: rw}
+		w := &Responder{Recorder: httpkit.Recorder{ResponseWriter: rw}}
 		w.Within(0)
 		if w.Header().Get(protocol.StoreHeader) == "" {
 			w.Header().Set(protocol.StoreHeader, protocol.NoStore)
@@ -53,7 +48,7 @@ func (a *Endpoints) Handler(route string, e Endpoint) http.Handler {
 		if err != nil {
 			err = Error{fault.CodeForbidden, err.Error() + ": a web page of another site cannot change the cluster"}
 		} else {
-			err = e(w, httpkit.KeepMoving(rw, r, answerTimeout))
+			err = e(w, httpkit.KeepMoving(rw, r))
 		}
 		if err != nil {
 			w.Fail(err)
@@ -64,29 +59,9 @@ func (a *Endpoints) Handler(route string, e Endpoint) http.Handler {
 
 // Within extends the time for the response by the given wait.
 func (w *Responder) Within(wait time.Duration) {
-	// Where it is not supported, the server bounds answers by its own means; a
-	// connection that has gone shows at the write.
-	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(wait + answerTimeout))
+	_ = httpkit.RenewDeadline(w.ResponseWriter, wait) // if it fails, so does the write
 	w.waits = w.waits || wait > 0
 }
-
-// WriteHeader implements [http.ResponseWriter], like Write.
-func (w *Responder) WriteHeader(status int) {
-	if w.status == 0 {
-		w.status = status
-	}
-	w.ResponseWriter.WriteHeader(status)
-}
-
-func (w *Responder) Write(b []byte) (int, error) {
-	if w.status == 0 {
-		w.status = http.StatusOK
-	}
-	return w.ResponseWriter.Write(b)
-}
-
-// Unwrap is for [http.ResponseController].
-func (w *Responder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // JSON responds with the body as JSON.
 func (w *Responder) JSON(status int, body any) error {
@@ -94,7 +69,7 @@ func (w *Responder) JSON(status int, body any) error {
 	if err != nil {
 		return err
 	}
-	w.Encoded(status, encoded)
+	httpkit.WriteJSON(w, status, encoded)
 	return nil
 }
 
@@ -102,15 +77,6 @@ func (w *Responder) JSON(status int, body any) error {
 func Marshal(body any) ([]byte, error) {
 	encoded, err := json.Marshal(body)
 	return append(encoded, '\n'), err
-}
-
-// Encoded responds with JSON from [Marshal].
-func (w *Responder) Encoded(status int, body []byte) {
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
-	w.WriteHeader(status)
-	// Nothing can be told to a client that is gone.
-	_, _ = w.Write(body)
 }
 
 // Done responds to a successful change, or returns the error.

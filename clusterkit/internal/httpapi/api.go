@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
 
@@ -69,16 +70,16 @@ func NewAPI(ctx context.Context, c Config) *API {
 	a.polls, a.EndPolls = context.WithCancel(ctx)
 	a.Router = mux.NewRouter().UseEncodedPath()
 	a.roots = map[string]bool{}
+	paths := map[string]*httpkit.Methods{}
 	for _, r := range a.routes() {
-		methods := []string{r.method}
-		if r.method == http.MethodGet {
-			methods = append(methods, http.MethodHead)
+		if paths[r.path] == nil {
+			paths[r.path] = a.addPath(r.path)
 		}
-		a.add(r.path, r.input.check(r.endpoint), methods...)
+		a.addMethod(paths[r.path], r.method, r.path, r.input.check(r.endpoint))
 	}
 	if gatherer := c.Gatherer; gatherer != nil {
 		a.scrape = promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{})
-		a.add("/metrics", a.metrics, http.MethodGet, http.MethodHead)
+		a.addMethod(a.addPath("/metrics"), http.MethodGet, "/metrics", a.metrics)
 	}
 	unknown := a.Handler(NoRoute, noEndpoint)
 	a.Router.NotFoundHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -88,13 +89,29 @@ func NewAPI(ctx context.Context, c Config) *API {
 		}
 		unknown.ServeHTTP(w, r)
 	})
-	a.Router.MethodNotAllowedHandler = a.Handler(NoRoute, a.wrongMethod)
 	return a
 }
 
-func (a *API) add(path string, e Endpoint, methods ...string) {
+// addPath adds a path that has no methods yet.
+func (a *API) addPath(path string) *httpkit.Methods {
+	methods := new(httpkit.Methods)
+	methods.NotAllowed = a.Handler(NoRoute, func(w *Responder, r *http.Request) error {
+		methods.Allow(w)
+		advised := slices.DeleteFunc(slices.Clone(methods.Names), func(name string) bool { return name == http.MethodHead })
+		return Error{Code: fault.CodeMethod, Message: r.Method + " is not allowed here: use " + strings.Join(advised, " or ")}
+	})
 	a.roots[firstSegment(path)] = true
-	a.Router.Handle(path, a.Handler(path, a.guard(path, e))).Methods(methods...)
+	a.Router.Handle(path, methods)
+	return methods
+}
+
+// addMethod adds an endpoint to the methods of a path. That for GET also handles HEAD.
+func (a *API) addMethod(methods *httpkit.Methods, name, path string, e Endpoint) {
+	handler := a.Handler(path, a.guard(path, e))
+	methods.Add(name, handler)
+	if name == http.MethodGet {
+		methods.Add(http.MethodHead, handler)
+	}
 }
 
 // ServeHTTP lets most requests of the application skip Router, which would try each of its routes in turn.
@@ -187,30 +204,13 @@ func noEndpoint(*Responder, *http.Request) error {
 	return Error{Code: fault.CodeNotFound, Message: "there is no such endpoint: GET /openapi.json lists all endpoints"}
 }
 
-// wrongMethod returns the error for a path that does not support the method, and lists
-// those that it supports.
-func (a *API) wrongMethod(w *Responder, r *http.Request) error {
-	var allowed []string
-	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodDelete} {
-		probe := r.Clone(r.Context())
-		probe.Method = method
-		var match mux.RouteMatch
-		if a.Router.Match(probe, &match) && match.MatchErr == nil {
-			allowed = append(allowed, method)
-		}
-	}
-	methods := strings.Join(allowed, ", ")
-	w.Header().Set("Allow", methods)
-	return Error{Code: fault.CodeMethod, Message: r.Method + " is not allowed here: use " + strings.Join(slices.DeleteFunc(allowed, func(m string) bool { return m == http.MethodHead }), " or ")}
-}
-
 // OpenAPI describes the HTTP API. The tests hold it against the handlers.
 //
 //go:embed openapi.json
 var OpenAPI []byte
 
 func serveOpenAPI(w *Responder, _ *http.Request) error {
-	w.Encoded(http.StatusOK, OpenAPI)
+	httpkit.WriteJSON(w, http.StatusOK, OpenAPI)
 	return nil
 }
 

@@ -14,10 +14,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/diagnostic"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 )
 
 // forwardReportTimeout limits the request for the report of another node. It leaves time to send the error.
-const forwardReportTimeout = answerTimeout - time.Second
+const forwardReportTimeout = httpkit.ResponseTimeout - time.Second
 
 // debug returns one report of this node, or of the node that the request names.
 func (a *API) debug(w *Responder, r *http.Request) error {
@@ -103,7 +104,7 @@ func (a *API) forwardReport(w *Responder, r *http.Request, nodeID string, report
 	}
 	resp, err := reportEndpoint.Open(ctx, a.client, n.IP, report)
 	if refusal, ok := errors.AsType[*peer.Refusal](err); ok {
-		w.Encoded(refusal.Status, refusal.Body)
+		httpkit.WriteJSON(w, refusal.Status, refusal.Body)
 		return nil
 	}
 	if err != nil {

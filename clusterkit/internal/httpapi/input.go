@@ -26,7 +26,7 @@ func (in input) check(next Endpoint) Endpoint {
 		if in.creates {
 			traits = httpkit.Idempotent
 		}
-		if !in.body && r.Method != http.MethodGet && r.Method != http.MethodHead {
+		if !in.body && !httpkit.IsRead(r) {
 			traits |= httpkit.Bodyless
 		}
 		err := httpkit.LenientQuery(r, traits, in.parameters...)

@@ -57,7 +57,7 @@ func (m *requestMetrics) count(route, method string, w *Responder, took time.Dur
 	default:
 		method = OtherMethod
 	}
-	m.total.WithLabelValues(route, method, strconv.Itoa(w.status)).Inc()
+	m.total.WithLabelValues(route, method, strconv.Itoa(w.Status)).Inc()
 	if !w.waits {
 		m.duration.WithLabelValues(route).Observe(took.Seconds())
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 )
 
 // maxWait limits how long a request may wait for a newer map.
@@ -202,7 +203,7 @@ func (a *API) polled(withLeader bool, body func(*http.Request, mapView) ([]byte,
 			return err
 		}
 		setTag(w, s.tag())
-		w.Encoded(http.StatusOK, encoded)
+		httpkit.WriteJSON(w, http.StatusOK, encoded)
 		return nil
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -48,9 +49,9 @@ func operation(r *http.Request) (api.Command, error) {
 	c := api.Command{Op: api.Op(query.Get(kvwire.QueryOp))}
 	switch {
 	case c.Op == "":
-		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s; or store a value with PUT", kvwire.QueryOp, rest.OrList(command.Operations))
+		return c, api.Errorf(api.CodeBadRequest, "query %s is missing: use %s; or store a value with PUT", kvwire.QueryOp, httpkit.OrList(command.Operations))
 	case !slices.Contains(command.Operations, c.Op):
-		return c, api.Errorf(api.CodeBadRequest, "query %s: unknown operation %q, use %s", kvwire.QueryOp, c.Op, rest.OrList(command.Operations))
+		return c, api.Errorf(api.CodeBadRequest, "query %s: unknown operation %q, use %s", kvwire.QueryOp, c.Op, httpkit.OrList(command.Operations))
 	case r.ContentLength != 0 && !c.Op.TakesValue():
 		return c, api.Errorf(api.CodeBadRequest, "body: %s must not have one; its arguments belong in the query, as %s and %s", c.Op, kvwire.QueryDelta, kvwire.QueryTTL)
 	case query.Has(kvwire.QueryDelta) && c.Op != api.OpIncrement:

@@ -97,7 +97,7 @@ func (h handlers) acquire(w http.ResponseWriter, r *http.Request, name string) (
 		return nil, err
 	}
 	if claim.Wait > 0 {
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(claim.Wait + rest.AnswerTimeout)) // it fails only if the connection is closed
+		_ = httpkit.RenewDeadline(w, claim.Wait) // it fails only if the connection is closed
 	}
 	claim.ID, err = authorize(r, name, claim.ID)
 	if err != nil {

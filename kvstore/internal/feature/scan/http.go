@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
@@ -113,7 +114,7 @@ func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, query Query)
 			begun = true
 			w.Header().Set("Content-Type", "application/x-ndjson")
 		}
-		if rest.RenewDeadline(w) != nil {
+		if httpkit.RenewDeadline(w, 0) != nil {
 			return // the connection is closed
 		}
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
@@ -59,10 +60,9 @@ func serveRange(work func(*http.Request, Range) (any, error)) http.HandlerFunc {
 			return
 		}
 		keyRange.Permissions = access.From(r.Context())
-		out := http.NewResponseController(w)
-		_ = out.SetWriteDeadline(time.Time{}) // it fails only if the connection is closed, which ends the work
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // it fails only if the connection is closed, which ends the work
 		answer, err := work(r, keyRange)
-		_ = out.SetWriteDeadline(time.Now().Add(rest.AnswerTimeout))
+		_ = httpkit.RenewDeadline(w, 0)
 		rest.Respond(w, answer, err)
 	}
 }

@@ -22,14 +22,14 @@ var acceptLossEndpoint = route.Forwarding(peer.Endpoint[string, peer.None]{
 
 func (s *Service) acceptLossRoute() rest.Route {
 	accept := func(w http.ResponseWriter, r *http.Request) {
-		r = httpkit.KeepMoving(w, r, rest.AnswerTimeout)
+		r = httpkit.KeepMoving(w, r)
 		rest.RespondEmpty(w, s.acceptLoss(r.Context(), rest.PathValue(r, "id"), rest.NoForward(r)))
 	}
 	return rest.Route{
 		Path:    acceptLossEndpoint.Path,
 		Methods: []rest.Method{rest.Post(accept).With(httpkit.Idempotent | httpkit.Bodyless)},
 		Timeout: rest.NoTimeout,
-		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },
+		Lasts:   func(r *http.Request) bool { return !httpkit.IsRead(r) },
 	}
 }
 

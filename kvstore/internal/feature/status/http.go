@@ -76,7 +76,7 @@ func verifyRoute(v verifier) rest.Route {
 			rest.Fail(w, api.Errorf(api.CodeBadRequest, "body: a verify request must not have one"))
 			return
 		}
-		r = httpkit.KeepMoving(w, r, rest.AnswerTimeout)
+		r = httpkit.KeepMoving(w, r)
 		verdict, err := v.Verify(r.Context(), rest.PathValue(r, "id"), rest.NoForward(r))
 		verdict.Damaged = readableBy(access.From(r.Context()), verdict.Damaged)
 		rest.Respond(w, verdict, err)
@@ -85,6 +85,6 @@ func verifyRoute(v verifier) rest.Route {
 		Path:    kvwire.PathPartitions + "{id}" + api.Verify,
 		Methods: []rest.Method{rest.Post(verify).With(httpkit.Action | httpkit.Bodyless)},
 		Timeout: rest.NoTimeout,
-		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },
+		Lasts:   func(r *http.Request) bool { return !httpkit.IsRead(r) },
 	}
 }

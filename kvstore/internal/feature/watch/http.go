@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
@@ -19,7 +20,7 @@ func (wr *Watcher) Routes() []rest.Route {
 	return []rest.Route{{
 		Path:    kvwire.PathWatch,
 		Methods: []rest.Method{rest.Get(wr.getEvents, kvwire.QueryPrefix, kvwire.QueryCursor, kvwire.QueryDatabase)},
-		Lasts:   rest.IsRead,
+		Lasts:   httpkit.IsRead,
 		Recheck: mayKeepWatching,
 	}}
 }
@@ -62,7 +63,7 @@ func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 		}
 		return errors.Join(
-			rest.RenewDeadline(w),
+			httpkit.RenewDeadline(w, 0),
 			wr.encoder.writeEvent(w, e),
 			out.Flush())
 	})

@@ -49,7 +49,7 @@ func ReadBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	if err == nil && len(text) > limits.Small.Arguments {
 		err = t.AwaitTurn() // decoding takes several times the memory of the text
 	}
-	return text, CutShort("body", err)
+	return text, cutShort("body", err)
 }
 
 // ReadValue is like [ReadBody], for a body that is a value.
@@ -63,7 +63,7 @@ func ReadValue(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if errors.Is(err, errLongBody) {
 		return nil, t.withLimit(api.Errorf(api.CodeTooLarge, "value: more than %d bytes", allowed), allowed, api.MaxLargeValueBytes)
 	}
-	return value, CutShort("value", err)
+	return value, cutShort("value", err)
 }
 
 // maxJSON returns the size of the largest body in JSON. It is lower on a node with little memory, in
@@ -179,7 +179,7 @@ func (t *Ticket) admitInput(size int, isLarge bool) error {
 	if !r.AwaitInput(size, t.sleepUntil(t.waitDeadline())) {
 		return admission.ErrNoRoom
 	}
-	return RenewDeadline(t.writer) // the node may still have to write "100 Continue"
+	return httpkit.RenewDeadline(t.writer, 0) // the node may still have to write "100 Continue"
 }
 
 // fill reads once into the free part of the buffer.
@@ -230,9 +230,9 @@ func (r timedReader) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// CutShort returns the API error for a body that did not arrive completely, or
+// cutShort returns the API error for a body that did not arrive completely, or
 // nil if err is nil.
-func CutShort(what string, err error) error {
+func cutShort(what string, err error) error {
 	switch {
 	case err == nil:
 		return nil

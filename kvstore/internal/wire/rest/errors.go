@@ -3,8 +3,8 @@ package rest
 import (
 	"errors"
 	"net/http"
-	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -24,11 +24,7 @@ func writeError(w http.ResponseWriter, status int, e *api.Error) {
 		answer.failure = e
 	}
 	encoded, _ := api.Marshal(api.ErrorBody{Error: e}) // plain data can always be encoded
-	encoded = append(encoded, '\n')
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Content-Length", strconv.Itoa(len(encoded))) // it may be flushed before the handler returns
-	w.WriteHeader(status)
-	_, _ = w.Write(encoded) // it fails only if the client has disconnected
+	httpkit.WriteJSON(w, status, append(encoded, '\n'))
 }
 
 // Respond writes body as JSON, or an error response if err is not nil.

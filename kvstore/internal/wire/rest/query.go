@@ -2,11 +2,11 @@ package rest
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
@@ -16,7 +16,7 @@ import (
 // serve calls the handler, unless the request has a part that the handler must not ignore.
 func (m Method) serve(w http.ResponseWriter, r *http.Request) {
 	if err := m.check(r); err != nil {
-		Fail(w, err)
+		Fail(w, api.Errorf(api.CodeBadRequest, "%v", err))
 		return
 	}
 	m.Handle(w, r)
@@ -24,16 +24,16 @@ func (m Method) serve(w http.ResponseWriter, r *http.Request) {
 
 func (m Method) check(r *http.Request) error {
 	if err := httpkit.CheckRequest(r, m.Traits); err != nil {
-		return badRequest(err)
+		return err
 	}
 	if err := m.checkDatabaseHeader(r); err != nil {
 		return err
 	}
-	if err := checkQuery(r.URL.RawQuery, m.Parameters); err != nil {
+	if err := httpkit.StrictQuery(r, m.Parameters...); err != nil {
 		return err
 	}
 	if r.ContentLength != 0 && r.Method != http.MethodPut && r.Method != http.MethodPatch && r.Method != http.MethodPost {
-		return api.Errorf(api.CodeBadRequest, "body: a %s request must not have one", r.Method)
+		return fmt.Errorf("body: a %s request must not have one", r.Method)
 	}
 	return nil
 }
@@ -46,33 +46,7 @@ func (m Method) checkDatabaseHeader(r *http.Request) error {
 			continue
 		}
 		if named != cmp.Or(r.URL.Query().Get(kvwire.QueryDatabase), "0") {
-			return api.Errorf(api.CodeBadRequest, "header %s: it is not supported: select a database with the query parameter db", name)
-		}
-	}
-	return nil
-}
-
-// badRequest converts an error of package httpkit, which may be nil.
-func badRequest(err error) error {
-	if err == nil {
-		return nil
-	}
-	return api.Errorf(api.CodeBadRequest, "%v", err)
-}
-
-func checkQuery(raw string, parameters []string) error {
-	query, err := url.ParseQuery(raw)
-	if err != nil {
-		return api.Errorf(api.CodeBadRequest, "query: %v; percent-encode the parameters", err)
-	}
-	for name, values := range query {
-		switch {
-		case len(parameters) == 0:
-			return api.Errorf(api.CodeBadRequest, "query %s: this request takes no parameters", name)
-		case !slices.Contains(parameters, name):
-			return api.Errorf(api.CodeBadRequest, "query %s: unknown parameter, use %s", name, OrList(parameters))
-		case len(values) > 1:
-			return api.Errorf(api.CodeBadRequest, "query %s: use it only once", name)
+			return fmt.Errorf("header %s: it is not supported: select a database with the query parameter db", name)
 		}
 	}
 	return nil
@@ -105,21 +79,6 @@ func Database(query url.Values) (int, error) {
 		return 0, nil
 	}
 	return Number(kvwire.QueryDatabase, query.Get(kvwire.QueryDatabase), 0, api.Databases-1)
-}
-
-// OrList joins words in the form "a, b or c".
-func OrList[S ~string](words []S) string {
-	var b strings.Builder
-	for i, word := range words {
-		switch {
-		case i > 0 && i == len(words)-1:
-			b.WriteString(" or ")
-		case i > 0:
-			b.WriteString(", ")
-		}
-		b.WriteString(string(word))
-	}
-	return b.String()
 }
 
 // Limit returns the parameter [kvwire.QueryLimit], which may be from 1 to highest.

@@ -5,8 +5,6 @@ package rest
 
 import (
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/gorilla/mux"
 
@@ -101,11 +99,6 @@ func Delete(handle http.HandlerFunc, parameters ...string) Method {
 	return Method{Name: http.MethodDelete, Handle: handle, Parameters: parameters}
 }
 
-// IsRead reports whether the method of a request is GET or HEAD.
-func IsRead(r *http.Request) bool {
-	return r.Method == http.MethodGet || r.Method == http.MethodHead
-}
-
 // PathValue returns the segment of the path for the variable {name}. It is still percent-encoded.
 func PathValue(r *http.Request, name string) string { return mux.Vars(r)[name] }
 
@@ -125,32 +118,17 @@ func NewRouter(routes ...Route) *mux.Router {
 
 // handler passes each request to its method, within the route's timeout.
 func (route Route) handler() http.Handler {
-	var names []string
-	var handlers []http.Handler
+	methods := new(httpkit.Methods)
 	for _, method := range route.Methods {
-		names = append(names, method.Name)
-		handlers = append(handlers, route.Timeout.apply(http.HandlerFunc(method.serve)))
+		methods.Add(method.Name, route.Timeout.apply(http.HandlerFunc(method.serve)))
 	}
 	refusalTimeout := route.Timeout
 	if refusalTimeout == NoTimeout {
 		refusalTimeout = NodeTimeout
 	}
-	refuse := refusalTimeout.apply(notAllowed(strings.Join(names, ", ")))
-
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		i := slices.Index(names, r.Method)
-		if i < 0 {
-			refuse.ServeHTTP(w, r)
-			return
-		}
-		handlers[i].ServeHTTP(w, r)
-	})
-}
-
-// notAllowed returns a handler for methods that the path does not support.
-func notAllowed(allowed string) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Allow", allowed)
+	methods.NotAllowed = refusalTimeout.apply(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		allowed := methods.Allow(w)
 		writeError(w, http.StatusMethodNotAllowed, api.Errorf(api.CodeBadRequest, "method %s is not allowed here; use %s", r.Method, allowed))
-	}
+	}))
+	return methods
 }

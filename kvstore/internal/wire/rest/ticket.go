@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -169,7 +170,7 @@ func (t *Ticket) AwaitSpace(size int) error {
 	if !t.reservation.AwaitLarge(size, t.sleepUntil(t.waitDeadline())) {
 		return admission.ErrNoRoom
 	}
-	return RenewDeadline(t.writer)
+	return httpkit.RenewDeadline(t.writer, 0)
 }
 
 // BeginLargeEvent waits until a stream has memory for a large part that takes several writes. It returns false

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -10,14 +9,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 )
 
-const (
-	// AnswerTimeout limits the time from the end of the request body until the
-	// client has received the response.
-	AnswerTimeout = 30 * time.Second
-	// answerMargin is the maximum time by which the server answers before the
-	// client's timeout.
-	answerMargin = 200 * time.Millisecond
-)
+// answerMargin is the maximum time by which the server answers before the
+// client's timeout.
+const answerMargin = 200 * time.Millisecond
 
 // Timeout says what limits the time of the requests of a [Route].
 type Timeout int
@@ -26,7 +20,7 @@ const (
 	// ClientTimeout is like NodeTimeout. In addition, the context of a request ends shortly before the
 	// timeout that the client names in [kvwire.HeaderTimeout].
 	ClientTimeout Timeout = iota
-	// NodeTimeout allows [AnswerTimeout] for the response, and ends a request whose body stops arriving.
+	// NodeTimeout allows [httpkit.ResponseTimeout] for the response, and ends a request whose body stops arriving.
 	NodeTimeout
 	// NoTimeout leaves all limits to the handler.
 	NoTimeout
@@ -47,21 +41,11 @@ func (t Timeout) apply(next http.Handler) http.Handler {
 // arriving.
 func LimitTime(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if RenewDeadline(w) != nil {
+		if httpkit.RenewDeadline(w, 0) != nil {
 			return // the connection is closed
 		}
-		next.ServeHTTP(w, httpkit.KeepMoving(w, r, AnswerTimeout))
+		next.ServeHTTP(w, httpkit.KeepMoving(w, r))
 	})
-}
-
-// RenewDeadline allows [AnswerTimeout] from now on for the response, or for its next part. It fails
-// if the connection is closed.
-func RenewDeadline(w http.ResponseWriter) error {
-	err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(AnswerTimeout))
-	if errors.Is(err, http.ErrNotSupported) {
-		return nil
-	}
-	return err
 }
 
 // applyClientTimeout applies the client's timeout, minus a margin, to the request. So the

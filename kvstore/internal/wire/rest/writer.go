@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/trace"
 )
 
@@ -36,7 +37,7 @@ func (w answerWriter) begin(status int) {
 	if w.refusesUnread() {
 		w.Header().Set("Connection", "close") // or the server would read the body before it answers
 	}
-	_ = RenewDeadline(w.writer) // if it fails, so does the write
+	_ = httpkit.RenewDeadline(w.writer, 0) // if it fails, so does the write
 }
 
 // Write releases all that the request holds. So a handler writes a large answer, or each large part of a
@@ -96,8 +97,7 @@ func (w answerWriter) holdAnswer(size int) {
 
 // writePooled writes an answer that holds memory of the pool. It fails if the client is evicted.
 func (w answerWriter) writePooled(p []byte) (written int, err error) {
-	allowed := AnswerTimeout + time.Duration(len(p)/slowestLink)*time.Second
-	_ = http.NewResponseController(w.writer).SetWriteDeadline(time.Now().Add(allowed)) // if it fails, so does the write
+	_ = httpkit.RenewDeadline(w.writer, time.Duration(len(p)/slowestLink)*time.Second) // if it fails, so does the write
 	for chunk := range slices.Chunk(p, chunkBytes) {
 		w.reservation.BeginTransfer()
 		n, err := w.writer.Write(chunk)
