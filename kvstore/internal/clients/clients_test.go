@@ -100,6 +100,12 @@ func TestFastRequestAllocatesNothing(t *testing.T) {
 	}
 }
 
+// forRequest returns the usage of one request.
+func forRequest(op string, work time.Duration) (u Usage) {
+	u.addRequest(op, work)
+	return u
+}
+
 func ranking(tally Tally) string {
 	var rows []string
 	for _, sender := range tally.Ranking() {

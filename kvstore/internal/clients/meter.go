@@ -68,13 +68,13 @@ func (m *Meter) Count(request Ending) (isNotable bool) {
 }
 
 func (m *Meter) charge(op string, now time.Duration) {
-	waited := m.Trace.Idle() - m.idle
-	usage := forRequest(op, now-m.chargedUntil-waited)
-	usage.Scanned = m.Trace.Scanned() - m.scanned
-	m.Usage.Add(usage)
+	idle, scanned := m.Trace.Idle(), m.Trace.Scanned()
+	waited := idle - m.idle
+	m.Usage.addRequest(op, now-m.chargedUntil-waited)
+	m.Usage.Scanned += scanned - m.scanned
 	m.chargedUntil = now
-	m.idle += waited
-	m.scanned += usage.Scanned
+	m.idle = idle
+	m.scanned = scanned
 }
 
 // repeatsReport reports whether a request has only shared the wait of the last one that was reported. One stalled

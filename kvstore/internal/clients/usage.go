@@ -35,10 +35,12 @@ type Usage struct {
 	Lead time.Duration `json:"lead"`
 }
 
-// forRequest returns the usage of one request, without its traffic.
-func forRequest(op string, work time.Duration) Usage {
+// addRequest counts one request, without its traffic.
+func (u *Usage) addRequest(op string, work time.Duration) {
 	work = max(work, 0)
-	return Usage{Requests: 1, Work: work, Op: op, Lead: work + 1}
+	u.Requests++
+	u.Work += work
+	u.vote(op, work+1)
 }
 
 // Add adds other usage.
@@ -48,14 +50,19 @@ func (u *Usage) Add(other Usage) {
 	u.Received += other.Received
 	u.Sent += other.Sent
 	u.Work += other.Work
+	u.vote(other.Op, other.Lead)
+}
+
+// vote adds the lead of an operation to the majority vote.
+func (u *Usage) vote(op string, lead time.Duration) {
 	switch {
-	case other.Op == u.Op:
-		u.Lead += other.Lead
-	case other.Lead > u.Lead:
-		u.Op = other.Op
-		u.Lead = other.Lead - u.Lead
+	case op == u.Op:
+		u.Lead += lead
+	case lead > u.Lead:
+		u.Op = op
+		u.Lead = lead - u.Lead
 	default:
-		u.Lead -= other.Lead
+		u.Lead -= lead
 	}
 }
 

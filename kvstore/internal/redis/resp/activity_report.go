@@ -18,7 +18,10 @@ func (c *client) sender() clients.Identity {
 // count passes a command that has its response to the meter.
 func (act *activity) count(r *response, took time.Duration) {
 	cmd := r.start.cmd
-	ending := clients.Ending{Op: cmd.Name, Took: took, At: act.now, UsedStore: cmd.usesStore(), Err: storeError(r.err)}
+	ending := clients.Ending{Op: cmd.Name, Took: took, At: act.now, UsedStore: cmd.usesStore()}
+	if r.err != nil {
+		ending.Err = storeError(r.err)
+	}
 	if isNotable := act.client.meter.Count(ending); isNotable {
 		act.report(r, took)
 	}
