@@ -17,7 +17,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
@@ -174,8 +173,8 @@ func (ck *Plane) buildMonitoring() {
 		NodeID: node.ID, Node: view, Checks: view, Operator: view, Gate: apiGate{ck.gate, ck.membership},
 		AddressBook: node.AddressBook, Client: ck.dialer.Unchecked, Gatherer: ck.opts.Gatherer, Settings: recorded,
 	})
-	ck.metrics = &metrics.Metrics{
-		Registerer: ck.opts.Registerer, NodeID: node.ID, Seen: metrics.NewMapCounters(node.Joined), Requests: ck.api.Requests,
+	ck.metrics = &Metrics{
+		Registerer: ck.opts.Registerer, NodeID: node.ID, Seen: NewMapCounters(node.Joined), Requests: ck.api.Requests,
 		Map: node.Map, HoldsLease: node.HoldsLease, OwnCopies: ck.data.OwnCopies, Session: node.Session, AddressBook: node.AddressBook,
 		Links: ck.health.Links, Degraded: ck.monitor, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs,
 		Failures: ck.data.Failures, Losses: ck.data.Losses,

@@ -19,7 +19,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/local"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/metrics"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/offline"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/proposal"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
@@ -74,7 +73,7 @@ type Plane struct {
 
 	// What operators see. logs holds the lines until Options.Logger has written them.
 	api     *httpapi.API
-	metrics *metrics.Metrics
+	metrics *Metrics
 	logs    *logqueue.Queue
 	// warningSource is the argument of HandleWarnings.
 	warningSource atomic.Pointer[func() []string]

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The code in body*.go reads request bodies safely. A client that stops sending cannot
+// This file reads request bodies safely. A client that stops sending cannot
 // keep a connection open, and a large Content-Length alone does not allocate
 // memory.
 

@@ -153,4 +153,3 @@ func receiverType(method *ast.FuncDecl) string {
 	}
 	return ""
 }
-

@@ -160,7 +160,7 @@ const maxReceipt = 1 << 10
 
 // deliver implements [Deliver].
 func deliver(tx *Tx, args message.Args) (message.Reply, error) {
-	receipt, err := tx.getString(args[2])
+	receipt, err := tx.GetString(args[2])
 	if receipt.Found {
 		return message.Value(receipt.Data), err
 	}
@@ -184,13 +184,13 @@ func (tx *Tx) readLatest(key string) ([]byte, error) {
 		tx.failure = err
 		return nil, err
 	}
-	return bytes.Clone(item.Data), item.need([]byte(key), valuetype.String)
+	return bytes.Clone(item.Data), item.Need([]byte(key), valuetype.String)
 }
 
 // invoke runs a method on the object that is stored under a key, and records its writes in tx. The
 // object keeps its expiry.
 func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
-	item, err := tx.getString(key)
+	item, err := tx.GetString(key)
 	if tx.failure != nil {
 		return nil, tx.failure
 	}

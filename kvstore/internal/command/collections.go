@@ -28,7 +28,7 @@ func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, err
 	tx.latest = true
 	e := tx.entry(tx.space, key)
 	item := tx.read(e, true)
-	if err := item.need(key, kind); err != nil {
+	if err := item.Need(key, kind); err != nil {
 		return nil, err
 	}
 	if !item.Found {

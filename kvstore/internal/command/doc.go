@@ -41,8 +41,7 @@
 //
 // The commands:
 //
-//	parts.go, bits.go, numbers.go          parts and bits of strings, and counters
-//	usage.go                               the size of a key, for MEMORY USAGE
+//	numbers.go, inplace.go                 counters, and edits of a string in place
 //	keys.go, expiry.go, database.go        keys of any type
 //	operations.go                          the operations of the HTTP API and the Go client
 //	watch.go, reserve.go                   WATCH, and reservations of keys

@@ -10,20 +10,21 @@ import (
 // [entry] and its effect refer to. Later edits change that copy in place. Any ordinary read ends this,
 // because its caller may keep the value, as the reply of a GET does.
 
-// inspectString is like [Tx.getString] for a command that keeps no part of the value.
-func (tx *Tx) inspectString(key []byte) (Item, error) {
+// InspectString returns the item of a key, or an error if it is a collection. The caller must keep no
+// part of the value.
+func (tx *Tx) InspectString(key []byte) (Item, error) {
 	e := tx.entry(tx.space, key)
 	private := e.private
 	item := tx.read(e, true)
 	e.private = private
-	return item, item.need(key, valuetype.String)
+	return item, item.Need(key, valuetype.String)
 }
 
 // EditString calls edit with the string of a key, which zeros have filled up to length bytes. edit may
 // change the first length bytes, reports whether it has, and must not keep the value. The key keeps its
 // expiry. EditString returns an error if the key holds a collection, or the string would be too long.
 func (tx *Tx) EditString(key []byte, length int, edit func(value []byte) (changed bool)) error {
-	item, err := tx.inspectString(key)
+	item, err := tx.InspectString(key)
 	if err != nil {
 		return err
 	}
@@ -32,7 +33,7 @@ func (tx *Tx) EditString(key []byte, length int, edit func(value []byte) (change
 		return nil
 	}
 	if length > tx.limits.Value {
-		return tx.errGrown(uint64(length))
+		return tx.ErrGrown(uint64(length))
 	}
 
 	e := tx.entry(tx.space, key)
@@ -51,6 +52,7 @@ func (tx *Tx) EditString(key []byte, length int, edit func(value []byte) (change
 	return nil
 }
 
-func (tx *Tx) errGrown(length uint64) error {
+// ErrGrown returns the error for a string that would grow to this length, which exceeds the limit.
+func (tx *Tx) ErrGrown(length uint64) error {
 	return api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", length, tx.limits.Value)
 }

@@ -31,13 +31,11 @@ type Keys struct {
 
 // The values of [Spec.Keys] that most commands have.
 var (
-	oneKey          = Keys{First: 1, Last: 1, Step: 1}
-	twoKeys         = Keys{First: 1, Last: 2, Step: 1}
-	eachKey         = Keys{First: 1, Last: -1, Step: 1, Apart: true}
-	keyPairs        = Keys{First: 1, Last: -1, Step: 2}
-	counted         = Keys{Counted: true}
-	afterOperator   = Keys{First: 2, Last: -1, Step: 1}
-	afterSubcommand = Keys{First: 2, Last: 2, Step: 1}
+	oneKey   = Keys{First: 1, Last: 1, Step: 1}
+	twoKeys  = Keys{First: 1, Last: 2, Step: 1}
+	eachKey  = Keys{First: 1, Last: -1, Step: 1, Apart: true}
+	keyPairs = Keys{First: 1, Last: -1, Step: 2}
+	counted  = Keys{Counted: true}
 )
 
 // KeysOf yields the arguments that are keys. The caller has checked the number of arguments with

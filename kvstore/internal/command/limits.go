@@ -126,7 +126,8 @@ func (tx *Tx) errLoaded() *api.Error {
 	return message.ExplainLimit(tx.limits, e, tx.valueBytes(), limits.Large.Loaded)
 }
 
-func errValue(size, limit int) *api.Error {
+// ErrValue returns the error for a value whose size exceeds the limit.
+func ErrValue(size, limit int) *api.Error {
 	return api.Errorf(api.CodeTooLarge, "value: %d bytes, at most %d are allowed", size, limit)
 }
 

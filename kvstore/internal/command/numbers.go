@@ -44,7 +44,7 @@ func incrBy(sign int64) func(*Tx, args) (reply, error) {
 		if err != nil {
 			return reply{}, err
 		}
-		item, err := tx.getString(a[1])
+		item, err := tx.GetString(a[1])
 		if err != nil {
 			return reply{}, err
 		}
@@ -58,7 +58,7 @@ func incrBy(sign int64) func(*Tx, args) (reply, error) {
 }
 
 func incrByFloat(tx *Tx, a args) (reply, error) {
-	item, err := tx.getString(a[1])
+	item, err := tx.GetString(a[1])
 	if err != nil {
 		return reply{}, err
 	}

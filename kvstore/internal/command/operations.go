@@ -52,7 +52,7 @@ func (tx *Tx) readBefore(op api.Op, c *api.Command, r *api.Result) error {
 	before := tx.read(tx.entry(tx.space, c.Key), depth == Whole)
 	r.Found = before.Found
 	if depth == Whole && op != api.OpExpire {
-		if err := before.need(c.Key, valuetype.String); err != nil {
+		if err := before.Need(c.Key, valuetype.String); err != nil {
 			return err
 		}
 	}
@@ -152,7 +152,7 @@ func opAppend(tx *Tx, c api.Command, r *api.Result) error {
 	item := tx.Get(c.Key)
 	length := len(item.Data) + len(c.Value)
 	if length > tx.limits.Value {
-		return tx.errGrown(uint64(length))
+		return tx.ErrGrown(uint64(length))
 	}
 	value := append(make([]byte, 0, length), item.Data...)
 	value = append(value, c.Value...)
@@ -233,7 +233,7 @@ func checkOperation(op api.Op, args message.Args, maxValue int) (api.Command, er
 	case c.Report && op != api.OpSet && op != api.OpDelete:
 		err = reject("%s does not support the field report, only set and delete do", op)
 	case len(c.Value) > maxValue:
-		err = errValue(len(c.Value), maxValue)
+		err = ErrValue(len(c.Value), maxValue)
 	case c.TTL < 0 || c.TTL > api.MaxTTL:
 		err = reject("ttl_ms: %d is out of range: use 1 to %d, or 0 for no expiry", c.TTL, int64(api.MaxTTL))
 	case c.TTL != 0 && c.KeepTTL:

@@ -55,11 +55,3 @@ func setProof(a args) Proof {
 	}
 	return func(r reply) bool { return r.Kind == message.Status }
 }
-
-// appendProof is for APPEND, which may leave the value as it is if there is nothing to append.
-func appendProof(a args) Proof {
-	if len(a[2]) == 0 {
-		return NoProof(a)
-	}
-	return ProvedByAny(a)
-}

@@ -28,7 +28,7 @@ type Scripts interface {
 	SameDisks(keys [][]byte) bool
 	// Overdue reports whether the evaluation has run for so long that a [Group] should start no
 	// further script. The group then fails, and its members run in smaller groups, so that fast ones
-	// need not wait for slow ones.
+	// Need not wait for slow ones.
 	Overdue() bool
 	// Replicas returns how many replicas beside the primary have each acknowledged write, at least.
 	Replicas() int

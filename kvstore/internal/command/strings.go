@@ -19,7 +19,7 @@ func valueOf(item Item) reply {
 }
 
 func get(tx *Tx, a args) (reply, error) {
-	item, err := tx.getString(a[1])
+	item, err := tx.GetString(a[1])
 	return valueOf(item), err
 }
 
@@ -32,7 +32,7 @@ func mget(tx *Tx, a args) (reply, error) {
 }
 
 func getDel(tx *Tx, a args) (reply, error) {
-	item, err := tx.getString(a[1])
+	item, err := tx.GetString(a[1])
 	if err != nil {
 		return reply{}, err
 	}
@@ -43,7 +43,7 @@ func getDel(tx *Tx, a args) (reply, error) {
 }
 
 func getSet(tx *Tx, a args) (reply, error) {
-	item, err := tx.getString(a[1])
+	item, err := tx.GetString(a[1])
 	if err != nil {
 		return reply{}, err
 	}
@@ -57,7 +57,7 @@ func getEx(tx *Tx, a args) (reply, error) {
 	if err != nil || o.nx || o.xx || o.get {
 		return reply{}, ErrSyntax
 	}
-	item, err := tx.getString(a[1])
+	item, err := tx.GetString(a[1])
 	if err != nil {
 		return reply{}, err
 	}
@@ -96,7 +96,7 @@ func set(tx *Tx, a args) (reply, error) {
 	// A plain SET reads nothing.
 	var before Item
 	if o.get {
-		before, err = tx.getString(key)
+		before, err = tx.GetString(key)
 		if err != nil {
 			return reply{}, err
 		}
@@ -210,7 +210,7 @@ func msetNX(tx *Tx, a args) (reply, error) {
 // String returns the string of a key, or an error if the key has a
 // collection.
 func (tx *Tx) String(key []byte) (value []byte, found bool, err error) {
-	item, err := tx.getString(key)
+	item, err := tx.GetString(key)
 	return item.Data, item.Found, err
 }
 

@@ -84,7 +84,8 @@ func TestEachCommandKeepsToItsRow(t *testing.T) {
 	for _, spec := range redisRows() {
 		t.Run(spec.Name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
-			isForStrings := slices.ContainsFunc(stringRows, func(row Spec) bool { return row.Name == spec.Name })
+			isForStrings := slices.ContainsFunc(stringRows, func(row Spec) bool { return row.Name == spec.Name }) ||
+				slices.Contains(strings.Fields("strlen append getrange substr setrange getbit setbit bitcount bitpos bitop"), spec.Name)
 			for i := range 1400 {
 				w := worlds[i%len(worlds)]
 				if isForStrings && i%3 > 0 {

@@ -226,10 +226,10 @@ func (tx *Tx) Get(key []byte) Item { return tx.read(tx.entry(tx.space, key), tru
 // another node. It suits a command such as EXISTS or TYPE.
 func (tx *Tx) Metadata(key []byte) Item { return tx.read(tx.entry(tx.space, key), false) }
 
-// getString is like [Tx.Get], but returns the WRONGTYPE error if the key has a collection.
-func (tx *Tx) getString(key []byte) (Item, error) {
+// GetString is like [Tx.Get], but returns the WRONGTYPE error if the key has a collection.
+func (tx *Tx) GetString(key []byte) (Item, error) {
 	item := tx.Get(key)
-	return item, item.need(key, valuetype.String)
+	return item, item.Need(key, valuetype.String)
 }
 
 // Put gives a key a string value, without reading the old one. expires is a time on the cluster's
@@ -240,7 +240,7 @@ func (tx *Tx) Put(key, value []byte, expires uint64) {
 
 func (tx *Tx) put(e *entry, kind valuetype.Type, value []byte, expires uint64) {
 	if len(value) > tx.limits.Value {
-		tx.rejection = errValue(len(value), tx.limits.Value)
+		tx.rejection = ErrValue(len(value), tx.limits.Value)
 		return
 	}
 	tx.write(e, effect.Effect{Kind: effect.Set, Type: kind, Key: e.key, Value: value, Expires: expires})

@@ -16,8 +16,8 @@ var typeWords = map[valuetype.Type]struct{ noun, reader string }{
 	valuetype.Stream:    {"stream", "XRANGE"},
 }
 
-// need returns an error if the item, which is that of key, has a value of another type.
-func (i Item) need(key []byte, kind valuetype.Type) error {
+// Need returns an error if the item, which is that of key, has a value of another type.
+func (i Item) Need(key []byte, kind valuetype.Type) error {
 	if !i.Found || i.Type == kind {
 		return nil
 	}

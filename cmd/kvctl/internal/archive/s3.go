@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
-// The code in s3*.go connects to S3, or to a service with its interface, with the settings of AWS's tools.
+// The files s3*.go connect to S3, or to a service with its interface, with the settings of AWS's tools.
 
 // S3Client reads and writes objects.
 type S3Client struct {

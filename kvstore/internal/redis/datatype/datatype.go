@@ -1,6 +1,6 @@
 // Package datatype has the commands of the Redis types beyond plain strings: hashes, lists, sets,
-// sorted sets, streams, bit fields and HyperLogLogs. Each command is a function over a [command.Tx],
-// and has a row in rows.go.
+// sorted sets, streams, substrings, bits and HyperLogLogs. Each command is a function over a
+// [command.Tx], and has a row in rows.go.
 //
 // A command checks its arguments and opens all its keys before it saves the first. The reason is
 // that a script can catch a command's error and go on, so a command that fails must not have

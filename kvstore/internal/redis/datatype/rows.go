@@ -11,6 +11,19 @@ func init() { command.Register(rows) }
 
 // rows describe the commands of this package. [command.Spec] explains the columns.
 var rows = []command.Spec{
+	// Parts and bits of strings, and the size of a key
+	row("strlen", 2, api.OpGet, oneKey, command.NoProof, strlen),
+	row("append", 3, api.OpAppend, oneKey, appendProof, appendValue),
+	row("getrange", 4, api.OpGet, oneKey, command.NoProof, getRange),
+	row("substr", 4, api.OpGet, oneKey, command.NoProof, getRange),
+	row("setrange", 4, api.OpSet, oneKey, command.NoProof, setRange),
+	row("getbit", 3, api.OpGet, oneKey, command.NoProof, getBit),
+	row("setbit", 4, api.OpSet, oneKey, command.NoProof, setBit),
+	row("bitcount", -2, api.OpGet, oneKey, command.NoProof, bitCount),
+	row("bitpos", -3, api.OpGet, oneKey, command.NoProof, bitPos),
+	row("bitop", -4, api.OpSet, afterOperator, command.NoProof, bitOp),
+	row("memory", -2, api.OpGet, afterSubcommand, command.NoProof, memoryUsage),
+
 	// Hashes
 	row("hset", -4, api.OpSet, oneKey, command.ProvedByAny, HSet),
 	row("hmset", -4, api.OpSet, oneKey, command.ProvedByAny, HMSet),
@@ -145,6 +158,7 @@ var (
 	countFirst       = command.Keys{CountAt: 1}
 	timeoutThenCount = command.Keys{CountAt: 2}
 	keyThenCount     = command.Keys{First: 1, Last: 1, Step: 1, CountAt: 2}
+	afterOperator    = command.Keys{First: 2, Last: -1, Step: 1}
 	afterSubcommand  = command.Keys{First: 2, Last: 2, Step: 1}
 	afterStreams     = command.Keys{Streams: streamKeys{}}
 )

@@ -1,5 +1,4 @@
-// Package metrics has the Prometheus metrics of a node, whose names begin with clusterkit_.
-package metrics
+package control
 
 import (
 	"errors"
@@ -22,6 +21,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 )
+
+// This file and metrics_map.go have the Prometheus metrics of a node, whose names begin with clusterkit_.
 
 // Metrics are those of one node. What is not counted is read at the moment of
 // a scrape. Set all fields before [Metrics.Register].

@@ -1,7 +1,8 @@
-package command
+package datatype
 
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command/arg"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
@@ -17,14 +18,14 @@ const (
 // memoryUsage implements MEMORY USAGE key [SAMPLES count]. It replies with the bytes that one replica of the key
 // and its value takes in the store, before compression. That is exact for a string, and for a collection
 // of up to 20 MiB with no more elements than samples.
-func memoryUsage(tx *Tx, a args) (reply, error) {
-	if !Is(a[1], "USAGE") {
+func memoryUsage(tx *command.Tx, a args) (reply, error) {
+	if !arg.Is(a[1], "USAGE") {
 		// Hosted servers often lack MEMORY, so clients that ask for its reports expect these first words.
 		subcommand := arg.BeforeNUL(a[1][:min(len(a[1]), 128)])
-		return reply{}, reject("unknown command '%s', with args beginning with: '%s': this server has only MEMORY USAGE", a[0], subcommand)
+		return reply{}, arg.Refuse("unknown command '%s', with args beginning with: '%s': this server has only MEMORY USAGE", a[0], subcommand)
 	}
 	if len(a) < 3 {
-		return reply{}, ErrArity("memory|usage")
+		return reply{}, arg.ErrArity("memory|usage")
 	}
 	key := a[2]
 	samples, err := parseSamples(a[3:])
@@ -45,7 +46,7 @@ func memoryUsage(tx *Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	head := tx.Get(key).Data
-	pageKey := pagekey.Page(UserKey(key), collection.PageID{Generation: collection.Generation(head), Number: 1})
+	pageKey := pagekey.Page(command.UserKey(key), collection.PageID{Generation: collection.Generation(head), Number: 1})
 	return message.Number(int64(len(key)+len(head)) + c.EstimatePageBytes(samples, len(pageKey))), nil
 }
 
@@ -53,15 +54,15 @@ func memoryUsage(tx *Tx, a args) (reply, error) {
 func parseSamples(options args) (int, error) {
 	samples := int64(defaultSamples)
 	for ; len(options) > 0; options = options[2:] {
-		if len(options) < 2 || !Is(options[0], "SAMPLES") {
-			return 0, ErrSyntax
+		if len(options) < 2 || !arg.Is(options[0], "SAMPLES") {
+			return 0, arg.ErrSyntax
 		}
 		var err error
-		if samples, err = Integer(options[1]); err != nil {
+		if samples, err = arg.Integer(options[1]); err != nil {
 			return 0, err
 		}
 		if samples < 0 {
-			return 0, ErrSyntax
+			return 0, arg.ErrSyntax
 		}
 	}
 	if samples == 0 || samples > maxSamples {

@@ -1,10 +1,11 @@
-package command
+package datatype
 
 import (
 	"crypto/subtle"
 	"encoding/binary"
 	"math/bits"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command/arg"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -26,14 +27,14 @@ var bitOperators = map[string]*bitOperator{"and": new(bitAnd), "or": new(bitOr),
 
 // parseBitOperator parses the operator of a BITOP with this number of sources.
 func parseBitOperator(word []byte, sources int) (bitOperator, error) {
-	operator := Find(bitOperators, word)
+	operator := command.Find(bitOperators, word)
 	switch {
-	case Is(word, "DIFF"), Is(word, "DIFF1"), Is(word, "ANDOR"), Is(word, "ONE"): // those of Redis 8.2
+	case arg.Is(word, "DIFF"), arg.Is(word, "DIFF1"), arg.Is(word, "ANDOR"), arg.Is(word, "ONE"): // those of Redis 8.2
 		return 0, arg.Unsupported("syntax error: BITOP has no %s on this server: use AND, OR, XOR and NOT", word)
 	case operator == nil:
-		return 0, ErrSyntax
+		return 0, arg.ErrSyntax
 	case *operator == bitNot && sources != 1:
-		return 0, reject("BITOP NOT must be called with a single source key.")
+		return 0, arg.Refuse("BITOP NOT must be called with a single source key.")
 	default:
 		return *operator, nil
 	}
@@ -41,18 +42,18 @@ func parseBitOperator(word []byte, sources int) (bitOperator, error) {
 
 // bitOp implements BITOP AND|OR|XOR|NOT destination key [key ...]. The result is as long as the longest
 // source, and the shorter ones count as filled up with zeros.
-func bitOp(tx *Tx, a args) (reply, error) {
+func bitOp(tx *command.Tx, a args) (reply, error) {
 	destination := a[2]
 	operator, err := parseBitOperator(a[1], len(a[3:]))
 	if err != nil {
 		return reply{}, err
 	}
-	sources, length, err := tx.bitSources(operator, a[3:])
+	sources, length, err := bitSources(tx, operator, a[3:])
 	if err != nil {
 		return reply{}, err
 	}
-	if length > tx.limits.Value {
-		return reply{}, errValue(length, tx.limits.Value)
+	if length > tx.Limits().Value {
+		return reply{}, command.ErrValue(length, tx.Limits().Value)
 	}
 
 	exists := tx.Metadata(destination).Found
@@ -69,14 +70,14 @@ func bitOp(tx *Tx, a args) (reply, error) {
 //
 // It returns no string twice, so that the limit on the bytes that a request reads also limits the work.
 // A key that is named again changes nothing for AND and OR, and cancels itself out for XOR.
-func (tx *Tx) bitSources(operator bitOperator, keys args) (sources [][]byte, length int, err error) {
+func bitSources(tx *command.Tx, operator bitOperator, keys args) (sources [][]byte, length int, err error) {
 	counts := make(map[string]bool)
 	for _, key := range keys {
 		cancels := operator == bitXor && counts[string(key)]
 		counts[string(key)] = !cancels
 	}
 	for _, key := range keys {
-		item, err := tx.getString(key)
+		item, err := tx.GetString(key)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -134,15 +135,15 @@ func combineWords(dst, source []byte, combine func(a, b uint64) uint64) {
 }
 
 // bitPos implements BITPOS key bit [start [end [BYTE | BIT]]].
-func bitPos(tx *Tx, a args) (reply, error) {
-	bit, err := Integer(a[2])
+func bitPos(tx *command.Tx, a args) (reply, error) {
+	bit, err := arg.Integer(a[2])
 	if err != nil {
 		return reply{}, err
 	}
 	if bit != 0 && bit != 1 {
-		return reply{}, reject("The bit argument must be 1 or 0.")
+		return reply{}, arg.Refuse("The bit argument must be 1 or 0.")
 	}
-	item, err := tx.getString(a[1])
+	item, err := tx.GetString(a[1])
 	switch {
 	case err != nil:
 		return reply{}, err
@@ -172,23 +173,23 @@ func parseSearchRange(options args, length int) (from, to int64, err error) {
 	first, last := int64(0), int64(-1)
 	unitBits := int64(8)
 	if len(options) > 3 {
-		return 0, 0, ErrSyntax
+		return 0, 0, arg.ErrSyntax
 	}
 	// The checks are in the order of Redis, which decides the error if several arguments are wrong.
 	if len(options) > 0 {
-		if first, err = Integer(options[0]); err != nil {
+		if first, err = arg.Integer(options[0]); err != nil {
 			return 0, 0, err
 		}
 	}
 	switch {
-	case len(options) < 3, Is(options[2], "BYTE"):
-	case Is(options[2], "BIT"):
+	case len(options) < 3, arg.Is(options[2], "BYTE"):
+	case arg.Is(options[2], "BIT"):
 		unitBits = 1
 	default:
-		return 0, 0, ErrSyntax
+		return 0, 0, arg.ErrSyntax
 	}
 	if len(options) > 1 {
-		if last, err = Integer(options[1]); err != nil {
+		if last, err = arg.Integer(options[1]); err != nil {
 			return 0, 0, err
 		}
 	}
