@@ -12,7 +12,7 @@ import (
 // on any node, and are linearizable for each key. Its methods may be called concurrently.
 //
 // An operation retries for up to ten seconds while its partition is unavailable, for example during
-// a failover. Its error matches exactly one of these:
+// a failover. Its error matches exactly one of these, unless it comes from the function of [DB.Update]:
 //
 //   - [ErrRefused]: the key is empty, or the item is too large. Nothing was written.
 //   - [ErrUnavailable]: nothing was written, so a retry is safe.

@@ -31,7 +31,7 @@ type Config struct {
 	// node, when all required fields are set.
 	Options func(o *clusterkit.Options)
 	// Prepare is called with each new node before it starts. Use it for
-	// [clusterkit.ClusterKit.OnPartitionChange]. With the root package, see [Root].
+	// [clusterkit.ClusterKit.OnPartitionChange]. It is called again for each restart.
 	Prepare func(ck *clusterkit.ClusterKit)
 	// Open creates the application of a node from its options, before each start. Package
 	// kvtest uses it to run the store. Default: a ClusterKit alone.

@@ -4,7 +4,7 @@
 //   - planner.go reviews the map: placement, moves and voters. resign.go ends the term of a draining node.
 //   - requests.go serves the other nodes, and precheck.go holds back their proposals while they are unsafe.
 //   - departures.go ends the wait for replicas that have left an in-sync set.
-//   - leadership.go hands the leadership to another voter.
+//   - raftleader.go hands the leadership to another voter.
 package controller
 
 import (

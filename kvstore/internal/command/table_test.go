@@ -27,6 +27,9 @@ func TestEachRowIsComplete(t *testing.T) {
 		if Lookup([]byte(spec.Name)) != spec {
 			t.Errorf("%s cannot be looked up: use at most 24 bytes in lower case", spec.Name)
 		}
+		if redisCommands[spec.Name] {
+			t.Errorf("%s has a row: remove it from redisCommands in unsupported.go", spec.Name)
+		}
 		if spec.Op == "" || spec.Reads == nil || spec.Proof == nil || spec.Run == nil {
 			t.Errorf("the row of %s has an empty column", spec.Name)
 		}
@@ -66,6 +69,9 @@ func (r recorder) Item(key []byte, want Want) (Item, error) {
 	return r.keyspace.Item(key, want)
 }
 
+// needOtherArguments are the commands that write nothing with the words of the worlds below.
+var needOtherArguments = strings.Fields("bitfield bitop blmpop bzmpop eval evalsha xtrim zremrangebylex")
+
 // A wrong column would otherwise show only in a transaction over several partitions, or as a stale
 // value in a client's cache.
 func TestEachCommandKeepsToItsRow(t *testing.T) {
@@ -86,6 +92,7 @@ func TestEachCommandKeepsToItsRow(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
 			isForStrings := slices.ContainsFunc(stringRows, func(row Spec) bool { return row.Name == spec.Name }) ||
 				slices.Contains(strings.Fields("strlen append getrange substr setrange getbit setbit bitcount bitpos bitop"), spec.Name)
+			wrote := false
 			for i := range 1400 {
 				w := worlds[i%len(worlds)]
 				if isForStrings && i%3 > 0 {
@@ -100,7 +107,10 @@ func TestEachCommandKeepsToItsRow(t *testing.T) {
 				for len(a) < count {
 					a = append(a, []byte(words[random.IntN(len(words))]))
 				}
-				checkRow(t, spec, a, w.stored)
+				wrote = checkRow(t, spec, a, w.stored) || wrote
+			}
+			if spec.Writes() && !wrote && !slices.Contains(needOtherArguments, spec.Name) {
+				t.Error("it has never written: does it save its key? If it needs other words, add it to needOtherArguments")
 			}
 		})
 	}
@@ -128,12 +138,13 @@ func newWorld(t *testing.T, add, elements string, options ...string) world {
 	return w
 }
 
-// checkRow evaluates a command, and compares what it reads and writes with its row.
-func checkRow(t *testing.T, spec *Spec, a args, stored keyspace) {
+// checkRow evaluates a command, and compares what it reads and writes with its row. It reports
+// whether the command has written.
+func checkRow(t *testing.T, spec *Spec, a args, stored keyspace) (wrote bool) {
 	t.Helper()
 	var request Request
 	if request.Parse(message.Request{Commands: []args{a}}, nil) != nil {
-		return
+		return false
 	}
 	source := recorder{keyspace: stored, read: map[string]Depth{}}
 	outcome, err := new(Tx).Evaluate(new(request.Plan()), Time{Clock: 1000}, source, nil)
@@ -158,11 +169,12 @@ func checkRow(t *testing.T, spec *Spec, a args, stored keyspace) {
 	}
 	proves := spec.Proof(a)
 	if outcome.Rejected != nil || !proves(outcome.Replies[0]) {
-		return
+		return len(written) > 0
 	}
 	for key := range spec.KeysOf(a) {
 		if !written[string(UserKey(key))] {
 			t.Fatalf("%q does not write the key %q, although the column Proof says so", a, key)
 		}
 	}
+	return true
 }

@@ -11,7 +11,7 @@ const (
 	reads      = "engine/partition/reads.go"
 	replica    = "engine/partition/replica.go"
 	verify     = "engine/partition/verify.go"
-	write      = "engine/partition/write.go"
+	write      = "engine/partition/persist.go"
 	execution  = "kvstore/internal/command/execution.go"
 
 	primaryAppend    = "kvstore/internal/execute/append.go"
