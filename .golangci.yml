@@ -75,8 +75,8 @@ linters:
       - path: (^|/)main(_test)?\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
-      # It is called by main, and decides what the process does.
-      - path: ^clusterkit/internal/companion/process\.go$
+      # These run a helper process, in place of main.
+      - path: ^(clusterkit/internal/companion/process|cmd/kvctl/internal/keys/job_main)\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These test binaries also run as helper programs.

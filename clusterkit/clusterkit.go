@@ -10,44 +10,82 @@ import (
 
 // The types of the root package.
 type (
-	Branch                = clusterkit.Branch
-	Changes               = clusterkit.Changes
-	Clock                 = clusterkit.Clock
-	ClusterKit            = clusterkit.ClusterKit
-	Config                = clusterkit.Config
-	DB                    = clusterkit.DB
-	Departure             = clusterkit.Departure
-	EligibleReplica       = clusterkit.EligibleReplica
-	Event                 = clusterkit.Event
-	EventKind             = clusterkit.EventKind
-	ForkOptions           = clusterkit.ForkOptions
-	Forked                = clusterkit.Forked
-	Health                = clusterkit.Health
-	HealthStatus          = clusterkit.HealthStatus
-	Item                  = clusterkit.Item
-	Loss                  = clusterkit.Loss
-	Map                   = clusterkit.Map
-	Member                = clusterkit.Member
-	Move                  = clusterkit.Move
-	Network               = clusterkit.Network
-	Node                  = clusterkit.Node
-	NodeLoad              = clusterkit.NodeLoad
-	Options               = clusterkit.Options
-	Partition             = clusterkit.Partition
-	PartitionChange       = clusterkit.PartitionChange
-	Plan                  = clusterkit.Plan
-	Range                 = clusterkit.Range
+	// Branch is [clusterkit.Branch].
+	Branch = clusterkit.Branch
+	// Changes is [clusterkit.Changes].
+	Changes = clusterkit.Changes
+	// Clock is [clusterkit.Clock].
+	Clock = clusterkit.Clock
+	// ClusterKit is [clusterkit.ClusterKit].
+	ClusterKit = clusterkit.ClusterKit
+	// Config is [clusterkit.Config].
+	Config = clusterkit.Config
+	// DB is [clusterkit.DB].
+	DB = clusterkit.DB
+	// Departure is [clusterkit.Departure].
+	Departure = clusterkit.Departure
+	// EligibleReplica is [clusterkit.EligibleReplica].
+	EligibleReplica = clusterkit.EligibleReplica
+	// Event is [clusterkit.Event].
+	Event = clusterkit.Event
+	// EventKind is [clusterkit.EventKind].
+	EventKind = clusterkit.EventKind
+	// ForkOptions is [clusterkit.ForkOptions].
+	ForkOptions = clusterkit.ForkOptions
+	// Forked is [clusterkit.Forked].
+	Forked = clusterkit.Forked
+	// Health is [clusterkit.Health].
+	Health = clusterkit.Health
+	// HealthStatus is [clusterkit.HealthStatus].
+	HealthStatus = clusterkit.HealthStatus
+	// Item is [clusterkit.Item].
+	Item = clusterkit.Item
+	// Loss is [clusterkit.Loss].
+	Loss = clusterkit.Loss
+	// Map is [clusterkit.Map].
+	Map = clusterkit.Map
+	// Member is [clusterkit.Member].
+	Member = clusterkit.Member
+	// Move is [clusterkit.Move].
+	Move = clusterkit.Move
+	// Network is [clusterkit.Network].
+	Network = clusterkit.Network
+	// Node is [clusterkit.Node].
+	Node = clusterkit.Node
+	// NodeLoad is [clusterkit.NodeLoad].
+	NodeLoad = clusterkit.NodeLoad
+	// Options is [clusterkit.Options].
+	Options = clusterkit.Options
+	// Partition is [clusterkit.Partition].
+	Partition = clusterkit.Partition
+	// PartitionChange is [clusterkit.PartitionChange].
+	PartitionChange = clusterkit.PartitionChange
+	// Plan is [clusterkit.Plan].
+	Plan = clusterkit.Plan
+	// Range is [clusterkit.Range].
+	Range = clusterkit.Range
+	// RebuildReplicaRequest is [clusterkit.RebuildReplicaRequest].
 	RebuildReplicaRequest = clusterkit.RebuildReplicaRequest
-	RecoveredPartition    = clusterkit.RecoveredPartition
-	Recovery              = clusterkit.Recovery
-	Relocated             = clusterkit.Relocated
-	Relocation            = clusterkit.Relocation
-	RemovedNode           = clusterkit.RemovedNode
-	Step                  = clusterkit.Step
-	StepKind              = clusterkit.StepKind
-	Storage               = clusterkit.Storage
-	TransferRequest       = clusterkit.TransferRequest
-	Version               = clusterkit.Version
+	// RecoveredPartition is [clusterkit.RecoveredPartition].
+	RecoveredPartition = clusterkit.RecoveredPartition
+	// Recovery is [clusterkit.Recovery].
+	Recovery = clusterkit.Recovery
+	// Relocated is [clusterkit.Relocated].
+	Relocated = clusterkit.Relocated
+	// Relocation is [clusterkit.Relocation].
+	Relocation = clusterkit.Relocation
+	// RemovedNode is [clusterkit.RemovedNode].
+	RemovedNode = clusterkit.RemovedNode
+	// Step is [clusterkit.Step].
+	Step = clusterkit.Step
+	// StepKind is [clusterkit.StepKind].
+	StepKind = clusterkit.StepKind
+	// Storage is [clusterkit.Storage].
+	Storage = clusterkit.Storage
+	// TransferRequest is [clusterkit.TransferRequest].
+	TransferRequest = clusterkit.TransferRequest
+	// Version is [clusterkit.Version].
+	Version = clusterkit.Version
 )
 
 // The constants of the root package.

@@ -22,7 +22,8 @@ const maxHealthBytes = 16 << 20
 
 var (
 	// JoinEndpoint and AnnounceEndpoint are for a node that knows only an HTTP address of the cluster.
-	JoinEndpoint     = postEndpoint[joining.JoinRequest, joining.JoinResponse](PathJoinHTTP)
+	JoinEndpoint = postEndpoint[joining.JoinRequest, joining.JoinResponse](PathJoinHTTP)
+	// AnnounceEndpoint tells the cluster the addresses of a node that returns.
 	AnnounceEndpoint = postEndpoint[joining.AnnounceRequest, joining.AnnounceResponse](PathAnnounceHTTP)
 
 	// HealthEndpoint returns the report of a node on itself.
