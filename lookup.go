@@ -5,8 +5,9 @@ package clusterkit
 // off, and when it stops. With [ClusterKit.CopyPartitions], it refuses the empty key.
 //
 // A write that starts with GetPartition has one second to finish. A write that took
-// longer must not be acknowledged, because it may have missed a new copy. See
-// [ClusterKit.OnPartitionChange].
+// longer must not be acknowledged, because it may have missed a new copy: see
+// [ClusterKit.OnPartitionChange]. Reading the body of a request counts too, so read it before
+// this call, as the example of [ClusterKit.Forward] does.
 //
 // GetPartition takes no lock and does not allocate. The result is part of an immutable
 // map and must not be modified. [ClusterKit.GetPrimary], [ClusterKit.GetReplicas] and
@@ -42,7 +43,8 @@ func (ck *ClusterKit) GetNodes(partition *Partition) []Node { return ck.plane().
 
 // IsPrimary reports whether this node is the primary of the partition now. It is true
 // on at most one node at any moment. Once there is another primary, it stays false for
-// this value of partition.
+// this value of partition. partition.Epoch is a fencing token, because each new primary has a
+// higher epoch.
 func (ck *ClusterKit) IsPrimary(partition *Partition) bool { return ck.plane().IsPrimary(partition) }
 
 // IsReplica reports whether this node has or is making a copy of the partition, and is
