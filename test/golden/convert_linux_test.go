@@ -91,7 +91,7 @@ func TestConversionIsInterruptedAtEveryStep(t *testing.T) {
 			}
 			hit := in.arm(nil)
 			t.Logf("%d interruptions", len(hit))
-			for _, step := range []string{"/kv/log", "/converting/log", "/kv/data", "/converting/data", "/raft.db.next", "/clusterkit.json.N"} {
+			for _, step := range []string{"/kv/log", "/converting/log", "/kv/data", "/converting/data", "/raft.db.next", "/clusterkit.json.N.tmp"} {
 				if !slices.ContainsFunc(hit, func(h string) bool { return strings.HasPrefix(h, "rename") && strings.HasSuffix(h, step) }) {
 					t.Fatalf("the rename of %s was not interrupted:\n%s", step, strings.Join(hit, "\n"))
 				}
