@@ -65,6 +65,8 @@ func isRoutine(msg string, args []any) bool {
 	case "failed to get previous log": // the same, on the follower
 		err, _ := attribute(args, "error").(error)
 		return errors.Is(err, raft.ErrLogNotFound)
+	case "skipping application of old log": // a follower learns of a commit before it has the entries
+		return true
 	case "heartbeat timeout reached, starting election": // routine only if there was no leader
 		return attribute(args, "last-leader-id") == raft.ServerID("")
 	default:
