@@ -12,7 +12,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/slow"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 )
@@ -62,7 +61,7 @@ func (f *features) open(c *core.Core, o Options) error {
 
 	f.add(backup.New(c))
 	f.add(busy.New(c))
-	f.add(slow.New(c))
+	f.add(busy.NewSlowRequests(c))
 	f.add(lostwrites.New(c))
 
 	if err := f.openRedis(c, o); err != nil {

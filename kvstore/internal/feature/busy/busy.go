@@ -1,5 +1,5 @@
-// Package busy tells operators which partitions and keys get the most requests, and which clients cost the most.
-// It also lets them disconnect a client.
+// Package busy tells operators which partitions and keys get the most requests, which clients cost the most,
+// and which requests were slow. It also lets them disconnect a client.
 //
 // Each node samples the commands that it executes, and keeps the last seconds. A
 // transaction counts on its home, for the partitions of all its keys. The node that a user asks adds

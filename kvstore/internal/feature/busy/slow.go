@@ -1,6 +1,4 @@
-// Package slow reports the latest slow requests of the whole cluster. Each node keeps those of its own clients:
-// see package clients. The node that a user asks merges the lists, and removes what the user may not see.
-package slow
+package busy
 
 import (
 	"context"
@@ -19,49 +17,50 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// maxReportBytes is more than the size of a report in which all keys and names need escapes.
-const maxReportBytes = 2 << 20
+// maxSlowReportBytes is more than the size of a report in which all keys and names need escapes.
+const maxSlowReportBytes = 2 << 20
 
-// report is what a node tells the others. Its JSON must not change between releases.
-type report struct {
+// slowReport is what a node tells the others. Its JSON must not change between releases.
+type slowReport struct {
 	Threshold      float64           `json:"threshold_seconds"`
 	Requests       []api.SlowRequest `json:"requests"`
 	BelowThreshold []api.SlowRequest `json:"below_threshold"`
 }
 
-var reportEndpoint = peer.Endpoint[peer.None, report]{
+var slowEndpoint = peer.Endpoint[peer.None, slowReport]{
 	Method:         http.MethodGet,
 	Path:           engine.Path + "slow",
-	Answer:         peer.JSON[report](),
-	MaxAnswerBytes: maxReportBytes,
+	Answer:         peer.JSON[slowReport](),
+	MaxAnswerBytes: maxSlowReportBytes,
 }
 
-// Service serves [kvwire.PathSlow].
-type Service struct {
+// SlowRequests reports the latest slow requests of the whole cluster, on [kvwire.PathSlow]. Each node keeps those of
+// its own clients: see package clients.
+type SlowRequests struct {
 	feature.Base
 
 	core    *core.Core
-	reports peer.Survey[peer.None, report]
+	reports peer.Survey[peer.None, slowReport]
 }
 
-// New returns the service of a node.
-func New(c *core.Core) *Service {
-	s := &Service{core: c}
-	s.reports = peer.Survey[peer.None, report]{Endpoint: &reportEndpoint, Local: s.report}
+// NewSlowRequests returns the service of a node.
+func NewSlowRequests(c *core.Core) *SlowRequests {
+	s := &SlowRequests{core: c}
+	s.reports = peer.Survey[peer.None, slowReport]{Endpoint: &slowEndpoint, Local: s.report}
 	return s
 }
 
-func (s *Service) report(context.Context, peer.None) (report, error) {
-	r := report{Threshold: s.core.Clients.Threshold().Seconds()}
+func (s *SlowRequests) report(context.Context, peer.None) (slowReport, error) {
+	r := slowReport{Threshold: s.core.Clients.Threshold().Seconds()}
 	r.Requests, r.BelowThreshold = s.core.Clients.SlowRequests()
 	return r, nil
 }
 
 // PeerRoutes adds the route on which other nodes ask for this node's report.
-func (s *Service) PeerRoutes(mux *http.ServeMux) { s.reports.Register(mux) }
+func (s *SlowRequests) PeerRoutes(mux *http.ServeMux) { s.reports.Register(mux) }
 
 // Routes returns the route of [kvwire.PathSlow].
-func (s *Service) Routes() []rest.Route {
+func (s *SlowRequests) Routes() []rest.Route {
 	return []rest.Route{{
 		Path:          kvwire.PathSlow,
 		Methods:       []rest.Method{rest.Get(s.get, kvwire.QueryLimit, kvwire.QueryNode), rest.Head(s.get, kvwire.QueryLimit, kvwire.QueryNode)},
@@ -70,7 +69,7 @@ func (s *Service) Routes() []rest.Route {
 	}}
 }
 
-func (s *Service) get(w http.ResponseWriter, r *http.Request) {
+func (s *SlowRequests) get(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	limit, err := rest.Limit(query, kvwire.DefaultSlowRequests, kvwire.MaxSlowRequests)
 	if err != nil {
@@ -83,14 +82,14 @@ func (s *Service) get(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	reports, missing := feature.ByNode(s.reports.Run(r.Context(), s.core.Surveyor(), m.Nodes, peer.None{}))
-	list := merge(reports, viewerOf(access.From(r.Context())), limit)
+	list := mergeSlow(reports, viewerOf(access.From(r.Context())), limit)
 	list.Missing = missing
 	w.Header().Set("Cache-Control", "no-store")
 	rest.WriteJSON(w, list)
 }
 
 // nodesFor returns a map with the nodes that a query selects.
-func (s *Service) nodesFor(query url.Values) (*clusterkit.Map, error) {
+func (s *SlowRequests) nodesFor(query url.Values) (*clusterkit.Map, error) {
 	m, err := s.core.Map()
 	if err != nil || !query.Has(kvwire.QueryNode) {
 		return m, err
@@ -103,8 +102,8 @@ func (s *Service) nodesFor(query url.Values) (*clusterkit.Map, error) {
 	return &clusterkit.Map{Nodes: []clusterkit.Node{*node}}, nil
 }
 
-// merge returns the newest requests of some nodes that a viewer may see.
-func merge(reports map[string]report, v viewer, limit int) api.SlowRequests {
+// mergeSlow returns the newest requests of some nodes that a viewer may see.
+func mergeSlow(reports map[string]slowReport, v viewer, limit int) api.SlowRequests {
 	list := api.SlowRequests{Thresholds: map[string]float64{}, Restricted: !v.seesSenders}
 	for node, r := range reports {
 		list.Thresholds[node] = r.Threshold

@@ -1,4 +1,4 @@
-package slow
+package busy
 
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
