@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const (
@@ -92,7 +92,7 @@ func (d *disk) edit(change func([]clusterkit.Item) []clusterkit.Item) {
 }
 
 func TestAShortAbsenceReadsFewItems(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	t.Parallel()
 	countReadsOfAbsences(t, 40_000)
 }

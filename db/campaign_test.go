@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/measure/model"
 )
 
@@ -34,7 +34,7 @@ var (
 // after each fault. scenarios_test.go has the faults.
 func TestADBSurvivesRandomFaults(t *testing.T) {
 	count := uint64(*seeds)
-	if short.Reduced() {
+	if need.FewCases() {
 		count = 1
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {

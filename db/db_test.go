@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestEveryNodeWritesReadsAndDeletes(t *testing.T) {
@@ -102,7 +102,7 @@ func TestACancelledCallerAbortsNoWriteInFlight(t *testing.T) {
 }
 
 func TestQueuedWritesHaveBoundedMemory(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	inWorld(t, setup{}, func(w *world) {
 		_, second, _ := w.roles()
 		w.setDisks(diskFault{hangs: true})

@@ -14,7 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestARestartedNodeIsReadyOnlyWithItsData(t *testing.T) {
@@ -132,7 +132,7 @@ func TestAStoppingNodeDoesNotRelyOnOneThatHasJustCrashed(t *testing.T) {
 
 // Partitions without a source take all copy slots of a node, so it cannot copy the others either.
 func TestALargerClusterStartsNodeByNode(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	inWorld(t, setup{volatile: true, nodes: 5, partitions: 96}, func(w *world) {
 		for _, id := range slices.Backward(w.IDs()[1:4]) {
 			w.stopInTime(id)
@@ -168,7 +168,7 @@ func (w *world) slowCopies() {
 }
 
 func TestAThousandClientsOutlastTheReplacementOfAllNodes(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	inWorld(t, setup{partitions: 4, minInSync: 2, dropsTombstones: true}, func(w *world) {
 		w.fill(20_000)
 		w.slowCopies()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestScanOfAShortPrefixTakesOneRoundTripAndReadsLittleElse(t *testing.T) {
@@ -71,7 +71,7 @@ func liveHeap() int {
 }
 
 func TestScanHoldsOneLargeValueAtATime(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for _, tt := range []struct{ partitions, keys, valueBytes int }{{16, 40, 32<<20 - 100}, {256, 1000, 256 << 10}, {256, 20_000, 8 << 10}} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			var hook readHook
@@ -105,7 +105,7 @@ func TestScanHoldsOneLargeValueAtATime(t *testing.T) {
 }
 
 func TestScanReturnsLargeItemsOfOtherNodes(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	inWorld(t, setup{partitions: 2, replicas: 1}, func(w *world) {
 		longKey := "b" + strings.Repeat("k", 2<<20)
 		w.must(w.put("node-1", "a", strings.Repeat("v", 32<<20-1)))

@@ -19,7 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // requestKinds has a request of each kind. All succeed in an empty cluster.
@@ -178,7 +178,7 @@ func TestClientFollowsItsProxyToAnotherCluster(t *testing.T) {
 }
 
 func TestClientOutlivesItsEndpoints(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 2}}
 		first := testworld.StartCluster(t, config, testworld.WithToken(identity.NewToken()))[0]

@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var (
@@ -114,7 +114,7 @@ func play(t *testing.T, c *redis.Client, script [][]any) (last *redis.Cmd) {
 }
 
 func TestRandomRedisCommands(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	w, g := testworld.Start(t, testworld.OnLoopback(t)), newGenerator(t)
 	w.ForbidPanics()
@@ -181,7 +181,7 @@ func (g generator) expand(form string, escape func(string) string) string {
 }
 
 func TestRandomHTTPRequests(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		w, g := testworld.Start(t), newGenerator(t)
 		w.ForbidPanics()

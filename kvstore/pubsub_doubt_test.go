@@ -11,8 +11,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // With MinInSync 3, a write waits for a paused replica as long as the pause lasts.
@@ -35,7 +35,7 @@ func TestASubscriberEndsIfAnUnknownOutcomeCommitsLater(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name != "transaction" {
-				short.Skip(t)
+				need.Time(t)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				nodes := testworld.StartCluster(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6, MinInSync: 3}})

@@ -10,14 +10,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // A copy for each subscriber would not fit into the memory for clients. The subscribers read one after
 // the other, so the node waits for nearly all of them at once.
 func TestALargeMessageReachesAllSubscribers(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		subscriptions := []struct{ command, push string }{

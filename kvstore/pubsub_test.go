@@ -17,8 +17,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // subscriber returns a new connection that has subscribed to a channel.
@@ -252,7 +252,7 @@ func TestANewSubscriberSeesTheLastWriteOfADeadNode(t *testing.T) {
 }
 
 func TestSubscribersHaveNoIdleTimeout(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t, func(control *clusterkit.Options, _ *kvstore.Options) {
 			if control.Config != nil {

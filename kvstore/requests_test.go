@@ -17,7 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var anonymous identity.Login
@@ -77,7 +77,7 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 }
 
 func TestStreamsBehindNginx(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	t.Parallel()
 	w, dir, proxy := testworld.Start(t, testworld.OnLoopback(t)), t.TempDir(), freeport.Addr(t)
 	config := filepath.Join(dir, "nginx.conf")

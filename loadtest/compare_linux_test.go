@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestCompareMeasuresRealClusters(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	kvnode := gobuild.Program(t, "cmd/kvnode")
 	var stdout, stderr strings.Builder
 	args := strings.Fields("compare --rows headline,go,tls,multikey,valkey,transfer,etcd,busy,script,one-collection,sizes,turnover,dbsize,memory,latency,idle --keys 200 --callers 8 --value-size 5000 --elements 100 --jobs 100 --space-wait 0 --rounds 1 --duration 30ms --env PARTITION_COUNT=3")

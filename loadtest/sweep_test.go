@@ -7,7 +7,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 func TestSweepUsage(t *testing.T) {
@@ -30,7 +29,7 @@ func TestSweepUsage(t *testing.T) {
 }
 
 func TestSweepMeasuresARealCluster(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	if runtime.GOOS != "linux" {
 		need.Missing(t, "the sweep reads /proc")
 	}

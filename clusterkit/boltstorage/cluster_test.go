@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func must(t *testing.T, err error) {
@@ -113,7 +113,7 @@ func TestADBKeepsItsItemsThroughAnAbsenceAJoinAndAFullRestart(t *testing.T) {
 }
 
 func TestTheLargestItemsOfADBEvictNoReplica(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 32 << 20
 		c, nodes := newCluster(t, 1, boltstorage.PurgeTombstones)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // fewPartitions makes a test cheaper, because each partition costs entries in Raft.
@@ -92,7 +92,7 @@ func primaryElsewhere(id string) func(m *clusterkit.Map) bool {
 }
 
 func TestNodesLeaveAndReturn(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	ways := map[string]func(c *Cluster, id string){
 		"stopped":               (*Cluster).Stop,
 		"killed":                (*Cluster).Kill,
@@ -171,7 +171,7 @@ func TestAWaitOutlastsAProbation(t *testing.T) {
 // When there is a new leader, they stop waiting for the old one, at whatever
 // moment it went silent.
 func TestASilentLeaderIsNotWaitedFor(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		for round := range 10 {
 			old := c.Leader()
@@ -194,7 +194,7 @@ func TestASilentLeaderIsNotWaitedFor(t *testing.T) {
 }
 
 func TestAMinorityHasNoPrimary(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	inCluster(t, Config{Nodes: 5, Cluster: fewPartitions.Cluster}, func(t *testing.T, c *Cluster) {
 		c.singlePrimary()
 		few := []string{c.Leader(), c.other(c.Leader())}
@@ -223,7 +223,7 @@ func TestAPausedNodeIsReplaced(t *testing.T) {
 
 // TestCuts cuts connections between nodes and checks which node is deposed.
 func TestCuts(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	tests := []struct {
 		name string
 		cut  func(c *Cluster, leader, a, b string)
@@ -351,7 +351,7 @@ func TestHTTPClient(t *testing.T) {
 
 // TestInRealTime runs a cluster without the simulated time of the other tests.
 func TestInRealTime(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	c := New(t, Config{Nodes: 2, Timeout: time.Minute})
 	c.WaitHealthy()
 	c.Stop("node-2")
@@ -384,7 +384,7 @@ func (c *Cluster) failure(do func()) string {
 }
 
 func TestFailuresSayWhatWasWaitedFor(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		c.Kill("node-3")
 		c.WaitHealthy()

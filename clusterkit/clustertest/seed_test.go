@@ -17,7 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // DistributedKV is the store from the project's documentation. Set is an exact
@@ -333,7 +333,7 @@ func TestDocumentedStoreLosesNothing(t *testing.T) {
 				s.Kill("node-3")
 			},
 		} {
-			if short.Reduced() && (event != "rolling restart" || !inBackground) {
+			if need.FewCases() && (event != "rolling restart" || !inBackground) {
 				continue
 			}
 			t.Run(name+"/"+event, func(t *testing.T) {

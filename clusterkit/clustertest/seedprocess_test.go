@@ -21,7 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // If nodeOptions is set in the environment, this test binary runs one node of
@@ -129,7 +129,7 @@ func (p *storeProcess) awaitEmpty(id string) {
 // The documented store, as processes under writes, through a join, a kill -9 of a node
 // and its return, a rolling restart, a drain and a decommission.
 func TestDocumentedStoreAsProcesses(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for name, inBackground := range map[string]bool{"copies in the hook": false, "copies with go": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // both tests mostly wait

@@ -15,14 +15,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // TestIsPrimaryJudgesOneMapByOneLease repeatedly ends the session and the role of a
 // node and opens another session, while another goroutine calls IsPrimary. The lease of
 // the later session must not count for the map of the earlier one.
 func TestIsPrimaryJudgesOneMapByOneLease(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // the goroutines must run side by side
 	primary := statetest.Apply(t, statetest.NewMap(1, 3),
 		statetest.Register("n1", "s1", 1), statetest.Register("n2", "s2", 1),

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // The commands that can overlap. SOURCE has a replica of partition-0, and TARGET has none.
@@ -58,7 +58,7 @@ func TestEveryPairOfAdministrativeCommands(t *testing.T) {
 }
 
 func TestLongerOverlapsOfAdministrativeCommands(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, commands := range map[string][]string{
 		"an undrain during a pause":  {drainNode, pauseMoves, undrainNode},
 		"an undrain ends all waits":  {decommissionNode, decommissionNode, watchMoves, awaitBalance, undrainNode},

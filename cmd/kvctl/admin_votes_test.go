@@ -9,7 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const waitForBalance = "cluster wait --for balanced --timeout 30s"
@@ -29,7 +29,7 @@ func TestThreeNodesReplaceThree(t *testing.T) {
 }
 
 func TestNewNodesReplaceAllOldOnes(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	zones := []string{"a", "b", "c"}
 	for _, r := range []replacement{
 		{name: "three for three in turn", old: 3, added: 3, replicationFactor: 3, inTurn: true},

@@ -17,7 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // holder is a kvctl lock in a process of its own, and the node that it uses.
@@ -90,7 +90,7 @@ func hold(t *testing.T, trap, rest string) *holder {
 }
 
 func TestWholeJobEndsBeforeTheLock(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	send := func(s syscall.Signal) func(*holder) { return func(h *holder) { _ = h.Process.Signal(s) } }
 	toGroup := func(s syscall.Signal) func(*holder) { return func(h *holder) { _ = syscall.Kill(-h.Process.Pid, s) } }
 	const obeys, ignores, works, killed = "-", "", "sleep 90", -1

@@ -26,7 +26,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // severalParts is a number of elements that takes pages in a node, and two lines in a file.
@@ -132,7 +132,7 @@ func deleteEverything(t *testing.T, c *client.Client) {
 }
 
 func TestEachWayCarriesCollectionsWhole(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		from, to := kvtest.New(t, singleNode(2)), kvtest.New(t, singleNode(3))
 		before, after, restored := operatorOf(t, from), operatorOf(t, to), to.Client()

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // valueInEachPartition answers each scan of database 0 with one key, whose value cannot be compressed.
@@ -49,7 +49,7 @@ func TestExportFailsIfItIsNotOfOneMoment(t *testing.T) {
 }
 
 func TestLargeExportFailsWithoutATemporaryDirectory(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	expectExport(t, reply(orderedCut), 3<<20, "", "TMPDIR")
 }
 

@@ -23,7 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // nodeForLargeRequests starts a cluster of one node, whose large requests may write dataMiB.
@@ -34,7 +34,7 @@ func nodeForLargeRequests(t *testing.T, dataMiB int64) *kvtest.Cluster {
 }
 
 func TestLargeValuesOfEachTypeSurviveEachFormat(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		cluster := nodeForLargeRequests(t, 16)
 		c, o := cluster.Client(), operatorOf(t, cluster)
@@ -65,7 +65,7 @@ func TestLargeValuesOfEachTypeSurviveEachFormat(t *testing.T) {
 }
 
 func TestANodeRestoresTheLargestElementThatItAccepts(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		cluster := nodeForLargeRequests(t, 16)
 		c, o := cluster.Client(), operatorOf(t, cluster)
@@ -94,7 +94,7 @@ func TestANodeRestoresTheLargestElementThatItAccepts(t *testing.T) {
 }
 
 func TestANodeWithLittleMemoryRestoresTheLargestValueThatItCanMake(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for dataMiB, length := range map[int64]int{4: 9<<20 - 1000, 8: api.MaxLargeValueBytes} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := nodeForLargeRequests(t, dataMiB)
@@ -112,7 +112,7 @@ func TestANodeWithLittleMemoryRestoresTheLargestValueThatItCanMake(t *testing.T)
 }
 
 func TestAnImportSaysWhyTheClusterRefusesALargeValue(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := operatorOf(t, nodeForLargeRequests(t, 4))
 		row := "key,value\nphoto," + strings.Repeat("v", 10<<20) + "\n"
@@ -124,7 +124,7 @@ func TestAnImportSaysWhyTheClusterRefusesALargeValue(t *testing.T) {
 }
 
 func TestAnImportComparesValuesThatDoNotFitIntoOneAnswer(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		cluster := nodeForLargeRequests(t, 4) // its answers have at most 17 MiB
 		rows := []string{"key,value"}
@@ -141,7 +141,7 @@ func TestAnImportComparesValuesThatDoNotFitIntoOneAnswer(t *testing.T) {
 }
 
 func TestTheLargestValueReachesABackupThroughTheLog(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		config := threeNodes(2)
 		config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.MemoryBudget = 320 << 20 }
@@ -182,7 +182,7 @@ func TestTheLargestValueReachesABackupThroughTheLog(t *testing.T) {
 
 // Each request gives four keys of one partition the same value. On a slow disk, that takes longer than --timeout.
 func TestAnExportOutlastsLargeRequestsAndHasEachWhole(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	t.Run("from a copy", func(t *testing.T) { exportBesideLargeRequests(t, "all.jsonl") })
 	// For CSV, the export also has to find out whether there are collections.
 	t.Run("directly", func(t *testing.T) { exportBesideLargeRequests(t, "all.csv", "--split-transactions") })

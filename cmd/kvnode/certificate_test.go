@@ -14,7 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/kit/certtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const day = certtest.Day
@@ -67,7 +67,7 @@ func TestBadRenewalKeepsTheWorkingCertificate(t *testing.T) {
 }
 
 func TestNodeReportsItsCertificateWithoutAnyClient(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	files := certificateFiles(t)
 	old := certtest.New(t, "kv.test", -89*day, day, nil)

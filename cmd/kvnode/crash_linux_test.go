@@ -15,7 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // nobody is the user of the node if the test runs as root, whom /proc refuses nothing.
@@ -67,7 +67,7 @@ func canDump(t *testing.T, pid int) bool {
 }
 
 func TestCoreDumpsMustBeAskedFor(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	var limit unix.Rlimit
 	must(t, unix.Getrlimit(unix.RLIMIT_CORE, &limit))

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // crashOnRequest crashes the process in the way that its standard input names.
@@ -39,7 +39,7 @@ func process(t *testing.T, program string, env environment) (*exec.Cmd, *output)
 }
 
 func TestCrashDoesNotLookLikeABadSetting(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	self, err := os.Executable()
 	must(t, err)

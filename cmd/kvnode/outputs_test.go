@@ -12,7 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // fullPipe returns a pipe in which the next write blocks.
@@ -65,7 +65,7 @@ func wantCleanStop(t *testing.T, node *exec.Cmd) {
 }
 
 func TestClusterFailsOverWhileNothingReadsItsLogs(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	r, w := fullPipe(t)
 	first := valid(t).with("REPLICATION_FACTOR", "3", "PARTITION_COUNT", "6", "LOG_LEVEL", "debug")
@@ -88,7 +88,7 @@ func TestClusterFailsOverWhileNothingReadsItsLogs(t *testing.T) {
 }
 
 func TestNodeExitsWhileNothingReadsItsOutput(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	_, w := fullPipe(t)
 	refused := startWriting(t, valid(t).with("WEIGHT", "heavy"), w)
@@ -102,7 +102,7 @@ func TestNodeExitsWhileNothingReadsItsOutput(t *testing.T) {
 }
 
 func TestNodeOutlivesTheReaderOfItsOutput(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	r, w := fullPipe(t)
 	must(t, r.Close())

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const onStandby = "this node is on standby"
@@ -43,7 +43,7 @@ func wantCommand(t *testing.T, env environment, command string) {
 }
 
 func TestSpareNodeJoinsAndLeavesRepeatedly(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	first := valid(t)
 	_, stopFirst := start(t, first)

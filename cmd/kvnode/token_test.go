@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const (
@@ -76,7 +76,7 @@ func status(t *testing.T, env environment, token string) string {
 }
 
 func TestNewNodeNeverTakesACommentForItsToken(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	dir := t.TempDir()
 	env := valid(t).with("DATA_DIR", "", "ANONYMOUS", "false",

@@ -8,7 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestSettingsWithoutEffectAreNamed(t *testing.T) {
@@ -58,7 +58,7 @@ func TestReloadRejectsLegacyJSON(t *testing.T) {
 }
 
 func TestUsersOnLoopback(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	const warning = "users are optional, because"
 	env := valid(t)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var (
@@ -26,7 +26,7 @@ var (
 // writes and deletions. At all times, each complete copy must have every acknowledged write.
 func TestCopiesSurviveRandomFaults(t *testing.T) {
 	count := *seeds
-	if short.Reduced() {
+	if need.FewCases() {
 		count = 1
 	}
 	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // growing has one partition on all of the nodes, and on the next one that joins.
@@ -178,7 +178,7 @@ func TestPauseHoldsACopyAndCancelDeletesIt(t *testing.T) {
 }
 
 func TestItemsOfManyMegabytesTravelAlone(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		const large = 40 << 20
 		w := newWorld(t, growing(1), nil)

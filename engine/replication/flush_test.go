@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // startPeer returns the address of a fake beta. It accepts connections and
@@ -156,7 +156,7 @@ func TestFlushDoesNotWaitForThePeer(t *testing.T) {
 // Connections break in the middle of a frame while several goroutines flush.
 // The data on the next connection starts with a complete frame.
 func TestFlushWhileTheConnectionBreaks(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	addr, conns := startPeer(t)
 	src := newSource()
 	s := startSender(t, addr, src)

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/durablefs"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // damaged is a log of several segments with a list of all its groups.
@@ -144,12 +144,12 @@ func TestSampledDamageGetsItsVerdict(t *testing.T) {
 }
 
 func TestEveryFlippedByteGetsItsVerdict(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	writeForDamage(t).flipBytes(t, 1)
 }
 
 func TestEveryTruncationGetsItsVerdict(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	writeForDamage(t).truncateFiles(t, 1)
 }
 

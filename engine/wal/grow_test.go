@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // growingLog returns the options of a log whose segments are smaller than oversized.
@@ -145,7 +145,7 @@ func TestSegmentThatCannotGrow(t *testing.T) {
 }
 
 func TestLargestEntryOnARealDisk(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	opts := Options{Dir: t.TempDir(), SegmentBytes: defaultSegmentBytes}
 	l, _ := mustOpen(t, opts)
 	largest := strings.Repeat("0123456789abcdef", partition.MaxEntryBytes/16)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestABatchIsLikeItsStepsOneAfterTheOther(t *testing.T) {
@@ -81,7 +81,7 @@ func TestLookupsKeepLittleInMemoryAndEndWhenTheChangesAreTooLarge(t *testing.T) 
 }
 
 func TestNoPageIsMuchLargerThanTheLargestElement(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	fields := slices.Repeat([][]byte{make([]byte, 16)}, 1<<20)
 	stream := Stream{New(valuetype.Stream)}
 	stream.Append(Record{ID: StreamID{Seq: 1}, Fields: fields})

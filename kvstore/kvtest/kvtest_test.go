@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func must(t *testing.T, err error) {
@@ -130,7 +130,7 @@ func TestRoundTripsOfReadsAndWrites(t *testing.T) {
 }
 
 func TestAnIdleClusterStaysHealthy(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := kvtest.New(t, kvtest.Config{})
 		<-time.After(100 * time.Second)

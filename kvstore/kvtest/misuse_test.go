@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // failing is a test that records why it would have ended.
@@ -89,7 +89,7 @@ func TestAdvanceReportsATimerThatPanics(t *testing.T) {
 }
 
 func TestAdvanceNamesATimerThatIsTooFrequent(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := &failing{T: t}
 		c := kvtest.New(f, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 1}, Open: app.Open})

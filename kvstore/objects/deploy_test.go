@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // The values of two releases of an application. The second has new fields.
@@ -237,7 +237,7 @@ func (d *deployment) suffer(work func()) {
 
 // Every account ends with exactly the transfers that were accepted.
 func TestABankKeepsItsSumThroughFaultsAndADeploy(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := deploy(t)
 		var want [10]atomic.Int64
@@ -274,7 +274,7 @@ func TestABankKeepsItsSumThroughFaultsAndADeploy(t *testing.T) {
 
 // Workers drop a third of their jobs. Each job that was put must be done in time exactly once.
 func TestAQueueLosesNoJobThroughFaultsAndADeploy(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := deploy(t)
 		const queues = 8

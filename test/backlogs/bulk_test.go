@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/test/harness"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var (
@@ -32,7 +32,7 @@ var bulkOperations = []struct {
 }
 
 func TestBulkOperations(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	if !*all {
 		t.Skip("make campaigns SUITE=backlogs runs them")
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/test/harness"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var (
@@ -48,7 +48,7 @@ var queues = []queue{
 }
 
 func TestQueuesOutlastBacklogAndKill(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	harness.TakeTurn(t)
 	s := startStore(t)
 	for _, q := range queues {

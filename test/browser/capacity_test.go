@@ -16,14 +16,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // TestCapacityWithoutAMajority looks at a cluster with users through one node, while the others
 // accept connections and never answer.
 func TestCapacityWithoutAMajority(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	c, joinToken := harness.StartSecure(t, ctx, kvnode)
 	run := func(env string, args ...string) string {

@@ -16,13 +16,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // TestConsole shows what a person sees while nodes die, return, are drained, leave and join.
 func TestConsole(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.StartCluster(t, ctx, 3, "REPLICATION_FACTOR=2", "PARTITION_COUNT=8", "SLOW_REQUEST=200ms")
 	harness.WaitBalanced(t, ctx, c)
@@ -134,7 +134,7 @@ func seesASlowClient(t *testing.T, ctx, page context.Context, addr string) {
 // TestConsoleNeedsAUser logs in as a read-only user with a prefix, and sees the cluster and those keys.
 func TestConsoleNeedsAUser(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 4*time.Minute)
 	c, joinToken := harness.StartSecure(t, ctx, kvnode)
 	created := harness.Kvctl{Endpoints: c.Endpoints(), Token: joinToken}.Run(t, ctx, "user", "create", "ann", "--role", "read-only", "--prefix", "user:")

@@ -23,7 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // libraryApp runs nodes that import clusterkit alone, like the second program of the README.
@@ -83,7 +83,7 @@ func keepCopying(end <-chan struct{}) { <-end }
 
 func TestConsoleWithTheLibraryAlone(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	app := &libraryApp{t: t}
 	app.add(func() {})
@@ -156,7 +156,7 @@ func megabytes(lastKey string) *clusterkit.Storage {
 
 func TestConsoleShowsAndLimitsTheCopier(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	app := &libraryApp{t: t, storage: megabytes("p")}
 	app.add(nil)
@@ -187,7 +187,7 @@ func TestConsoleShowsAndLimitsTheCopier(t *testing.T) {
 
 func TestConsoleWithTheLibraryAndAToken(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	app := &libraryApp{t: t, token: "the-token-of-an-application"}
 	app.add(func() {})

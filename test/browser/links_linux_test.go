@@ -6,12 +6,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/harness"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestConsoleShowsACutBetweenFollowers(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 5*time.Minute)
 	c := harness.StartWired(t, ctx, []string{"", "", ""})
 	leader, followers := c.Roles()

@@ -15,7 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // fate is what happens to a request of the page.
@@ -121,7 +121,7 @@ func (n *lossyNetwork) during(trigger func(), path string, fates ...fate) {
 
 func TestConsoleOutlastsLostRequests(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	app := &libraryApp{t: t}
 	app.add(func() {})
 	page := browser(t, harness.Within(t, 3*time.Minute), "about:blank")

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
@@ -26,7 +26,7 @@ type consoleWorld struct {
 // TestConsoleViews runs its parts in one browser, which takes long to start. Each part has its own database.
 func TestConsoleViews(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 5*time.Minute)
 	c := harness.StartCluster(t, ctx, 1, "REPLICATION_FACTOR=1", "PARTITION_COUNT=4")
 	w := consoleWorld{ctx: ctx, page: browser(t, ctx, "about:blank"), cluster: c, kv: harness.ClientOf(t, c, 0)}

@@ -19,7 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // nodeAt returns the options of a node that listens on a host name.
@@ -66,7 +66,7 @@ func mustWrite(t *testing.T, c *client.Client) {
 }
 
 func TestNodesAndClientsOutliveDNS(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	const zone = "outage.test"
 	first, second := nodeAt(t, "a", zone), nodeAt(t, "b", zone)
@@ -91,7 +91,7 @@ func TestNodesAndClientsOutliveDNS(t *testing.T) {
 }
 
 func TestAClientDoesNotFollowAnotherClusterToALastKnownAddress(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	const zone = "takeover.test"
 	own := nodeAt(t, "a", zone)
@@ -121,7 +121,7 @@ func TestAClientDoesNotFollowAnotherClusterToALastKnownAddress(t *testing.T) {
 }
 
 func TestANewNodeAsksNoSeedAtALastKnownAddress(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	const zone = "seed.test"
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))

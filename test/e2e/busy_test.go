@@ -9,7 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 	"github.com/skshohagmiah/clusterkit/test/measure/workload"
 )
@@ -46,7 +46,7 @@ func raftTerm(t *testing.T, ctx context.Context, c *localcluster.Cluster) uint64
 // TestNoFalseFailover keeps every processor busy while clients write. No node
 // may be declared dead.
 func TestNoFalseFailover(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, *busyFor+3*time.Minute)
 	c := harness.StartCluster(t, ctx, 3)
 	must(t, "wait", c.WaitBalanced(ctx))

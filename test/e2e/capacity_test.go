@@ -16,14 +16,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 // TestCapacityOfTheMachine compares the figures of a node with what du and df say.
 func TestCapacityOfTheMachine(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.StartCluster(t, ctx, 1, "PARTITION_COUNT=2", "ZONE=rack-a")
 	n := c.Nodes()[0]
@@ -72,7 +72,7 @@ func TestCapacityOfTheMachine(t *testing.T) {
 
 func TestCapacityWarnsBeforeTheDiskIsFull(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 2*time.Minute)
 	c := harness.Start(t, ctx, localcluster.Options{Nodes: 1, Dir: t.TempDir(), Env: []string{"PARTITION_COUNT=1"}, OwnDisks: true})
 	n := c.Nodes()[0]

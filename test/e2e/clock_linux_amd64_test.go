@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/faults/inject"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
@@ -32,7 +32,7 @@ func to1970() time.Duration { return time.Until(time.Unix(60, 0)) }
 
 func newClockStory(t *testing.T, nodes int) *clockStory {
 	t.Helper()
-	short.Skip(t)
+	need.Time(t)
 	c := harness.NewCluster(t, nodes, "PARTITION_COUNT=6", fmt.Sprint("REPLICATION_FACTOR=", nodes), "JOIN_TOKEN="+identity.NewToken())
 	return &clockStory{Cluster: c, t: t, ctx: harness.Within(t, 3*time.Minute)}
 }

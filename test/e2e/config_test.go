@@ -12,7 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // config is the environment of a node.
@@ -87,7 +87,7 @@ func wantRefusal(t *testing.T, code int, stderr string, words ...string) {
 // the cluster do not change.
 func TestContradictions(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.StartCluster(t, ctx, 3, "CLUSTER_NAME=alpha", "PARTITION_COUNT=8")
 	stopped := c.Nodes()[2]

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // checkNamed returns an error unless the status, a warning and the metric all name a node and the reason.
@@ -39,7 +39,7 @@ func checkNamed(s *client.Status, metrics, node string, reason degraded.Reason) 
 // The starved node is the Raft leader, so it has every kind of role.
 func TestStarvedNodeLosesItsRolesAndGetsThemBack(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 4*time.Minute)
 	c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=3")
 	must(t, "wait", c.WaitEven(ctx))

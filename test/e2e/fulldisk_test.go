@@ -18,7 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
@@ -56,7 +56,7 @@ func awaitCopy(t *testing.T, ctx context.Context, n *localcluster.Node, what str
 // The copy may start again, because a failed write of its values ends a load.
 func TestCopyOutlastsADiskWithoutAFreeByte(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const (
 		partitions     = 4
 		partitionBytes = 8 << 20
@@ -98,7 +98,7 @@ func TestCopyOutlastsADiskWithoutAFreeByte(t *testing.T) {
 // left on the disk is enough for the compactions that free their space.
 func TestDrainFreesADiskThatWritesHaveFilled(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	harness.TakeTurn(t)
 	const room = 200 << 20
 	ctx := harness.Within(t, 4*time.Minute)

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 	"github.com/skshohagmiah/clusterkit/test/measure/target"
 	"github.com/skshohagmiah/clusterkit/test/measure/workload"
@@ -147,7 +147,7 @@ func killPrimary(ctx context.Context, t *testing.T, c *localcluster.Cluster, pro
 // and then later.
 func TestAllKilledAtOnce(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 5*time.Minute)
 	c := harness.StartCluster(t, ctx, 3)
 	cl := harness.ClientOf(t, c, 0)

@@ -11,14 +11,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/faults/cable"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // This test demands no time limits, because a busy machine could miss them. The benchmark network has
 // those, and package scenarios has the other stories of bad links.
 func TestACutBetweenFollowers(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	w := harness.StartWired(t, harness.Within(t, 5*time.Minute), make([]string, 3))
 	leader, followers := w.Roles()
 	must(t, "shape", w.Network.Shape(followers[0].ID, followers[1].ID, cable.Shape{Cut: true}))

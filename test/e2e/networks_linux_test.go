@@ -9,7 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
@@ -17,7 +16,7 @@ import (
 // Only the first node knows a name of that host.
 func TestClientsFromTheDefaultGateway(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	need.Program(t, "redis-cli")
 	ctx := harness.Within(t, 2*time.Minute)
 	c := harness.New(t, localcluster.Options{

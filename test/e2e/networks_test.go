@@ -27,7 +27,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/kubernetes"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
@@ -60,7 +59,7 @@ func curlAs(ctx context.Context, n *localcluster.Node, name, ca string) (string,
 // token.
 func TestCertificatesForRealClients(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	need.Program(t, "curl")
 	need.Program(t, "redis-cli")
 	ctx := harness.Within(t, 2*time.Minute)
@@ -151,7 +150,7 @@ func useAllSlots(t *testing.T, ctx context.Context, addr string, config *tls.Con
 
 func TestClusterOnIPv6(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	need.Program(t, "redis-cli")
 	probe, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
@@ -200,7 +199,7 @@ func balance(t *testing.T, l net.Listener, to ...string) {
 // TestClusterBehindALoadBalancer gives the balancer an address that only the settings name.
 func TestClusterBehindALoadBalancer(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	need.Program(t, "redis-cli")
 	front, err := net.Listen("tcp", "127.0.0.7:0")
 	if err != nil {
@@ -247,7 +246,7 @@ func TestClusterBehindALoadBalancer(t *testing.T) {
 // 127.0.0.1, but does for this spelling.
 func TestNothingGoesThroughAProxy(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 2*time.Minute)
 	var asked atomic.Int64
 	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Add(1) }))

@@ -21,7 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // application is an example on package objects, as processes.
@@ -87,7 +87,7 @@ func (a *application) kvctl(args ...string) {
 // if the restore is repeated.
 func TestARestoredBankKeepsItsSum(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	a := &application{t: t}
 	a.start(gobuild.Program(t, "examples/bank"))
 	var want [20]int64
@@ -136,7 +136,7 @@ func TestARestoredBankKeepsItsSum(t *testing.T) {
 // Transfers and their timers keep running while kvctl copies the bank.
 func TestABankThatIsCopiedUnderLoadKeepsItsSum(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	const accounts, balance = 10, 1000
 	a := &application{t: t}
 	a.start(gobuild.Program(t, "examples/bank"))

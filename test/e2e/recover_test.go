@@ -24,7 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
@@ -60,7 +60,7 @@ func recoverNode(t *testing.T, ctx context.Context, c *localcluster.Cluster, i i
 
 // A cluster with TLS and users loses two of its three nodes.
 func TestOneSurvivorIsRecovered(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	ctx := harness.Within(t, 3*time.Minute)
 	c, token := harness.StartSecure(t, ctx, kvnode)
@@ -124,7 +124,7 @@ func TestOneSurvivorIsRecovered(t *testing.T) {
 
 // One survivor was lost earlier than the other, so their maps and their copies differ.
 func TestTwoOfFiveAreRecovered(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.StartCluster(t, ctx, 5, "PARTITION_COUNT=8")

@@ -12,12 +12,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // Each partition has one copy. The home of a transaction is lost while it has a key of the survivor locked.
 func TestRecoveryReportsAndFreesTheKeysOfALostDecision(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=3", "REPLICATION_FACTOR=1", "MIN_IN_SYNC=1")

@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
@@ -28,7 +28,7 @@ import (
 // rows follow "Threat model" in kvstore/DESIGN.md.
 func TestAttacks(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 2*time.Minute)
 	c, token := harness.StartSecure(t, ctx, kvnode)
 	target := c.Nodes()[0]
@@ -162,7 +162,7 @@ func redisAttacks(t *testing.T, ctx context.Context, n *localcluster.Node, token
 // documentation describes. No request fails.
 func TestTokenIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	file := filepath.Join(t.TempDir(), "token")
 	old, next := identity.NewToken(), identity.NewToken()
 	// Deriving the keys of a token takes many seconds under the race detector, so it precedes the deadline.

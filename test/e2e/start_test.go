@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/test/harness"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // Nodes that join can start before the node that creates the cluster. SIGTERM
 // stops each node with exit code 0, and the data is still available afterwards.
 func TestStartInReverseAndStop(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.NewCluster(t, 3)
 	for i := range c.Nodes() {
@@ -40,7 +40,7 @@ func TestStartInReverseAndStop(t *testing.T) {
 // requests for keys.
 func TestNotReady(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, time.Minute)
 	c := harness.NewCluster(t, 2)
 	joiner := c.Nodes()[1]

@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
@@ -22,7 +22,7 @@ import (
 // TestProgramsUseACluster runs curl, kvctl and a Go program against one cluster.
 func TestProgramsUseACluster(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	ctx := harness.Within(t, 4*time.Minute)
 	c := harness.StartCluster(t, ctx, 3)
 	t.Run("lock queue", func(t *testing.T) { checkLockQueue(t, ctx, c) })
@@ -32,7 +32,7 @@ func TestProgramsUseACluster(t *testing.T) {
 // TestProgramsUseASecureCluster runs kvctl and loadtest against one cluster with users.
 func TestProgramsUseASecureCluster(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	loadtest := gobuild.Program(t, "loadtest")
 	ctx := harness.Within(t, 4*time.Minute)
 	c, joinToken := harness.StartSecure(t, ctx, kvnode)

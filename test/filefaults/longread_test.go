@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
@@ -33,7 +33,7 @@ func memtableFiles(t *testing.T, n *localcluster.Node) []string {
 // and their tombstones sink to the lower levels.
 func TestCrashDuringASnapshotBringsNoKeyBack(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	ctx := harness.Within(t, 3*time.Minute)
 	c := harness.NewCluster(t, 1, "PARTITION_COUNT=2", "LOG_RETAIN_BYTES=2MiB")

@@ -18,7 +18,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/faults/inject"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 var wideSweep = flag.Bool("wide-sweep", false, "TestFileFaults runs every fault with every error, on one node and on three")
@@ -216,7 +215,7 @@ var sweepClusters = map[int]int{1: 6, 3: 2}
 // TestFileFaults makes each kind of operation on each kind of file fail once. The node
 // may go on, rebuild its copy, or end and be started again. It must lose nothing.
 func TestFileFaults(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	need.Met(t, inject.LacksForFileFaults())
 	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	var (

@@ -17,7 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/mutation"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
@@ -46,7 +46,7 @@ const smallKeyBytes = 150
 // fail for a while, but no answer and no backup may lack an acknowledged key.
 func TestFailedTable(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {

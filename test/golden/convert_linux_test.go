@@ -16,7 +16,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
@@ -70,7 +69,7 @@ func (in *interrupter) arm(n *localcluster.Node) []string {
 
 func TestConversionIsInterruptedAtEveryStep(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	need.Met(t, inject.LacksForFileFaults())
 	for name, errno := range map[string]syscall.Errno{"SIGKILL": 0, "ENOSPC": syscall.ENOSPC} {
 		t.Run(name, func(t *testing.T) {
@@ -107,7 +106,7 @@ func TestConversionIsInterruptedAtEveryStep(t *testing.T) {
 
 func TestConversionOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	need.Met(t, inject.LacksForDisks(t.Context()))
 	const size = 800 << 20
 	dir := filepath.Join(t.TempDir(), "disk")

@@ -14,8 +14,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/release"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
@@ -59,7 +59,7 @@ func TestStoreOpens(t *testing.T) {
 // The result of the upgrade must then survive a crash.
 func TestStoreOpensWithoutANode(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	oldest := release.All[1] // after a conversion from 0.0.1, partitions wait 30 seconds for a missing replica
 	for _, r := range []release.Release{oldest, release.Last()} {
 		t.Run(r.Number, func(t *testing.T) {
@@ -87,7 +87,7 @@ func TestStoreOpensWithoutANode(t *testing.T) {
 // Two nodes are lost with their disks, and today's program recovers the cluster from the third.
 func TestStoreIsRecoveredFromOneNode(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	eachArchive(t, "store-killed", withUsers, func(t *testing.T, a archive) {
 		c, data := unpackStore(t, a)
 		must(t, "wipe", c.Wipe(1))

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/test/harness"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // TestKubernetesManifests checks whether the manifests fit together, and whether they fit kvnode.
@@ -113,7 +113,7 @@ func TestKubernetesManifests(t *testing.T) {
 // so is a module of its own, because these types have many dependencies.
 func TestKubernetesSchema(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	text, err := os.ReadFile(manifestFile)
 	must(t, "read", err)
 	for _, tc := range []struct{ field, wrong, complaint string }{

@@ -28,7 +28,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 	"github.com/skshohagmiah/clusterkit/test/measure/target"
 	"github.com/skshohagmiah/clusterkit/test/measure/workload"
@@ -409,7 +408,7 @@ func (s *nameServer) answer(query []byte, from net.Addr) ([]byte, error) {
 
 // TestKubernetesPods runs the StatefulSet from its first start to the loss of a volume.
 func TestKubernetesPods(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	need.Met(t, cable.Lacks(t.Context()))
 	k := newPods(t)
 	ctx := harness.Within(t, 3*time.Minute)

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var (
@@ -113,7 +113,7 @@ var furtherLoads = []load{
 }
 
 func TestReadersStayWithinTheLimitOfTheContainer(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	image := buildImage(t)
 	requireEnforcedLimit(t, image)
 	nodes := createCluster(t, image)

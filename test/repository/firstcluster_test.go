@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // The commands are those of docs/start/first-cluster.md, with free ports and a longer file.
 func TestTheFirstNodeGrowsAndIsKilled(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	p := newProgram(t)
 	p.link("cmd/kvnode", "cmd/kvctl")

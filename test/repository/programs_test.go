@@ -16,7 +16,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // All nodes name the same owner: at first, while the owner is dead, and after node-1 has
@@ -39,7 +38,7 @@ func TestFirstProgramOnTheLibrary(t *testing.T) {
 
 func TestFirstApplicationOnObjects(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	p := newProgram(t)
 	if got := p.pasteProgram("docs/store/objects.md", "## Write an application", "bank"); got != "1000\n200\n" {
 		t.Errorf("curl printed %q", got)
@@ -72,7 +71,7 @@ func (p *program) pasteProgram(page, heading, name string) string {
 // The commands are those in the package comment of each example.
 func TestExamplesSurviveTheLossOfTheFirstDisk(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	examples, err := os.ReadDir("examples")
 	must(t, err)
 	var wg sync.WaitGroup // they mostly wait, so t.Parallel's limit would only cost time

@@ -10,7 +10,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // The second run finds the data directory of the first.
@@ -30,7 +29,7 @@ func TestProgramOfTheREADME(t *testing.T) {
 // One node stands in for the three of docker compose, which docker/compose_test.sh starts.
 // The demo of the load tester has a test of its own.
 func TestCommandsOfTheREADME(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	for _, tool := range []string{"redis-cli", "curl"} {
 		need.Program(t, tool)

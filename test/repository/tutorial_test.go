@@ -16,7 +16,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 var (
@@ -34,7 +33,7 @@ var (
 // The test follows the page from top to bottom in one shell, as a reader does. It saves each file,
 // runs each block of commands, and compares what they print with the block of text that follows.
 func TestTheTutorialPrintsWhatItShows(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	t.Parallel()
 	need.Program(t, "curl")
 	page, err := os.ReadFile("docs/start/tutorial.md")

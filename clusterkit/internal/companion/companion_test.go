@@ -24,7 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // lease is so long that no session of these tests expires.
@@ -151,7 +151,7 @@ func awaitEnd(t *testing.T, by, of *node) {
 }
 
 func TestAKilledProcessLosesItsSessionAtOnce(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, led := range map[string]bool{"the Raft leader": true, "another node": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

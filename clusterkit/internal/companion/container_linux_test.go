@@ -10,13 +10,12 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // In a container, the first process is the companion, and the node is its child. It reports
 // the end of the node, and ends with its exit code.
 func TestTheFirstProcessOfAContainerIsTheCompanion(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	need.Root(t) // for the process ID namespace
 	nodes := startCluster(t, &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID})
 	killed, stopped, other := nodes[2], nodes[1], nodes[0]

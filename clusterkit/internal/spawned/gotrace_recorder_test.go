@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func startAndFlush() error {
@@ -26,7 +26,7 @@ func startAndFlush() error {
 }
 
 func TestAnotherReaderThatBlocksCausesAnError(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	unread, w := io.Pipe()
 	if err := trace.Start(w); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestAnotherReaderThatBlocksCausesAnError(t *testing.T) {
 }
 
 func TestAStrayStopCausesAnError(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	r, err := StartTrace(func(TraceGeneration) {})
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestAStrayStopCausesAnError(t *testing.T) {
 }
 
 func TestAFlushSurvivesAPauseOfTheProcess(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	if _, isChild := os.LookupEnv("PAUSED_CHILD"); isChild {
 		time.AfterFunc(3*tick, func() { fmt.Fprintln(os.Stdout, "flushing") })
 		if err := errors.Join(startAndFlush(), startAndFlush()); err != nil {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const testLimit = 2 * MaxKeptBody
@@ -34,7 +34,7 @@ func limited(next func(*http.Request)) func(*http.Request) {
 // Each handler runs on real servers: with both protocols, with and without a length, and
 // with Record before it, after it, or not at all.
 func TestBodyIsWholeOrAnError(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const small, refused = "z=1&a=b%20c", "an error"
 	large := strings.Repeat("x", MaxKeptBody) + small
 	for _, tt := range []struct {

@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/wal"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // forgetting contains the ways in which a disk can lose fsynced data. Each
@@ -69,7 +69,7 @@ func overwrite(p *storetest.Node, key, value string) {
 // A node whose disk has lost acknowledged writes must not bring old values
 // back: not as the primary, not as a replica, and not when all nodes restart.
 func TestDiskThatForgets(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const keys = 40
 	for name, forget := range forgetting {
 		for _, together := range []bool{false, true} {

@@ -12,11 +12,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestFullDisksTakeDeletions(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, free := range map[string]map[string]uint64{
 		"all at the reserve":    {"a": 380, "b": 380, "c": 380},
 		"all far below":         {"a": 140, "b": 200, "c": 140},

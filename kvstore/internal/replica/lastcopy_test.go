@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var damageSeeds = flag.Uint64("damage-seeds", 70, "number of damaged disks in TestDamageNeverHidesWritesOfTheLastCopy")
@@ -148,7 +148,7 @@ func chooseVictims(image diskImage, random *rand.Rand) (pattern string, victims 
 //
 // The test runs outside a bubble, because Badger leaves goroutines behind when it refuses a directory.
 func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	copies := lastCopies(t)
 	for seed := range *damageSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

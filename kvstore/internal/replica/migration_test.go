@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
@@ -124,7 +124,7 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 // When the source restarts, its snapshot is gone and the copy starts from the
 // beginning. When the source does not return, the copy uses another source.
 func TestCopiesSurviveTheirSource(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for _, dies := range []bool{false, true} {
 		t.Run(fmt.Sprintf("dies=%v", dies), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

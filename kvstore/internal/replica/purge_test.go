@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // pagesOn returns the number of pages and markers on a node with one partition.
@@ -78,7 +78,7 @@ func TestThePagesOfACollectionGoWithItsHead(t *testing.T) {
 }
 
 func TestThePurgeKeepsUpWithALargeDeletion(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		node := storetest.Start(t, storetest.NewControl(t, 1, "a"), "a")["a"]
 		client := node.Redis()

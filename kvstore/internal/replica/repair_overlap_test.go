@@ -17,7 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // mixedValue is in Badger's tables for an even number, and in the value log for an odd one.
@@ -95,7 +95,7 @@ func wantAllRepaired(t *testing.T, c *storetest.Control, nodes map[string]*store
 
 func TestTwoCorruptReplicasRepairEachOtherAndFillANewDisk(t *testing.T) {
 	for name, corrupt := range corruptions {
-		if short.Reduced() && name != "logged value" && name != "block" {
+		if need.FewCases() && name != "logged value" && name != "block" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -119,7 +119,7 @@ func filledCluster(t *testing.T, ids ...string) (*storetest.Control, map[string]
 }
 
 func TestEachKeyIsRepairedFromItsOnlyIntactCopy(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, corrupt := range corruptions {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -11,14 +11,14 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // A damaged copy is fetched from the other nodes again. This holds for a
 // replica and for the primary, and for a damaged value and a damaged
 // checkpoint.
 func TestDamagedCopiesAreMadeAnew(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, what := range map[string][]byte{"value": storetest.FilledValue, "checkpoint": storetest.FilledCheckpoint} {
 		for _, victim := range []string{"a", "b"} {
 			t.Run(name+" on "+victim, func(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/server"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // fakeStore responds to every request with err, or with value and version. It
@@ -438,7 +438,7 @@ func TestBatch(t *testing.T) {
 
 // The largest value fits into a batch, even if JSON escapes all of it.
 func TestLargestValueInABatch(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	base, store := start(t, nil)
 	for _, c := range []string{`"`, "<", "\x00", "\xff", "\u2028"} {
 		value := []byte(strings.Repeat(c, api.MaxLargeValueBytes/len(c)))

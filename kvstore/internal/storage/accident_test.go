@@ -15,7 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func check(t testing.TB, err error) {
@@ -50,7 +50,7 @@ func longKey(i int) string { return fmt.Sprintf("%06d%s", i*7919%100_000, string
 
 // Files are in the way of some tables of a compaction, while keys are written and read.
 func TestCompactionThatCannotCreateTablesLosesNothing(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	opts := Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, ScrubBytesPerSecond: -1}
 	s := mustOpen(t, opts)
 	for table := 20; table < 40; table += 2 {
@@ -220,7 +220,7 @@ func TestMissingFilesCanBePutBack(t *testing.T) {
 // On a full disk, no further writes make Badger compact, and a file is worth rewriting long
 // before half of it is unused.
 func TestDeletionsFreeAFullDisk(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for name, tc := range map[string]struct {
 		keys       int
 		tail, data int

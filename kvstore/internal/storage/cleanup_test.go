@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // cached turns the defragmenter off, so that only the cleanup rewrites files.
@@ -77,7 +77,7 @@ func TestASnapshotOutlastsTheCleanup(t *testing.T) {
 
 // The fault strikes at the first change to the value log, then at the second, and so on.
 func TestTheCleanupSurvivesAFaultAtEachStep(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for name, fault := range map[string]error{"power failure": syscall.EIO, "full disk": syscall.ENOSPC} {
 		t.Run(name, func(t *testing.T) {
 			steps := int64(0)

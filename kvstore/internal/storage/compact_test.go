@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // busyStore has a memtable of new keys in its tables whenever flush has returned.
@@ -40,7 +40,7 @@ func (b *busyStore) flush() {
 
 // Badger's Flatten would not return here, because there is a new table after each of its compactions.
 func TestCompactionEndsAlthoughWritesContinue(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newBusyStore(t)
 		s.flush()
@@ -73,7 +73,7 @@ func TestCompactionEndsAlthoughWritesContinue(t *testing.T) {
 }
 
 func TestCompactionYieldsAndCanBeCancelled(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newBusyStore(t)
 		s.flush()
@@ -100,7 +100,7 @@ func TestCompactionYieldsAndCanBeCancelled(t *testing.T) {
 
 // A busy node nearly always compacts while it stops. That must not make its next start verify all keys.
 func TestCompactionDuringCloseIsChecked(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newBusyStore(t)
 		s.guard.Pause()

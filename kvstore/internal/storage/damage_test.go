@@ -13,7 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestDamagedValueIsDetected(t *testing.T) {
@@ -146,7 +146,7 @@ func TestDamageInATableHidesNoOtherKeys(t *testing.T) {
 // TestFlippedBytesAreFound flips bytes in all parts of a table. Reads report
 // most of the damage as ErrCorrupt, and scrubbing finds all of it.
 func TestFlippedBytesAreFound(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const keys = 3000
 	dir := t.TempDir()
 	s := mustOpen(t, Options{Dir: dir})
@@ -307,7 +307,7 @@ func TestLostCheckpoint(t *testing.T) {
 
 // A flipped bit can put a key of a table out of order, so that its deletion does not hide it.
 func TestRemainsOfADamagedCopyDoNotCondemnTheNextOne(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	source, intact := mustOpen(t, Options{Dir: t.TempDir()}), t.TempDir()
 	s := mustOpen(t, Options{Dir: intact})
 	fill(t, source, 1, 200)

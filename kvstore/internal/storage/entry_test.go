@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func effectsOf(writes []Write) []effect.Effect {
@@ -46,7 +46,7 @@ func TestEntryThatCannotBeStoredIsRefused(t *testing.T) {
 }
 
 func TestLargestEntryIsStoredWithTheSmallestMemtable(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	opts := Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes}
 	s := mustOpen(t, opts)
 	value := strings.Repeat("0123456789abcdef", 23<<20/16)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/durablefs"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const keysBesideDamage = 1000
@@ -61,7 +61,7 @@ func compact(t *testing.T, s *Store) {
 
 // Badger would panic in a goroutine of its own, or drop the rest of the table.
 func TestDamagedTableCanBeCompacted(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	intact := almostCompacted(t)
 	for seed := range uint64(8) {
 		running := seed >= 4
@@ -89,7 +89,7 @@ func TestDamagedTableCanBeCompacted(t *testing.T) {
 }
 
 func TestDamageThatAReadFindsMendsTheTables(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	opts := Options{Dir: almostCompacted(t), MemTableBytes: minMemTableBytes, ScrubBytesPerSecond: -1}
 	s := mustOpen(t, opts)
 	spoilSector(t, opts.Dir, 1)

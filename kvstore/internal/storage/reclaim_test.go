@@ -12,7 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func never() bool { return false }
@@ -35,7 +35,7 @@ func diskUsage(t testing.TB, dir string) (size int64) {
 // The disk space of dropped data is reclaimed after the last reader closes.
 // Other data is kept.
 func TestSpaceOfDroppedDataComesBack(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		opts := Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, CollectPerSecond: 1 << 20, ReclaimDelay: 100 * time.Millisecond}
 		s := mustOpen(t, opts)
@@ -74,7 +74,7 @@ func TestSpaceOfDroppedDataComesBack(t *testing.T) {
 // reclaimed as well: once for all partitions dropped in a row, and after the
 // last snapshot of them is closed.
 func TestSpaceComesBackFromFewTables(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		opts := Options{Dir: t.TempDir(), CollectPerSecond: 1 << 20, ReclaimDelay: 100 * time.Millisecond}
 		s := mustOpen(t, opts)
@@ -131,7 +131,7 @@ func fillTables(t *testing.T, s *Store, partition uint32, mib int) int {
 // A compaction keeps deleted data while a reader has an older snapshot. The
 // space is reclaimed after that reader closes.
 func TestSpaceComesBackFromTheLowestLevel(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		opts := Options{Dir: t.TempDir(), CollectPerSecond: 1 << 20, ReclaimDelay: 100 * time.Millisecond}
 		s := mustOpen(t, opts)
@@ -159,7 +159,7 @@ func TestSpaceComesBackFromTheLowestLevel(t *testing.T) {
 // Reclaiming needs free space first. With less free space than the reserve, the
 // store reclaims nothing and continues to work.
 func TestNothingIsReclaimedWithoutSpace(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	synctest.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		opts := Options{Dir: t.TempDir(), CollectPerSecond: 1 << 20, ReclaimDelay: time.Hour, Free: func(string) (uint64, error) {

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // origin returns the origin of the loads in these tests.
@@ -25,7 +25,7 @@ func origin(snap *Snapshot) Origin {
 // A load that a crash interrupts at any step continues after the data on disk,
 // and ends with the same data.
 func TestLoadsResumeAfterACrashAtAnyStep(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	source := mustOpen(t, Options{Dir: t.TempDir()})
 	fill(t, source, 1, 500)
 	mustApply(t, source, batch(1, set(501, "long", strings.Repeat("x", inlineLimit-1))))

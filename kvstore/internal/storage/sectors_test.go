@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/durablefs"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var sectorSeeds = flag.Uint64("sector-seeds", 40, "number of damaged tables in TestDamagedTableShowsNoEarlierState")
@@ -33,7 +33,7 @@ func writeRounds(t *testing.T, rounds, keys int) string {
 
 // If a table loses an entry, Badger finds the one before it in another table.
 func TestDamagedTableShowsNoEarlierState(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const keys = 1000
 	intact := writeRounds(t, 2, keys)
 	for seed := range *sectorSeeds {

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // The store is reopened after the deletions, so it can know of them only from its tables.
 func TestSpaceOfDeletedKeysComesBack(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		opts := Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, Free: func(string) (uint64, error) { return 1 << 40, nil }}
 		s := mustOpen(t, opts)

@@ -18,7 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
@@ -251,7 +251,7 @@ func TestTransactionsHoldWholeEntries(t *testing.T) {
 }
 
 func TestGetsDuringApplies(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	s := mustOpen(t, Options{Dir: t.TempDir()})
 	mustApply(t, s, batch(1, set(1, "counter", "1")))
 	var readers sync.WaitGroup

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestPairedRunRejectsFailuresAndCountsDeferredWork(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	ctx := t.Context()
 	s, err := start(ctx, kvstore, Options{Binary: gobuild.Program(t, "cmd/kvnode")}, t.TempDir())
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/faults/nemesis"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 	"github.com/skshohagmiah/clusterkit/test/measure/check"
 )
@@ -75,7 +74,7 @@ func compare(t *testing.T, p *Real) {
 }
 
 func TestProcessesOnLoopback(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	p := start(t, false)
 	for _, w := range strike(t, p, "kill:primary,pause:leader,wipe:primary,corrupt:log,forget:all,rollback:primary,clone:all,membership:join,clock:leader,partition:halves,netem:loss") {
 		if lacks := slices.Contains([]string{"partition:halves", "netem:loss"}, w.Fault); lacks != strings.Contains(w.NotRun, "use network namespaces") {
@@ -86,7 +85,7 @@ func TestProcessesOnLoopback(t *testing.T) {
 }
 
 func TestProcessesInNamespaces(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	need.Met(t, localcluster.Options{Namespaces: true, OwnDisks: true}.Lacks(t.Context()))
 	p := start(t, true)
 	stop := write(t, p)

@@ -15,13 +15,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // TestRulesFit shows that a refactoring has not disarmed a rule. If it fails,
 // adapt the edits of that rule to the new code.
 func TestRulesFit(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	check := typeChecker(t)
 	names := map[string]bool{}
 	for _, r := range slices.Concat(Rules, OrdinaryEvents, LibraryRules) {

@@ -1,7 +1,7 @@
-// Package need skips tests for which this machine lacks something, such as root or Docker.
+// Package need skips a test that lacks what it needs: time, or something of the machine, such as root or Docker.
 //
-// With CLUSTERKIT_NO_SKIPS=1 in the environment, those tests fail instead. CI sets it on a machine
-// that should have everything, so that no test is left out unnoticed.
+// With CLUSTERKIT_NO_SKIPS=1 in the environment, a test fails if the machine lacks something. CI sets it on a
+// machine that should have everything, so that no test is left out unnoticed.
 package need
 
 import (

@@ -15,15 +15,15 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
 )
 
 func TestMemory(t *testing.T) { accept(t, NewMemory()) }
 
 func TestCluster(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	c, err := localcluster.Start(ctx, localcluster.Options{Binary: gobuild.Program(t, "cmd/kvnode"), Dir: t.TempDir()})

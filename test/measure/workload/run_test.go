@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/measure/target"
 )
 
@@ -318,7 +318,7 @@ func TestSeed(t *testing.T) {
 }
 
 func TestMixesRun(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for _, mix := range Mixes {
 		t.Run(mix.Name, func(t *testing.T) {
 			inBothLoops(t, func(t *testing.T, cfg Config) {

@@ -19,11 +19,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestClusterReturnsOnOtherAddresses(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, joins := range map[string]map[string][]string{
 		"one knows two":       {"node-1": {"node-2", "node-3"}},
 		"each knows the next": {"node-1": {"node-2"}, "node-2": {"node-3"}},
@@ -101,7 +101,7 @@ func TestNodesSwapAddresses(t *testing.T) {
 // them at other addresses, together or one after the other. Nodes that are down
 // together each have one other node in JoinAddr.
 func TestAddressesChangeInAnyOrder(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { changeAddresses(t, rand.New(rand.NewPCG(seed, 0))) })

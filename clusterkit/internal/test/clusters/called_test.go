@@ -18,7 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const calledToken = "the-token-of-the-first-cluster"
@@ -109,7 +109,7 @@ func TestTheFirstNodeRejoinsAfterItHasLostItsDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if tt.absence > 0 {
-				short.Skip(t)
+				need.Time(t)
 			}
 			withFirstNode(t, tt.nodes, tt.change, func(f *firstNode) {
 				f.loseDisk()

@@ -12,13 +12,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // When a node stops in an orderly way, no request of a client of the other
 // nodes fails.
 func TestForwardDuringAPlannedStop(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	config := fewPartitions()
 	config.Prepare = func(ck *clusterkit.ClusterKit) {
 		ck.HandleFunc("/name/{key}", func(w http.ResponseWriter, r *http.Request) {

@@ -16,11 +16,11 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestAGoroutineThatLostItsLabelHoldsUpTheCopy(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	inSpan := func(f func()) {
 		pprof.Do(context.Background(), pprof.Labels("span", "17"), func(context.Context) { f() })
 	}

@@ -18,12 +18,12 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // The program uses both readers of the trace, so nothing shows whether the orphan is the copy.
 func TestAReplicaWithAGoroutineOfUnknownOriginWaitsForAnAcknowledgement(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	recorder := trace.NewFlightRecorder(trace.FlightRecorderConfig{})
 	if err := errors.Join(recorder.Start(), trace.Start(io.Discard)); err != nil {
 		t.Fatal(err)

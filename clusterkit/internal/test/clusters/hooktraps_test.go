@@ -14,7 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // ends are the methods that stop a node and wait for its hooks.
@@ -54,7 +54,7 @@ func callEverything(ctx context.Context, ck *clusterkit.ClusterKit, partition *c
 }
 
 func TestTrapFiftyHooksThatCallBackDeadlock(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const hooks = 50
 	var inside, called atomic.Int64
 	var together chan struct{}
@@ -96,7 +96,7 @@ func TestTrapFiftyHooksThatCallBackDeadlock(t *testing.T) {
 // TestAHookMayEndItsNode stops a node that has just joined from inside a hook,
 // with each of the methods. The call returns, and the other nodes continue.
 func TestAHookMayEndItsNode(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	calls := map[string]func(ctx context.Context, ck *clusterkit.ClusterKit) error{
 		"Stop":     func(_ context.Context, ck *clusterkit.ClusterKit) error { return ck.Stop() },
 		"Shutdown": func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Shutdown(ctx) },
@@ -141,7 +141,7 @@ func TestAHookMayEndItsNode(t *testing.T) {
 }
 
 func TestTrapPrimaryFlipsBeforeTheHookHasReturned(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	hooks := newHookCalls()
 	inCluster(t, clustertest.Config{Cluster: fourPartitions, Prepare: hooks.record}, func(t *testing.T, c *clustertest.Cluster) {
 		hooks.hold()
@@ -163,7 +163,7 @@ func TestTrapPrimaryFlipsBeforeTheHookHasReturned(t *testing.T) {
 }
 
 func TestTrapPromotedReplicaIsNoSource(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	hooks := newHookCalls()
 	config := clustertest.Config{Prepare: hooks.record, Cluster: clusterkit.Config{ReplicationFactor: 2}}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {

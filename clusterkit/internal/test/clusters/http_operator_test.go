@@ -12,12 +12,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/test/apitest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // TestAdministrationOverHTTP sends all requests of an operator to a follower.
 func TestAdministrationOverHTTP(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	inCluster(t, fourNodes(), func(t *testing.T, c *clustertest.Cluster) {
 		via := otherThan(c, c.Leader())
 		do := func(method, path, body string, status int) apitest.Answer {

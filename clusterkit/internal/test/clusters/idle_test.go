@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // pageWrites returns how many pages the node has written to the file of its Raft log.
@@ -54,7 +54,7 @@ func TestAHealthyFirstStartLogsNoWarning(t *testing.T) {
 }
 
 func TestAnIdleNodeNoticesThatItsDiskHangs(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	c := clustertest.New(t, clustertest.Config{Nodes: 1})
 	ck := c.Node("node-1")

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // largeCluster has the zones a, b and c, and counts the bytes of all pings and their responses.
@@ -202,7 +202,7 @@ func (c *countedConn) count(n int, err error) (int, error) {
 }
 
 func TestPingsGrowLinearlyWithTheNodes(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	perNode := map[int]float64{}
 	for _, nodes := range []int{18, 36} {
 		inLargeCluster(t, nodes, nodes, func(_ *testing.T, c *largeCluster) { perNode[nodes] = c.pingRate(3) / float64(nodes) })
@@ -213,7 +213,7 @@ func TestPingsGrowLinearlyWithTheNodes(t *testing.T) {
 }
 
 func TestZoneFaultsInALargeCluster(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	inLargeCluster(t, 30, 32, func(t *testing.T, c *largeCluster) {
 		idle := c.pingRate(3)
 		wantFewPings := func(fault string) {
@@ -239,7 +239,7 @@ func TestZoneFaultsInALargeCluster(t *testing.T) {
 }
 
 func TestOneBadLinkInALargeCluster(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	inLargeCluster(t, 24, 16, func(t *testing.T, c *largeCluster) {
 		a, b := c.pair(true)
 		c.Cut(a, b)
@@ -273,7 +273,7 @@ func TestOneBadLinkInALargeCluster(t *testing.T) {
 }
 
 func TestAllNodesOfALargeClusterLearnOfASlowOne(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	inLargeCluster(t, 24, 16, func(t *testing.T, c *largeCluster) {
 		slow, _ := c.pair(true)
 		for _, id := range c.IDs() {

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // copyOf is one copy of one partition.
@@ -127,7 +127,7 @@ func (a *copier) look(m *clusterkit.Map) {
 // TestMovesSurviveKillsAtEveryStep kills the source of a copy, its target, or
 // the Raft leader, when a copy to a fourth node has reached a certain step.
 func TestMovesSurviveKillsAtEveryStep(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const target = "node-4"
 	steps := map[string]func(a *copier, p *clusterkit.Partition) bool{
 		"assigned": func(_ *copier, p *clusterkit.Partition) bool {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // entryKey is the key of a log entry in the database.
@@ -28,7 +28,7 @@ func changeEntry(tx *bbolt.Tx) error {
 }
 
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	c := newManagedCluster(t, fewPartitions())
 	hung := c.Leader()

@@ -16,7 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // doomed is a cluster of a plain application that is going to lose its majority.
@@ -77,7 +77,7 @@ func (d *doomed) serves(r *clusterkit.Recovery) {
 }
 
 func TestOneSurvivorIsRecoveredTwice(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := newDoomed(t, 3)
 		dir := d.options["node-3"].DataDir
@@ -134,7 +134,7 @@ func TestOneSurvivorIsRecoveredTwice(t *testing.T) {
 
 // The two older survivors would be a majority of the new cluster, and start first.
 func TestSurvivorsContinueFromTheNewestMap(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := newDoomed(t, 6)
 		d.lose("node-1")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // volumes lets nodes start with an empty directory in the place of their own.
@@ -34,7 +34,7 @@ func (v *volumes) startUnmounted(c *clustertest.Cluster, id string) {
 }
 
 func TestNodeRejoinsAfterAStartWithoutItsVolume(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for _, joinAddr := range []string{"with JoinAddr", "without JoinAddr"} {
 		t.Run(joinAddr, func(t *testing.T) {
 			var v volumes
@@ -76,7 +76,7 @@ func TestOnlyCopiesReturnWithTheVolume(t *testing.T) {
 }
 
 func TestVolumeRejoinsAfterItsStandInWasRemoved(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	var v volumes
 	inCluster(t, clustertest.Config{Cluster: fourPartitions, Nodes: 4, Options: v.options}, func(t *testing.T, c *clustertest.Cluster) {
 		v.startUnmounted(c, "node-2")

@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // shelves is an application that only records which node has data of which partition.
@@ -92,7 +92,7 @@ func (s *shelves) must(err error) {
 }
 
 func TestNodesKeepOnlyTheirPartitions(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelves(t, clustertest.Config{Cluster: clusterkit.Config{PartitionCount: 4}}, nil)
 		s.Add("node-4")

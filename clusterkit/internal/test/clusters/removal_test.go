@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func withOneCopy(nodes int) clustertest.Config {
@@ -53,7 +53,7 @@ func expectLeader(t *testing.T, c *clustertest.Cluster, node string) {
 
 // One of two voters needs the other's vote until Raft has removed that.
 func TestNodeCanBeSwitchedOffWhenItsRemovalReturns(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	ways := map[string]func(t *testing.T, c *clustertest.Cluster, goes, stays string){
 		"Leave": func(t *testing.T, c *clustertest.Cluster, goes, _ string) {
 			succeeds(t, c.Node(goes).Leave(t.Context()))
@@ -90,7 +90,7 @@ func TestNodeCanBeSwitchedOffWhenItsRemovalReturns(t *testing.T) {
 }
 
 func TestClusterShrinksToOneNodeThatWasNeverTheLeader(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	inCluster(t, withOneCopy(5), func(t *testing.T, c *clustertest.Cluster) {
 		for len(c.Nodes()) > 1 {
 			goes := c.Leader()

@@ -7,13 +7,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // TestADeadNodeKeepsItsPlaceForTheDelay kills one of four nodes, which returns
 // within the delay. Then it kills the node again, permanently.
 func TestADeadNodeKeepsItsPlaceForTheDelay(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const delay = time.Minute
 	config := clustertest.Config{
 		Cluster: fourPartitions,

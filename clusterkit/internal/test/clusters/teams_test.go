@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func wantTeams(t *testing.T, c *clustertest.Cluster, teams int) {
@@ -32,7 +32,7 @@ func copySlowly(ck *clusterkit.ClusterKit) {
 
 // The leader also plans from the replicas that exist, while earlier moves are unfinished.
 func TestTwelveNodesFormFourTeams(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for name, afterJoin := range map[string]func(*clustertest.Cluster){
 		"at once":          func(*clustertest.Cluster) {},
 		"during the moves": func(*clustertest.Cluster) { <-time.After(300 * time.Millisecond) },

@@ -15,7 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // These tests cover mistakes that are common in libraries of this kind. Those
@@ -42,7 +42,7 @@ func TestTrapNoFailoverInThreeNodesWithThreeCopies(t *testing.T) {
 // TestTrapProbesTakeHealthyNodesDown sends health requests to nodes that cannot
 // respond. The nodes must stay healthy.
 func TestTrapProbesTakeHealthyNodesDown(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	tests := map[string]func(w http.ResponseWriter, r *http.Request){
 		"blocked": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"failing": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) },
@@ -128,7 +128,7 @@ func (d dialled) DialContext(ctx context.Context, network, address string) (net.
 }
 
 func TestTrapPortWithoutHostIsDialledAsLocalhost(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	tests := map[string]func(o *clusterkit.Options){
 		"no host": func(o *clusterkit.Options) { o.HTTPAddr = ":8080" },
 		"wildcards": func(o *clusterkit.Options) {
@@ -184,7 +184,7 @@ func takeSnapshots(c *clustertest.Cluster) {
 // TestTrapAnotherNodesRaftIDAfterASnapshot starts nodes from a snapshot that
 // another node has taken, and from their own.
 func TestTrapAnotherNodesRaftIDAfterASnapshot(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	var dir string
 	last := func(o *clusterkit.Options) { dir = o.DataDir }
 	inCluster(t, clustertest.Config{Cluster: fourPartitions, Options: last}, func(t *testing.T, c *clustertest.Cluster) {
@@ -237,7 +237,7 @@ func checkRaftIDs(t *testing.T, c *clustertest.Cluster) {
 }
 
 func TestTrapLopsidedPlacement(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	inCluster(t, clustertest.Config{}, func(t *testing.T, c *clustertest.Cluster) {
 		checkLevel(t, c.Map())
 		for _, more := range [][]string{{"node-4", "node-5"}, {"node-6", "node-7"}} {

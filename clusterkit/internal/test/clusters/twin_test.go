@@ -19,7 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
@@ -91,7 +91,7 @@ func (f *firewall) DialContext(ctx context.Context, network, addr string) (net.C
 }
 
 func TestCopiesOfRunningNodesAreRefused(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		l := newLayout(t, three...)
 		config := l.config()

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // votersSeenBy returns the nodes that vote in Raft according to one node.
@@ -42,7 +42,7 @@ func votersSeenBy(t *testing.T, c *clustertest.Cluster, node string) (ids []stri
 // TestNodesBeyondFiveReplaceLostVoters loses four of seven nodes. The cluster would not
 // survive this if the first five nodes kept their votes.
 func TestNodesBeyondFiveReplaceLostVoters(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := clustertest.Config{Nodes: 7, Timeout: 5 * time.Minute}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 		for range 4 {

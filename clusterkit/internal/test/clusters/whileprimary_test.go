@@ -11,7 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // shift is one call of a WhilePrimary function.
@@ -71,7 +71,7 @@ func (r *roster) all(m *clusterkit.Map) bool {
 }
 
 func TestWhilePrimaryNeverTwiceAtOnce(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, event := range map[string]func(c *clustertest.Cluster){
 		"join":  func(c *clustertest.Cluster) { c.Add("node-4") },
 		"stop":  func(c *clustertest.Cluster) { c.Stop("node-1"); c.Restart("node-1") },

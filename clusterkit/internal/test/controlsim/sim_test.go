@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var (
@@ -27,7 +27,7 @@ var (
 //	go test ./clusterkit/internal/test/controlsim -run TestSchedules -v -seeds 1 -seed N
 func TestSchedules(t *testing.T) {
 	start, seeds := time.Now(), *simSeeds
-	if short.Reduced() {
+	if need.FewCases() {
 		seeds = min(seeds, 50)
 	}
 	var (

@@ -16,7 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // collector is a Sink that remembers everything.
@@ -186,7 +186,7 @@ type endless string
 func (e endless) Read(p []byte) (int, error) { return copy(p, strings.Repeat(string(e), len(p))), nil }
 
 func TestAnEndlessRowIsRefused(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for start, rest := range map[string]endless{"key,value\na,\"": "\n", "key,value\n": ",", "\n" + `{"key":"`: "x"} {
 		err := Read(io.MultiReader(strings.NewReader(start), rest), Options{}, new(collector))
 		if err == nil || !strings.Contains(err.Error(), "line 2: the row has more than") {
@@ -196,7 +196,7 @@ func TestAnEndlessRowIsRefused(t *testing.T) {
 }
 
 func TestARowHasRoomForTheLargestValueButNotForAnyNumberOfElements(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	got, err := read(`{"key":"k","value":"`+strings.Repeat(`\u0001`, api.MaxLargeValueBytes)+`"}`, Options{})
 	if err != nil || len(got.records[0].Value) != api.MaxLargeValueBytes {
 		t.Errorf("the largest value, with six bytes for each: %v", err)

@@ -15,8 +15,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // severalPages is a number of keys for which a scan needs several round trips.
@@ -227,7 +227,7 @@ func wantRedisFailure(t *testing.T, addr, want string, event func()) {
 }
 
 func TestRedisImportFailsWhenTheAddressMovesToAnotherServer(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	primary, replica := replicatedRedis(t)
 	replica.do("replicaof", "no", "one")
@@ -287,7 +287,7 @@ func TestRedisImportFailsWhenTheServerRestarts(t *testing.T) {
 }
 
 func TestRedisImportFailsWhenTheDataOfTheServerAreReplaced(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	primary, replica := replicatedRedis(t)
 	empty := startRedisProcess(t)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/test/kit/freeport"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // The keys of these tests are in one slot, which belongs to the first primary.
@@ -64,7 +64,7 @@ func finishMove(from, to *redisProcess) {
 }
 
 func TestRedisClusterImportFailsWhenASlotMoves(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	first, second, _ := startRedisCluster(t)
 	keys, err := importRedis(t, second.addr, nil)
@@ -80,7 +80,7 @@ func TestRedisClusterImportFailsWhenASlotMoves(t *testing.T) {
 }
 
 func TestRedisClusterImportFailsAtAFailover(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	first, second, replica := startRedisCluster(t)
 	wantRedisFailure(t, second.addr, errResharding.Error(), func() {
@@ -90,7 +90,7 @@ func TestRedisClusterImportFailsAtAFailover(t *testing.T) {
 }
 
 func TestRedisClusterImportFailsWhenAnAddressLeadsToAnotherNode(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	first, second, _ := startRedisCluster(t)
 	proxy := startRedisProxy(t, second.addr)

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestThrottlesAreForAllNodes(t *testing.T) {
@@ -173,7 +173,7 @@ func TestNewNodeGetsLargeValuesAtTheRate(t *testing.T) {
 
 // A new copy gets in sync while many clients write without a pause.
 func TestNewNodeJoinsUnderManyWriters(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, nodes, join := withFourthNode(t)
 		a, stop := nodes["a"], make(chan struct{})

@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // follower is a watch that collects its changes until it sees a deletion.
@@ -67,7 +67,7 @@ const followedKeys = 4
 // Watches share feeds while others begin, fall behind, and continue from old cursors.
 // The primaries change meanwhile.
 func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 12
 		c, nodes := storetest.NewControl(t, 4, "a", "b", "c"), []*storetest.Node{}

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // grow evaluates commands as the router does: as a small request, and if that is too large, as a large one.
@@ -118,7 +118,7 @@ func BenchmarkSizes(b *testing.B) {
 }
 
 func TestOneCommandReadsEachPageAboutOnceWithLittleMemory(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const n = 50_000
 	s := newBacklog(t, n)
 	tight := limits.Large
@@ -143,7 +143,7 @@ func TestOneCommandReadsEachPageAboutOnceWithLittleMemory(t *testing.T) {
 }
 
 func TestARequestThatWillBeLargeWastesLittle(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	s := newStore(t)
 	const jobs = 36_000
 	s.doAnySize("RPUSH queue" + each(jobFormat, 0, jobs))
@@ -190,7 +190,7 @@ func TestALargeRequestStopsReadingAtItsLimits(t *testing.T) {
 }
 
 func TestHugeElementsLeaveTheirNeighborsSmall(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	s := newStore(t)
 	if limits.Large.Element != collection.MaxElementBytes {
 		t.Errorf("commands take elements of %d bytes, and backups of %d", limits.Large.Element, collection.MaxElementBytes)

@@ -21,7 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/storetest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // cluster has nodes whose sessions end only when the test says so.
@@ -226,7 +226,7 @@ func TestANodeNeedsALease(t *testing.T) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "a", "b")
 		large := make([]byte, 1<<20-1)
@@ -299,7 +299,7 @@ func TestNoSubscriberSurvivesAGap(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			if seed > 0 {
-				short.Skip(t)
+				need.Time(t)
 			}
 			synctest.Test(t, func(t *testing.T) { runFaults(t, rand.New(rand.NewPCG(seed, 49))) })
 		})

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // smallBuffers limits what the kernel holds for a connection, so that short pipelines block.
@@ -71,7 +71,7 @@ func (c *talker) expect(raw string) {
 }
 
 func TestPipelineThatIsSentBeforeAnyAnswerIsRead(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, tc := range map[string]struct{ rounds, size int }{
 		"small values": {20_000, 100},
 		"large values": {6, limits.Small.Value},
@@ -116,7 +116,7 @@ func (l *logBuffer) take() string {
 
 // Each command has an answer, and exactly those without an error were executed.
 func TestPipelineBeyondTheMemoryForClients(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const rounds = 8000
 	var log logBuffer
 	edit := func(o *Options) {

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // littleMemory are limits that a test reaches with few bytes.
@@ -32,7 +32,7 @@ func withLittleMemory(o *Options) {
 
 // Together, the commands exceed both the pool and the other memory for clients.
 func TestClientsWithLargeCommandsTakeTurns(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	value := strings.Repeat("0123456789", 200_000)
 	part := value[:500_000]
 	sent := encode("ECHO "+value) + encode("MULTI") + strings.Repeat(encode("ECHO "+part), 4) + encode("EXEC") + encode("PING")
@@ -76,7 +76,7 @@ func TestCommandsOverTheInputQuotaUseThePool(t *testing.T) {
 }
 
 func TestAStalledLargeCommandMakesRoom(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	value := strings.Repeat("v", 3<<20)
 	server, addr := serve(t, polledConns, newStore(), withLittleMemory)
 	large, small := dial(t, addr), dial(t, addr)
@@ -113,7 +113,7 @@ func TestLongTransactionThatIsSentBeforeAnyAnswerIsRead(t *testing.T) {
 }
 
 func TestRefusalsOfLargeCommandsNameTheLimit(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	server, addr := serve(t, polledConns, newStore(), withLittleMemory)
 	c := dial(t, addr)
 	half := strings.Repeat("v", 9<<20)

@@ -8,13 +8,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/resp/input"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // When the clients together use too much memory, the server closes those that have made it
 // wait for the longest time.
 func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	const most, clients = 2 << 20, 8
 	s, mget := large()
 	set := encode("SET k " + strings.Repeat("x", 500_000))

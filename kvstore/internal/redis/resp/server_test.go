@@ -22,7 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -429,7 +429,7 @@ func TestOneClientWaitsAlone(t *testing.T) {
 // A client that does not read for a while receives all of its answers, and does
 // not delay other clients.
 func TestAnswersThatWaitForTheClient(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	each(t, func(t *testing.T, listen listener) {
 		_, addr := serve(t, listen, newStore(), nil)
 		c, other := dial(t, addr), dial(t, addr)

@@ -14,7 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 var (
@@ -77,7 +76,7 @@ func linesOf(r message.Reply) (lines []string) {
 
 // A failure names a seed. To see that program, add -seed N -programs 1 -v.
 func TestRandomProgramsLikeRedis(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const maxFailures = 10
 	theirs, ours := startRedis(t), newPatientPrimary()
 	var failures, completed, lines uint64

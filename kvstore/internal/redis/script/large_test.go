@@ -7,7 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // newLargePrimary returns a primary whose scripts run in large requests, and never out of time. No slot for
@@ -30,7 +30,7 @@ func (p *primary) refusal(source string) error {
 }
 
 func TestALargeRequestLiftsTheLimitsOfAScript(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	small, large := newPatientPrimary(), newLargePrimary(limits.Large)
 	for name, source := range map[string]string{
 		"garbage": `local job = cjson.encode({id = 1, data = ("x"):rep(1000)}) for i = 1, 60000 do job = cjson.encode(cjson.decode(job)) end`,
@@ -52,7 +52,7 @@ func TestALargeRequestLiftsTheLimitsOfAScript(t *testing.T) {
 
 // Each script keeps its memory in another place, and none of them is a plain variable.
 func TestMemoryThatIsInUseEndsALargeScript(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	p := newLargePrimary(limits.ForData(8 << 20))
 	for _, source := range []string{
 		`local t = {} for i = 1, 200 do t[i] = ("x"):rep(1e6):sub(1, 1) end`,
@@ -90,7 +90,7 @@ func TestOnlyWorkEarnsAScriptMoreTime(t *testing.T) {
 }
 
 func TestAnEndlessLoopOfNewCallsEnds(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	if err := newLargePrimary(limits.Large).refusal(`for i = 1, 1e18 do redis.call("echo", i) end`); !command.Outgrown(err) {
 		t.Errorf("got %v", err)
 	}

@@ -15,11 +15,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestRedisClientsOnThreeNodes(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	// The race detector leaves one thread, for the sake of bubbles. Three nodes on real time would
 	// miss their deadlines on it. No bubble runs beside a test that is not parallel.
 	threads := runtime.GOMAXPROCS(runtime.NumCPU())
@@ -62,7 +62,7 @@ var bulkRequests = map[string]func(*testing.T, []*redis.Client){
 // On a busy machine, the race detector makes these requests miss their deadlines. So it checks them
 // on virtual time.
 func TestBulkRequestsOnVirtualTime(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	for name, test := range bulkRequests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(t, plainClients(testworld.StartThree(t))) })
@@ -71,7 +71,7 @@ func TestBulkRequestsOnVirtualTime(t *testing.T) {
 }
 
 func TestBulkRequestsOnRealTime(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	plain := plainClients(testworld.StartThree(t, testworld.OnLoopback(t)))
 	for name, test := range bulkRequests {
 		t.Run(name, func(t *testing.T) {

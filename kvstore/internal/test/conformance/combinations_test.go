@@ -22,8 +22,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 	"github.com/skshohagmiah/clusterkit/test/kit/gobuild"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 	"github.com/skshohagmiah/clusterkit/test/kit/testdisk"
 )
 
@@ -50,7 +50,7 @@ func TestCombinationsAgainstRedis(t *testing.T) {
 	count := *programCount
 	switch {
 	case count > 0:
-	case short.Reduced():
+	case need.FewCases():
 		count = 60
 	default:
 		count = 1000

@@ -14,14 +14,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // Random scripts get the same replies from three nodes as from Redis, and leave the same data. The
 // client uses one node, which forwards most commands. It has both servers to itself, so it also sends the
 // commands about all keys and about the connection, which [TestCombinationsAgainstRedis] cannot.
 func TestAgainstRedis(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	t.Parallel()
 	theirs := startRedis(t)
 	newComparison(t, testworld.StartThree(t, testworld.OnLoopback(t))[0].RedisAddr, theirs).run(*fuzzRounds / 6)

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // manyArgs returns a format for each number below count. It gets the number, the same modulo 1009, and modulo 7.
@@ -22,7 +22,7 @@ func manyArgs(format string, count int) string {
 // Commands with many elements go through them in another order than that of their arguments, and in batches.
 // The keys are in several partitions, so some of their pages come from other nodes.
 func TestCommandsWithManyElementsAgainstRedis(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	t.Parallel()
 	theirs := rawredis.Dial(t, startRedis(t))
 	ours := rawredis.Dial(t, testworld.StartThree(t, testworld.OnLoopback(t))[0].RedisAddr)

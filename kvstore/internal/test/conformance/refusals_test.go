@@ -9,8 +9,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // phpredis turns the code ERR into false, so that code is only for what Redis refuses too.
@@ -71,7 +71,7 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 
 // These are the refusals of the test above that need many megabytes.
 func TestRefusalsOfLargeRequests(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := testworld.Start(t).RawRedis()
 		largest := strings.Repeat("v", limits.MaxValue)

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // runWithSlowCopies runs a story on five nodes, where the copy of one partition takes four seconds.
@@ -65,7 +65,7 @@ func (w *world) cutBriefly(id string, others ...string) {
 
 func TestABriefFaultStartsNoRebalance(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	faults := map[string]func(w *world, leader string, f []string){
 		"a follower loses two followers":     func(w *world, _ string, f []string) { w.cutBriefly(f[0], f[1], f[2]) },
 		"a follower loses the leader too":    func(w *world, l string, f []string) { w.cutBriefly(f[0], l, f[1]) },
@@ -92,7 +92,7 @@ func TestABriefFaultStartsNoRebalance(t *testing.T) {
 // The probation doubles with each cut, and would soon last longer than ReReplicationDelay.
 func TestRepeatedCutsLeaveTheClusterReadyForAnotherFault(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	runWithSlowCopies(t, func(_ *testing.T, w *world) {
 		followers := w.others(w.Leader())
 		w.keepingReplicas(func() {
@@ -112,7 +112,7 @@ func TestRepeatedCutsLeaveTheClusterReadyForAnotherFault(t *testing.T) {
 
 func TestOnlyPartitionsBelowMinInSyncAreCopiedBeforeTheDelayEnds(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	runWithSlowCopies(t, func(t *testing.T, w *world) {
 		w.throttle(0)
 		lost := w.Map().Partitions[0].Desired[:2]
@@ -137,7 +137,7 @@ func TestOnlyPartitionsBelowMinInSyncAreCopiedBeforeTheDelayEnds(t *testing.T) {
 // A replica that is moving away is still needed until its successor is in sync.
 func TestABriefFaultDuringADrainDiscardsNoReplica(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	runWithSlowCopies(t, func(t *testing.T, w *world) {
 		drained := w.others(w.Leader())[0]
 		must(t, "drain", w.operator().Drain(t.Context(), drained))

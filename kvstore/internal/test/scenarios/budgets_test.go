@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // budgets limit what one round of a load costs all three nodes together. In a round, each client
@@ -43,7 +43,7 @@ type budgetLoad struct {
 
 func TestRequestsStayWithinTheirBudgets(t *testing.T) {
 	// The short tests also run with the newest Go, whose allocations may differ.
-	short.Heavy(t)
+	need.FullSpeed(t)
 	// With several processors, the size of a batch would depend on which goroutine is faster.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var meter costMeter

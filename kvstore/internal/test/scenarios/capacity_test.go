@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // wantUsage waits until the status, INFO and the metrics all show a usage.
@@ -61,7 +61,7 @@ func (w *world) clusterMetric(name string) (sum float64) {
 
 func TestCapacityFollowsTheData(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(8), func(t *testing.T, w *world) {
 		ctx, r := t.Context(), w.Redis("node-1")
 		each := func(from, to int, command func(p redis.Pipeliner, key string)) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestLongValuesDoNotSplitAPipeline(t *testing.T) {
@@ -36,7 +36,7 @@ func TestLongValuesDoNotSplitAPipeline(t *testing.T) {
 
 // The disks need longer for all writes together than the timeout of a request.
 func TestABurstOfHeavyWritesWaitsInsteadOfTimingOut(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	for _, load := range []struct{ clients, depth, size int }{{200, 1, 500_000}, {1000, 25, 4000}} {
 		t.Run(fmt.Sprintf("%+v", load), func(t *testing.T) {
 			run(t, partitions(1), func(t *testing.T, w *world) {
@@ -50,7 +50,7 @@ func TestABurstOfHeavyWritesWaitsInsteadOfTimingOut(t *testing.T) {
 }
 
 func TestABurstOfHeavyHTTPWritesWaitsInsteadOfTimingOut(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	value := strings.Repeat("v", 500_000)
 	for _, request := range []struct{ method, path, body string }{
 		{http.MethodPut, "/v1/kv/k", value},

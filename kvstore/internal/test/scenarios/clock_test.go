@@ -18,7 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // ahead says how far the clock of each node is ahead.
@@ -119,7 +119,7 @@ func (s *clockStory) warns(id, text string) {
 
 func TestWrongClockOfOneNodeInThree(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	runClockStory(t, ahead{"node-1": to1970, "node-2": 0, "node-3": 0}, func(t *testing.T, s *clockStory) {
 		ctx := t.Context()
 		s.survives(nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // Blobs are large values. With a throttle, they make a copy slow enough for a fault in its middle.
@@ -139,7 +139,7 @@ func (w *world) interruptCopy(fault, check func(m api.Migration)) {
 
 func TestFaultsInTheMiddleOfACopy(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	for name, fault := range map[string]func(w *world, m api.Migration){
 		"the target is killed": func(w *world, m api.Migration) {
 			// A node that is killed in this process still has the time to drop its partial copy.
@@ -182,7 +182,7 @@ func (w *world) hinderCopy(obstacle func(m api.Migration)) {
 
 func TestLinkCutInTheMiddleOfACopy(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	for name, cut := range map[string]func(w *world, source string){
 		"nothing arrives from the source": func(w *world, source string) { w.CutOneWay(source, newcomer) },
 		"nothing arrives at the source":   func(w *world, source string) { w.CutOneWay(newcomer, source) },
@@ -202,7 +202,7 @@ func TestLinkCutInTheMiddleOfACopy(t *testing.T) {
 // The newcomer gets no map after the cut, so its own map still lists it as up.
 func TestAnIsolatedCopySaysWhyItWaits(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(blobPartitions), func(_ *testing.T, w *world) {
 		w.setBlobs(blobs)
 		w.throttle(slowRate)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func degradedReason(s *client.Status, node string) string {
@@ -25,7 +25,7 @@ func (w *world) awaitDegraded(node, reason string) {
 // One disk has too little space for writes. That must not fail more of them than the death of its node.
 func TestWritesDoWithoutANodeThatIsLowOnSpace(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(6), func(t *testing.T, w *world) {
 		full := w.Leader()
 		began := time.Now()
@@ -46,7 +46,7 @@ func TestWritesDoWithoutANodeThatIsLowOnSpace(t *testing.T) {
 // A slow replica can still store writes, so it takes the place of one whose disk fills up.
 func TestASlowNodeReplacesAFullOne(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(6), func(_ *testing.T, w *world) {
 		l := w.startLoad()
 		w.slowDown("node-3")
@@ -65,7 +65,7 @@ func TestASlowNodeReplacesAFullOne(t *testing.T) {
 // The node hangs for 4 of every 8 seconds. It gets its roles back only after the first hang.
 func TestANodeThatKeepsHangingStaysOut(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(6), func(t *testing.T, w *world) {
 		const hanging = "node-3"
 		for hang := 1; hang <= 8; hang++ {

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // watch begins a watch through a node, and calls report for its changes. stop ends it and waits for that.
@@ -108,7 +108,7 @@ func TestWatchesHearOfExpiriesAfterAChangeOfTheTTL(t *testing.T) {
 // Each step changes in another way which node deletes a key.
 func TestWatchesHearOfExpiries(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	var retainBytes int64
 	config := partitions(4)
 	config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.LogRetainBytes = retainBytes }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // slowRoundTrip makes a large request of a few megabytes take as long as a much larger one does on a real machine.
@@ -48,7 +48,7 @@ func (w *world) movePrimary(partition int, to string) {
 }
 
 func TestAPlannedHandoverFailsNoWrite(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const participant, home = 0, 1
 	for name, handOver := range map[string]func(w *world, from, to string){
 		"of a participant": func(w *world, from, _ string) { w.movePrimary(participant, from) },
@@ -81,7 +81,7 @@ func TestAPlannedHandoverFailsNoWrite(t *testing.T) {
 
 // Each attempt of the write takes longer than the time between two moves.
 func TestHandoversInARowDoNotStarveALargeWrite(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(1), func(t *testing.T, w *world) {
 		w.setAllRoundTrips(slowRoundTrip)
 		mset := []any{"MSET"}
@@ -103,7 +103,7 @@ func TestHandoversInARowDoNotStarveALargeWrite(t *testing.T) {
 }
 
 func TestAStoppingNodeCompletesItsLargeRequests(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(2), func(t *testing.T, w *world) {
 		stopping := w.Map().Partitions[1].Primary
 		w.setAllRoundTrips(slowRoundTrip)
@@ -121,7 +121,7 @@ func TestAStoppingNodeCompletesItsLargeRequests(t *testing.T) {
 
 // The large request has its response at the commit, and then unlocks one partition after the other.
 func TestASmallTransactionOutlastsTheUnlockingOfALargeOne(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(16), func(t *testing.T, w *world) {
 		const setAll = "for _, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1]) end return 1"
 		keys := namesWithNumbers("key:", 100)

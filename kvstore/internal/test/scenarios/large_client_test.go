@@ -23,8 +23,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 	"github.com/skshohagmiah/clusterkit/test/kit/rawredis"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
 )
 
 // These tests send large requests through HTTP and the Go client.
@@ -94,7 +94,7 @@ func TestTheGoClientMakesLargeRequests(t *testing.T) {
 }
 
 func TestAnUpdateOfAHundredThousandKeysReachesReadersAndCaches(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, oneCopy(0), func(t *testing.T, w *world) {
 		ctx := t.Context()
 		keys := keysInOrder("many/", 100_000)
@@ -136,7 +136,7 @@ func (w *world) follow(c *client.Client, prefix string, count int, begin func())
 }
 
 func TestAWatchReportsEachWriteOfALargeRequestOnce(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, oneCopy(0), func(t *testing.T, w *world) {
 		w.settle()
 		keys := keysInOrder("job/", 6000)
@@ -188,7 +188,7 @@ func TestAWatchReportsEachWriteOfALargeRequestOnce(t *testing.T) {
 }
 
 func TestScansWatchesAndElementsCarryTheLargestValue(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, oneCopy(0), func(t *testing.T, w *world) {
 		ctx := t.Context()
 		w.settle()
@@ -246,7 +246,7 @@ func TestScansWatchesAndElementsCarryTheLargestValue(t *testing.T) {
 
 // The links between the nodes are so slow that the large request outlasts all usual timeouts.
 func TestRequestsOutlastASlowLargeRequest(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	uplink := rate.NewLimiter(rate.Inf, 64<<10)
 	config := partitions(1)
 	config.Nodes = 2
@@ -310,7 +310,7 @@ func TestRequestsOutlastASlowLargeRequest(t *testing.T) {
 }
 
 func TestNodesWithLittleMemoryTakeLargeBodiesInTurn(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, oneCopy(128<<20), func(t *testing.T, w *world) {
 		ctx := t.Context()
 		w.settle()

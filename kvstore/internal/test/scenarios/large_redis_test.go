@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // patientRedis returns a client that neither times out nor repeats a command.
@@ -30,7 +30,7 @@ func namesWithNumbers(prefix string, count int) []string {
 }
 
 func TestEXECChecksAHundredThousandAbsentKeys(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 2}}, func(t *testing.T, w *world) {
 		r := w.patientRedis(w.IDs()[0])
 		keys := namesWithNumbers("absent", 100_000)
@@ -53,7 +53,7 @@ func TestEXECChecksAHundredThousandAbsentKeys(t *testing.T) {
 }
 
 func TestWaitersGetTheLargestElementsInTheirOrder(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(2), func(t *testing.T, w *world) {
 		others := w.others(w.WaitPrimary("jobs"))
 		elements := []string{largestValue("first"), largestValue("second")[:3<<20]}
@@ -100,7 +100,7 @@ func (w *world) moveSlowly(r *redis.Client, clients *sync.WaitGroup) {
 
 // The requests begin at all offsets within a timeout, so that the lock ends shortly before that of one.
 func TestRequestsHaveTimeLeftAfterALargeOne(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
 		var clients sync.WaitGroup
 		w.moveSlowly(w.patientRedis(w.IDs()[0]), &clients)
@@ -126,7 +126,7 @@ func TestRequestsHaveTimeLeftAfterALargeOne(t *testing.T) {
 }
 
 func TestPopsAndListingsOutlastALargeRequest(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := partitions(4)
 	config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.AllowFlush = true }
 	run(t, config, func(t *testing.T, w *world) {
@@ -166,7 +166,7 @@ func TestPopsAndListingsOutlastALargeRequest(t *testing.T) {
 
 // The messages of the transaction are more than may wait for another node, or for a silent subscriber.
 func TestSubscribersGetTheLargestMessages(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, kvtest.Config{Nodes: 2, Cluster: clusterkit.Config{PartitionCount: 2}}, func(t *testing.T, w *world) {
 		const messages = 4
 		payload := largestValue("news")
@@ -196,7 +196,7 @@ func TestSubscribersGetTheLargestMessages(t *testing.T) {
 }
 
 func TestASubscriberGetsAllNotificationsOfALargeRequest(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 2}}
 	config.Options = func(_ *clusterkit.Options, o *kvstore.Options) { o.NotifyKeyspaceEvents = "KEA" }
 	run(t, config, func(t *testing.T, w *world) {

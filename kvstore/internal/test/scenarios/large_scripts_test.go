@@ -21,7 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // These scripts use one undeclared key for each job of a queue.
@@ -139,7 +139,7 @@ func TestANodeThatLeadsNoPartitionFindsAllKeysOfAScriptWithinTheClientsRights(t 
 }
 
 func TestAScriptUsesAHundredThousandUndeclaredKeys(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(6), func(t *testing.T, w *world) {
 		r := w.redisWithoutRetries(w.IDs()[0])
 		w.wantScript(r, 0, `local n = 0 for i = 1, 100000 do n = n + redis.call('EXISTS', 'k' .. i) end return n`, nil)
@@ -178,7 +178,7 @@ func TestAScriptFollowsLargeCollectionsThatChangeMeanwhile(t *testing.T) {
 
 // BullMQ adds many jobs in this way. The sources alone have more bytes than a request may have.
 func TestATransactionHasThousandsOfScriptsThatTakeIDsFromACounter(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const jobs = 4000
 	add := `local id = redis.call('INCR', KEYS[1])
 	redis.call('HSET', 'job:' .. id, 'data', ARGV[1])
@@ -208,7 +208,7 @@ func TestATransactionHasThousandsOfScriptsThatTakeIDsFromACounter(t *testing.T) 
 
 // A slow disk keeps the keys of a large request locked for longer than the timeout of a small one.
 func TestAScriptKeepsItsTimeBehindALargeRequest(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
 		r := w.redisWithoutRetries(w.IDs()[0])
 		const jobs = 3000
@@ -290,7 +290,7 @@ func TestKEYSInAScriptShowsTheWritesOfItsRequest(t *testing.T) {
 }
 
 func TestAScriptDeletesMoreKeysByAPatternThanOneListingShares(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(4), func(_ *testing.T, w *world) {
 		r := w.redisWithoutRetries(w.IDs()[0])
 		w.wantScript(r, 0, `for i = 1, 2500 do redis.call('MSET', 'ka' .. i, '', 'kb' .. i, '') end return 0`, nil)

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // largestValue returns a value of the largest size. Its pattern has an odd length, so that a part
@@ -41,7 +41,7 @@ func (w *world) wantLargest(through, key string) {
 }
 
 func TestLargestValuesSurviveAFailoverARestartAndACopy(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := partitions(1)
 	config.Options = littleLog
 	run(t, config, func(t *testing.T, w *world) {
@@ -119,7 +119,7 @@ func (c narrowConn) Write(b []byte) (int, error) {
 // At 60 Mbit/s, the value needs over four seconds to reach both replicas. A primary that hears from
 // neither gives up its role after three.
 func TestLargestValueOnASlowLinkHarmsNoOtherPartition(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const bytesPerSecond = 60_000_000 / 8
 	config := partitions(4)
 	config.Options = func(control *clusterkit.Options, _ *kvstore.Options) {

@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // Each new map has a Raft entry of its own, and costs all nodes a pass over all partitions.
 func TestManyPartitionsChangeInFewMaps(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(512), func(t *testing.T, w *world) {
 		w.WaitHealthy()
 		leader := w.Leader()

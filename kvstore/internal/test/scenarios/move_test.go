@@ -12,7 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // copies returns the partitions on each node of the map.
@@ -86,7 +86,7 @@ func (w *world) decommission(id string) {
 
 func TestGrowAndShrink(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, kvtest.Config{}, func(_ *testing.T, w *world) {
 		w.underLoad(func() {
 			added := []string{"node-4", "node-5"}
@@ -105,7 +105,7 @@ func TestGrowAndShrink(t *testing.T) {
 // The node that leads the control plane and has the most partitions is drained, and returns.
 func TestDrainTheBusiest(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, kvtest.Config{Nodes: 4}, func(t *testing.T, w *world) {
 		ctx, busiest := t.Context(), w.Leader()
 		w.underLoad(func() {

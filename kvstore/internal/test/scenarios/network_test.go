@@ -23,7 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // keyIn returns a key of a partition.
@@ -165,7 +165,7 @@ func TestALeaderWithClosedPortsStepsDownAndStaysOut(t *testing.T) {
 
 func TestACutLinkLeavesOneNodeOut(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	cuts := map[string]func(w *world, leader, a, b string) (from, to string){
 		"followers":            func(w *world, _, a, b string) (string, string) { w.Cut(a, b); return a, b },
 		"followers, one way":   func(w *world, _, a, b string) (string, string) { w.CutOneWay(b, a); return a, b },
@@ -199,7 +199,7 @@ func TestACutLinkLeavesOneNodeOut(t *testing.T) {
 // The node must not hand partitions over before the others know that it stands aside.
 func TestNoPartitionReturnsToANodeThatStandsAside(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(12), func(t *testing.T, w *world) {
 		w.settle()
 		before, followers := w.Map(), w.others(w.Leader())
@@ -216,7 +216,7 @@ func TestNoPartitionReturnsToANodeThatStandsAside(t *testing.T) {
 
 func TestALinkThatFlapsKeepsOneNodeOut(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(2), func(_ *testing.T, w *world) {
 		leader := w.Leader()
 		flap := func(times int) {
@@ -238,7 +238,7 @@ func TestALinkThatFlapsKeepsOneNodeOut(t *testing.T) {
 
 func TestTheReturnOfANodeLeavesTheOthersReady(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
 		w.UseTCPBackoff()
 		lost := w.others(w.Leader())[0]
@@ -256,7 +256,7 @@ func TestTheReturnOfANodeLeavesTheOthersReady(t *testing.T) {
 
 func TestANodeThatStaysOutReturnsWhenItIsNeeded(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(4), func(_ *testing.T, w *world) {
 		followers := w.others(w.Leader())
 		w.Cut(followers[0], followers[1])
@@ -272,7 +272,7 @@ func TestANodeThatStaysOutReturnsWhenItIsNeeded(t *testing.T) {
 
 func TestNoOnlyCopyIsGivenUpForACutLink(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 3, ReplicationFactor: 1}}
 	for _, withLeader := range []bool{false, true} {
 		run(t, config, func(t *testing.T, w *world) {
@@ -319,7 +319,7 @@ func (w *world) losePackets(ids ...string) (stop func()) {
 
 func TestANodeWithSlowLinksStepsAsideAndReturns(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	faults := map[string]func(w *world, slow string) (end func()){
 		"packet loss": func(w *world, slow string) func() { return w.losePackets(slow) },
 		"round-trip": func(w *world, slow string) func() {
@@ -364,7 +364,7 @@ func TestANodeWithSlowLinksStepsAsideAndReturns(t *testing.T) {
 
 func TestADistantNodeKeepsItsRoles(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := partitions(4)
 	config.Options = func(control *clusterkit.Options, _ *kvstore.Options) { control.Distant = control.NodeID == "node-3" }
 	run(t, config, func(_ *testing.T, w *world) {
@@ -377,7 +377,7 @@ func TestADistantNodeKeepsItsRoles(t *testing.T) {
 
 func TestEqualDelayAndLossChangeNoRole(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
 		stop := w.losePackets(w.IDs()...)
 		w.wantNoChangeFor(20 * time.Second)
@@ -400,7 +400,7 @@ func TestEqualDelayAndLossChangeNoRole(t *testing.T) {
 
 func TestWritesResumeSoonAfterAnOutage(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
 		w.UseTCPBackoff()
 		for _, outage := range []time.Duration{1500 * time.Millisecond, 3100 * time.Millisecond, 7 * time.Second, 33 * time.Second} {
@@ -422,7 +422,7 @@ func TestWritesResumeSoonAfterAnOutage(t *testing.T) {
 
 func TestANodeThatIsCutOffSendsRedisClusterClientsElsewhere(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	faults := map[string]func(w *world, id string){
 		"isolated":      func(w *world, id string) { w.Isolate(id) },
 		"hears nothing": func(w *world, id string) { w.CutOneWay("node-1", id); w.CutOneWay("node-2", id) },

@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // pipeline sends commands at once, each as words, and returns their answers as text.
@@ -62,7 +62,7 @@ func TestRoundTripsFollowTheNodesAndNotTheCommands(t *testing.T) {
 	for _, count := range []int{16, 256} {
 		t.Run(fmt.Sprint(count, " partitions"), func(t *testing.T) {
 			if count > 16 {
-				short.Heavy(t)
+				need.FullSpeed(t)
 			}
 			run(t, partitions(count), countRoundTrips)
 		})
@@ -268,7 +268,7 @@ func TestPipelinesKeepTheirOrderBesideEachOther(t *testing.T) {
 }
 
 func TestAPipelineOfLargeValuesIsDivided(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, partitions(16), func(t *testing.T, w *world) {
 		r := w.redisWithoutRetries("node-1")
 		const size = 512 << 10

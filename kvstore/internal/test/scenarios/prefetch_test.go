@@ -14,7 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // unreplicated returns three nodes with one replica of each partition, so that reads need other nodes too.
@@ -114,7 +114,7 @@ func TestRoundTripsDoNotGrowWithTheCollections(t *testing.T) {
 	for _, size := range []struct{ keys, elements, roundTrips int }{{60, 15, 6}, {60, 150, 16}} {
 		t.Run(fmt.Sprint(size.keys, " keys with ", size.elements, " elements"), func(t *testing.T) {
 			if size.elements > 15 {
-				short.Heavy(t)
+				need.FullSpeed(t)
 			}
 			run(t, unreplicated(), func(t *testing.T, w *world) {
 				kv := w.kv.Database(3)
@@ -162,7 +162,7 @@ func TestAMultiOnManyHashesTakesFewRoundTrips(t *testing.T) {
 	for _, count := range []int{1000, 10_000} {
 		t.Run(fmt.Sprint(count, " hashes"), func(t *testing.T) {
 			if count > 1000 {
-				short.Heavy(t)
+				need.FullSpeed(t)
 			}
 			run(t, partitions(6), func(t *testing.T, w *world) {
 				w.fillCollections(w.kv, "HSET", namesWithNumbers("key:", count), 15)
@@ -212,7 +212,7 @@ func TestManyCommandsOnLargeHashesShareTheirRoundTrips(t *testing.T) {
 
 // These pages do not fit into the memory of a small request, which has no time to fetch the rest one by one.
 func TestARequestWithTooManyPagesIsRetriedAsALargeOne(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	run(t, unreplicated(), func(t *testing.T, w *world) {
 		const keys = 1500
 		r := w.redisWithoutRetries("node-1")

@@ -10,11 +10,11 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestWatchesThatCatchUpShareTheMemoryQuota(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	const budget, watches = 128 << 20, 30
 	run(t, oneCopy(budget), func(t *testing.T, w *world) {
 		w.settle()

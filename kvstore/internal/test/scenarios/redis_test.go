@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // clusterClient is like [kvtest.Cluster.RedisCluster], but begins at the ports for plain clients.
@@ -135,7 +135,7 @@ func redisCommands(t *testing.T, cl *redis.ClusterClient) {
 }
 
 func TestBitOperationsOnTheLargestValues(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
 		const lastBit = 8*api.MaxLargeValueBytes - 1
 		ctx := t.Context()

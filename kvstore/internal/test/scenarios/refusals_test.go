@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/test/testworld"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // beyondValues is an offset at which SETRANGE passes the limit for values.
@@ -126,7 +126,7 @@ func TestOnlyUsersThatMayReadAKeySeeItsRefusals(t *testing.T) {
 }
 
 func TestAnOperatorLearnsOfRefusalsThatNeverReachTheRouter(t *testing.T) {
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(3), func(t *testing.T, w *world) {
 		tooLong := strings.Repeat("v", api.MaxLargeValueBytes+1<<20)
 		w.refuseRepeatedly("node-1", "PUBLISH", strings.Repeat("c", api.MaxKeyBytes+1), "message")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // freeWhenLow is below the low watermark, and still enough for writes and copies.
@@ -54,7 +54,7 @@ func (w *world) wantNoMoves(seconds int, fault func()) {
 
 func TestLowDiskShedsItsReplicasAndGetsThemBack(t *testing.T) {
 	t.Parallel()
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := blobCluster()
 	config.Nodes = 4
 	run(t, config, func(t *testing.T, w *world) {
@@ -88,7 +88,7 @@ func TestLowDiskShedsItsReplicasAndGetsThemBack(t *testing.T) {
 
 func TestFullDiskShedsToANewNode(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, blobCluster(), func(t *testing.T, w *world) {
 		w.settle()
 		w.setBlobs(blobs)
@@ -113,7 +113,7 @@ func TestFullDiskShedsToANewNode(t *testing.T) {
 
 func TestDisksThatFillTogetherMoveNothing(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	config := partitions(4)
 	config.Nodes = 4
 	run(t, config, func(_ *testing.T, w *world) {

@@ -24,7 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // The nodes of this test have the smallest memory budget, so one value is a third of what they can afford
@@ -248,7 +248,7 @@ var crowds = []crowd{
 
 func TestASlowClientDelaysOnlyItself(t *testing.T) {
 	tested := crowds
-	if short.Reduced() {
+	if need.FewCases() {
 		tested = crowds[:1]
 	}
 	for _, crowd := range tested {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 const slowWrite = 100 * time.Millisecond
@@ -45,7 +45,7 @@ func (w *world) slowDown(node string) *client.Status {
 // by itself although no client writes any more.
 func TestSlowDiskStepsAsideAndReturns(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(6), func(t *testing.T, w *world) {
 		slow := w.Leader()
 		l := w.startLoad()
@@ -73,7 +73,7 @@ func TestSlowDiskStepsAsideAndReturns(t *testing.T) {
 // need the slow node then, so it returns although it is still slow.
 func TestSlowDiskReturnsWhenItIsNeeded(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(6), func(_ *testing.T, w *world) {
 		const slow = "node-3"
 		l := w.startLoad()

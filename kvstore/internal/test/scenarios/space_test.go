@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // manyBlobs take much more space than the files of an empty store.
@@ -53,7 +53,7 @@ func (w *world) drainAndFree(id string, held, left int64) {
 // writes, and then none.
 func TestTargetDiskFull(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, blobCluster(), func(_ *testing.T, w *world) {
 		w.hinderCopy(func(m api.Migration) {
 			for _, free := range []uint64{450 << 20, 64 << 20, 1} {
@@ -71,7 +71,7 @@ func TestTargetDiskFull(t *testing.T) {
 // Every node needs every partition, so the cluster cannot place the replicas elsewhere.
 func TestStuckMigrationsAreReported(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	config := blobCluster()
 	config.Cluster.ReplicationFactor = 4
 	run(t, config, func(t *testing.T, w *world) {
@@ -98,7 +98,7 @@ func TestStuckMigrationsAreReported(t *testing.T) {
 // Each of three nodes has about two thirds of the data.
 func TestOldDataLeaveTheDisk(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	config := blobCluster()
 	config.Cluster.PartitionCount = 6
 	config.Cluster.ReplicationFactor = 2
@@ -114,7 +114,7 @@ func TestOldDataLeaveTheDisk(t *testing.T) {
 // A node whose disk is too full for writes still gives its partitions to the others, and frees their space.
 func TestFullNodeIsDrained(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	config := blobCluster()
 	config.Nodes = 4
 	run(t, config, func(t *testing.T, w *world) {

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // whileStopped stops all nodes, calls do for each, and starts them again with a new client.
@@ -27,7 +27,7 @@ func (w *world) whileStopped(do func(id string)) {
 
 func TestRestoredVolumesReissueNoTokenAndNoVersion(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	need.Time(t)
 	run(t, partitions(2), func(t *testing.T, w *world) {
 		ctx := t.Context()
 		var lastToken uint64

@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 // nodesIn returns the IDs of the nodes in a zone.
@@ -35,7 +35,7 @@ func votesByZone(s *client.Status) string {
 }
 
 func TestNineNodesSurviveTheLossOfEachZone(t *testing.T) {
-	short.Heavy(t)
+	need.FullSpeed(t)
 	config := partitions(9)
 	config.Zones = strings.Split("abcaabbcc", "")
 	run(t, config, func(t *testing.T, w *world) {

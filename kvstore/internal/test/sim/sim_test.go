@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/test/kit/short"
+	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 var (
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 // defaultSeeds returns the number of schedules in a test run. The race detector of
 // The race detector makes each of them ten times as slow.
 func defaultSeeds() uint64 {
-	if short.Reduced() {
+	if need.FewCases() {
 		return 50
 	}
 	return 1000
@@ -159,7 +159,7 @@ func demand(t *testing.T, total Counts, from, to count) {
 // TestReplay checks that a seed always gives the same schedule.
 func TestReplay(t *testing.T) {
 	plain, withTransactions := uint64(16), uint64(3)
-	if short.Reduced() {
+	if need.FewCases() {
 		plain, withTransactions = 4, 1
 	}
 	for seed := range plain {

@@ -1,5 +1,5 @@
 //go:build race
 
-package short
+package need
 
 const raceDetector = true
