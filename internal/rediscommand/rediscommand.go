@@ -13,7 +13,7 @@ import (
 )
 
 // names has a line such as "hset writes" for each command. TestTheNamesForKvctlAreCurrent in
-// kvstore/internal/command generates it from the table of the store, so do not edit it.
+// kvstore/internal/redis/datatype generates it from the table of the store, so do not edit it.
 //
 //go:embed names.txt
 var names string

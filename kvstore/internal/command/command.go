@@ -67,7 +67,6 @@ var stringRows = []Spec{
 	{Unchanged, -3, api.OpGet, keyPairs, ReadsMetadata, NoProof, unchanged},
 	{Owner, 2, api.OpGet, Keys{}, ReadsValue, NoProof, replyOK},
 	{Serial, 1, api.OpGet, Keys{}, ReadsValue, NoProof, replyOK},
-	{Sizes, -2, api.OpGet, eachKey, ReadsValue, NoProof, sizes},
 	{Select, 2, api.OpGet, Keys{}, ReadsValue, NoProof, selectDatabase},
 	{Call, 6, OpCall, oneKey, ReadsValue, NoProof, call},
 	{Deliver, 4, OpCall, twoKeys, ReadsValue, NoProof, deliver},
@@ -154,3 +153,12 @@ func (s *Spec) Takes(args int) bool { return args == s.Arity || s.Arity < 0 && a
 
 // Writes reports whether the command may change a key.
 func (s *Spec) Writes() bool { return s.Op != api.OpGet && s.Op != "" }
+
+// SetOf returns the set of the command names in some lines, in which spaces separate them.
+func SetOf(lines ...string) map[string]bool {
+	set := map[string]bool{}
+	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
+		set[name] = true
+	}
+	return set
+}

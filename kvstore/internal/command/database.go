@@ -159,12 +159,3 @@ func copyOptions(a args) (database int, replace bool, err error) {
 	}
 	return database, replace, err
 }
-
-// ValidFlushOptions reports whether the options of a command such as FLUSHDB or SCRIPT FLUSH are
-// valid: none, SYNC or ASYNC.
-func ValidFlushOptions(options message.Args) bool {
-	if len(options) != 1 {
-		return len(options) == 0
-	}
-	return Is(options[0], "SYNC") || Is(options[0], "ASYNC")
-}

@@ -32,9 +32,9 @@
 //	permissions.go                         the permissions of a client
 //	limits.go                              the size limits of one request
 //	quota.go                               the memory that all requests of a node share
-//	diskspace.go, diskspace_scripts.go     how much free disk space a command needs
-//	arg.go, glob.go, random.go             arguments, patterns and random numbers
-//	wording.go, unsupported.go             the errors that Redis clients get
+//	diskspace.go                           how much free disk space a command needs
+//	arg.go, random.go                      arguments and random numbers
+//	wording.go                             the errors that Redis clients get
 //	wrongtype.go                           the error for a key of another type
 //	refusal.go                             how a node reports a request that exceeds a limit
 //	idempotency.go                         idempotency records, which make retries safe
@@ -45,8 +45,8 @@
 //	keys.go, expiry.go, database.go        keys of any type
 //	operations.go                          the operations of the HTTP API and the Go client
 //	watch.go, reserve.go                   WATCH, and reservations of keys
-//	script.go, undeclared.go, publish.go   Lua scripts
-//	listing.go, script_size.go             KEYS in scripts, and what large ones need
+//	script.go, script_state.go             a [Script]: a program whose commands run in a nested Tx
+//	script_source.go, undeclared.go        where its source is, and how it gets undeclared keys
 //	call.go                                the methods of an application's objects
 //	loading.go, load.go                    restores and imports of collections
 //

@@ -102,7 +102,7 @@ func (r *Refusal) describe(a args) {
 
 // namesFirst are the commands of the Redis port whose first argument is a key or a channel. That of
 // others must not be shown: it is a token for AUTH.
-var namesFirst = setOf("watch publish spublish subscribe ssubscribe")
+var namesFirst = SetOf("watch publish spublish subscribe ssubscribe")
 
 // firstKeyAt returns the position of the first key of a command, or 0 if it has none. Unlike
 // [Spec.FirstKey], it needs only the beginning of the command. spec is nil if the table lacks the command.

@@ -139,7 +139,7 @@ func (r *Request) add(args message.Args, first bool, permissions Permissions) er
 		r.Writes = true
 	}
 	r.classify(spec, args)
-	r.addDiskSpace(spec, r.Large)
+	r.AddDiskSpace(spec, r.Large)
 	return nil
 }
 

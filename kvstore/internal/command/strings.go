@@ -165,6 +165,14 @@ func parseOptions(a args, untimed string) (o options, err error) {
 	return o, nil
 }
 
+var errSetCondition = reject("syntax error: SET has no IFEQ, IFNE, IFDEQ or IFDNE on this server: use WATCH or a script")
+
+// isSetCondition reports whether an option of SET is a comparison such as IFEQ. Recent versions of
+// Redis and Valkey have these, and this server does not.
+func isSetCondition(option []byte) bool {
+	return Is(option, "IFEQ") || Is(option, "IFNE") || Is(option, "IFDEQ") || Is(option, "IFDNE")
+}
+
 func setEx(u unit) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) {
 		date, err := tx.positiveDate(a[0], a[2], u)

@@ -27,9 +27,6 @@ func TestEachRowIsComplete(t *testing.T) {
 		if Lookup([]byte(spec.Name)) != spec {
 			t.Errorf("%s cannot be looked up: use at most 24 bytes in lower case", spec.Name)
 		}
-		if redisCommands[spec.Name] {
-			t.Errorf("%s has a row: remove it from redisCommands in unsupported.go", spec.Name)
-		}
 		if spec.Op == "" || spec.Reads == nil || spec.Proof == nil || spec.Run == nil {
 			t.Errorf("the row of %s has an empty column", spec.Name)
 		}

@@ -42,8 +42,8 @@ const (
 // reasonUndeclared is the detail "reason" of [ErrUndeclaredKeys].
 const reasonUndeclared = "undeclared_keys"
 
-// ErrUndeclaredKeys is the error of a script that has used undeclared keys, or has called KEYS without a
-// listing. With further details, it tells the client's node what the next run needs. The client gets it
+// ErrUndeclaredKeys is the error of a script that has used undeclared keys, or [Script.Lacks] something
+// else. With further details, it tells the client's node what the next run needs. The client gets it
 // only if that node gives up.
 var ErrUndeclaredKeys = reject("the script keeps using other keys than it has declared, so it was not executed: pass them in KEYS").
 	With("reason", reasonUndeclared)
@@ -56,9 +56,9 @@ func AsksForRetry(err error) *api.Error {
 	return nil
 }
 
-// undeclaredDetail returns a decoder for a detail of [ErrUndeclaredKeys], which is in base64. The decoder is
+// RetryDetail returns a decoder for a detail of [ErrUndeclaredKeys], which is in base64. The decoder is
 // empty for any other error.
-func undeclaredDetail(err error, name string) message.Decoder {
+func RetryDetail(err error, name string) message.Decoder {
 	var detail []byte
 	if e := AsksForRetry(err); e != nil {
 		detail, _ = base64.StdEncoding.DecodeString(e.Details[name]) // after an error, the decoder fails
@@ -150,7 +150,7 @@ func (s *Script) errUndeclared(command int) error {
 	b := binary.AppendUvarint(nil, uint64(command))
 	b = binary.AppendUvarint(b, uint64(len(s.Keys)))
 	b = binary.AppendUvarint(b, s.Seed)
-	b = appendList(b, s.keys.missing)
+	b = message.AppendList(b, s.keys.missing)
 	return ErrUndeclaredKeys.With("keys", base64.StdEncoding.EncodeToString(b))
 }
 
@@ -176,8 +176,8 @@ type undeclaredKeys struct {
 
 // undeclaredIn decodes the error of a request with some commands. ok is false for any other error.
 func undeclaredIn(err error, commands []args) (u undeclaredKeys, ok bool) {
-	d := undeclaredDetail(err, "keys")
-	u = undeclaredKeys{command: d.Unsigned(), declared: d.Unsigned(), seed: d.Unsigned(), keys: readList(&d)}
+	d := RetryDetail(err, "keys")
+	u = undeclaredKeys{command: d.Unsigned(), declared: d.Unsigned(), seed: d.Unsigned(), keys: d.List()}
 	return u, d.End() == nil && u.command < uint64(len(commands)) && Lookup(commands[u.command][0]).Keys.Counted
 }
 

@@ -126,7 +126,7 @@ func slowScripts(nodes map[string]*storetest.Node) (most *atomic.Int32) {
 			defer running.Add(-1)
 			<-time.After(10 * time.Second)
 			s.Begin()
-			return s.Call(message.Args{[]byte("SET"), s.Keys[0], []byte("large")})
+			return s.Call(command.Lookup([]byte("SET")), message.Args{[]byte("SET"), s.Keys[0], []byte("large")})
 		})
 	}
 	return most

@@ -52,7 +52,7 @@ func repeatLargeRequests(n *storetest.Node, duration time.Duration) (stop func()
 		}
 		<-time.After(duration)
 		s.Begin()
-		return s.Call(message.Args{[]byte("SET"), s.Keys[0], []byte("large")})
+		return s.Call(command.Lookup([]byte("SET")), message.Args{[]byte("SET"), s.Keys[0], []byte("large")})
 	})
 	r := n.Redis()
 	r.Patient = true

@@ -5,7 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -83,7 +83,7 @@ var errReadFailed = api.Errorf(api.CodeUnavailable, "the keys could not be read:
 // sizes returns the type, length and version of each key. The keys are not read atomically. Concurrent
 // callers may share the result, so the caller must not change it.
 func (s *Service) sizes(database int, keys [][]byte) ([]size, error) {
-	args := append(message.Args{[]byte(command.Sizes)}, keys...)
+	args := append(message.Args{[]byte(datatype.Sizes)}, keys...)
 	name := message.AppendRequest(nil, message.Request{Database: database, Commands: []message.Args{args}})
 	return s.sizeReads.do(string(name), func() ([]size, error) {
 		release, err := s.takeSlot(&s.readSlots, keys[0])
@@ -95,7 +95,7 @@ func (s *Service) sizes(database int, keys [][]byte) ([]size, error) {
 	})
 }
 
-// readSizes executes the command [command.Sizes].
+// readSizes executes the command [datatype.Sizes].
 func (s *Service) readSizes(database int, args message.Args) ([]size, error) {
 	caller := newCaller(s.running, database)
 	defer caller.Task.Close()

@@ -24,3 +24,12 @@ type (
 // Command is the function that executes a command. Its arguments begin with the command's name, so
 // the key of HGET is at index 1. The caller has checked their number against the command's row.
 type Command = func(*command.Tx, message.Args) (message.Reply, error)
+
+// ValidFlushOptions reports whether the options of a command such as FLUSHDB or SCRIPT FLUSH are
+// valid: none, SYNC or ASYNC.
+func ValidFlushOptions(options message.Args) bool {
+	if len(options) != 1 {
+		return len(options) == 0
+	}
+	return command.Is(options[0], "SYNC") || command.Is(options[0], "ASYNC")
+}

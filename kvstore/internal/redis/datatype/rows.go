@@ -142,6 +142,7 @@ var rows = []command.Spec{
 	row("bzpopmin", -3, api.OpDelete, keysThenTimeout, command.NoProof, BZPop(Front)),
 	row("bzpopmax", -3, api.OpDelete, keysThenTimeout, command.NoProof, BZPop(Back)),
 	row("bzmpop", -5, api.OpDelete, timeoutThenCount, command.NoProof, BZMPop),
+	row(Sizes, -2, api.OpGet, eachKey, command.NoProof, sizes),
 }
 
 // row returns the row of a command. Each of them may read the values of its keys.
@@ -154,6 +155,7 @@ var (
 	oneKey           = command.Keys{First: 1, Last: 1, Step: 1}
 	twoKeys          = command.Keys{First: 1, Last: 2, Step: 1}
 	allKeys          = command.Keys{First: 1, Last: -1, Step: 1}
+	eachKey          = command.Keys{First: 1, Last: -1, Step: 1, Apart: true}
 	keysThenTimeout  = command.Keys{First: 1, Last: -2, Step: 1}
 	countFirst       = command.Keys{CountAt: 1}
 	timeoutThenCount = command.Keys{CountAt: 2}

@@ -66,7 +66,7 @@ func (s scanner[T]) scan(tx *command.Tx, a args) (reply, error) {
 		if steps > tx.Limits().MatchSteps {
 			return reply{}, errLongPattern
 		}
-		if string(pattern) == "*" || command.MatchGlob(pattern, name) {
+		if string(pattern) == "*" || MatchGlob(pattern, name) {
 			matches = append(matches, items...)
 		}
 	}

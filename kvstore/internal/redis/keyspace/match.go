@@ -1,10 +1,5 @@
 package keyspace
 
-import "github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-
-// Match is [command.MatchGlob].
-func Match(pattern, key []byte) bool { return command.MatchGlob(pattern, key) }
-
 // LiteralPrefix returns the bytes that all keys begin with that match the pattern.
 func LiteralPrefix(pattern []byte) string {
 	var prefix []byte

@@ -5,31 +5,13 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/test/kit/realserver"
 )
-
-func TestMatch(t *testing.T) {
-	for _, tc := range []struct {
-		pattern, key string
-		want         bool
-	}{
-		{"", "k", false}, {"*", "a/b", true}, {"a*b*c", "abcbc", true}, {"a*b", "abc", false},
-		{"?", "é", false}, {"??", "é", true}, {"a[-_]b", "a-b", true}, {"[^a]", "a", false}, {"[^a]", "b", true},
-		{"[z-a]", "m", true}, {"[ab", "b", true}, {"[", "[", false}, {"[^", "x", true}, {"[]a]", "a", false},
-		{"[a-]", "^", true}, {`\*`, "*", true}, {`\*`, "a", false}, {`a\`, `a\`, true}, {`[\]]`, "]", true},
-		// A matcher that backtracks to every star does not finish this one.
-		{strings.Repeat("a*", 200) + "b", strings.Repeat("a", 4000), false},
-	} {
-		if got := Match([]byte(tc.pattern), []byte(tc.key)); got != tc.want {
-			t.Errorf("Match(%.20q, %.20q) = %v", tc.pattern, tc.key, got)
-		}
-	}
-}
 
 // startRedis starts a Redis server that ends with the test.
 func startRedis(t *testing.T) *redis.Client {
@@ -69,7 +51,7 @@ func TestMatchAnswersLikeRedis(t *testing.T) {
 		want, err := c.Keys(t.Context(), string(pattern)).Result()
 		slices.Sort(want)
 		prefix := []byte(LiteralPrefix(pattern))
-		got := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !Match(pattern, []byte(key)) })
+		got := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !datatype.MatchGlob(pattern, []byte(key)) })
 		if err != nil || !slices.Equal(got, want) {
 			t.Fatalf("%q matches %q, and in Redis %q, %v", pattern, got, want, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
@@ -156,7 +157,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 	for _, item := range answer.Items {
 		w.keys++
 		w.bytes += len(item.Key)
-		if w.view.hasType(item) && Match(w.pattern, item.Key) {
+		if w.view.hasType(item) && datatype.MatchGlob(w.pattern, item.Key) {
 			keys = append(keys, item)
 		}
 	}

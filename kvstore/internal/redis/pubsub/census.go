@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 )
 
 // Query selects the channels or patterns whose subscribers [Broker.Census] counts.
@@ -109,7 +109,7 @@ func (b *Broker) serveCensus(_ context.Context, q Query) (census, error) {
 	asker := api.User{Prefixes: q.Prefixes}
 	found := census{Subscribers: map[string]int{}}
 	for _, t := range b.countTopics(q) {
-		if covers(asker, t.name) && (!q.Filtered || keyspace.Match(q.Pattern, t.name)) && found.Subscribers[string(t.name)] == 0 {
+		if covers(asker, t.name) && (!q.Filtered || datatype.MatchGlob(q.Pattern, t.name)) && found.Subscribers[string(t.name)] == 0 {
 			found.add(string(t.name), t.subscribers)
 		}
 	}

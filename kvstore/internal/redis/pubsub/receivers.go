@@ -4,25 +4,35 @@ import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// KindOf returns the kind of a channel on which a script publishes.
-func KindOf(channel command.Channel) Kind {
-	if channel.Sharded {
-		return Shard
+// Target is the channel of a PUBLISH or SPUBLISH. Its Kind is [Channel] or [Shard].
+type Target struct {
+	Kind Kind
+	Name string
+}
+
+// TargetOf returns the channel of a command. ok is false unless it is a valid PUBLISH or SPUBLISH.
+func TargetOf(a message.Args) (t Target, ok bool) {
+	switch {
+	case len(a) == 3 && command.Is(a[0], "PUBLISH"):
+		return Target{Kind: Channel, Name: string(a[1])}, true
+	case len(a) == 3 && command.Is(a[0], "SPUBLISH"):
+		return Target{Kind: Shard, Name: string(a[1])}, true
+	default:
+		return Target{}, false
 	}
-	return Channel
 }
 
 // CountReceivers returns for each channel what a PUBLISH or SPUBLISH would reply now: the number of its
 // subscribers on all living nodes, with those of the patterns that match it. It is for scripts, which
 // need that reply before their messages are sent. It blocks until all these nodes have answered.
-func (b *Broker) CountReceivers(ctx context.Context, channels []command.Channel) ([]int, error) {
+func (b *Broker) CountReceivers(ctx context.Context, channels []Target) ([]int, error) {
 	var names [kindCount][][]byte
 	for _, channel := range channels {
-		kind := KindOf(channel)
-		names[kind] = append(names[kind], []byte(channel.Name))
+		names[channel.Kind] = append(names[channel.Kind], []byte(channel.Name))
 	}
 	var subscribers [kindCount]map[string]int
 	for kind := range kindCount {
@@ -39,9 +49,9 @@ func (b *Broker) CountReceivers(ctx context.Context, channels []command.Channel)
 
 	counts := make([]int, len(channels))
 	for i, channel := range channels {
-		counts[i] = subscribers[KindOf(channel)][channel.Name]
+		counts[i] = subscribers[channel.Kind][channel.Name]
 		for pattern, count := range subscribers[Pattern] {
-			if !channel.Sharded && keyspace.Match([]byte(pattern), []byte(channel.Name)) {
+			if channel.Kind == Channel && datatype.MatchGlob([]byte(pattern), []byte(channel.Name)) {
 				counts[i] += count
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 )
@@ -61,7 +60,7 @@ func (b *Broker) CheckMessage(rights Permissions, channel, payload []byte) error
 	if user := userOf(rights); !covers(user, channel) {
 		return errPrefixes(user)
 	}
-	return command.CheckMessage(channel, payload, limits.MaxValue)
+	return CheckSize(channel, payload, limits.MaxValue)
 }
 
 // allChannels is the list of prefixes for a user who may publish on any channel.
@@ -87,7 +86,7 @@ func checkSubscription(rights Permissions, kind Kind, name []byte) error {
 	if user := userOf(rights); !maySubscribe(user, kind, name) {
 		return errPrefixes(user)
 	}
-	return command.CheckMessage(name, nil, 0)
+	return CheckSize(name, nil, 0)
 }
 
 // maySubscribe reports whether a user may subscribe to a channel or a pattern. The user's prefixes
@@ -152,4 +151,16 @@ func (s *Subscriber) isCovered() bool {
 		}
 	}
 	return true
+}
+
+// CheckSize returns an error if a channel is too long, or a message has more than limit bytes.
+func CheckSize(channel, payload []byte, limit int) error {
+	switch {
+	case len(channel) > api.MaxKeyBytes:
+		return api.Errorf(api.CodeTooLarge, "channel: %d bytes, at most %d are allowed", len(channel), api.MaxKeyBytes)
+	case len(payload) > limit:
+		return api.Errorf(api.CodeTooLarge, "message: %d bytes, at most %d are allowed", len(payload), limit)
+	default:
+		return nil
+	}
 }

@@ -1,8 +1,6 @@
 package pubsub
 
-import (
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
-)
+import "github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 
 const (
 	// These limit the memory of the subscriptions of one subscriber, and of a whole node. A
@@ -85,7 +83,7 @@ func (b *Broker) deliver(m *Message) (receivers int) {
 	}
 	if m.Kind == Channel {
 		for _, t := range b.subscriptions.byName[Pattern] {
-			if keyspace.Match(t.name, m.Channel) {
+			if datatype.MatchGlob(t.name, m.Channel) {
 				b.queues.append(t, m)
 				receivers += t.countReceivers(m)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/blocking"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/script"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -133,7 +134,7 @@ func (r *row) checkArgs(a args) error {
 	spec := &r.Spec
 	if r.run != nil && len(a) > 1 && subcommands[r.Name] != nil {
 		arity := command.Find(subcommands[r.Name], a[1])
-		if arity == nil && command.RedisHas(fmt.Appendf(nil, "%s|%s", r.Name, excerpt(a[1], 128))) {
+		if arity == nil && datatype.RedisHas(fmt.Appendf(nil, "%s|%s", r.Name, excerpt(a[1], 128))) {
 			return errUnsupported("subcommand", excerpt(a[1], 128))
 		}
 		if arity == nil {

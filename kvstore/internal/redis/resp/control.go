@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -178,7 +178,7 @@ func configCommand(c *client, a args) (reply, error) {
 		{"databases", strconv.Itoa(api.Databases)}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"}, {"appendonly", "yes"}, {"save", ""},
 		{"maxclients", fmt.Sprint(c.server.opts.MaxClients)}, {"cluster-enabled", "yes"}, {eventsParameter, c.server.events()},
 	} {
-		if slices.ContainsFunc(a[2:], func(pattern []byte) bool { return keyspace.Match(bytes.ToLower(pattern), []byte(p[0])) }) {
+		if slices.ContainsFunc(a[2:], func(pattern []byte) bool { return datatype.MatchGlob(bytes.ToLower(pattern), []byte(p[0])) }) {
 			found = append(found, p[0], p[1])
 		}
 	}

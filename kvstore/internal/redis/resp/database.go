@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -103,7 +104,7 @@ func flushAllCommand(c *client, a args) (reply, error) { return deleteAll(c, a, 
 // page by page, so it is not atomic, and may leave keys that other clients write meanwhile.
 func deleteAll(c *client, a args, database int) (reply, error) {
 	switch {
-	case !command.ValidFlushOptions(a[1:]):
+	case !datatype.ValidFlushOptions(a[1:]):
 		return reply{}, command.ErrSyntax
 	case !c.server.opts.AllowFlush:
 		return reply{}, refusal(command.Unsupported + strings.ToUpper(string(a[0])) + " is disabled: start the nodes with ALLOW_FLUSH=true")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -30,7 +31,7 @@ func refusalOfInput(err error) refusal {
 }
 
 func errUnknown(a args) refusal {
-	if command.RedisHas(a[0]) {
+	if datatype.RedisHas(a[0]) {
 		return errUnsupported("command", a[0])
 	}
 	var begin []byte

@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/pubsub"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/script"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -75,7 +76,7 @@ func publishFromScript(c *client, r *reply) {
 	if r.Kind != message.Published {
 		return
 	}
-	own, commands := command.SplitMessages(*r)
+	own, commands := script.SplitMessages(*r)
 	*r = own
 	for _, a := range commands {
 		publisherOf(c).start(messageOf(a), nil, nil)

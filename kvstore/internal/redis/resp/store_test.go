@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
@@ -188,7 +189,7 @@ func (s *store) Each(_ context.Context, v keyspace.View, pattern []byte, f func(
 	var keys []api.ScanItem
 	s.mu.Lock()
 	for _, stored := range slices.Sorted(maps.Keys(s.items)) {
-		if key := []byte(stored[1:]); s.items[stored].Found && keyspace.Match(pattern, key) && (!v.Local || keyspace.Match([]byte("local*"), key)) {
+		if key := []byte(stored[1:]); s.items[stored].Found && datatype.MatchGlob(pattern, key) && (!v.Local || datatype.MatchGlob([]byte("local*"), key)) {
 			keys = append(keys, api.ScanItem{Key: key})
 		}
 	}

@@ -100,7 +100,7 @@ const smallReply = 4 << 20
 // answer converts the result of a script.
 func (in *interpreter) answer(v sandbox.Value) message.Reply {
 	a := answer{interpreter: in, maxBytes: smallReply}
-	if in.script.Large() {
+	if in.script.Request().Large {
 		a.maxBytes = in.script.Limits().Answer
 	}
 	return a.reply(v, message.MaxDepth)

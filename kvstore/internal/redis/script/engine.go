@@ -136,27 +136,18 @@ func (e *Engine) Run(t *task.Task, deadline time.Time, s *command.Script) (messa
 	if s.Seed == 0 {
 		s.Seed = rand.Uint64() | 1
 	}
-	j := job{task: t, deadline: deadline, program: p, script: s}
+	j := job{task: t, deadline: deadline, program: p, script: s, shared: command.SharedBy[evaluation](s)}
 	for counts := 0; ; counts++ {
 		r, err := e.runOnce(&j)
 		if counts == maxCounts || !e.countReceivers(&j) {
-			return r, err
+			return j.end(r, err)
 		}
 	}
 }
 
-// job is a script that a request waits for, with what all its runs share.
-type job struct {
-	task      *task.Task
-	deadline  time.Time
-	program   *program
-	script    *command.Script
-	uncounted uncounted
-}
-
 // runOnce runs a script to its end, within the limits of its request.
 func (e *Engine) runOnce(j *job) (message.Reply, error) {
-	if j.script.Large() {
+	if j.script.Request().Large {
 		return e.runLarge(j)
 	}
 	t, p := j.task, j.program

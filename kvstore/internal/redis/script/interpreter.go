@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/script/sandbox"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -88,7 +89,7 @@ func (in *interpreter) run(limits sandbox.Limits, latest time.Time, j *job) (r m
 	in.charged = 0
 	in.allowance = allowance{end: limits.Deadline, latest: latest}
 	in.progress.forget()
-	s.Begin()
+	j.begin()
 	err = in.Run(limits, s.Seed, func() {
 		in.SetGlobal("KEYS", in.list(s.Keys))
 		in.SetGlobal("ARGV", in.list(s.Args))
@@ -112,7 +113,7 @@ func uncaught(f *sandbox.Failure, p *program) error {
 		text = "ERR " + excerpt(f.Error())
 	}
 	e := command.ScriptError("%s script: %s, on @%s:%d.", excerpt(text), p.digest, chunkName, f.Line)
-	if text == command.ReadOnlyText && !p.readOnly {
+	if text == readOnlyText && !p.readOnly {
 		e = e.With("reason", command.ReasonReadOnly)
 	}
 	return e
@@ -136,10 +137,6 @@ func (in *interpreter) call(f *sandbox.Frame) int {
 func (in *interpreter) protectedCall(f *sandbox.Frame) int {
 	r := in.execute(f)
 	return f.Push(in.value(&r))
-}
-
-func failure(text string) message.Reply {
-	return message.Reply{Kind: message.Error, Bytes: []byte(text)}
 }
 
 // execute executes the command in the arguments.
@@ -171,8 +168,8 @@ func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
 	if r.Kind != message.Integer || f.DropsResults() {
 		return r
 	}
-	if channel, publishes := command.ChannelOf(args); publishes {
-		return in.receivers(channel)
+	if target, ok := pubsub.TargetOf(args); ok {
+		return in.receivers(target)
 	}
 	return r
 }
@@ -180,14 +177,14 @@ func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
 // send passes a command with arguments of some bytes to the store. It charges the memory of the writes,
 // and earns the time for the work.
 func (in *interpreter) send(args message.Args, bytes int) message.Reply {
-	before := in.script.Written()
+	before := in.job.written()
 	start := time.Now()
-	r, err := in.script.Call(args)
+	r, err := in.job.call(args)
 	if err != nil {
 		in.Abort(err)
 	}
 
-	written := in.script.Written()
+	written := in.job.written()
 	if written != before {
 		in.progress.forget()
 	}
@@ -195,7 +192,7 @@ func (in *interpreter) send(args message.Args, bytes int) message.Reply {
 		work := callBytes + bytes + message.Size(r)
 		in.earn(time.Since(start))
 		in.earnFor(work)
-		if err := in.script.CountWork(work); err != nil {
+		if err := in.job.countWork(work); err != nil {
 			in.Abort(err)
 		}
 	}

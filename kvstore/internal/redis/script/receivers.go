@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -27,15 +27,15 @@ const (
 
 // Subscribers counts the subscribers of channels on all nodes. [pubsub.Broker] implements it.
 type Subscribers interface {
-	CountReceivers(ctx context.Context, channels []command.Channel) ([]int, error)
+	CountReceivers(ctx context.Context, channels []pubsub.Target) ([]int, error)
 }
 
 // uncounted has the channels for which one run has used [assumedReceivers].
-type uncounted map[command.Channel]bool
+type uncounted map[pubsub.Target]bool
 
 // receivers returns the reply to a PUBLISH or SPUBLISH of the running script.
-func (in *interpreter) receivers(channel command.Channel) message.Reply {
-	count, counted := in.script.Receivers()[channel]
+func (in *interpreter) receivers(channel pubsub.Target) message.Reply {
+	count, counted := in.job.shared.receivers[channel]
 	if !counted {
 		count = assumedReceivers
 		in.job.noteUncounted(channel)
@@ -43,7 +43,7 @@ func (in *interpreter) receivers(channel command.Channel) message.Reply {
 	return message.Number(count)
 }
 
-func (j *job) noteUncounted(channel command.Channel) {
+func (j *job) noteUncounted(channel pubsub.Target) {
 	if j.uncounted == nil {
 		j.uncounted = uncounted{}
 	}
@@ -67,8 +67,11 @@ func (e *Engine) countReceivers(j *job) (wrong bool) {
 	if err != nil {
 		counts = slices.Repeat([]int{assumedReceivers}, len(channels))
 	}
+	if j.shared.receivers == nil {
+		j.shared.receivers = map[pubsub.Target]int{}
+	}
 	for i, channel := range channels {
-		j.script.Receivers()[channel] = counts[i]
+		j.shared.receivers[channel] = counts[i]
 		wrong = wrong || counts[i] != assumedReceivers
 	}
 	return wrong

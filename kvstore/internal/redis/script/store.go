@@ -217,7 +217,7 @@ var errCouldNotPublish = api.Errorf(api.CodeUnavailable, "the script was not exe
 // explain names the reasons that only the client's node knows: why a script was read-only, or could
 // not publish.
 func (s *Store) explain(caller *route.Caller, err error) error {
-	if s.Broker != nil && command.LacksChannels(err) {
+	if s.Broker != nil && lacksChannels(err) {
 		if _, reason := s.channels(caller); reason != nil {
 			return reason
 		}

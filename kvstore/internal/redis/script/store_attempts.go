@@ -168,7 +168,7 @@ func (a *attempts) tryFreely() (answer command.Response, final bool) {
 		}
 
 		a.incomplete++
-		if database, patterns := command.Unlisted(err); len(patterns) > 0 {
+		if database, patterns := unlistedIn(err); len(patterns) > 0 {
 			err = a.list(database, patterns)
 		} else {
 			lacked++
@@ -206,7 +206,7 @@ func (a *attempts) tryGroup() (answer command.Response, final bool) {
 		}
 
 		err := answer.Err
-		database, patterns := command.Unlisted(err)
+		database, patterns := unlistedIn(err)
 		switch {
 		case len(patterns) > 0:
 			a.incomplete++
@@ -260,7 +260,7 @@ func (a *attempts) sendToCoordinator() (answer command.Response, answered bool) 
 	a.end(r.Large || a.caller.Grown)
 	a.groupFailure = answer.Err
 
-	_, unlisted := command.Unlisted(answer.Err)
+	_, unlisted := unlistedIn(answer.Err)
 	return answer, len(unlisted) == 0
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -26,7 +27,7 @@ func (s *Store) Command(caller *route.Caller, a message.Args) (message.Reply, er
 		}
 		return known, nil
 	case "flush":
-		if !command.ValidFlushOptions(a[2:]) {
+		if !datatype.ValidFlushOptions(a[2:]) {
 			return message.Reply{}, command.ScriptError("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		}
 		if err := mayWrite(caller); err != nil {

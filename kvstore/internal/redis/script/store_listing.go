@@ -9,13 +9,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file lists the keys for a script that calls KEYS. It does so between two attempts, when the request
-// holds no locks: see listing.go of package command.
+// holds no locks: see call_keys.go.
 
 // Keyspace lists keys. [keyspace.Keyspace] implements it.
 type Keyspace interface {
@@ -123,7 +124,7 @@ func (l *lister) addAll(ctx context.Context, patterns [][]byte) error {
 		return err
 	}
 	for _, pattern := range patterns {
-		isOther := func(key []byte) bool { return !keyspace.Match(pattern, key) }
+		isOther := func(key []byte) bool { return !datatype.MatchGlob(pattern, key) }
 		if err := l.add(pattern, slices.DeleteFunc(slices.Clone(shared), isOther)); err != nil {
 			return err
 		}
@@ -133,7 +134,7 @@ func (l *lister) addAll(ctx context.Context, patterns [][]byte) error {
 
 func (l *lister) add(pattern []byte, keys [][]byte) error {
 	before := len(l.listings)
-	l.listings = command.AppendListing(l.listings, l.view.Database, pattern, keys)
+	l.listings = appendListing(l.listings, l.view.Database, pattern, keys)
 	l.keysLeft -= len(keys)
 	if !l.claim.TryAdd(len(l.listings) - before + len(keys)*keyspace.KeyOverhead) {
 		return command.ErrOverQuota

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -43,11 +42,11 @@ func (s *Store) DoAndPublish(caller *route.Caller, r message.Request) ([]message
 		if reply.Kind != message.Published {
 			continue
 		}
-		own, commands := command.SplitMessages(reply)
+		own, commands := SplitMessages(reply)
 		replies[i] = own
 		for _, a := range commands {
-			channel, _ := command.ChannelOf(a)
-			publications = append(publications, s.Broker.Publish(caller, pubsub.NewMessage(pubsub.KindOf(channel), a[1], a[2])))
+			target, _ := pubsub.TargetOf(a)
+			publications = append(publications, s.Broker.Publish(caller, pubsub.NewMessage(target.Kind, a[1], a[2])))
 		}
 	}
 	for _, p := range publications {

@@ -28,6 +28,15 @@ func AppendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
 	return memory.AppendLong(dst, b)
 }
 
+// AppendList appends the number of some byte strings, and then each as [AppendBytes] does.
+func AppendList(dst []byte, items Args) []byte {
+	dst = appendCount(dst, len(items))
+	for _, item := range items {
+		dst = AppendBytes(dst, item)
+	}
+	return dst
+}
+
 func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, uint64(n)) }
 
 // The flags of a request say which fields it has.
@@ -78,10 +87,7 @@ func AppendRequest(dst []byte, r Request) []byte {
 	}
 	dst = appendCount(dst, len(r.Commands))
 	for _, args := range r.Commands {
-		dst = appendCount(dst, len(args))
-		for _, arg := range args {
-			dst = AppendBytes(dst, arg)
-		}
+		dst = AppendList(dst, args)
 	}
 	return dst
 }
@@ -153,10 +159,7 @@ func DecodeRequest(b []byte) (r Request, err error) {
 	d.itemsLeft = r.Limits().Items
 	r.Commands = make([]Args, d.Count())
 	for i := range r.Commands {
-		r.Commands[i] = make(Args, d.Count())
-		for k := range r.Commands[i] {
-			r.Commands[i][k] = d.Bytes()
-		}
+		r.Commands[i] = d.List()
 	}
 	return r, d.End()
 }
@@ -295,6 +298,15 @@ func (d *Decoder) Count() int {
 	}
 	d.itemsLeft -= int(n)
 	return int(n)
+}
+
+// List reads what [AppendList] has written.
+func (d *Decoder) List() Args {
+	items := make(Args, d.Count())
+	for i := range items {
+		items[i] = d.Bytes()
+	}
+	return items
 }
 
 func (d *Decoder) replies(depth int) []Reply {

@@ -1,19 +1,20 @@
-package command
+package datatype
 
 import (
 	"bytes"
-	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // redisCommands has commands of Redis 8 and Valkey that a program may rely on, and that are not in the
-// command [table]. A client or a script that cannot run one here gets an [Unsupported] error. Any
+// command table. A client or a script that cannot run one here gets an [command.Unsupported] error. Any
 // other name that this server does not know gets the usual error of Redis for an unknown command.
 //
 // Some commands of Redis are left out on purpose, because clients expect that usual error for them.
 // These are the commands by which clients find out what kind of server they have, and reports that
 // hosted servers often lack: SENTINEL, ROLE, MODULE, LATENCY, LASTSAVE, WAITAOF and DEBUG, and most
 // subcommands of MEMORY, CLIENT, CLUSTER and COMMAND.
-var redisCommands = setOf(
+var redisCommands = command.SetOf(
 	// Strings and keys
 	"delex delifeq digest lcs msetex",
 	"dump migrate object restore restore-asking sort sort_ro swapdb",
@@ -36,14 +37,6 @@ var redisCommands = setOf(
 	"psubscribe pubsub punsubscribe reset ssubscribe subscribe sunsubscribe unsubscribe",
 )
 
-func setOf(lines ...string) map[string]bool {
-	set := map[string]bool{}
-	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
-		set[name] = true
-	}
-	return set
-}
-
 // RedisHas reports whether Redis would execute a command that is unknown here. A subcommand is written
 // as in "client|pause". Any name with a dot counts, because it belongs to a module of Redis, as
 // JSON.SET does.
@@ -53,12 +46,4 @@ func RedisHas(name []byte) bool {
 		return false
 	}
 	return bytes.ContainsRune(name, '.') || redisCommands[string(bytes.ToLower(name))]
-}
-
-var errSetCondition = reject("syntax error: SET has no IFEQ, IFNE, IFDEQ or IFDNE on this server: use WATCH or a script")
-
-// isSetCondition reports whether an option of SET is a comparison such as IFEQ. Recent versions of
-// Redis and Valkey have these, and this server does not.
-func isSetCondition(option []byte) bool {
-	return Is(option, "IFEQ") || Is(option, "IFNE") || Is(option, "IFDEQ") || Is(option, "IFDNE")
 }

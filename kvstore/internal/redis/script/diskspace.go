@@ -1,7 +1,8 @@
-package command
+package script
 
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -25,19 +26,19 @@ const (
 
 // storesArguments are the commands that add no more data than their arguments have, unlike SETRANGE or
 // SUNIONSTORE. Only these may add data in a script that drains.
-var storesArguments = setOf(
+var storesArguments = command.SetOf(
 	"set setex psetex setnx incr incrby decr decrby hset hmset hsetnx hincrby",
 	"lpush rpush lpushx rpushx sadd zadd zincrby xadd",
 )
 
 // removesElements are the commands that take jobs from a queue, besides the moves.
-var removesElements = setOf(
+var removesElements = command.SetOf(
 	"lpop rpop blpop brpop lmpop blmpop lrem spop srem",
 	"zpopmin zpopmax bzpopmin bzpopmax zmpop bzmpop zrem zremrangebyrank zremrangebyscore zremrangebylex",
 )
 
-// scriptRoom records what one run of a script has done, to decide whether it drains.
-type scriptRoom struct {
+// room records what one run of a script has done, to decide whether it drains.
+type room struct {
 	// full is set if the script has added data for which the disks have no room.
 	full error
 	// removed is the number of elements that it has removed. read is the size of the replies to its
@@ -46,22 +47,22 @@ type scriptRoom struct {
 }
 
 // count records a command that has succeeded.
-func (room *scriptRoom) count(spec *Spec, a args, r reply) {
+func (r *room) count(spec *command.Spec, a message.Args, reply message.Reply) {
 	switch {
 	case !spec.Writes():
-		room.read += message.Size(r)
+		r.read += message.Size(reply)
 	case storesArguments[spec.Name]:
 		for _, value := range a[2:] {
-			room.added += len(value)
+			r.added += len(value)
 		}
-	case removesElements[spec.Name], spec.movesElement():
-		room.read += message.Size(r)
-		room.removed += elementsIn(r)
+	case removesElements[spec.Name], spec.MovesElement():
+		r.read += message.Size(reply)
+		r.removed += elementsIn(reply)
 	}
 }
 
 // elementsIn returns about how many elements a command has removed, from its reply.
-func elementsIn(r reply) int {
+func elementsIn(r message.Reply) int {
 	if r.Kind == message.Bulk {
 		return 1
 	}
@@ -69,22 +70,22 @@ func elementsIn(r reply) int {
 }
 
 // admit returns an error if the disks are too full for the effects of a command that the script has
-// executed. If the script may still turn out to drain, it leaves the decision to [Script.checkRoom].
-func (s *Script) admit(spec *Spec, a args, r reply, effects []effect.Effect) error {
-	s.room.count(spec, a, r)
+// executed. If the script may still turn out to drain, it leaves the decision to [job.checkRoom].
+func (j *job) admit(spec *command.Spec, a message.Args, r message.Reply, effects []effect.Effect) error {
+	j.run.room.count(spec, a, r)
 	if len(effects) == 0 {
 		return nil
 	}
-	disks := s.outer.host.Scripts
-	op := s.countsAs(spec, a)
+	disks := j.script.Host()
+	op := j.countsAs(spec, a)
 	for _, e := range effects {
 		if e.Kind != effect.Set {
 			continue
 		}
-		err := disks.Admit(op, NameOf(e.Key))
+		err := disks.Admit(op, command.NameOf(e.Key))
 		if err != nil && storesArguments[spec.Name] {
-			s.room.full = err
-			err = disks.Admit(api.OpExpire, NameOf(e.Key))
+			j.run.room.full = err
+			err = disks.Admit(api.OpExpire, command.NameOf(e.Key))
 		}
 		if err != nil {
 			return err
@@ -93,14 +94,14 @@ func (s *Script) admit(spec *Spec, a args, r reply, effects []effect.Effect) err
 	return nil
 }
 
-// countsAs returns the operation that needs as much room as a command: see [Scripts.Admit].
-func (s *Script) countsAs(spec *Spec, a args) api.Op {
-	var needs Needs
-	needs.addDiskSpace(spec, s.outer.request.Large)
+// countsAs returns the operation that needs as much room as a command: see [command.Scripts.Admit].
+func (j *job) countsAs(spec *command.Spec, a message.Args) api.Op {
+	var needs command.Needs
+	needs.AddDiskSpace(spec, j.script.Request().Large)
 	switch {
 	case needs.Adds:
 		return api.OpSet
-	case needs.Rewrites, needs.Moves && !s.outer.host.Scripts.SameDisks(a[1:3]):
+	case needs.Rewrites, needs.Moves && !j.script.Host().SameDisks(a[1:3]):
 		return api.OpExpire
 	default:
 		return api.OpDelete
@@ -109,11 +110,11 @@ func (s *Script) countsAs(spec *Spec, a args) api.Op {
 
 // checkRoom runs when a script has ended. It returns an error if the script has added data on a full disk,
 // and does not drain.
-func (s *Script) checkRoom() error {
-	room := &s.room
-	addsLittle := room.added <= room.read+room.removed*notesPerElement
-	if room.removed > 0 && addsLittle && s.inner.written <= maxDrainWritten {
+func (j *job) checkRoom() error {
+	r := &j.run.room
+	addsLittle := r.added <= r.read+r.removed*notesPerElement
+	if r.removed > 0 && addsLittle && j.script.Written() <= maxDrainWritten {
 		return nil
 	}
-	return room.full
+	return r.full
 }

@@ -1,4 +1,4 @@
-package command
+package datatype
 
 // This file matches the patterns of Redis.
 
