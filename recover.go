@@ -2,6 +2,7 @@ package clusterkit
 
 import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // Fork turns a copy of a node's data directory into a node of a new cluster, and returns
@@ -59,21 +60,21 @@ type (
 
 // EpochMargin is how far the epochs of a recovered or restored cluster begin above the highest
 // known epoch of the old one.
-const EpochMargin = control.EpochMargin
+const EpochMargin = topology.EpochMargin
 
 type (
 	// Recovery is the report of [Recover] and [PlanRecovery].
-	Recovery = control.Recovery
+	Recovery = topology.Recovery
 	// RecoveredPartition says what is left of a partition.
-	RecoveredPartition = control.RecoveredPartition
+	RecoveredPartition = topology.RecoveredPartition
 	// Loss says whether a recovered partition may lack acknowledged writes.
-	Loss = control.Loss
+	Loss = topology.Loss
 )
 
-// The values of [Loss]. Package control explains each.
+// The values of [Loss]. Package topology explains each.
 const (
-	LossNone     = control.LossNone
-	LossPossible = control.LossPossible
-	LossLikely   = control.LossLikely
-	LossTotal    = control.LossTotal
+	LossNone     = topology.LossNone
+	LossPossible = topology.LossPossible
+	LossLikely   = topology.LossLikely
+	LossTotal    = topology.LossTotal
 )
