@@ -20,8 +20,8 @@ type Recovery struct {
 	// HasMajority is true if the survivors are a majority of the voters. They then work
 	// without a recovery.
 	HasMajority bool `json:"has_majority"`
-	// LastContact is when the node last heard from its cluster, by the clock of the Raft leader.
-	// It is zero if that is unknown.
+	// LastContact is the time of the node's last Raft entry, by the clock of the leader. The node was
+	// in contact with its cluster at least until then. It is zero if that is unknown.
 	LastContact time.Time `json:"last_contact,omitzero"`
 	// Epoch is the highest known epoch plus [EpochMargin]. All new primaries have higher ones.
 	Epoch uint64 `json:"epoch"`

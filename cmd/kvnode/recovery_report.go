@@ -144,7 +144,7 @@ func (r recoveryReport) contact() string {
 	if r.LastContact.IsZero() {
 		return "unknown"
 	}
-	return r.LastContact.Format("2006-01-02 15:04:05.000 MST")
+	return r.LastContact.Format("2006-01-02 15:04:05.000 MST") + " or later: this is the time of the last Raft entry"
 }
 
 func list(nodes []string) string {
