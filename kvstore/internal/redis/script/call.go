@@ -3,6 +3,7 @@ package script
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
@@ -14,8 +15,12 @@ import (
 const (
 	unknownText    = "ERR Unknown Redis command called from script"
 	wrongArityText = "ERR Wrong number of args calling Redis command from script"
+	notAllowedText = "ERR This Redis command is not allowed from script"
 	readOnlyText   = "ERR Write commands are not allowed from read-only scripts."
 )
+
+// connectionCommands are those that Redis does not let a script call either.
+var connectionCommands = command.SetOf("auth client config discard exec hello multi quit script unwatch watch")
 
 func failure(text string) message.Reply {
 	return message.Reply{Kind: message.Error, Bytes: []byte(text)}
@@ -36,7 +41,7 @@ func (j *job) call(a message.Args) (message.Reply, error) {
 	case !spec.Takes(len(a)):
 		return failure(wrongArityText), nil
 	case spec.Keys.Counted:
-		return failure("ERR This Redis command is not allowed from script"), nil
+		return failure(notAllowedText), nil
 	case leavesDatabase(spec, a):
 		return failure(command.Unsupported + "This Redis command is not allowed from script: a script stays in its database"), nil
 	case spec.Writes() && j.script.ReadOnly:
@@ -78,6 +83,10 @@ func (j *job) callWithoutRow(a message.Args) message.Reply {
 		return message.Word("PONG")
 	case len(a) == 2 && (command.Is(name, "ECHO") || command.Is(name, "PING")):
 		return message.Value(a[1])
+	case command.Is(name, "TIME"), command.Is(name, "ECHO"), command.Is(name, "PING"):
+		return failure(wrongArityText)
+	case connectionCommands[strings.ToLower(string(name))]:
+		return failure(notAllowedText)
 	case datatype.RedisHas(name):
 		return failure(fmt.Sprintf(command.Unsupported+"Unknown Redis command called from script: scripts on this server have no '%s'", name))
 	default:

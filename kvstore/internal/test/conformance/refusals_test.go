@@ -53,6 +53,11 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 			{"ERR key", []string{"GET", ""}},
 			{"ERR key", []string{"EXISTS", longKey}},
 			{"ERR Unknown Redis command", eval(`redis.call("nonsense")`)},
+			{"ERR Wrong number of args", eval(`redis.call("echo")`)},
+			{"ERR Wrong number of args", eval(`redis.call("time", "x")`)},
+			{"ERR Wrong number of args", eval(`redis.call("ping", "x", "y")`)},
+			{"ERR This Redis command is not allowed", eval(`redis.call("MULTI")`)},
+			{"ERR This Redis command is not allowed", eval(`redis.call("config", "get", "save")`)},
 			{"ERR ", eval(`table.nonsense()`)},
 			{"ERR user_script:1: the script ", eval(`error("the script fails")`)},
 		} {
