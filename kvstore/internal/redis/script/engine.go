@@ -136,13 +136,14 @@ func (e *Engine) Run(t *task.Task, deadline time.Time, s *command.Script) (messa
 	if s.Seed == 0 {
 		s.Seed = rand.Uint64() | 1
 	}
-	j := job{task: t, deadline: deadline, program: p, script: s, shared: command.SharedBy[evaluation](s)}
-	for counts := 0; ; counts++ {
+	j := job{task: t, deadline: deadline, program: p, script: s, shared: command.SharedBy[evaluation](s), assumed: assumedReceivers}
+	for range maxCounts {
 		r, err := e.runOnce(&j)
-		if counts == maxCounts || !e.countReceivers(&j) {
+		if !e.countReceivers(&j) {
 			return j.end(r, err)
 		}
 	}
+	return message.Reply{}, errManyCounts
 }
 
 // runOnce runs a script to its end, within the limits of its request.

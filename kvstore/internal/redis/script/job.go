@@ -11,13 +11,15 @@ import (
 
 // job is a script that a request waits for, with what all its runs share.
 type job struct {
-	task      *task.Task
-	deadline  time.Time
-	program   *program
-	script    *command.Script
-	shared    *evaluation
+	task     *task.Task
+	deadline time.Time
+	program  *program
+	script   *command.Script
+	shared   *evaluation
+	unlisted unlisted
+	// uncounted has the channels for which a run has got the reply assumed: see receivers.go.
 	uncounted uncounted
-	unlisted  unlisted
+	assumed   int
 	// run is the latest run.
 	run runState
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -16,28 +17,31 @@ import (
 // engine then counts the receivers of all its channels together, and runs it again if a number was wrong.
 
 const (
-	// assumedReceivers is the reply for a channel that is not counted. It is not 0, so that a script goes
-	// on and reveals its other channels. It is also the safe reply if a node does not answer.
+	// assumedReceivers is the first run's reply for a channel that is not counted. It is not 0, so that a script
+	// goes on and reveals its other channels. It is also the safe reply if a node does not answer.
 	assumedReceivers = 1
 	// countTimeout limits the wait for the other nodes, during which the script's keys stay locked.
 	countTimeout = 250 * time.Millisecond
 	// maxCounts limits the runs of a script whose channels depend on the replies.
-	maxCounts = 4
+	maxCounts = 16
 )
+
+var errManyCounts = command.ScriptError("ERR the script still finds other channels after %d runs, and has written nothing: "+
+	"let fewer channels depend on the replies of PUBLISH", maxCounts)
 
 // Subscribers counts the subscribers of channels on all nodes. [pubsub.Broker] implements it.
 type Subscribers interface {
 	CountReceivers(ctx context.Context, channels []pubsub.Target) ([]int, error)
 }
 
-// uncounted has the channels for which one run has used [assumedReceivers].
+// uncounted has the channels for which one run has assumed the number of receivers.
 type uncounted map[pubsub.Target]bool
 
 // receivers returns the reply to a PUBLISH or SPUBLISH of the running script.
 func (in *interpreter) receivers(channel pubsub.Target) message.Reply {
 	count, counted := in.job.shared.receivers[channel]
 	if !counted {
-		count = assumedReceivers
+		count = in.job.assumed
 		in.job.noteUncounted(channel)
 	}
 	return message.Number(count)
@@ -72,7 +76,9 @@ func (e *Engine) countReceivers(j *job) (wrong bool) {
 	}
 	for i, channel := range channels {
 		j.shared.receivers[channel] = counts[i]
-		wrong = wrong || counts[i] != assumedReceivers
+		wrong = wrong || counts[i] != j.assumed
 	}
+	// A script that tries channels until one has a receiver would otherwise reveal only one in each run.
+	j.assumed = slices.Min(counts)
 	return wrong
 }

@@ -341,3 +341,40 @@ func TestPUBLISHInAScriptCountsTheSubscribersOfAllNodes(t *testing.T) {
 		w.wantScript(r, 2, `return redis.call('WAIT', 5, 0)`, nil)
 	})
 }
+
+func TestAScriptNeverCommitsOnAnAssumedNumberOfSubscribers(t *testing.T) {
+	// It publishes on one channel after the other, for as long as the replies are those in ARGV[1], in turn.
+	const follow = `for i = 1, ARGV[2] do
+		local at = (i - 1) % #ARGV[1] + 1
+		if tostring(redis.call('PUBLISH', 'c' .. i, '')) ~= ARGV[1]:sub(at, at) then
+			redis.call('SET', KEYS[1], i)
+			return i
+		end
+	end
+	return 0`
+	run(t, partitions(4), func(t *testing.T, w *world) {
+		ctx, ids := t.Context(), w.IDs()
+		r := w.redisWithoutRetries(ids[0])
+		if got, err := r.Eval(ctx, follow, []string{"stopped"}, "0", 1000).Int(); err != nil || got != 0 {
+			t.Errorf("without subscribers, the script has stopped at channel %d: %v", got, err)
+		}
+
+		const channels = 100
+		subscriber := w.Redis(ids[1]).Subscribe(ctx)
+		for i := 2; i <= channels; i += 2 {
+			must(t, "subscribe", subscriber.Subscribe(ctx, fmt.Sprint("c", i)))
+			_, err := subscriber.Receive(ctx)
+			must(t, "receive", err)
+		}
+		if got, err := r.Eval(ctx, follow, []string{"stopped"}, "01", 10).Int(); err != nil || got != 0 {
+			t.Errorf("with a subscriber on every other channel, the script has stopped at channel %d: %v", got, err)
+		}
+		if err := r.Eval(ctx, follow, []string{"stopped"}, "01", channels).Err(); !redis.HasErrorPrefix(err, "LIMIT") {
+			t.Errorf("a script that needs a run for each of %d channels has returned %v, want LIMIT", channels, err)
+		}
+		if r.Exists(ctx, "stopped").Val() != 0 {
+			t.Error("a script has written on a wrong number")
+		}
+		must(t, "close", subscriber.Close())
+	})
+}
