@@ -2,7 +2,6 @@ package clusterkit
 
 import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/control"
-	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // Fork turns a copy of a node's data directory into a node of a new cluster, and returns
@@ -60,21 +59,21 @@ type (
 
 // EpochMargin is how far the epochs of a recovered or restored cluster begin above the highest
 // known epoch of the old one.
-const EpochMargin = topology.EpochMargin
+const EpochMargin = control.EpochMargin
 
 type (
 	// Recovery is the report of [Recover] and [PlanRecovery].
-	Recovery = topology.Recovery
+	Recovery = control.Recovery
 	// RecoveredPartition says what is left of a partition.
-	RecoveredPartition = topology.RecoveredPartition
+	RecoveredPartition = control.RecoveredPartition
 	// Loss says whether a recovered partition may lack acknowledged writes.
-	Loss = topology.Loss
+	Loss = control.Loss
 )
 
-// The values of [Loss]. Package topology explains each.
+// The values of [Loss]. Package control explains each.
 const (
-	LossNone     = topology.LossNone
-	LossPossible = topology.LossPossible
-	LossLikely   = topology.LossLikely
-	LossTotal    = topology.LossTotal
+	LossNone     = control.LossNone
+	LossPossible = control.LossPossible
+	LossLikely   = control.LossLikely
+	LossTotal    = control.LossTotal
 )

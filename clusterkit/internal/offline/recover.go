@@ -26,13 +26,13 @@ import (
 const recoveryFile = "clusterkit-recovery.json"
 
 // PlanRecovery returns what [Recover] would do with the same arguments, and changes nothing.
-func PlanRecovery(dataDir string, survivors ...string) (*topology.Recovery, error) {
+func PlanRecovery(dataDir string, survivors ...string) (*Recovery, error) {
 	return withSurvivor(dataDir, survivors, raftnode.OpenStoreReadOnly, (*survivor).plan)
 }
 
 // Recover makes a new cluster of the nodes that are left after a majority was lost for good. The
 // comment of clusterkit.Recover says how to use it.
-func Recover(dataDir string, survivors ...string) (*topology.Recovery, error) {
+func Recover(dataDir string, survivors ...string) (*Recovery, error) {
 	open := func(dir string) (*raftnode.Store, error) {
 		return raftnode.OpenStore(dir, func(error) {}, hclog.NewNullLogger())
 	}
@@ -50,7 +50,7 @@ type survivor struct {
 }
 
 // withSurvivor opens a data directory, calls do, and closes it.
-func withSurvivor(dataDir string, all []string, open func(string) (*raftnode.Store, error), do func(*survivor) (*topology.Recovery, error)) (_ *topology.Recovery, err error) {
+func withSurvivor(dataDir string, all []string, open func(string) (*raftnode.Store, error), do func(*survivor) (*Recovery, error)) (_ *Recovery, err error) {
 	dir, err := datadir.OpenExisting(dataDir)
 	if err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func errPartlyRecovered(path string, id datadir.Identity) error {
 
 // plan returns the report. For a recovery that has begun, and after which the node has not run,
 // that is the saved report.
-func (s *survivor) plan() (*topology.Recovery, error) {
+func (s *survivor) plan() (*Recovery, error) {
 	id := s.dir.Identity()
 	interrupted := len(id.Recovering) > 0
 	switch {
@@ -112,7 +112,7 @@ func (s *survivor) plan() (*topology.Recovery, error) {
 	if err := checkSurvivors(s.last, id.NodeID, s.all); err != nil {
 		return nil, err
 	}
-	var earlier *topology.Recovery
+	var earlier *Recovery
 	if s.last.Node(id.NodeID).Process == state.RecoveredProcess {
 		var err error
 		if earlier, err = s.saved(); err != nil {
@@ -130,13 +130,13 @@ func (s *survivor) plan() (*topology.Recovery, error) {
 	}
 	r := planRecovery(s.last, id.NodeID, s.all, voters, contact.UTC().Truncate(time.Millisecond))
 	if earlier != nil {
-		includeEarlier(r, earlier)
+		r.include(earlier)
 	}
 	return r, nil
 }
 
-func (s *survivor) saved() (*topology.Recovery, error) {
-	var r topology.Recovery
+func (s *survivor) saved() (*Recovery, error) {
+	var r Recovery
 	name := filepath.Join(s.dir.Path, recoveryFile)
 	data, err := os.ReadFile(name)
 	if err == nil {
@@ -151,7 +151,7 @@ func (s *survivor) saved() (*topology.Recovery, error) {
 	return &r, nil
 }
 
-func (s *survivor) recover() (_ *topology.Recovery, err error) {
+func (s *survivor) recover() (_ *Recovery, err error) {
 	r, err := s.plan()
 	if err != nil {
 		return nil, err
@@ -172,7 +172,7 @@ func (s *survivor) recover() (_ *topology.Recovery, err error) {
 
 // begin saves the report, and takes the node out of its old cluster. The node cannot start
 // until finish has succeeded. The new protocol version keeps older programs away too.
-func (s *survivor) begin(r *topology.Recovery) error {
+func (s *survivor) begin(r *Recovery) error {
 	name := filepath.Join(s.dir.Path, recoveryFile)
 	report, err := json.MarshalIndent(r, "", "  ")
 	if err == nil {
@@ -188,7 +188,7 @@ func (s *survivor) begin(r *topology.Recovery) error {
 }
 
 // finish replaces the Raft history by the recovered map. Each step can be repeated.
-func (s *survivor) finish(r *topology.Recovery) error {
+func (s *survivor) finish(r *Recovery) error {
 	if s.last.ClusterUUID != r.ClusterUUID {
 		m := state.Recovery{ClusterUUID: r.ClusterUUID, Survivors: r.Survivors, Epoch: r.Epoch}.Map(s.last)
 		voters := make(map[string]string)

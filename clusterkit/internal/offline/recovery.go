@@ -10,6 +10,41 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/fault"
 )
 
+// Recovery is the report of [Recover] and [PlanRecovery], as the data directory keeps it. Package control
+// converts it to the public type with this name, whose comments explain the fields.
+type Recovery struct {
+	NodeID      string               `json:"node_id"`
+	From        string               `json:"from"`
+	ClusterUUID string               `json:"cluster_uuid"`
+	Config      topology.Config      `json:"config"`
+	Survivors   []string             `json:"survivors"`
+	Lost        []string             `json:"lost"`
+	HasMajority bool                 `json:"has_majority"`
+	LastContact time.Time            `json:"last_contact,omitzero"`
+	Epoch       uint64               `json:"epoch"`
+	Partitions  []RecoveredPartition `json:"partitions"`
+	Done        bool                 `json:"-"`
+}
+
+// RecoveredPartition says what is left of a partition.
+type RecoveredPartition struct {
+	ID    string   `json:"id"`
+	Epoch uint64   `json:"epoch"`
+	Nodes []string `json:"nodes"`
+	Loss  Loss     `json:"loss"`
+}
+
+// Loss says whether a recovered partition may lack acknowledged writes.
+type Loss string
+
+// The values of [Loss], from the best to the worst. Package control explains each.
+const (
+	LossNone     Loss = "none"
+	LossPossible Loss = "possible"
+	LossLikely   Loss = "likely"
+	LossTotal    Loss = "total"
+)
+
 // checkSurvivors returns an error unless the survivors are nodes of the map, and include self.
 func checkSurvivors(m *topology.Map, self string, survivors []string) error {
 	for _, id := range survivors {
@@ -29,8 +64,8 @@ func checkSurvivors(m *topology.Map, self string, survivors []string) error {
 }
 
 // planRecovery returns the report for a node's last map. voters are Raft IDs.
-func planRecovery(m *topology.Map, self string, survivors, voters []string, contact time.Time) *topology.Recovery {
-	r := &topology.Recovery{NodeID: self, From: m.ClusterUUID, Config: m.Config, Survivors: survivors, LastContact: contact, Epoch: state.HighestEpoch(m) + topology.EpochMargin}
+func planRecovery(m *topology.Map, self string, survivors, voters []string, contact time.Time) *Recovery {
+	r := &Recovery{NodeID: self, From: m.ClusterUUID, Config: m.Config, Survivors: survivors, LastContact: contact, Epoch: state.HighestEpoch(m) + topology.EpochMargin}
 	var servers []string
 	for _, n := range m.Nodes {
 		if slices.Contains(survivors, n.ID) {
@@ -49,27 +84,27 @@ func planRecovery(m *topology.Map, self string, survivors, voters []string, cont
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		copies, complete := state.Recovery{Survivors: survivors}.Surviving(m, p)
-		left := topology.RecoveredPartition{ID: p.ID, Epoch: p.Epoch, Loss: topology.LossTotal}
+		left := RecoveredPartition{ID: p.ID, Epoch: p.Epoch, Loss: LossTotal}
 		for _, c := range copies {
 			left.Nodes = append(left.Nodes, c.Node)
 		}
 		switch {
 		case complete && current:
-			left.Loss = topology.LossNone
+			left.Loss = LossNone
 		case complete:
-			left.Loss = topology.LossPossible
+			left.Loss = LossPossible
 		case len(copies) > 0:
-			left.Loss = topology.LossLikely
+			left.Loss = LossLikely
 		}
 		r.Partitions = append(r.Partitions, left)
 	}
 	return r
 }
 
-// includeEarlier adds the losses of an earlier recovery whose cluster has never run, because one of
+// include adds the losses of an earlier recovery whose cluster has never run, because one of
 // its survivors did not start.
-func includeEarlier(r, earlier *topology.Recovery) {
-	order := []topology.Loss{topology.LossNone, topology.LossPossible, topology.LossLikely, topology.LossTotal}
+func (r *Recovery) include(earlier *Recovery) {
+	order := []Loss{LossNone, LossPossible, LossLikely, LossTotal}
 	r.LastContact = earlier.LastContact
 	r.Lost = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Lost, earlier.Lost))))
 	for i, was := range earlier.Partitions {

@@ -65,8 +65,8 @@ func TestRecoveryRulesOutALossOnlyIfTheLostNodesNeededItsVote(t *testing.T) {
 	for _, tc := range []struct {
 		nodes  int
 		voters string
-		want   topology.Loss
-	}{{3, "a", topology.LossNone}, {2, "ab", topology.LossNone}, {3, "ab", topology.LossPossible}, {2, "b", topology.LossPossible}, {3, "abc", topology.LossPossible}} {
+		want   Loss
+	}{{3, "a", LossNone}, {2, "ab", LossNone}, {3, "ab", LossPossible}, {2, "b", LossPossible}, {3, "abc", LossPossible}} {
 		var ids []string
 		for id := range strings.SplitSeq(tc.voters, "") {
 			ids = append(ids, id+"/disk")
