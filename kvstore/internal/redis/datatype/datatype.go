@@ -1,6 +1,7 @@
 // Package datatype has the commands of the Redis types beyond plain strings: hashes, lists, sets,
 // sorted sets, streams, substrings, bits and HyperLogLogs. Each command is a function over a
-// [command.Tx], and has a row in rows.go.
+// [command.Tx], and has a row in rows.go. The package also has what the other Redis packages share about
+// commands: glob patterns, and the names of the commands that this server lacks.
 //
 // A command checks its arguments and opens all its keys before it saves the first. The reason is
 // that a script can catch a command's error and go on, so a command that fails must not have

@@ -17,9 +17,10 @@ type job struct {
 	script   *command.Script
 	shared   *evaluation
 	unlisted unlisted
-	// uncounted has the channels for which a run has got the reply assumed: see receivers.go.
-	uncounted uncounted
+	// assumed is the reply to PUBLISH on a channel whose subscribers are not counted yet, and uncounted has
+	// the channels for which this run has got it: see receivers.go.
 	assumed   int
+	uncounted uncounted
 	// run is the latest run.
 	run runState
 }
