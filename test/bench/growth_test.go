@@ -5,11 +5,13 @@ package bench
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/localcluster"
+	"github.com/skshohagmiah/clusterkit/test/measure/target"
 	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
@@ -51,25 +53,48 @@ func TestOneClusterAgainstFour(t *testing.T) {
 	for range parts {
 		small = append(small, harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=64"))
 	}
-	for _, clientsPerNode := range []int{21, 128} {
-		one := timing.Load{Servers: pidsOf(large), ToCompletion: true}
-		one.Clients = setters(t, harness.ClientOf(t, large, 0), clientsPerNode*3*parts, keys)
-		four := timing.Load{ToCompletion: true}
-		for _, c := range small {
-			four.Servers = append(four.Servers, pidsOf(c)...)
-			four.Clients = append(four.Clients, setters(t, harness.ClientOf(t, c, 0), clientsPerNode*3, keys/parts)...)
-		}
-		cost := func(l timing.Load) float64 {
-			r := measureFor(t, l, 0, d)
-			return r.Per100k(r.ServerCPU)
-		}
-		measureFor(t, one, 0, d) // to warm up
-		measureFor(t, four, 0, d)
-		name := fmt.Sprintf("%d clients for each node: CPU time of 100,000 SETs on 12 nodes", clientsPerNode)
-		for range rounds(7) {
-			compare(t, name, cost(one), "s", "in four clusters of 3", cost(four))
+	run := func(t *testing.T, kind string, settersOf func(c *localcluster.Cluster, clients, keys int) []timing.Client) {
+		for _, clientsPerNode := range []int{21, 128} {
+			one := timing.Load{Servers: pidsOf(large), ToCompletion: true}
+			one.Clients = settersOf(large, clientsPerNode*3*parts, keys)
+			four := timing.Load{ToCompletion: true}
+			for _, c := range small {
+				four.Servers = append(four.Servers, pidsOf(c)...)
+				four.Clients = append(four.Clients, settersOf(c, clientsPerNode*3, keys/parts)...)
+			}
+			cost := func(l timing.Load) float64 {
+				r := measureFor(t, l, 0, d)
+				return r.Per100k(r.ServerCPU)
+			}
+			measureFor(t, one, 0, d) // to warm up
+			measureFor(t, four, 0, d)
+			name := fmt.Sprintf("%d %s for each node: CPU time of 100,000 SETs on 12 nodes", clientsPerNode, kind)
+			for range rounds(7) {
+				compare(t, name, cost(one), "s", "in four clusters of 3", cost(four))
+			}
 		}
 	}
+	t.Run("go", func(t *testing.T) {
+		run(t, "Go clients", func(c *localcluster.Cluster, clients, keys int) []timing.Client {
+			return setters(t, harness.ClientOf(t, c, 0), clients, keys)
+		})
+	})
+	t.Run("redis", func(t *testing.T) {
+		run(t, "Redis Cluster clients", func(c *localcluster.Cluster, clients, keys int) []timing.Client {
+			return clusterSetters(t, c, clients, keys)
+		})
+	})
+}
+
+// clusterSetters is like setters, for Redis Cluster clients.
+func clusterSetters(t *testing.T, c *localcluster.Cluster, clients, keys int) []timing.Client {
+	store := harness.OpenTarget(t, target.RESPCluster, c.RedisEndpoints())
+	value := make([]byte, 256)
+	ctx := context.WithoutCancel(t.Context())
+	return timing.Clients(clients, func() error {
+		_, err := store.Do(ctx, target.Op{Kind: target.Set, Key: fmt.Sprintf("simple/profile/%08d", rand.N(keys)), Value: value})
+		return err
+	})
 }
 
 // growCluster returns a balanced cluster with 256 partitions. Its nodes join one by one, and moves

@@ -1,12 +1,9 @@
 package localcluster
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"io"
+	"iter"
 	"net/http"
 )
 
@@ -40,14 +37,16 @@ type EtcdEntry struct {
 
 // The numbers of fields in the messages of etcd.
 const (
-	txnCompare, txnSuccess, txnFailure         = 1, 2, 3
-	txnSucceeded, txnResponses                 = 2, 3
-	compareTarget, compareKey, compareRevision = 2, 3, 6
-	opRange, opPut                             = 1, 2
-	rangeKey, rangeSerializable, rangeEntries  = 1, 7, 2
-	putKey, putValue                           = 1, 2
-	entryRevision, entryValue                  = 3, 5
-	statusHeader, statusLeader, headerMember   = 1, 4, 2
+	txnCompare, txnSuccess, txnFailure               = 1, 2, 3
+	txnSucceeded, txnResponses                       = 2, 3
+	compareTarget, compareKey, compareRevision       = 2, 3, 6
+	opRange, opPut                                   = 1, 2
+	rangeKey, rangeSerializable, rangeEntries        = 1, 7, 2
+	rangeEnd, rangeLimit, rangeCountOnly, rangeCount = 2, 3, 9, 4
+	watchCreate, watchEvents, eventEntry             = 1, 11, 2
+	putKey, putValue                                 = 1, 2
+	entryKey, entryRevision, entryValue              = 1, 3, 5
+	statusHeader, statusLeader, headerMember         = 1, 4, 2
 )
 
 // lastWrite is the target of a comparison with the revision of the last write.
@@ -72,12 +71,71 @@ func (c *EtcdClient) Get(ctx context.Context, key string) ([]byte, error) {
 	return response.first(rangeEntries).first(entryValue), err
 }
 
+// PutAll writes different keys in one transaction.
+func (c *EtcdClient) PutAll(ctx context.Context, entries []EtcdEntry) error {
+	var txn message
+	for _, e := range entries {
+		txn = txn.with(txnSuccess, put(e))
+	}
+	_, err := c.call(ctx, "KV/Txn", txn)
+	return err
+}
+
+// Range reads the first keys with a prefix linearizably. A limit of 0 means all.
+func (c *EtcdClient) Range(ctx context.Context, prefix string, limit int) ([]EtcdEntry, error) {
+	response, err := c.call(ctx, "KV/Range", withPrefix(prefix).withNumber(rangeLimit, uint64(limit)))
+	var entries []EtcdEntry
+	for _, entry := range response.all(rangeEntries) {
+		entries = append(entries, decodeEntry(entry))
+	}
+	return entries, err
+}
+
+// Count counts the keys with a prefix linearizably.
+func (c *EtcdClient) Count(ctx context.Context, prefix string) (int, error) {
+	response, err := c.call(ctx, "KV/Range", withPrefix(prefix).withNumber(rangeCountOnly, 1))
+	return int(response.number(rangeCount)), err
+}
+
+// Watch returns the writes to the keys with a prefix. The first list is empty, and confirms the watch.
+func (c *EtcdClient) Watch(ctx context.Context, prefix string) iter.Seq2[[]EtcdEntry, error] {
+	return func(yield func([]EtcdEntry, error) bool) {
+		for response, err := range c.stream(ctx, "Watch/Watch", message{}.with(watchCreate, withPrefix(prefix))) {
+			var entries []EtcdEntry
+			for _, event := range response.all(watchEvents) {
+				entries = append(entries, decodeEntry(event.first(eventEntry)))
+			}
+			if !yield(entries, err) {
+				return
+			}
+		}
+	}
+}
+
+// withPrefix begins a request for a range or a watch, which number these fields alike. Keys must be text.
+func withPrefix(prefix string) message {
+	return message{}.with(rangeKey, []byte(prefix)).with(rangeEnd, []byte(prefix+"\xff"))
+}
+
+func decodeEntry(m message) EtcdEntry {
+	return EtcdEntry{Key: string(m.first(entryKey)), Value: m.first(entryValue), Revision: m.number(entryRevision)}
+}
+
+// GetAll reads keys linearizably, in one transaction.
+func (c *EtcdClient) GetAll(ctx context.Context, keys ...string) ([]EtcdEntry, error) {
+	return c.read(ctx, keys, linearizableGet)
+}
+
 // Read returns the keys as this member has them, without asking the others. That is the
 // cheapest read, and good enough before an [EtcdClient.Swap].
 func (c *EtcdClient) Read(ctx context.Context, keys ...string) ([]EtcdEntry, error) {
+	return c.read(ctx, keys, get)
+}
+
+func (c *EtcdClient) read(ctx context.Context, keys []string, operation func(key string) message) ([]EtcdEntry, error) {
 	var txn message
 	for _, key := range keys {
-		txn = txn.with(txnSuccess, get(key))
+		txn = txn.with(txnSuccess, operation(key))
 	}
 	response, err := c.call(ctx, "KV/Txn", txn)
 	if err != nil {
@@ -96,14 +154,21 @@ func (c *EtcdClient) Swap(ctx context.Context, entries []EtcdEntry) (swapped boo
 	var txn message
 	for _, e := range entries {
 		unchanged := message{}.withNumber(compareTarget, lastWrite).with(compareKey, []byte(e.Key)).withNumber(compareRevision, e.Revision)
-		put := message{}.with(opPut, message{}.with(putKey, []byte(e.Key)).with(putValue, e.Value))
-		txn = txn.with(txnCompare, unchanged).with(txnSuccess, put).with(txnFailure, get(e.Key))
+		txn = txn.with(txnCompare, unchanged).with(txnSuccess, put(e)).with(txnFailure, get(e.Key))
 	}
 	response, err := c.call(ctx, "KV/Txn", txn)
 	if err != nil || response.number(txnSucceeded) != 0 {
 		return err == nil, err
 	}
 	return false, update(entries, response)
+}
+
+func put(e EtcdEntry) message {
+	return message{}.with(opPut, message{}.with(putKey, []byte(e.Key)).with(putValue, e.Value))
+}
+
+func linearizableGet(key string) message {
+	return message{}.with(opRange, message{}.with(rangeKey, []byte(key)))
 }
 
 func get(key string) message {
@@ -121,35 +186,4 @@ func update(entries []EtcdEntry, response message) error {
 		entries[i].Value, entries[i].Revision = found.first(entryValue), found.number(entryRevision)
 	}
 	return nil
-}
-
-// prefixBytes is the size of what precedes a message: a flag for compression, and the length.
-const prefixBytes = 5
-
-func (c *EtcdClient) call(ctx context.Context, method string, request message) (message, error) {
-	body := append(binary.BigEndian.AppendUint32(make([]byte, 1, prefixBytes+len(request)), uint32(len(request))), request...)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+method, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	req.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}}
-	resp, err := c.transport.RoundTrip(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	if body, err = io.ReadAll(resp.Body); err != nil {
-		return nil, err
-	}
-	status := resp.Trailer
-	if len(status) == 0 {
-		status = resp.Header // a response without a message
-	}
-	if code := status.Get("Grpc-Status"); code != "0" {
-		return nil, fmt.Errorf("%s: HTTP %d, gRPC status %q: %s", method, resp.StatusCode, code, status.Get("Grpc-Message"))
-	}
-	if len(body) < prefixBytes {
-		return nil, errors.New(method + ": the response has no message")
-	}
-	return body[prefixBytes:], nil
 }

@@ -3,7 +3,6 @@ package compare
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
@@ -87,11 +86,6 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 		if err != nil {
 			return nil, err
 		}
-		if l.command == setOnPrimary {
-			for _, c := range conns {
-				c.needsWait = false
-			}
-		}
 		return redisCaller(l, keys, s.accounts, func(key string) *conn { return conns[r.of(key)] })
 	}, nil
 }
@@ -111,7 +105,7 @@ func (s *servers) dialAll(ctx context.Context, r routes) ([]*conn, error) {
 // redisCaller returns a caller that sends each command over the connection for its key.
 func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *conn) (caller, error) {
 	switch l.command {
-	case set, setOnPrimary, get, mostlyGet:
+	case set, get, mostlyGet:
 		return pipelineCaller(l.command, keys, l.access.depth(), connOf), nil
 	case mset:
 		return msetCaller(keys, keysAtOnce, connOf), nil
@@ -123,20 +117,15 @@ func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *co
 		key := l.command.queueKey()
 		return queueCaller(connOf(key), key, keys.newValueBuffer()), nil
 	}
-	// An earlier turn may have left the counter. INCR would fail on its fraction, and
-	// DBSIZE would count it.
+	// An earlier turn may have left the counter. INCR would fail on its fraction.
 	c := connOf(counterKey)
 	if _, err := c.do("DEL", counterKey); err != nil {
 		return nil, err
 	}
-	switch l.command {
-	case incr:
-		return repeat(c, string(incr), counterKey), nil
-	case incrByFloat:
+	if l.command == incrByFloat {
 		return repeat(c, string(incrByFloat), counterKey, "0.5"), nil
-	default:
-		return dbSizeCaller(c, keys.count()+len(a)), nil
 	}
+	return repeat(c, string(incr), counterKey), nil
 }
 
 // msetCaller writes count keys with one MSET. All keys must have the same connection.
@@ -177,17 +166,6 @@ func mgetCaller(keys *keySpace, count int, connOf func(key string) *conn) caller
 func repeat(c *conn, words ...string) caller {
 	return func() (int, error) {
 		_, err := c.do(words...)
-		return 1, err
-	}
-}
-
-func dbSizeCaller(c *conn, keys int) caller {
-	want := strconv.Itoa(keys)
-	return func() (int, error) {
-		reply, err := c.do(string(dbSize))
-		if err == nil && string(reply) != want {
-			err = fmt.Errorf("DBSIZE is %s for %s keys", reply, want)
-		}
 		return 1, err
 	}
 }

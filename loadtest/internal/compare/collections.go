@@ -44,15 +44,20 @@ func memberName(number int) string { return fmt.Sprintf("element:%018d", number)
 
 // appendElement appends the arguments with which t.add adds the element with a number.
 func (t collectionType) appendElement(words []string, number int, values valueBuffer) []string {
+	return t.appendNamed(words, number, memberName(number), values)
+}
+
+// appendNamed is like appendElement, with any name for a field or member.
+func (t collectionType) appendNamed(words []string, number int, name string, values valueBuffer) []string {
 	switch t {
 	case listType:
 		return append(words, string(values.of("")))
 	case hashType:
-		return append(words, memberName(number), string(values.of("")))
+		return append(words, name, string(values.of("")))
 	case setType:
-		return append(words, memberName(number))
+		return append(words, name)
 	default:
-		return append(words, strconv.Itoa(number), memberName(number))
+		return append(words, strconv.Itoa(number), name)
 	}
 }
 

@@ -56,7 +56,6 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 		{"an MGET with a wrong value, then one without", mgetCaller(keys, 2, scripted("*2\r\n"+valueOf("other")+value+"*2\r\n"+value+value, false)), 2, errWrongValue.Error()},
 		{"an MGET with too few values", mgetCaller(keys, 2, scripted("*1\r\n"+value, false)), 0, "1 values for 2 keys"},
 		{"a refused MSET, then one that works", msetCaller(keys, 3, scripted("-TRYAGAIN\r\n+OK\r\n", false)), 3, "TRYAGAIN"},
-		{"a wrong size", dbSizeCaller(scripted(":3\r\n", false)(""), 1), 0, "DBSIZE is 3 for 1 keys"},
 		{"a refused transfer, then one that works", multiCaller(newAccounts(2), scripted("+OK\r\n+QUEUED\r\n-CROSSSLOT\r\n-EXECABORT\r\n"+execBegins+":1\r\n:2\r\n", false)), 1, "EXECABORT"},
 		{"half a transfer", multiCaller(newAccounts(2), scripted(execBegins+"-ERR no number\r\n:2\r\n", false)), 0, "no number"},
 	} {
@@ -76,7 +75,7 @@ func TestTotalMustHold(t *testing.T) {
 }
 
 func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
-	r := newResult(Options{Groups: []string{"pipeline", "valkey", "plain-valkey", "etcd", "counter"}, Rounds: 3}, 1)
+	r := newResult(Options{Groups: []string{"pipeline", "valkey", "etcd", "counter"}, Rounds: 3}, 1)
 	record := func(l load, rates ...int) {
 		for _, rate := range rates {
 			r.turns[l] = append(r.turns[l], timing.Result{Totals: timing.Totals{Measured: rate, Acknowledged: rate}, Elapsed: time.Second, ServerCPU: 1})
@@ -94,8 +93,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	}
 	checkText(t, r,
 		"no pipeline 5,000 1,000 5.00 2.00 to 9.00 20.0 100 0.20",
-		"on Valkey - - - - - - NOT RUN",
-		"on one disk - - - - - - NOT RUN: requires --valkey",
+		"on Valkey - - - - - - NOT RUN: requires --valkey",
 		"on etcd - - - - - - NOT RUN: requires --etcd",
 		"to INCR 100 100 FAILED -",
 		"FAILED kvstore-cluster-INCRBYFLOAT: 7 of 307 operations (2.3 %), first: TRYAGAIN")

@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// This file has the callers of [set], [setOnPrimary], [get] and [mostlyGet].
+// This file has the callers of [set], [get] and [mostlyGet].
 
 // writeShare is the share of SETs in [mostlyGet].
 const writeShare = 0.05

@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	keyBytes = 16
+	// usualKeyBytes is the size of the keys of [newKeySpace].
+	usualKeyBytes = 16
 	// MinValueBytes is the smallest size of a value, because each begins with its key.
-	MinValueBytes = keyBytes
+	MinValueBytes = usualKeyBytes
 	// noiseBytes is far more than the block that a store compresses at once.
 	noiseBytes = 4 << 20
 	// counterKey is the key of INCR and INCRBYFLOAT.
@@ -30,6 +31,7 @@ type keySpace struct {
 	// names has all keys, one after the other. A key is a substring, so choosing one
 	// allocates nothing.
 	names      string
+	keyBytes   int
 	valueBytes int
 	// noise is random. Each value is a part of it, so that a store gains nothing from
 	// compressing similar values.
@@ -38,18 +40,18 @@ type keySpace struct {
 
 func newKeySpace(count, valueBytes int) *keySpace {
 	var names strings.Builder
-	names.Grow(count * keyBytes)
+	names.Grow(count * usualKeyBytes)
 	for i := range count {
 		fmt.Fprintf(&names, "key:%012d", i)
 	}
 	noise := make([]byte, noiseBytes+valueBytes)
 	_, _ = cryptorand.Read(noise) // never fails
-	return &keySpace{names: names.String(), valueBytes: valueBytes, noise: noise}
+	return &keySpace{names: names.String(), keyBytes: usualKeyBytes, valueBytes: valueBytes, noise: noise}
 }
 
-func (k *keySpace) count() int { return len(k.names) / keyBytes }
+func (k *keySpace) count() int { return len(k.names) / k.keyBytes }
 
-func (k *keySpace) at(i int) string { return k.names[i*keyBytes : (i+1)*keyBytes] }
+func (k *keySpace) at(i int) string { return k.names[i*k.keyBytes : (i+1)*k.keyBytes] }
 
 func (k *keySpace) random() string { return k.at(rand.IntN(k.count())) }
 
@@ -76,7 +78,7 @@ func (b valueBuffer) of(key string) []byte {
 
 // checkValue returns an error unless value was written to key.
 func checkValue[V string | []byte](keys *keySpace, key string, value V) error {
-	if len(value) != keys.valueBytes || string(value[:keyBytes]) != key {
+	if len(value) != keys.valueBytes || string(value[:len(key)]) != key {
 		return errWrongValue
 	}
 	return nil
@@ -84,7 +86,7 @@ func checkValue[V string | []byte](keys *keySpace, key string, value V) error {
 
 // checkStream is like checkValue for the next size bytes of a connection, which it consumes.
 func checkStream(keys *keySpace, key string, in *bufio.Reader, size int) error {
-	start, err := in.Peek(min(size, keyBytes))
+	start, err := in.Peek(min(size, len(key)))
 	if err != nil {
 		return broken(err)
 	}

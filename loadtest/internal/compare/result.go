@@ -112,16 +112,12 @@ func (r *Result) WriteText(w io.Writer) error {
 	if len(r.rows) > 0 {
 		fmt.Fprintln(table, "A to B\tA/s\tB/s\tratio\tratio range\tCPU A\tCPU B\tCPU ratio")
 	}
-	var after []string
 	for _, row := range r.rows {
-		switch {
-		case r.missing(row) != "":
+		if r.missing(row) != "" {
 			fmt.Fprintf(table, "%s\t-\t-\t-\t-\t-\t-\t%s\n", row.title, r.missing(row))
-		case len(row.loads()) == 1:
-			after = append(after, row.title+": "+r.meanTime(row.load))
-		default:
-			fmt.Fprintf(table, "%s\t%s\n", row.title, strings.Join(r.cells(row), "\t"))
+			continue
 		}
+		fmt.Fprintf(table, "%s\t%s\n", row.title, strings.Join(r.cells(row), "\t"))
 	}
 	_ = table.Flush() // writing to memory cannot fail
 	if r.shows(headlineGroup) {
@@ -136,6 +132,7 @@ func (r *Result) WriteText(w io.Writer) error {
 	if r.shows(sizesGroup) {
 		r.writeSizes(&b)
 	}
+	var after []string
 	if r.shows(turnoverGroup) {
 		after = append(after, r.spaceLine())
 	}
@@ -158,7 +155,7 @@ func (r *Result) conditions() []string {
 		lines = append(lines, "Node settings: "+strings.Join(o.Env, " ")+".")
 	}
 	if r.valkeyVersion != "" {
-		lines = append(lines, "Valkey "+r.valkeyVersion+" has appendfsync always and WAIT 2, so a SET is on three disks. \"On one disk\" omits the WAIT.")
+		lines = append(lines, "Valkey "+r.valkeyVersion+" has appendfsync always and WAIT 2, so a SET is on three disks.")
 	}
 	if r.shows(headlineGroup) && o.Etcd != "" {
 		lines = append(lines, "etcd has three members, so a SET is on at least two disks. Its GETs are linearizable.")
@@ -186,14 +183,6 @@ func (r *Result) cells(row row) []string {
 	cpuA := timing.Median(r.each(row.load, cpu))
 	cpuB := timing.Median(r.each(row.baseline, cpu))
 	return []string{number(timing.Median(a)), number(timing.Median(b)), ratio, spread, seconds(cpuA), seconds(cpuB), format("%.2f", cpuA/cpuB)}
-}
-
-// meanTime returns the mean time of an operation of a load with one caller.
-func (r *Result) meanTime(l load) string {
-	if r.total(l).Failed > 0 {
-		return "FAILED"
-	}
-	return timing.Round(time.Duration(float64(time.Second) / timing.Median(r.each(l, timing.Result.Rate)))).String()
 }
 
 // writeLatencies writes a table with the times of the requests of each load.

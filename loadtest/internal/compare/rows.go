@@ -20,7 +20,7 @@ const (
 	// singleValkey is one primary with two replicas, for clients that know no cluster.
 	singleValkey system = "valkey-single"
 	etcd         system = "etcd"
-	// queueStore is kvstore without the keys of the other loads, whose number DBSIZE checks.
+	// queueStore is kvstore without the keys of the other loads.
 	queueStore system = "kvstore-queues"
 	// oneRedis is a Redis server without replicas.
 	oneRedis system = "redis"
@@ -92,8 +92,6 @@ const (
 	dbSize      command = "DBSIZE"
 	// mostlyGet is 95 % GETs and 5 % SETs, of which a few keys get many.
 	mostlyGet command = "MOSTLY-GET"
-	// setOnPrimary is a SET on Valkey that waits for the disk of the primary, and for no replica.
-	setOnPrimary command = "SET-NO-WAIT"
 	// increments is a transfer with one request.
 	increments command = "TRANSFER"
 	// swap is a transfer that reads both accounts, and writes them if they are unchanged.
@@ -114,7 +112,7 @@ const (
 	newQueue  command = "NEW-QUEUE"
 )
 
-func (l load) onlyReads() bool { return l.command == get || l.command == mget || l.command == dbSize }
+func (l load) onlyReads() bool { return l.command == get || l.command == mget }
 
 func (c command) transfers() bool { return c == increments || c == swap }
 
@@ -161,19 +159,13 @@ func (l load) callers(usual int) int {
 	}
 }
 
-// row compares a load with a baseline. A row without a baseline shows the time of
-// one operation.
+// row compares a load with a baseline.
 type row struct {
 	group, title   string
 	load, baseline load
 }
 
-func (r row) loads() []load {
-	if r.baseline == (load{}) {
-		return []load{r.load}
-	}
-	return []load{r.load, r.baseline}
-}
+func (r row) loads() []load { return []load{r.load, r.baseline} }
 
 var rows = slices.Concat(detailRows, headlineRows(set), headlineRows(get))
 
@@ -190,15 +182,6 @@ var detailRows = []row{
 	{"valkey", "GET: cluster client to the same on Valkey", load{kvstore, clusterClient, get}, load{valkey, clusterClient, get}},
 	{"go-valkey", "SET: Go client to go-redis on Valkey", load{kvstore, goClient, set}, load{valkey, autoPipelined, set}},
 	{"go-valkey", "GET: Go client to go-redis on Valkey", load{kvstore, goClient, get}, load{valkey, autoPipelined, get}},
-	withSingleValkey("one connection", oneConnection, set),
-	withSingleValkey("one connection", oneConnection, setOnPrimary),
-	withSingleValkey("one connection", oneConnection, get),
-	withSingleValkey("pipelines of 100", pipelined, set),
-	withSingleValkey("pipelines of 100", pipelined, setOnPrimary),
-	withSingleValkey("pipelines of 100", pipelined, get),
-	withSingleValkey("50 × pipelines of 16", manyPipelines, set),
-	withSingleValkey("50 × pipelines of 16", manyPipelines, setOnPrimary),
-	withSingleValkey("50 × pipelines of 16", manyPipelines, get),
 	withNodes("one-node", "three nodes to one", load{kvstore, oneConnection, get}, oneCopy),
 	withNodes("one-node", "three nodes to one", load{kvstore, manyPipelines, get}, oneCopy),
 	withNodes("one-node", "three nodes to one", load{kvstore, manyPipelines, set}, oneCopy),
@@ -239,7 +222,6 @@ var detailRows = []row{
 	{"sidekiq", "Sidekiq jobs to the same on one Redis", load{queueStore, plainClient, sidekiqJob}, load{oneRedis, plainClient, sidekiqJob}},
 	{"celery", "Celery jobs to the same on one Redis", load{queueStore, plainClient, celeryJob}, load{oneRedis, plainClient, celeryJob}},
 	{turnoverGroup, "LPUSH and RPOP: a heavily used queue to a new one", load{queueStore, clusterClient, usedQueue}, load{queueStore, clusterClient, newQueue}},
-	{"dbsize", "DBSIZE", load{kvstore, oneConnection, dbSize}, load{}},
 }
 
 func onOneCollection(c command) row {
@@ -286,16 +268,6 @@ func withTLS(name string, a access, c command) row {
 	return row{"tls", fmt.Sprintf("%s: %s, TLS to none", c, name), load{secured, a, c}, load{kvstore, a, c}}
 }
 
-// withSingleValkey returns a row that compares plain clients on the store and on Valkey.
-// The store has no SET that waits for fewer disks, so setOnPrimary stands against its usual one.
-func withSingleValkey(name string, a access, c command) row {
-	ours, peer := c, "Valkey"
-	if c == setOnPrimary {
-		ours, peer = set, "Valkey on one disk"
-	}
-	return row{"plain-valkey", fmt.Sprintf("%s: %s to %s", ours, name, peer), load{kvstore, a, ours}, load{singleValkey, a, c}}
-}
-
 // These groups have no loads of their own.
 const (
 	// memoryGroup shows the memory of the servers under the other loads.
@@ -335,7 +307,7 @@ func Groups() []string {
 // GroupsToRepeat returns those of the groups that are worth measuring again with another
 // number of keys.
 func GroupsToRepeat(groups []string) []string {
-	once := []string{"plain-valkey", "one-node", "five-nodes", "skewed", "counter", "busy", "script", "one-collection", "collections", "sidekiq", "celery", turnoverGroup, sizesGroup, idleGroup, headlineGroup}
+	once := []string{"one-node", "five-nodes", "skewed", "counter", "busy", "script", "one-collection", "collections", "sidekiq", "celery", turnoverGroup, sizesGroup, idleGroup, headlineGroup}
 	repeated := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
 	if slices.Equal(repeated, []string{latencyGroup}) {
 		return nil // no load is left

@@ -61,11 +61,9 @@ func (c *comparison) drive(ctx context.Context, l load, d time.Duration, connect
 		return timing.Result{}, err
 	}
 	return timing.Load{
-		Clients: callers,
-		// One DBSIZE can take longer than the turn. So all of them count, with all their time.
-		ToCompletion: l.command == dbSize,
-		Servers:      c.servers[l.system].pids,
-		OnMeasuring:  c.onMeasuring,
+		Clients:     callers,
+		Servers:     c.servers[l.system].pids,
+		OnMeasuring: c.onMeasuring,
 	}.For(ctx, c.WarmUp, d)
 }
 

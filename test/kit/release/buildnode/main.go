@@ -1,10 +1,12 @@
 // Command buildnode builds a kvnode for comparisons and upgrades. It runs in the root of the repository.
 //
-//	go run ./test/kit/release/buildnode VERSION OUTPUT
+//	go run ./test/kit/release/buildnode VERSION OUTPUT [FILE]
 //
 // VERSION is a release such as 0.4.0, "last" for the last one, a git revision, or "." for the working
 // tree. All versions get the same toolchain and flags. The programs of [release.Build] are
 // unsuitable for benchmarks, because they have edits and no inlining.
+//
+// FILE is a test file of this tree. It becomes a test binary with the packages of VERSION, in place of kvnode.
 package main
 
 import (
@@ -24,19 +26,19 @@ const (
 )
 
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: buildnode VERSION OUTPUT")
+	if len(os.Args) != 3 && len(os.Args) != 4 {
+		fmt.Fprintln(os.Stderr, "usage: buildnode VERSION OUTPUT [FILE]")
 		os.Exit(2)
 	}
-	if err := build(os.Args[1], os.Args[2]); err != nil {
+	if err := build(os.Args[1], os.Args[2], os.Args[3:]); err != nil {
 		fmt.Fprintln(os.Stderr, "buildnode:", err)
 		os.Exit(1)
 	}
 }
 
-func build(version, output string) (err error) {
+func build(version, output string, testFiles []string) (err error) {
 	if version == workingTree {
-		return compile(workingTree, output)
+		return compile(workingTree, output, testFiles)
 	}
 	commit, err := resolve(version)
 	if err != nil {
@@ -54,7 +56,7 @@ func build(version, output string) (err error) {
 	if err := run(source, "tar", "-xf", archive); err != nil {
 		return err
 	}
-	return compile(source, output)
+	return compile(source, output, testFiles)
 }
 
 // resolve returns the commit of a release or a git revision.
@@ -75,13 +77,20 @@ func resolve(version string) (string, error) {
 	return strings.TrimSpace(string(commit)), nil
 }
 
-func compile(source, output string) error {
+func compile(source, output string, testFiles []string) error {
 	output, err := filepath.Abs(output)
 	if err != nil {
 		return err
 	}
 	// With -trimpath, Go's build cache works although the source directory changes.
-	return run(source, "go", "build", "-trimpath", "-buildvcs=false", "-o", output, "./cmd/kvnode")
+	if len(testFiles) == 0 {
+		return run(source, "go", "build", "-trimpath", "-buildvcs=false", "-o", output, "./cmd/kvnode")
+	}
+	file, err := filepath.Abs(testFiles[0])
+	if err != nil {
+		return err
+	}
+	return run(source, "go", "test", "-c", "-vet=off", "-trimpath", "-buildvcs=false", "-o", output, file)
 }
 
 func run(dir, program string, args ...string) error {
