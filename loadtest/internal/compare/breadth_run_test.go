@@ -45,6 +45,8 @@ type party struct {
 	role role
 	// filled has the names of the data that the servers have.
 	filled map[string]bool
+	// stringKeys has the keys of the filled datasets.
+	stringKeys []*keySpace
 }
 
 // trial is one row's turn on one party.
@@ -110,7 +112,29 @@ func (r *trial) use(d dataset) {
 }
 
 func (r *trial) fillKeys() error {
-	return r.once(r.dataset.name, func() error { return fill(r.ctx, r.servers, r.keys.keySpace) })
+	return r.once(r.dataset.name, func() error {
+		r.stringKeys = append(r.stringKeys, r.keys.keySpace)
+		return fill(r.ctx, r.servers, r.keys.keySpace)
+	})
+}
+
+// warmCaches reads every key through every kvnode. A follower caches only what clients read, and a short
+// run reads too few keys to fill that cache.
+func (p *party) warmCaches(ctx context.Context) error {
+	ctx, disconnect := context.WithTimeout(ctx, answerWithin)
+	defer disconnect()
+	return timing.Each(ctx, len(p.nodes), len(p.nodes), func(ctx context.Context, _, node int) error {
+		c, err := p.dial(ctx, p.nodes[node].RESPAddr)
+		for _, keys := range p.stringKeys {
+			for i := 0; i < keys.count() && err == nil; i++ {
+				c.queueGet(keys.at(i))
+				if len(c.awaited) == keysAtOnce || i == keys.count()-1 {
+					err = c.commit(keys)
+				}
+			}
+		}
+		return err
+	})
 }
 
 // once writes the data with a name, unless the party has it.
@@ -150,9 +174,7 @@ func (b *breadth) runSection(t *testing.T, s section) {
 	if b.Earlier != "" {
 		parties = append(parties, b.startParty(t, baseline, s.ours+earlierSuffix))
 	}
-	all := &comparison{Options: b.Options, servers: map[system]*servers{}}
 	for _, p := range parties {
-		all.servers[system(p.role)] = p.servers
 		for _, row := range s.rows {
 			if err := b.prepare(t.Context(), s, row, p, func(*trial, callerSource) error { return nil }); err != nil {
 				t.Fatalf("fill %s for %s: %v", p.role, row.name, err)
@@ -160,25 +182,38 @@ func (b *breadth) runSection(t *testing.T, s section) {
 		}
 	}
 	_ = sleep.For(t.Context(), b.rest) // the context ends only with the test
-
-	for _, row := range s.rows {
-		o := &outcome{name: s.nameOf(row), peer: s.peer, runs: map[role][]timing.Result{}}
-		b.outcomes = append(b.outcomes, o)
-		for _, p := range timing.Alternate(b.Rounds, parties...) {
-			err := b.prepare(t.Context(), s, row, p, func(r *trial, source callerSource) error {
-				result, err := r.measure(all, source)
-				o.runs[p.role] = append(o.runs[p.role], result)
-				fmt.Fprintf(b.Progress, "%-40s %-8s %s\n", o.name, p.role, describe(result))
-				return err
-			})
-			if err != nil {
-				t.Errorf("%s, %s: %v", o.name, p.role, err)
-				o.failed = true
-				break
-			}
+	for _, p := range parties {
+		if err := p.warmCaches(t.Context()); err != nil {
+			t.Fatalf("read the keys of %s: %v", p.role, err)
 		}
 	}
+
+	for _, row := range s.rows {
+		b.outcomes = append(b.outcomes, b.runRow(t, s, row, parties))
+	}
 	b.recordMemory(t, s, parties)
+}
+
+func (b *breadth) runRow(t *testing.T, s section, row breadthRow, parties []*party) *outcome {
+	all := &comparison{Options: b.Options, servers: map[system]*servers{}}
+	for _, p := range parties {
+		all.servers[system(p.role)] = p.servers
+	}
+	o := &outcome{name: s.nameOf(row), peer: s.peer, runs: map[role][]timing.Result{}}
+	for _, p := range timing.Alternate(b.Rounds, parties...) {
+		err := b.prepare(t.Context(), s, row, p, func(r *trial, source callerSource) error {
+			result, err := r.measure(all, source)
+			o.runs[p.role] = append(o.runs[p.role], result)
+			fmt.Fprintf(b.Progress, "%-40s %-8s %s\n", o.name, p.role, describe(result))
+			return err
+		})
+		if err != nil {
+			t.Errorf("%s, %s: %v", o.name, p.role, err)
+			o.failed = true
+			break
+		}
+	}
+	return o
 }
 
 // has reports whether the program of a peer is known.
