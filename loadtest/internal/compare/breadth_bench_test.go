@@ -16,7 +16,7 @@ import (
 var (
 	rowsFlag     = flag.String("rows", "", `regular expression for the names of the rows, like "^redis: H" (default: all)`)
 	roundsFlag   = flag.Int("rounds", 3, "number of rounds of each row")
-	durationFlag = flag.Duration("duration", 500*time.Millisecond, "measured time of each run, after a fifth of it to warm up")
+	durationFlag = flag.Duration("duration", 400*time.Millisecond, "measured time of each run, after a fifth of it to warm up")
 	restFlag     = flag.Duration("rest", 0, "pause after filling the servers; the store keeps writes in memory for up to 30s")
 	seedFlag     = flag.Uint64("seed", 0, "chooses another shape of keys and other sizes; 0 has those in the names of the rows")
 	kvnodeFlag   = flag.String("kvnode", "bin/kvnode-candidate", "the kvnode to measure")
