@@ -53,8 +53,8 @@ func TestOneClusterAgainstFour(t *testing.T) {
 	for range parts {
 		small = append(small, harness.StartCluster(t, ctx, 3, "PARTITION_COUNT=64"))
 	}
-	run := func(t *testing.T, kind string, settersOf func(c *localcluster.Cluster, clients, keys int) []timing.Client) {
-		for _, clientsPerNode := range []int{21, 128} {
+	run := func(t *testing.T, kind string, counts []int, settersOf func(c *localcluster.Cluster, clients, keys int) []timing.Client) {
+		for _, clientsPerNode := range counts {
 			one := timing.Load{Servers: pidsOf(large), ToCompletion: true}
 			one.Clients = settersOf(large, clientsPerNode*3*parts, keys)
 			four := timing.Load{ToCompletion: true}
@@ -75,12 +75,13 @@ func TestOneClusterAgainstFour(t *testing.T) {
 		}
 	}
 	t.Run("go", func(t *testing.T) {
-		run(t, "Go clients", func(c *localcluster.Cluster, clients, keys int) []timing.Client {
+		run(t, "Go clients", []int{21, 128}, func(c *localcluster.Cluster, clients, keys int) []timing.Client {
 			return setters(t, harness.ClientOf(t, c, 0), clients, keys)
 		})
 	})
 	t.Run("redis", func(t *testing.T) {
-		run(t, "Redis Cluster clients", func(c *localcluster.Cluster, clients, keys int) []timing.Client {
+		// Each request in flight needs a connection, so more clients would open thousands at once.
+		run(t, "Redis Cluster clients", []int{21}, func(c *localcluster.Cluster, clients, keys int) []timing.Client {
 			return clusterSetters(t, c, clients, keys)
 		})
 	})
