@@ -46,6 +46,29 @@ func PeerClosedAfter(conn net.Conn, t time.Time) bool {
 	return ok && polled.peerClosedAfter(t)
 }
 
+// WriteParts is like Write for several slices in turn. If a loop serves the connection and the socket has room,
+// they share one system call, so the caller need not copy them together.
+func WriteParts(conn net.Conn, parts ...[]byte) (sent int, err error) {
+	gathered := 0
+	if len(parts) > 1 {
+		gathered = tryWriteParts(conn, parts)
+	}
+	for _, part := range parts {
+		n := min(gathered, len(part))
+		gathered -= n
+		sent += n
+		if n == len(part) {
+			continue
+		}
+		n, err = conn.Write(part[n:])
+		sent += n
+		if err != nil {
+			break
+		}
+	}
+	return sent, err
+}
+
 // Take takes over a connection. The caller uses the result in its place, and calls start once.
 // start runs a function as the task of the connection. Only that task may read and write. Any
 // goroutine may set deadlines or close the connection.

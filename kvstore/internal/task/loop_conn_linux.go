@@ -140,6 +140,16 @@ func (c *conn) Write(b []byte) (int, error) {
 	return sent, nil
 }
 
+// tryWriteParts sends as much as the socket of a loop takes at once, and returns how many bytes that was.
+func tryWriteParts(socket net.Conn, parts [][]byte) int {
+	c, ok := socket.(*conn)
+	if !ok {
+		return 0
+	}
+	n, _ := unix.Writev(c.fd, parts) // the write of the rest reports an error
+	return max(0, n)
+}
+
 // Close shuts the socket down. Its descriptor stays until the task has ended.
 func (c *conn) Close() error {
 	c.mu.Lock()

@@ -15,3 +15,5 @@ func (*loop) run()  {}
 func (*loop) stop() {}
 
 func (*loop) take(net.Conn) (net.Conn, func(func(*Task))) { return nil, nil }
+
+func tryWriteParts(net.Conn, [][]byte) int { return 0 }

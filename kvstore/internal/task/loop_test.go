@@ -73,6 +73,24 @@ func TestAllDataArriveBeforeTheEnd(t *testing.T) {
 	})
 }
 
+func TestPartsArriveInOrder(t *testing.T) {
+	bothWays(t, func(t *testing.T, ls *Loops) {
+		for _, size := range []int{0, 100, 16 << 20} { // the socket takes only the beginning of the last
+			parts := [][]byte{[]byte("head"), nil, bytes.Repeat([]byte("0123456"), size/7), []byte("tail")}
+			var sent int
+			client, _, ended := serve(t, ls, func(c net.Conn) (err error) {
+				sent, err = WriteParts(c, parts...)
+				return err
+			})
+			got, err := io.ReadAll(client)
+			must(t, errors.Join(err, <-ended))
+			if want := bytes.Join(parts, nil); !bytes.Equal(got, want) || sent != len(want) {
+				t.Errorf("%d of %d bytes have arrived, and %d are reported", len(got), len(want), sent)
+			}
+		}
+	})
+}
+
 func TestClientThatDoesNotReadDelaysNoOther(t *testing.T) {
 	bothWays(t, func(t *testing.T, ls *Loops) {
 		writing := make(chan struct{})
