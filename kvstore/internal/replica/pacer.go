@@ -17,7 +17,7 @@ type pacer struct {
 // readsPerRound is the number of keys after which a request lets the other requests on its
 // goroutine run. Even one command can read that many, because a large collection is stored under
 // many keys.
-const readsPerRound = 256
+const readsPerRound = 512
 
 // countRead comes before each read of a key, and yields after [readsPerRound] of them. It returns false
 // if it then finds that the deadline has passed.
