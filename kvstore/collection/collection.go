@@ -116,7 +116,7 @@ func New(kind valuetype.Type) *Collection {
 	shape := shapes[kind]
 	c := &Collection{kind: kind, counters: make([]uint64, shape.counters), trees: make([]tree, shape.trees)}
 	for i := range c.trees {
-		c.trees[i] = tree{c: c, root: new(node)}
+		c.trees[i] = tree{c: c, root: newNode()}
 	}
 	return c
 }

@@ -86,8 +86,13 @@ func ParseStreamID(text string) (StreamID, error) {
 }
 
 // Text is the inverse of [ParseStreamID].
-func (id StreamID) Text() string {
-	return strconv.FormatUint(id.Millis, 10) + "-" + strconv.FormatUint(id.Seq, 10)
+func (id StreamID) Text() string { return string(id.Append(nil)) }
+
+// Append appends the text of the ID.
+func (id StreamID) Append(dst []byte) []byte {
+	dst = strconv.AppendUint(dst, id.Millis, 10)
+	dst = append(dst, '-')
+	return strconv.AppendUint(dst, id.Seq, 10)
 }
 
 const stateFormat = "last_id=%s max_deleted_id=%s entries_added=%d"

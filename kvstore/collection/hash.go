@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"iter"
+	"math/bits"
 )
 
 // Hash is a collection of fields with values. An entry has the field's [nameKey], and its serial and value.
@@ -19,6 +20,30 @@ type Field struct {
 func fieldOf(e entry) Field {
 	serial, size := binary.Uvarint(e.value)
 	return Field{Name: nameOf(e.key), Value: e.value[max(size, 0):], Serial: serial}
+}
+
+// SortFields gives fields the order in which they were added.
+func SortFields(fields []Field) {
+	var allSerials uint64
+	for i := range fields {
+		allSerials |= fields[i].Serial
+	}
+	unusedBits := bits.LeadingZeros64(allSerials)
+	order := sortIndexes(len(fields), func(i int) uint64 { return fields[i].Serial << unusedBits })
+
+	// Follow each cycle of the permutation, so that a field moves only once.
+	for start := range fields {
+		first := fields[start]
+		at := start
+		for order[at] != start {
+			from := order[at]
+			fields[at] = fields[from]
+			order[at] = at
+			at = from
+		}
+		fields[at] = first
+		order[at] = at
+	}
 }
 
 // Get returns the value of a field.

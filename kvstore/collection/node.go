@@ -215,7 +215,8 @@ func (n *node) append(dst []byte) []byte {
 
 // decodePage returns the node of a page, or nil if the data are invalid.
 func decodePage(data []byte) *node {
-	n := &node{stored: data}
+	n := newNode()
+	n.stored = data
 	d := newDecoder(data)
 	d.node(n)
 	if !d.Complete() {
@@ -252,12 +253,12 @@ func (d *decoder) upTo(limit int) int {
 	return int(number)
 }
 
-// node reads a node. It leaves room for one more item.
+// node reads a node into an empty one. It leaves room for one more item.
 func (d *decoder) node(n *node) {
 	n.height = d.upTo(maxHeight)
 	items := d.upTo(len(d.Rest) / 2)
 	if n.isLeaf() {
-		n.entries = make([]entry, items, items+1)
+		n.entries = slices.Grow(n.entries, items+1)[:items]
 		for i := range n.entries {
 			n.entries[i] = entry{key: d.Bytes(), value: d.Bytes()}
 		}
@@ -266,7 +267,7 @@ func (d *decoder) node(n *node) {
 	if items == 0 {
 		d.Fail()
 	}
-	n.children = make([]child, items, items+1)
+	n.children = slices.Grow(n.children, items+1)[:items]
 	for i := range n.children {
 		n.children[i] = child{page: d.Number(), count: d.upTo(maxCount), low: d.Bytes()}
 	}

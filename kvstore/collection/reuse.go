@@ -33,6 +33,7 @@ func (b *Budget) Open(kind valuetype.Type, head Head, pages Pages) (*Collection,
 	c, err := Open(kind, head, pages)
 	if err == nil {
 		c.LimitTo(b)
+		c.grow(len(head)) // as a user, it is recycled at the end
 	}
 	return c, err
 }
@@ -43,6 +44,9 @@ func (b *Budget) End() (err error) {
 		if err == nil {
 			err = c.err
 		}
+		if !c.isReusable() {
+			c.recycle()
+		}
 	}
 	b.users = slices.DeleteFunc(b.users, func(c *Collection) bool { return !c.isReusable() })
 	b.users = slices.Delete(b.users, 0, max(0, len(b.users)-maxIdle))
@@ -51,6 +55,14 @@ func (b *Budget) End() (err error) {
 		c.isIdle = true
 	}
 	return err
+}
+
+// Close follows the last command, and frees the collections that were kept for the next one.
+func (b *Budget) Close() {
+	for _, c := range b.users {
+		c.recycle()
+	}
+	b.users = nil
 }
 
 // isReusable reports whether a collection is as its head describes it, and worth keeping for the next command.

@@ -39,6 +39,11 @@ func recordOf(e entry) (r Record) {
 		return r
 	}
 	r.ID = StreamID{Millis: binary.BigEndian.Uint64(e.key), Seq: binary.BigEndian.Uint64(e.key[8:])}
+	words := 0
+	for d := newDecoder(e.value); len(d.Rest) > 0; d.Bytes() {
+		words++
+	}
+	r.Fields = make([][]byte, 0, words)
 	for d := newDecoder(e.value); len(d.Rest) > 0; {
 		r.Fields = append(r.Fields, d.Bytes())
 	}

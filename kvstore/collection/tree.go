@@ -157,13 +157,14 @@ const minLookahead = 128
 
 // visit yields the entries of a subtree that begins at a position. It returns false if the walk has ended.
 func (w *walker) visit(n *node, first int, yield func(int, entry) bool) bool {
+	count := n.count()
 	for {
 		position, more := w.next()
 		within := position - first
 		switch {
 		case !more || w.c.err != nil:
 			return false
-		case within < 0 || within >= n.count():
+		case within < 0 || within >= count:
 			return true
 		case n.isLeaf():
 			w.passed++
@@ -173,7 +174,15 @@ func (w *walker) visit(n *node, first int, yield func(int, entry) bool) bool {
 		default:
 			i, inChild := n.childAt(within)
 			child := w.read(n, i, w.ahead(within))
-			if child == nil || !w.visit(child, position-inChild, yield) {
+			if child == nil {
+				return false
+			}
+			isTemporary := child != n.children[i].node
+			goesOn := w.visit(child, position-inChild, yield)
+			if isTemporary {
+				child.recycle()
+			}
+			if !goesOn {
 				return false
 			}
 		}
