@@ -62,12 +62,14 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 		validUntil: math.MaxUint64,
 	}
 	use := plan.quotaUse()
-	if use == countsNothing {
-		return plan.Work.evaluate(tx, dst)
+	if use != countsNothing {
+		tx.memory.claim = plan.Host.Memory
 	}
-	tx.memory.claim = plan.Host.Memory
 	outcome, err := plan.Work.evaluate(tx, dst)
-	err = tx.keepResult(use, &outcome, err)
+	tx.pages.budget.Close()
+	if use != countsNothing {
+		err = tx.keepResult(use, &outcome, err)
+	}
 	return outcome, err
 }
 

@@ -87,8 +87,10 @@ func (s *responseSize) add(r *reply) {
 // countItems returns the number of items in a reply, including those of nested lists.
 func countItems(r reply) int {
 	n := len(r.Items)
-	for _, item := range r.Items {
-		n += countItems(item)
+	for i := range r.Items {
+		if r.Items[i].Items != nil {
+			n += countItems(r.Items[i])
+		}
 	}
 	return n
 }

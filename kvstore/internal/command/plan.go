@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/admission"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // Plan is one piece of work for the primary of a partition, such as the request of a client or the
@@ -66,6 +67,9 @@ type Host struct {
 	// Memory counts what the evaluation reads, and keeps counting its result. It is nil for work that the
 	// quota does not limit, such as the steps of a large request.
 	Memory *admission.Claim
+	// Scratch, if set, is the memory for the values that are read, and for the lists in the replies. Only
+	// an evaluation whose effects are dropped may have one.
+	Scratch *message.Scratch
 	// OnFollowers is set if keys may be read from followers. A command that needs the primary then ends the
 	// evaluation with [ErrNeedsPrimary].
 	OnFollowers bool

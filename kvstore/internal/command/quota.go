@@ -101,6 +101,7 @@ func (m *usedMemory) release() {
 // sourceItem reads a key from the source, and counts its value. It claims the memory of a long value before
 // it reads that from the disk.
 func (tx *Tx) sourceItem(key []byte, want Want) (Item, error) {
+	want.Scratch = tx.host.Scratch
 	if tx.memory.claim == nil || !want.Value {
 		return tx.source.Item(key, want)
 	}

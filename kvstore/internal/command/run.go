@@ -48,10 +48,10 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 		return tx.reject(err)
 	}
 	commands := tx.request.Commands
+	// Growing step by step would allocate three times the memory.
+	tx.keys.expected = min(max(len(commands), len(tx.request.Keys)), limits.Small.Batch.Commands)
 	if len(commands) > 1 {
-		// Growing step by step would allocate three times the memory.
-		tx.keys.expected = min(len(commands), limits.Small.Batch.Commands)
-		replies = slices.Grow(replies, tx.keys.expected)
+		replies = slices.Grow(replies, min(len(commands), limits.Small.Batch.Commands))
 	}
 	var size responseSize
 	for i, args := range commands {

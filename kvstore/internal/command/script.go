@@ -152,6 +152,7 @@ func eval(tx *Tx, a args) (reply, error) {
 	// committed writes, a commit between the two reads could show it two different states.
 	tx.latest = true
 	r, err := tx.host.Scripts.Run(s)
+	s.inner.pages.budget.Close()
 	if len(s.keys.missing) > 0 && errors.Is(tx.failure, errBadGuess) {
 		tx.fail(nil)
 	}

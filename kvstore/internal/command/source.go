@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file has the inputs of an evaluation: the state of the keys, and the time.
@@ -63,6 +64,8 @@ type Want struct {
 	// writes have no response yet, so the read may take effect before them, and need not wait for their
 	// commit.
 	Latest bool
+	// Scratch is the memory into which the source may copy the value: see [Host.Scratch].
+	Scratch *message.Scratch
 }
 
 // Source is where a [Tx] reads the keys that it has not written itself. For a client's request, that is

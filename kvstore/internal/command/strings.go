@@ -24,7 +24,7 @@ func get(tx *Tx, a args) (reply, error) {
 }
 
 func mget(tx *Tx, a args) (reply, error) {
-	values := make([]reply, len(a)-1)
+	values := tx.Items(len(a) - 1)
 	for i, key := range a[1:] {
 		values[i] = valueOf(tx.Get(key))
 	}

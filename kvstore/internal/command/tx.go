@@ -301,6 +301,9 @@ func pageCost(e effect.Effect) int { return max(96, len(e.Key)+len(e.Value)+64) 
 // Limits returns the limits of the request.
 func (tx *Tx) Limits() *limits.Request { return tx.limits }
 
+// Items returns n zero replies, for a list that the command returns.
+func (tx *Tx) Items(n int) []reply { return tx.host.Scratch.Items(n) }
+
 // fail ends the evaluation with an error. It also fails each Tx in which this one is nested, so that
 // the error of a script or of a group's member ends the whole evaluation.
 func (tx *Tx) fail(err error) {

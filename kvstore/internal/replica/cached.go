@@ -21,7 +21,7 @@ func (o *overlay) cached(key []byte, want command.Want) (item command.Item, ok b
 	}
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	kept, ok := o.cache.Get(o.owner, key, maxData)
+	kept, ok := o.cache.Get(o.owner, key, maxData, want.Scratch)
 	return fromCache(kept), ok, o.prunes
 }
 

@@ -41,6 +41,9 @@ type Caller struct {
 	// Memory, if set, is the caller's claim on [Router.Quota]. The router adds the replies to it, and the
 	// caller releases it when it has sent them.
 	Memory *admission.Claim
+	// Scratch, if set, is memory for the replies of a read that this node's replicas serve. The caller releases
+	// it when it no longer uses them.
+	Scratch *message.Scratch
 	// RespondedAt is when the last request ended. The router sets it, so that a caller that measures its
 	// requests need not read the clock again.
 	RespondedAt time.Time

@@ -41,9 +41,11 @@ func (r *request) readReplicas() bool {
 		defer r.caller.Task.Return()
 	}
 	r.plan.Host.Memory = r.memory
+	r.plan.Host.Scratch = r.caller.Scratch
 	reader := r.router.replicas.NewReader(r.router, r.caller.Task, r.deadline)
 	outcome, err := reader.Read(&r.plan, r.oneReply[:0])
 	reader.Close()
+	r.plan.Host.Scratch = nil                   // the writes of a primary could refer to it
 	if err != nil && command.IsOverQuota(err) { // the primary's reply would not fit into memory either
 		r.err = err
 		return true

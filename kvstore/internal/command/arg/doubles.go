@@ -66,13 +66,18 @@ func strtod(text []byte) (f float64, inRange, ok bool) {
 }
 
 // FormatDouble returns the text of a score, which has up to 17 digits.
-func FormatDouble(f float64) []byte {
+func FormatDouble(f float64) []byte { return AppendDouble(nil, f) }
+
+// AppendDouble appends the text that [FormatDouble] returns.
+func AppendDouble(dst []byte, f float64) []byte {
 	switch {
 	case math.IsInf(f, 1):
-		return []byte("inf")
+		return append(dst, "inf"...)
 	case math.IsInf(f, -1):
-		return []byte("-inf")
+		return append(dst, "-inf"...)
+	case f != 0 && f == math.Trunc(f) && math.Abs(f) < 1<<53: // the same text, several times faster
+		return strconv.AppendInt(dst, int64(f), 10)
 	default:
-		return strconv.AppendFloat(nil, f, 'g', 17, 64)
+		return strconv.AppendFloat(dst, f, 'g', 17, 64)
 	}
 }

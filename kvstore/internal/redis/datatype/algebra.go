@@ -37,7 +37,7 @@ func SCombine(operation Operation) Command {
 	return func(tx *command.Tx, a args) (reply, error) {
 		members, err := membersOfSets(tx, operation, a[1:], returnedResult(tx, 1))
 		sortIntegers(members)
-		return valuesOf(message.Set, members), err
+		return valuesOf(tx, message.Set, members), err
 	}
 }
 
@@ -169,7 +169,7 @@ func ZCombine(operation Operation) Command {
 			return reply{}, err
 		}
 		sortByScore(r.elements)
-		return scoredReply(r.elements, withScores), nil
+		return scoredReply(tx, r.elements, withScores), nil
 	}
 }
 

@@ -2,9 +2,7 @@ package datatype
 
 import (
 	"bytes"
-	"cmp"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -103,7 +101,7 @@ func HMGet(tx *command.Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	names := a[2:]
-	values := make([]reply, len(names))
+	values := tx.Items(len(names))
 	size := newAnswerSize(tx, len(names), 1)
 	for i := range inOrder(h.Collection, names) {
 		value, found := h.Get(names[i])
@@ -203,8 +201,8 @@ func apartFrom(other, wanted []byte) []byte {
 	return wanted
 }
 
-func (p fieldParts) reply(kind message.Kind, fields []collection.Field) reply {
-	r := reply{Kind: kind, Items: slices.Grow([]reply(nil), len(fields)*p.items())}
+func (p fieldParts) reply(tx *command.Tx, kind message.Kind, fields []collection.Field) reply {
+	r := reply{Kind: kind, Items: tx.Items(len(fields) * p.items())[:0]}
 	for _, field := range fields {
 		if p.name {
 			r.Items = append(r.Items, message.Value(field.Name))
@@ -217,11 +215,6 @@ func (p fieldParts) reply(kind message.Kind, fields []collection.Field) reply {
 }
 
 func fieldBytes(f collection.Field) int { return len(f.Name) + len(f.Value) }
-
-// sortFields gives fields the order in which they were added.
-func sortFields(fields []collection.Field) {
-	slices.SortFunc(fields, func(a, b collection.Field) int { return cmp.Compare(a.Serial, b.Serial) })
-}
 
 // allFields replies with some parts of all fields of a hash.
 func allFields(tx *command.Tx, key []byte, kind message.Kind, parts fieldParts) (reply, error) {
@@ -237,8 +230,8 @@ func allFields(tx *command.Tx, key []byte, kind message.Kind, parts fieldParts) 
 		}
 	}
 	fields, err := gather(tx, wanted, h.Len(), parts.items(), fieldBytes)
-	sortFields(fields)
-	return parts.reply(kind, fields), err
+	collection.SortFields(fields)
+	return parts.reply(tx, kind, fields), err
 }
 
 // HGetAll implements HGETALL key.
@@ -284,9 +277,9 @@ func HRandField(tx *command.Tx, a args) (reply, error) {
 		return field, fieldBytes(field)
 	})
 	if wanted.count >= h.Len() {
-		sortFields(fields)
+		collection.SortFields(fields)
 	}
-	return parts.reply(kind, fields), err
+	return parts.reply(tx, kind, fields), err
 }
 
 // HScan implements HSCAN.
@@ -295,6 +288,8 @@ var HScan = scanner[collection.Field]{
 	batch: func(c *collection.Collection, cursor uint64, count int) ([]collection.Field, uint64) {
 		return collection.Hash{Collection: c}.Scan(cursor, count)
 	},
-	sort:  sortFields,
-	items: func(f collection.Field) []reply { return []reply{message.Value(f.Name), message.Value(f.Value)} },
+	sort: collection.SortFields,
+	appendItems: func(dst []reply, f collection.Field) []reply {
+		return append(dst, message.Value(f.Name), message.Value(f.Value))
+	},
 }.scan

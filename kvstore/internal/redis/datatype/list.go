@@ -50,7 +50,7 @@ func elementsOf(tx *command.Tx, l collection.List, from, to int, reverse bool) (
 	if err := checkItems(tx, to-from, 1); err != nil {
 		return nil, err
 	}
-	elements := make([]reply, 0, to-from)
+	elements := tx.Items(to - from)[:0]
 	size := newAnswerSize(tx, to-from, 1)
 	for _, element := range l.Range(from, to, reverse) {
 		if err := size.add(len(element)); err != nil {

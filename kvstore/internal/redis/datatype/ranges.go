@@ -182,7 +182,7 @@ func (q *rangeQuery) reply(tx *command.Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	elements, err := gather(tx, selected.elements(q.start), selected.len(), itemsPerElement(q.withScores), memberBytes)
-	return scoredReply(elements, q.withScores), err
+	return scoredReply(tx, elements, q.withScores), err
 }
 
 // ZRange implements ZRANGE key start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES].

@@ -2,6 +2,7 @@ package datatype
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/collection"
@@ -21,12 +22,30 @@ func valueOrNil(value []byte, found bool) reply {
 	return message.Value(value)
 }
 
-func valuesOf(kind message.Kind, values [][]byte) reply {
-	items := make([]reply, len(values))
+func valuesOf(tx *command.Tx, kind message.Kind, values [][]byte) reply {
+	items := tx.Items(len(values))
 	for i, value := range values {
 		items[i] = message.Value(value)
 	}
 	return reply{Kind: kind, Items: items}
+}
+
+// numberTexts is the memory for the scores or IDs of a reply, which would otherwise take an allocation each.
+type numberTexts struct{ free []byte }
+
+// room returns an empty slice to which the caller appends one text, and which it then passes to keep.
+func (t *numberTexts) room() []byte {
+	const longestText = 41 // a stream's ID with two numbers of 20 digits
+	if cap(t.free) < longestText {
+		t.free = make([]byte, 0, 256)
+	}
+	return t.free
+}
+
+// keep returns the text, and protects it from the next one.
+func (t *numberTexts) keep(text []byte) []byte {
+	t.free = text[len(text):]
+	return slices.Clip(text)
 }
 
 // Length implements HLEN, LLEN, SCARD, ZCARD and XLEN.

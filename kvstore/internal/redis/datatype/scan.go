@@ -35,9 +35,9 @@ type scanner[T any] struct {
 	batch func(c *collection.Collection, cursor uint64, count int) ([]T, uint64)
 	// sort gives all elements of a small collection the order that they have in Redis.
 	sort func([]T)
-	// items returns what the reply has for one element, such as a field and its value. MATCH
+	// appendItems appends what the reply has for one element, such as a field and its value. MATCH
 	// applies to the first of them.
-	items func(T) []reply
+	appendItems func(dst []reply, element T) []reply
 }
 
 // scan executes HSCAN, SSCAN or ZSCAN key cursor [MATCH pattern] [COUNT count].
@@ -57,17 +57,17 @@ func (s scanner[T]) scan(tx *command.Tx, a args) (reply, error) {
 	}
 
 	batch, next := s.read(c, cursor, count)
-	var matches []reply
+	matches := tx.Items(len(batch) * itemsPerElement(s.kind != valuetype.Set))[:0]
 	var steps int64
 	for _, element := range batch {
-		items := s.items(element)
-		name := items[0].Bytes
+		withElement := s.appendItems(matches, element)
+		name := withElement[len(matches)].Bytes
 		steps += int64(len(pattern)) * int64(len(name))
 		if steps > tx.Limits().MatchSteps {
 			return reply{}, errLongPattern
 		}
 		if string(pattern) == "*" || MatchGlob(pattern, name) {
-			matches = append(matches, items...)
+			matches = withElement
 		}
 	}
 	return scanReply(next, matches), nil

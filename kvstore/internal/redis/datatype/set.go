@@ -55,7 +55,7 @@ func SMIsMember(tx *command.Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	members := a[2:]
-	flags := make([]reply, len(members))
+	flags := tx.Items(len(members))
 	for i := range inOrder(s.Collection, members) {
 		flags[i] = message.Flag(s.Has(members[i]))
 	}
@@ -64,7 +64,7 @@ func SMIsMember(tx *command.Tx, a args) (reply, error) {
 
 // sortIntegers sorts members by their values if all are integers, as Redis does in a small set.
 func sortIntegers(members [][]byte) {
-	numbers := make([]int64, 0, min(len(members), smallLength))
+	var numbers []int64
 	for _, member := range members {
 		n, err := arg.Integer(member)
 		if err != nil {
@@ -90,7 +90,7 @@ func SMembers(tx *command.Tx, a args) (reply, error) {
 func allMembers(tx *command.Tx, s collection.Set) (reply, error) {
 	members, err := gather(tx, s.All(), s.Len(), 1, func(member []byte) int { return len(member) })
 	sortIntegers(members)
-	return valuesOf(message.Set, members), err
+	return valuesOf(tx, message.Set, members), err
 }
 
 // drawMembers returns random members. count is as in [sample].
@@ -146,7 +146,7 @@ func SPop(tx *command.Tx, a args) (reply, error) {
 	tx.Save(a[1], s.Collection)
 	switch {
 	case len(a) == 3:
-		return valuesOf(message.Set, members), nil
+		return valuesOf(tx, message.Set, members), nil
 	case len(members) == 0:
 		return reply{}, nil
 	default:
@@ -178,7 +178,7 @@ func SRandMember(tx *command.Tx, a args) (reply, error) {
 	if count >= s.Len() {
 		sortIntegers(members)
 	}
-	return valuesOf(message.Array, members), err
+	return valuesOf(tx, message.Array, members), err
 }
 
 // SScan implements SSCAN.
@@ -187,6 +187,6 @@ var SScan = scanner[[]byte]{
 	batch: func(c *collection.Collection, cursor uint64, count int) ([][]byte, uint64) {
 		return collection.Set{Collection: c}.Scan(cursor, count)
 	},
-	sort:  sortIntegers,
-	items: func(member []byte) []reply { return []reply{message.Value(member)} },
+	sort:        sortIntegers,
+	appendItems: func(dst []reply, member []byte) []reply { return append(dst, message.Value(member)) },
 }.scan

@@ -34,15 +34,17 @@ func scoreOrNil(score float64, found bool) reply {
 }
 
 // scoredReply returns a list of members, or pairs with their scores.
-func scoredReply(elements []scored, withScores bool) reply {
-	r := reply{Kind: message.Array, Items: make([]reply, 0, len(elements)*itemsPerElement(withScores))}
+func scoredReply(tx *command.Tx, elements []scored, withScores bool) reply {
+	r := reply{Kind: message.Array, Items: tx.Items(len(elements) * itemsPerElement(withScores))[:0]}
 	if withScores {
 		r.Kind = message.Pairs
 	}
+	var texts numberTexts
 	for _, element := range elements {
 		r.Items = append(r.Items, message.Value(element.Member))
 		if withScores {
-			r.Items = append(r.Items, scoreReply(element.Score))
+			text := texts.keep(arg.AppendDouble(texts.room(), element.Score))
+			r.Items = append(r.Items, reply{Kind: message.Double, Bytes: text})
 		}
 	}
 	return r
@@ -206,7 +208,7 @@ func ZMScore(tx *command.Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	members := a[2:]
-	scores := make([]reply, len(members))
+	scores := tx.Items(len(members))
 	for i := range inOrder(z.Collection, members) {
 		scores[i] = scoreOrNil(z.Score(members[i]))
 	}
@@ -281,7 +283,7 @@ func ZPop(end End) Command {
 			return reply{}, err
 		}
 		elements, err := popScored(tx, a[1], z, end, count, 2)
-		r := scoredReply(elements, true)
+		r := scoredReply(tx, elements, true)
 		if len(a) == 2 {
 			// Without a count, the reply is a flat list of the member and its score, also in RESP3.
 			r.Kind = message.Array
@@ -312,7 +314,7 @@ func ZRandMember(tx *command.Tx, a args) (reply, error) {
 		element.Member = unshared(element.Member, count)
 		return element, len(element.Member)
 	})
-	return scoredReply(elements, wanted.withValues), err
+	return scoredReply(tx, elements, wanted.withValues), err
 }
 
 // scannedScore returns the text of a score in the reply of ZSCAN. It follows what Redis does for a
@@ -331,7 +333,7 @@ var ZScan = scanner[scored]{
 		return collection.SortedSet{Collection: c}.Scan(cursor, count)
 	},
 	sort: sortByScore,
-	items: func(element scored) []reply {
-		return []reply{message.Value(element.Member), message.Value(scannedScore(element.Score))}
+	appendItems: func(dst []reply, element scored) []reply {
+		return append(dst, message.Value(element.Member), message.Value(scannedScore(element.Score)))
 	},
 }.scan

@@ -2,7 +2,6 @@ package datatype
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/collection"
@@ -71,7 +70,7 @@ func parseIDBound(text []byte, end End) (b idBound, err error) {
 	}
 }
 
-func idReply(id streamID) reply { return message.Value(fmt.Appendf(nil, "%d-%d", id.Millis, id.Seq)) }
+func idReply(id streamID) reply { return message.Value(id.Append(nil)) }
 
 // newID is the ID argument of XADD. The store chooses the parts that are a star: both for "*", and
 // only the sequence number for "5-*".

@@ -21,6 +21,7 @@ type recordReader struct {
 	tx    *command.Tx
 	items int
 	size  answerSize
+	ids   numberTexts
 }
 
 func newRecordReader(tx *command.Tx) *recordReader {
@@ -37,13 +38,16 @@ func (r *recordReader) read(s collection.Stream, from, to int, start End, count 
 		return nil, err
 	}
 	r.size.meter.Expected += end - first
-	records := make([]reply, 0, end-first)
+	records := r.tx.Items(end - first)[:0]
 	for record := range s.Range(from+first, from+end, start == Back) {
 		r.items += overhead + len(record.Fields)
 		if err := checkItems(r.tx, r.items, 1); err != nil {
 			return nil, err
 		}
-		next := message.List(idReply(record.ID), valuesOf(message.Array, record.Fields))
+		id := r.ids.keep(record.ID.Append(r.ids.room()))
+		next := message.List(r.tx.Items(2)...)
+		next.Items[0] = message.Value(id)
+		next.Items[1] = valuesOf(r.tx, message.Array, record.Fields)
 		if err := r.size.add(message.Size(next)); err != nil {
 			return nil, err
 		}

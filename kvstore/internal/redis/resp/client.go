@@ -95,6 +95,7 @@ func (c *client) executeNext() (found bool) {
 	cmd := command.Find(c.server.commands, a[0])
 	scope := c.features.beforeCommand(cmd, a)
 	c.execute(cmd, a)
+	c.memory.releaseScratch()
 	c.features.afterCommand(scope, a)
 	return true
 }

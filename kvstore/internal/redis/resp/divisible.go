@@ -25,6 +25,7 @@ func dispatchDivisible(c *client, cmd *row, a args) (reply, error) {
 	}
 	c.features.drainPipeline()
 	c.admit(a)
+	c.memory.lendScratch()
 	return executeDivisible(c, a)
 }
 
@@ -43,6 +44,7 @@ func executeDivisible(c *client, a args) (reply, error) {
 			}
 		}
 	}
+	c.memory.releaseScratch() // the parts run concurrently
 	return executeInParts(c, a)
 }
 

@@ -42,6 +42,7 @@ func (c *client) executePlain(cmd *row, a args) {
 		return
 	}
 	c.single[0] = a
+	c.memory.lendScratch()
 	replies, err := c.server.opts.Store.Do(&c.caller, message.Request{Commands: c.single[:]})
 	c.respond(response{reply: takeReply(replies, err), err: err, key: cmd.FirstKey(a)})
 }
@@ -81,5 +82,6 @@ func (c *client) send(r *response) {
 	}
 	c.features.beforeReply(r)
 	c.memory.countReply(&r.reply)
+	c.out.prepareFor(&r.reply)
 	c.out.encode(&r.reply)
 }

@@ -28,6 +28,8 @@ type memoryAccount struct {
 	reservation admission.Reservation
 	// held is the memory of the responses that are not encoded yet, in bytes.
 	held int
+	// scratch has the reply of the current command, if that is a plain read.
+	scratch message.Scratch
 	// exempt is how many bytes do not count towards [Options.MaxMemory], because another limit covers them.
 	exempt int
 	// inLargeCommand is set between beginLargeCommand and endLargeCommand.
@@ -123,6 +125,16 @@ func (m *memoryAccount) sleepFor(timeout time.Duration) admission.Sleep {
 	c := m.client
 	deadline := time.Now().Add(timeout)
 	return func() bool { return !c.conn.stopping.Load() && c.caller.Task.Await(c.caller.Context, deadline) }
+}
+
+// lendScratch lets the next request build its reply in reused memory, until [memoryAccount.releaseScratch]. No
+// response may be queued, so that this one is encoded at once.
+func (m *memoryAccount) lendScratch() { m.client.caller.Scratch = &m.scratch }
+
+// releaseScratch follows the end of each command.
+func (m *memoryAccount) releaseScratch() {
+	m.client.caller.Scratch = nil
+	m.scratch.Release()
 }
 
 // hold counts memory that a response keeps until [memoryAccount.releaseReplies].

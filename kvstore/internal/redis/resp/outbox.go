@@ -5,6 +5,8 @@ import (
 	"net"
 	"os"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
 // This file keeps the answers that a Redis client does not read, so that the server can read on.
@@ -27,26 +29,43 @@ type outboxConn struct {
 	deadlineSet time.Time
 }
 
-// Write waits only briefly for the client to read answers. The caller must then send the rest with Retry.
+// Write sends a record of TLS. One with answers is treated as in [outboxConn.WriteAnswers].
 func (o *outboxConn) Write(b []byte) (int, error) {
-	if len(o.unsent) > 0 {
-		o.unsent = append(o.unsent, b...)
-		return len(b), nil
-	}
-	if !o.Answering {
+	if !o.Answering && o.Empty() {
 		o.allow(tlsWriteTimeout)
 		return o.Conn.Write(b)
+	}
+	if err := o.WriteAnswers(b); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// WriteAnswers waits only briefly for the client to read. The caller must then send the rest with Retry.
+func (o *outboxConn) WriteAnswers(parts ...[]byte) error {
+	if !o.Empty() {
+		o.keep(parts, 0)
+		return nil
 	}
 	if time.Since(o.deadlineSet) > outboxPatience/2 {
 		o.allow(outboxPatience)
 		o.deadlineSet = time.Now()
 	}
-	n, err := o.Conn.Write(b)
+	sent, err := task.WriteParts(o.Conn, parts...)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		o.unsent = append(o.unsent, b[n:]...)
-		return len(b), nil
+		o.keep(parts, sent)
+		return nil
 	}
-	return n, err
+	return err
+}
+
+// keep adds some parts to the unsent answers, except for the bytes that were sent.
+func (o *outboxConn) keep(parts [][]byte, sent int) {
+	for _, part := range parts {
+		skipped := min(sent, len(part))
+		sent -= skipped
+		o.unsent = append(o.unsent, part[skipped:]...)
+	}
 }
 
 // Retry sends as much as the client reads within a time, and returns how many bytes that was.

@@ -95,12 +95,15 @@ func (p *pipeline) readLocally(cmd *row, a args, r *response) (served bool) {
 	}
 	c := p.client
 	c.single[0] = a
+	c.memory.lendScratch()
 	result, served := c.server.scripts.ReadHere(&c.caller, message.Request{Commands: c.single[:]})
-	if served {
-		r.reply = takeReply(result.Replies, result.Err)
-		r.err = result.Err
+	if !served {
+		c.memory.releaseScratch() // the queue may run before this command ends
+		return false
 	}
-	return served
+	r.reply = takeReply(result.Replies, result.Err)
+	r.err = result.Err
+	return true
 }
 
 // enqueue appends a copy of r to the queue, and drains the queue if it is full.

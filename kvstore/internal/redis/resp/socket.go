@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
 // errInterrupted is returned by a read after [socket.interrupt]. The connection stays usable.
@@ -155,11 +156,15 @@ func (s *socket) resume() {
 	s.readDeadline = time.Time{}
 }
 
-// Write sends replies. It leaves those in the outbox that the client does not read in time.
-func (s *socket) Write(b []byte) (int, error) {
+// send sends replies. It leaves those in the outbox that the client does not read in time.
+func (s *socket) send(parts ...[]byte) error {
+	if hasTLS := s.Conn != &s.outbox; !hasTLS {
+		return s.outbox.WriteAnswers(parts...)
+	}
 	s.outbox.Answering = true
 	defer func() { s.outbox.Answering = false }()
-	return s.Conn.Write(b)
+	_, err := task.WriteParts(s.Conn, parts...)
+	return err
 }
 
 // never is the idle timeout of a client that has none.

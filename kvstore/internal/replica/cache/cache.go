@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/memory"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 const (
@@ -86,10 +87,11 @@ const (
 	AllData = math.MaxInt
 )
 
-// Get returns the item of a key. The caller owns its data. Get leaves out data of more than maxData bytes.
-func (c *Cache) Get(owner Owner, key []byte, maxData int) (Item, bool) {
+// Get returns the item of a key, with a copy of its data in scratch, which may be nil. Get leaves out data of
+// more than maxData bytes.
+func (c *Cache) Get(owner Owner, key []byte, maxData int, scratch *message.Scratch) (Item, bool) {
 	s, n := c.locate(owner, key)
-	return s.get(n, maxData)
+	return s.get(n, maxData, scratch)
 }
 
 // Put caches an item that was just read, and evicts others if it needs their room.

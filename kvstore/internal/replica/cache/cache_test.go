@@ -67,7 +67,7 @@ func TestShardForgetsButNeverLies(t *testing.T) {
 					maxData = NoData
 					want.Data, want.Unread = nil, len(want.Data)
 				}
-				if got, ok := s.get(n, maxData); ok && (!known || !reflect.DeepEqual(got, want)) {
+				if got, ok := s.get(n, maxData, nil); ok && (!known || !reflect.DeepEqual(got, want)) {
 					t.Fatalf("get = %+v, want %+v (given: %t)", got, want, known)
 				}
 			},
@@ -113,7 +113,7 @@ func TestKeyThatIsReadOutlivesOthers(t *testing.T) {
 	c := mustNew(t, 4<<10)
 	c.Put(1, []byte("hot"), itemOf(100))
 	for i := range 1000 {
-		if _, ok := c.Get(1, []byte("hot"), AllData); !ok {
+		if _, ok := c.Get(1, []byte("hot"), AllData, nil); !ok {
 			t.Fatalf("it was forgotten after %d others", i)
 		}
 		c.Put(1, keyOf(i), itemOf(i%200))
@@ -126,9 +126,9 @@ func TestWritesFillFreeRoomAndDisplaceNothing(t *testing.T) {
 	for i := range 1000 {
 		c.Offer(1, keyOf(i), itemOf(100))
 	}
-	_, hasRead := c.Get(1, []byte("read"), AllData)
-	_, hasFirst := c.Get(1, keyOf(0), AllData)
-	_, hasLast := c.Get(1, keyOf(999), AllData)
+	_, hasRead := c.Get(1, []byte("read"), AllData, nil)
+	_, hasFirst := c.Get(1, keyOf(0), AllData, nil)
+	_, hasLast := c.Get(1, keyOf(999), AllData, nil)
 	if !hasRead || !hasFirst || hasLast {
 		t.Errorf("the cache has the key that was read: %t, the first write: %t, the last: %t", hasRead, hasFirst, hasLast)
 	}
@@ -152,7 +152,7 @@ func TestLargestValueFitsIntoTheSmallestBudget(t *testing.T) {
 	c := mustNew(t, 10<<20)
 	item := itemOf(1 << 20)
 	c.Put(1, keyOf(1), item)
-	if got, ok := c.Get(1, keyOf(1), AllData); !ok || !bytes.Equal(got.Data, item.Data) {
+	if got, ok := c.Get(1, keyOf(1), AllData, nil); !ok || !bytes.Equal(got.Data, item.Data) {
 		t.Errorf("Get returns %d bytes, %t", len(got.Data), ok)
 	}
 }
@@ -162,7 +162,7 @@ func TestHugeValueIsNotCachedAndLeavesNoOlderOne(t *testing.T) {
 	owner := c.NewOwner()
 	c.Put(owner, keyOf(1), itemOf(10))
 	c.Put(owner, keyOf(1), itemOf(maxItemBytes))
-	if _, cached := c.Get(owner, keyOf(1), NoData); cached || c.Stats().Bytes != 0 {
+	if _, cached := c.Get(owner, keyOf(1), NoData, nil); cached || c.Stats().Bytes != 0 {
 		t.Errorf("cached is %v, and the cache has %d bytes", cached, c.Stats().Bytes)
 	}
 }
@@ -175,7 +175,7 @@ func TestClosedCacheStaysEmpty(t *testing.T) {
 	c.Put(1, keyOf(1), itemOf(1))
 	c.Close()
 	c.Put(1, keyOf(1), itemOf(1))
-	if _, ok := c.Get(1, keyOf(1), AllData); ok {
+	if _, ok := c.Get(1, keyOf(1), AllData, nil); ok {
 		t.Error("a closed cache has a key")
 	}
 }
@@ -188,7 +188,7 @@ func BenchmarkGet(b *testing.B) {
 		c.Put(1, keys[i], itemOf(256))
 	}
 	for i := 0; b.Loop(); i++ {
-		c.Get(1, keys[i*7919%len(keys)], AllData)
+		c.Get(1, keys[i*7919%len(keys)], AllData, nil)
 	}
 	b.ReportMetric(float64(c.Stats().Bytes)/float64(len(keys)), "bytes/key")
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/skshohagmiah/clusterkit/internal/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // name identifies an item within a shard.
@@ -74,10 +75,10 @@ func (c *cursor) uvarint() uint64 {
 }
 
 // item returns the item, with a copy of its data if they have at most maxData bytes.
-func (r *record) item(maxData int) Item {
+func (r *record) item(maxData int, scratch *message.Scratch) Item {
 	item := r.header
 	if item.Found && item.Unread <= maxData {
-		item.Data = make([]byte, item.Unread)
+		item.Data = scratch.Bytes(item.Unread)
 		item.Unread = 0
 		r.data.read(item.Data)
 	}

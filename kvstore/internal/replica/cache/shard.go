@@ -1,6 +1,10 @@
 package cache
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
 
 // indexBytes is about what an item takes in the index, which is in Go's heap.
 const indexBytes = 32
@@ -55,7 +59,7 @@ func (s *shard) find(n name) (first uint32, r record, ok bool) {
 	return first, r, ok
 }
 
-func (s *shard) get(n name, maxData int) (Item, bool) {
+func (s *shard) get(n name, maxData int, scratch *message.Scratch) (Item, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	first, r, ok := s.find(n)
@@ -65,7 +69,7 @@ func (s *shard) get(n name, maxData int) (Item, bool) {
 	}
 	s.hits++
 	s.pool.cells[first].role = firstRead
-	return r.item(maxData), true
+	return r.item(maxData, scratch), true
 }
 
 func (s *shard) put(n name, item Item, admit admission) {

@@ -179,7 +179,10 @@ const replyBytes = 72
 func Size(replies ...Reply) (n int) {
 	for i := range replies {
 		r := &replies[i]
-		n += replyBytes + len(r.Bytes) + Size(r.Items...)
+		n += replyBytes + len(r.Bytes)
+		if r.Items != nil {
+			n += Size(r.Items...)
+		}
 		if r.Result != nil {
 			n += len(r.Result.Value)
 		}
