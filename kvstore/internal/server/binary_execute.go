@@ -44,6 +44,8 @@ type client struct {
 // execution is the memory for one request.
 type execution struct {
 	caller route.Caller
+	// scratch has the replies of a read until they are encoded.
+	scratch message.Scratch
 	observation
 }
 
@@ -107,6 +109,7 @@ func (c *client) run(e *execution, r *binaryconn.Incoming) (_ []message.Reply, e
 	}
 	slot := c.admitWrites(&e.caller, r)
 	defer slot.Leave()
+	e.caller.Scratch = &e.scratch
 	return s.core.Router.Do(&e.caller, r.Request)
 }
 
@@ -128,6 +131,7 @@ func writes(args message.Args) bool { return command.Lookup(args[0]).Writes() }
 
 // recycle returns an execution to the pool. It clears the caller, whose last replies would stay in memory.
 func recycle(e *execution) {
+	e.scratch.Release()
 	*e = execution{}
 	executions.Put(e)
 }
