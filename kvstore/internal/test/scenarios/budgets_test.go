@@ -66,6 +66,76 @@ func TestRequestsStayWithinTheirBudgets(t *testing.T) {
 	})
 }
 
+// readBudgets limit the allocations of one read from the cache. HGETALL reads about 300 pages, so one allocation
+// for each would show. The limits include the simulated network, and have a margin of two.
+var readBudgets = []struct {
+	read        string
+	allocations int64
+}{
+	{"GET large", 7},
+	{"MGET k0 k1 k2 k3 k4 k5 k6 k7 k8 k9", 41},
+	{"HGET hash 500", 15},
+	{"HGETALL hash", 29},
+	{"LRANGE list 0 99", 13},
+	{"SMEMBERS set", 25},
+	{"ZREVRANK scores 500", 13},
+	{"ZREVRANGE scores 0 99 WITHSCORES", 26},
+}
+
+func TestReadsStayWithinTheirBudgets(t *testing.T) {
+	need.FullSpeed(t)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	var meter costMeter
+	config := partitions(1)
+	config.Options = meter.attach
+	run(t, config, func(t *testing.T, w *world) {
+		w.settle()
+		primary := w.Map().Partitions[0].Primary
+		value := strings.Repeat("v", 64)
+		writes := w.patientRedis(primary).Pipeline()
+		writes.Do(t.Context(), "SET", "large", strings.Repeat("v", 100_000))
+		for i := range 1000 {
+			writes.Do(t.Context(), "SET", fmt.Sprint("k", i), value)
+			writes.Do(t.Context(), "HSET", "hash", i, value)
+			writes.Do(t.Context(), "RPUSH", "list", value)
+			writes.Do(t.Context(), "SADD", "set", fmt.Sprint("member", i))
+			writes.Do(t.Context(), "ZADD", "scores", i, i)
+		}
+		_, err := writes.Exec(t.Context())
+		must(t, "write", err)
+		awaitStorage()
+
+		node := w.World(primary)
+		conn := testworld.Connect(t, node.Dial, node.RedisAddr)
+		for _, budget := range readBudgets {
+			clients := []budgetClient{repeatingClient(t, conn, budget.read)}
+			got := meter.lowest(func() { runRound(t, clients) }).allocations
+			t.Logf("%s takes %d allocations", budget.read, got)
+			if got > budget.allocations {
+				t.Errorf("%s exceeds its budget of %d", budget.read, budget.allocations)
+			}
+		}
+	})
+}
+
+// repeatingClient runs a read once, and returns a client that expects the same reply again.
+func repeatingClient(t *testing.T, conn net.Conn, read string) budgetClient {
+	const pong = "+PONG\r\n"
+	_, err := fmt.Fprintf(conn, "%s\r\nPING\r\n", read)
+	must(t, "send", err)
+	c := budgetClient{conn: conn, requests: []byte(read + "\r\n"), got: make([]byte, 1<<20)}
+	for !bytes.HasSuffix(c.want, []byte(pong)) {
+		n, err := conn.Read(c.got)
+		must(t, "receive", err)
+		c.want = append(c.want, c.got[:n]...)
+	}
+	c.want = bytes.TrimSuffix(c.want, []byte(pong))
+	if c.want[0] == '-' {
+		t.Fatalf("%s fails with %q", read, c.want)
+	}
+	return c
+}
+
 // budgetClient is a Redis client with prepared requests, so that it allocates nothing in a round.
 type budgetClient struct {
 	conn      net.Conn
@@ -75,7 +145,6 @@ type budgetClient struct {
 
 // budgetClients writes the keys of a load, and connects its clients to the primary.
 func (w *world) budgetClients(l budgetLoad) []budgetClient {
-	bulk := func(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 	value := strings.Repeat("v", 256)
 	primary := w.World(w.Map().Partitions[0].Primary)
 	clients := make([]budgetClient, l.clients)
@@ -87,11 +156,11 @@ func (w *world) budgetClients(l budgetLoad) []budgetClient {
 			_, err := w.kv.Set(w.t.Context(), key, []byte(value))
 			must(w.t, "set", err)
 			if l.command == "SET" {
-				c.requests = fmt.Append(c.requests, "*3\r\n", bulk("SET"), bulk(key), bulk(value))
+				c.requests = fmt.Append(c.requests, "*3\r\n", bulkOf("SET"), bulkOf(key), bulkOf(value))
 				c.want = append(c.want, "+OK\r\n"...)
 			} else {
-				c.requests = fmt.Append(c.requests, "*2\r\n", bulk("GET"), bulk(key))
-				c.want = append(c.want, bulk(value)...)
+				c.requests = fmt.Append(c.requests, "*2\r\n", bulkOf("GET"), bulkOf(key))
+				c.want = append(c.want, bulkOf(value)...)
 			}
 		}
 		c.got = make([]byte, len(c.want))
