@@ -12,8 +12,9 @@ const (
 	// writeAt is the size at which the output buffer is written. A connection keeps no bigger buffer.
 	writeAt = 64 << 10
 	// longValue is the length above which a value is not copied into that buffer. It is sent from
-	// where it is, in pieces of valuePiece.
+	// where it is. Above hugeValue, that happens in pieces of valuePiece, between which other clients run.
 	longValue  = writeAt
+	hugeValue  = 1 << 20
 	valuePiece = 256 << 10
 )
 
@@ -115,8 +116,10 @@ func (w *writer) encodeValue(value []byte) {
 		w.buf = append(w.buf, '\r', '\n')
 		return
 	}
-	for ; len(value) > valuePiece; value = value[valuePiece:] {
+	isHuge := len(value) > hugeValue
+	for isHuge && len(value) > valuePiece {
 		w.write(w.buf, value[:valuePiece])
+		value = value[valuePiece:]
 		w.pause()
 	}
 	w.writeLong(w.buf, value, endOfLine)
