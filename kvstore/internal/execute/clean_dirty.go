@@ -1,6 +1,7 @@
 package execute
 
 import (
+	"bytes"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,8 @@ type DirtyKeys struct {
 	anyDirty atomic.Bool
 	// loaded is set once [DirtyKeys.load] has added the intents that are in the storage.
 	loaded atomic.Bool
+	// interruptions counts the logged intents and the calls of Replaced. Either ends a [CleanScan].
+	interruptions atomic.Uint64
 
 	mu     sync.Mutex
 	counts map[keyHash]int32
@@ -48,7 +51,7 @@ type DirtyKeys struct {
 	// intents maps the stored key of each committed intent to the keys that it locks. A deleted intent
 	// stays with an empty list, so that a slow load cannot bring it back. A primary reuses a few such
 	// stored keys, so the map stays small.
-	intents map[string][]keyHash
+	intents map[string]lockedKeys
 	// replacements counts the calls of Replaced.
 	replacements uint64
 	// peak is the largest size that counts has had.
@@ -62,18 +65,25 @@ type DirtyKeys struct {
 type write struct {
 	lsn  uint64
 	hash keyHash
+	key  []byte
+}
+
+// lockedKeys has the clients' keys that an intent locks, and their hashes.
+type lockedKeys struct {
+	keys   [][]byte
+	hashes []keyHash
 }
 
 // intentChange says that the entry at an LSN stores an intent, or deletes it if there are no hashes.
 type intentChange struct {
-	lsn    uint64
-	key    string
-	hashes []keyHash
+	lsn uint64
+	key string
+	lockedKeys
 }
 
 // NewDirtyKeys returns the empty set for a new replica. Clients must not be able to predict hash.
 func NewDirtyKeys(hash func(key []byte) uint64) *DirtyKeys {
-	return &DirtyKeys{hash: hash, counts: map[keyHash]int32{}, intents: map[string][]keyHash{}}
+	return &DirtyKeys{hash: hash, counts: map[keyHash]int32{}, intents: map[string]lockedKeys{}}
 }
 
 // Logged marks the keys of an entry that has entered the log as dirty. The entry replaces all entries from
@@ -89,14 +99,14 @@ func (d *DirtyKeys) Logged(lsn uint64, effects []effect.Effect) error {
 				return err
 			}
 		} else if key := command.NameOf(e.Key); key != nil {
-			d.logWrite(write{lsn: lsn, hash: keyHash(d.hash(key))})
+			d.logWrite(write{lsn: lsn, hash: keyHash(d.hash(key)), key: key})
 		}
 	}
 	return nil
 }
 
 func (d *DirtyKeys) logWrite(w write) {
-	if n := len(d.writes); n > 0 && d.writes[n-1] == w { // a further page of the same collection
+	if n := len(d.writes); n > 0 && d.writes[n-1].lsn == w.lsn && bytes.Equal(d.writes[n-1].key, w.key) { // a further page of the same collection
 		return
 	}
 	d.writes = append(d.writes, w)
@@ -107,30 +117,31 @@ func (d *DirtyKeys) logIntent(lsn uint64, e *effect.Effect) error {
 	change := intentChange{lsn: lsn, key: string(e.Key)}
 	if e.Kind == effect.Set {
 		var err error
-		if change.hashes, err = d.lockedBy(e.Value); err != nil {
+		if change.lockedKeys, err = d.lockedBy(e.Value); err != nil {
 			return err
 		}
+		d.interruptions.Add(1)
 	}
 	d.intentChanges = append(d.intentChanges, change)
 	d.add(change.hashes...)
 	return nil
 }
 
-// lockedBy returns the hashes of the keys that a stored intent locks.
-func (d *DirtyKeys) lockedBy(stored []byte) ([]keyHash, error) {
+// lockedBy returns the keys that a stored intent locks.
+func (d *DirtyKeys) lockedBy(stored []byte) (lockedKeys, error) {
 	intent, err := txn.DecodeIntent(stored)
 	hashes := make([]keyHash, len(intent.Keys))
 	for i, key := range intent.Keys {
 		hashes[i] = keyHash(d.hash(key))
 	}
-	return hashes, err
+	return lockedKeys{keys: intent.Keys, hashes: hashes}, err
 }
 
 // dropFrom forgets the uncommitted entries from an LSN on, which a new primary has replaced.
 func (d *DirtyKeys) dropFrom(lsn uint64) {
 	for n := len(d.writes); n > 0 && d.writes[n-1].lsn >= lsn; n-- {
 		d.remove(d.writes[n-1].hash)
-		d.writes = d.writes[:n-1]
+		d.writes = slices.Delete(d.writes, n-1, n)
 	}
 	for n := len(d.intentChanges); n > 0 && d.intentChanges[n-1].lsn >= lsn; n-- {
 		d.remove(d.intentChanges[n-1].hashes...)
@@ -155,8 +166,8 @@ func (d *DirtyKeys) commitThrough(lsn uint64) {
 	n = 0
 	for ; n < len(d.intentChanges) && d.intentChanges[n].lsn <= lsn; n++ {
 		change := &d.intentChanges[n]
-		d.remove(d.intents[change.key]...)
-		d.intents[change.key] = change.hashes
+		d.remove(d.intents[change.key].hashes...)
+		d.intents[change.key] = change.lockedKeys
 	}
 	d.intentChanges = slices.Delete(d.intentChanges, 0, n)
 
@@ -174,12 +185,13 @@ func (d *DirtyKeys) Replaced(lsn uint64) {
 	defer d.mu.Unlock()
 	d.loaded.Store(false)
 	d.replacements++
+	d.interruptions.Add(1)
 	d.written.Add(recentWrites + 1)
 	// These entries must not wait for the next commit. An old deletion of an intent would then hide a
 	// newer intent that the snapshot has under the same key.
 	d.commitThrough(lsn)
-	for _, hashes := range d.intents {
-		d.remove(hashes...)
+	for _, locked := range d.intents {
+		d.remove(locked.hashes...)
 	}
 	clear(d.intents)
 }
@@ -196,7 +208,7 @@ func (d *DirtyKeys) load(each func(func(key, value []byte) error) error) error {
 	replacements := d.replacements
 	d.mu.Unlock()
 
-	stored := map[string][]keyHash{}
+	stored := map[string]lockedKeys{}
 	err := each(func(key, value []byte) (err error) {
 		stored[string(key)], err = d.lockedBy(value)
 		return err
@@ -210,10 +222,10 @@ func (d *DirtyKeys) load(each func(func(key, value []byte) error) error) error {
 	if replacements != d.replacements {
 		return ErrAskPrimary
 	}
-	for key, hashes := range stored {
+	for key, locked := range stored {
 		if _, changedSince := d.intents[key]; !changedSince {
-			d.intents[key] = hashes
-			d.add(hashes...)
+			d.intents[key] = locked
+			d.add(locked.hashes...)
 		}
 	}
 	d.loaded.Store(true)

@@ -182,7 +182,7 @@ func (s *source) markOf(key []byte) (*mark, error) {
 		}
 	}
 
-	if !dirty.loaded.Load() && s.loadIntents(replica) != nil {
+	if !dirty.loaded.Load() && loadIntents(s.Env, replica) != nil {
 		return nil, ErrAskPrimary
 	}
 	stamp, isClean := dirty.stamp(hash)
@@ -194,14 +194,14 @@ func (s *source) markOf(key []byte) (*mark, error) {
 }
 
 // loadIntents reads the stored intents of a replica, before its first read.
-func (s *source) loadIntents(replica ReadReplica) error {
+func loadIntents(env ReadEnv, replica ReadReplica) error {
 	if !replica.Current() { // the storage may still have the data of an earlier replica
 		return ErrAskPrimary
 	}
-	s.Env.Leave()
-	defer s.Env.Return()
+	env.Leave()
+	defer env.Return()
 	return replica.DirtyKeys().load(func(f func(key, value []byte) error) error {
-		return s.Env.Each(replica, txn.IntentSpace, func(key, value []byte, _ partition.Position) error { return f(key, value) })
+		return env.Each(replica, txn.IntentSpace, func(key, value []byte, _ partition.Position) error { return f(key, value) })
 	})
 }
 

@@ -3,6 +3,7 @@ package mutation
 const (
 	followerReads = "engine/partition/followerreads.go"
 	cleanReader   = "kvstore/internal/execute/clean_reader.go"
+	cleanScan     = "kvstore/internal/execute/clean_scan.go"
 	dirtyKeys     = "kvstore/internal/execute/clean_dirty.go"
 	simCopies     = "kvstore/internal/test/sim/copies.go"
 )
@@ -33,7 +34,7 @@ func readRules() []Rule {
 		rule("notice-early", "a primary announces a commit before it has made it",
 			Edit{primary, "if through > r.commit {\n\t\tr.announceCommit(through)", "if r.log.last > r.commit {\n\t\tr.announceCommit(r.log.last)"}),
 		withTransactions("intent-ignored", "a copy reads a key that a committed intent locks",
-			Edit{dirtyKeys, "d.intents[change.key] = change.hashes", "d.remove(change.hashes...)"}),
+			Edit{dirtyKeys, "d.intents[change.key] = change.lockedKeys", "d.remove(change.hashes...)"}),
 		withTransactions("intent-not-loaded", "a copy ignores the intents from before its start",
 			Edit{dirtyKeys, "!changedSince {", "!changedSince && false {"}),
 		rule("expired-unlogged", "a copy reports a value as expired without a deletion in the log",
@@ -42,6 +43,15 @@ func readRules() []Rule {
 			Edit{cleanReader, "+r.Env.ClockTolerance()", ""}, onlyLock),
 		rule("unvalidated", "a read does not check afterwards that its keys are unchanged",
 			Edit{cleanReader, " || !areUnchanged(r.marks)", ""}),
+		rule("scan-not-current", "a replica that is not current scans",
+			Edit{cleanScan, "if !replica.Current() {", "if false {"},
+			Edit{cleanScan, "!s.replica.Current() || ", ""}),
+		rule("scan-dirty", "a follower's scan passes a key with an uncommitted write",
+			Edit{cleanScan, "add(w.key)", "_ = w"}),
+		withTransactions("scan-locked", "a replica's scan passes a key that a committed intent locks",
+			Edit{cleanScan, "add(locked.keys...)", "_ = locked"}),
+		rule("scan-expiring", "a follower's scan shows a value that may have expired by the clock of the primary",
+			Edit{cleanScan, "s.Horizon += env.ClockTolerance()", "_ = env"}, onlyLock),
 		withTransactions("pipeline-unfenced", "a pipeline's write is committed before its earlier one in another partition",
 			Edit{followerReads, "return r.barriers[0] - 1", "return r.log.last"}),
 	}

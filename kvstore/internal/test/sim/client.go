@@ -145,7 +145,9 @@ func (c *client) draw() *operation {
 	}
 	op := &operation{unit: u, steps: u.draw(c, u)}
 	if op.isRead() && w.chance(0.3) {
-		return u.scan()
+		op = u.scan()
+		op.anyCopy = w.chance(0.5)
+		return op
 	}
 	op.single = len(op.steps) == 1 && op.isRead() && w.chance(0.7)
 	op.anyCopy = op.isRead() && w.chance(0.5)

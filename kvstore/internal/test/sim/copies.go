@@ -27,7 +27,7 @@ func (n *node) logged(entries []partition.Entry) {
 	}
 }
 
-// nodeCopy is the copy of one process of a node. It implements [execute.ReadReplica].
+// nodeCopy is the copy of one process of a node. It implements [execute.ScanReplica].
 type nodeCopy struct {
 	env     *copiesEnv
 	node    *node
@@ -42,6 +42,12 @@ func (c *nodeCopy) Current() bool {
 	c.env.preemptRarely()
 	defer c.env.preemptRarely()
 	return c.runs() && c.node.isCurrent()
+}
+
+// IsLeasedPrimary follows the method of package replica.
+func (c *nodeCopy) IsLeasedPrimary() bool {
+	epoch := c.node.servingEpoch()
+	return c.runs() && epoch != 0 && c.node.leased(epoch)
 }
 
 func (c *nodeCopy) runs() bool { return c.node.up && c.node.process == c.process }

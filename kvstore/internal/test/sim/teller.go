@@ -38,7 +38,7 @@ func (l *teller) work(t *task) {
 			continue
 		}
 		o := l.draw()
-		o.anyCopy = o.isRead() && !o.scan && c.chance(0.5)
+		o.anyCopy = o.isRead() && c.chance(0.5)
 		if !o.isRead() && c.chance(0.5) {
 			l.identify(o)
 			if c.chance(c.trouble.reserving) {

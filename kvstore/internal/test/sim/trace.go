@@ -62,6 +62,7 @@ const (
 	releases
 	followerReads
 	unsettledReads
+	followerScans
 	departedCopies
 
 	// Only runs with transactions have the counts from here on.
@@ -94,7 +95,7 @@ var countNames = [numCounts]string{
 	"epochs", "snapshots", "wiped disks", "forgetful logs", "lost logs", "restored disks", "hand-overs", "confirmed reads", "in-sync changes", "abdications",
 	"equal copies", "damaged copies", "replaced copies", "losses noticed",
 	"scans", "rises of min-in-sync", "falls of min-in-sync", "released copies",
-	"reads on followers", "reads left to the primary", "departures",
+	"reads on followers", "reads left to the primary", "scans on followers", "departures",
 	"committed transactions", "reads without locks", "reads with locks", "busy locks", "waits for keys", "decisions of unknown outcome",
 	"recovered effects", "inquiries", "repeated finishes", "equal answers", "reservations", "groups", "members that gave up",
 	"backups", "broken pauses", "scans behind a barrier", "staged pieces", "torn snapshots", "ambushes",
