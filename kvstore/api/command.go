@@ -156,7 +156,7 @@ type ScanAnswer struct {
 	Cursor string `json:"cursor,omitempty"`
 	// Partition is the number of the partition, and Snapshot identifies the
 	// snapshot that the items come from. Pages with the same Snapshot show the
-	// same state.
+	// same state. A page that is sorted, or has several partitions, has -1 and "".
 	Partition int    `json:"partition"`
 	Snapshot  string `json:"snapshot"`
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,15 +10,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// maxRecentBytes limits how much a [Snapshot] copies from the [overlay]. If the overlay has more
+// maxRecentBytes limits how much of the [overlay] a [Snapshot] keeps in memory. If the overlay has more
 // for its prefix, the snapshot waits until those writes are in the storage.
 const maxRecentBytes = 4 << 20
 
 // Snapshot has the committed keys of a partition with some prefix, at one instant. It consists of a
-// snapshot of the storage, and a copy of the writes that were then only in the [overlay]. It can be
+// snapshot of the storage, and the writes that were then only in the [overlay]. It can be
 // read in pieces, from any key on. The storage cannot free the space of overwritten values until
 // the snapshot is closed. Its methods may be called concurrently, except Close, which must be
 // called last.
@@ -27,8 +25,7 @@ const maxRecentBytes = 4 << 20
 // Invariant: recent has the last write of each key whose state in stored is older than the instant.
 type Snapshot struct {
 	stored *storage.ReadSnapshot
-	// recent is sorted, and has each key once.
-	recent []storage.Write
+	recent sortedWrites
 	// acceptsLoss decides what Items does if the storage is known to have lost keys of this
 	// partition. If it is set, Items yields the remaining keys. Otherwise it also yields an error
 	// after them.
@@ -38,7 +35,13 @@ type Snapshot struct {
 // NewSnapshot returns the state that results from some writes on top of a snapshot of the storage.
 // The writes are sorted, and have each key once. Features get their snapshots from [View.Snapshot].
 func NewSnapshot(stored *storage.ReadSnapshot, recent []storage.Write) *Snapshot {
-	return &Snapshot{stored: stored, recent: recent}
+	var list []keyedChange
+	for _, w := range recent {
+		e := w.Effect
+		at := partition.Position{Epoch: w.Epoch, LSN: w.LSN}
+		list = append(list, keyedChange{string(e.Key), &change{kind: e.Kind, valueType: e.Type, value: e.Value, expires: e.Expires, at: at}})
+	}
+	return &Snapshot{stored: stored, recent: sortedWrites{list}}
 }
 
 // snapshot returns the committed keys with a prefix, whatever the role of the replica.
@@ -53,14 +56,19 @@ func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error
 		if err != nil {
 			return nil, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
 		}
-		over := r.overlay.under(string(prefix))
-		if over.pruned == before && over.bytes <= maxRecentBytes {
-			return NewSnapshot(stored, over.writes), nil
-		}
-		stored.Close()
-		if over.pruned != before {
+		writes, memory := r.overlay.sorted()
+		if r.overlay.pruned() != before {
+			stored.Close()
 			continue
 		}
+		recent := writes.withPrefix(string(prefix), "")
+		if memory > maxRecentBytes {
+			memory = recent.detach()
+		}
+		if memory <= maxRecentBytes {
+			return &Snapshot{stored: stored, recent: recent}, nil
+		}
+		stored.Close()
 		if err := r.node.applier.catchUp(ctx, r); err != nil {
 			return nil, err
 		}
@@ -150,41 +158,11 @@ func (s *Snapshot) CheckKeys(ctx context.Context, below []byte) error {
 // Close releases the snapshot. It must be called exactly once.
 func (s *Snapshot) Close() { s.stored.Close() }
 
-// recentWrites returns a function that gives the snapshot's writes from the [overlay] one by one,
-// in order: those with the prefix, beginning at the key from. After the last, it gives an entry
-// without a key. An [Iterator] merges them with the stored keys.
+// recentWrites returns a function that gives the snapshot's writes from the [overlay] one by one: those
+// with the prefix, beginning at the key from. See [recentWrites.next].
 func (s *Snapshot) recentWrites(prefix, from []byte) func() storage.Entry {
-	if bytes.Compare(from, prefix) < 0 {
-		from = prefix
-	}
-	first, _ := slices.BinarySearchFunc(s.recent, from, func(w storage.Write, key []byte) int {
-		return bytes.Compare(w.Effect.Key, key)
-	})
-	rest := s.recent[first:]
-	return func() storage.Entry {
-		if len(rest) == 0 || !bytes.HasPrefix(rest[0].Effect.Key, prefix) {
-			return storage.Entry{}
-		}
-		w := &rest[0]
-		rest = rest[1:]
-		return recentEntry(w.Effect.Key, change{
-			kind:      w.Effect.Kind,
-			valueType: w.Effect.Type,
-			value:     w.Effect.Value,
-			expires:   w.Effect.Expires,
-			at:        partition.Position{Epoch: w.Epoch, LSN: w.LSN},
-		})
-	}
-}
-
-// recentEntry returns a write in the form that an [Iterator] merges.
-func recentEntry(key []byte, c change) storage.Entry {
-	value := storage.Value{Data: c.value, Epoch: c.at.Epoch, LSN: c.at.LSN, Expires: c.expires, Type: c.valueType}
-	return storage.Entry{
-		Item:    storage.Item{Key: key, Value: value},
-		Deleted: c.kind != effect.Set,
-		Size:    len(c.value),
-	}
+	recent := &recentWrites{lists: s.recent.withPrefix(string(prefix), string(from))}
+	return recent.next
 }
 
 // itemSlot passes stored items to an [Iterator] one at a time, for [Snapshot.Items]. That method

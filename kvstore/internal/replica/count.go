@@ -1,67 +1,64 @@
 package replica
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 
-	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
 
-// maxExactCount is the number of keys up to which [Replica.Count] first deletes the expired values,
+// maxExactCount is the number of keys up to which [View.Count] first deletes the expired values,
 // and so is exact. With more keys that would take too long, and expired values count until the
 // background deletion has reached them.
 const maxExactCount = 4096
 
-// Count returns the number of keys in a key space, such as that of one database: see
-// [command.SpaceOf]. It includes every write that was acknowledged before the call. It fails if the
-// storage cannot give the number, for example on a full disk.
-func (r *Replica) Count(ctx context.Context, space byte) (int64, error) {
-	view, err := r.Settle(ctx, nil)
+// Usage is [Replica.Usage] with every write that was acknowledged before the view began. The view must
+// have the empty prefix.
+func (v View) Usage(ctx context.Context) (storage.Usages, error) {
+	if v.hasDirtyKeys() {
+		return nil, errNotClean
+	}
+	usage, err := v.replica.Usage(ctx)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	keys, err := r.countCommitted(ctx, space)
-	if err == nil && keys > 0 && keys <= maxExactCount && r.expiries.Overdue(view.clock) {
-		keys, err = r.countUnexpired(ctx, view, space, keys)
-	}
-	if err != nil {
-		return 0, err
-	}
-	return keys, view.Confirm(ctx)
+	return usage, v.Confirm(ctx)
 }
 
-// countCommitted moves the committed writes to the storage, and counts the keys there.
-func (r *Replica) countCommitted(ctx context.Context, space byte) (int64, error) {
-	if r.node.engine.DiskFull() && r.overlay.newest() != nil {
-		return 0, engine.ErrNoSpace
+// Count returns the number of keys in a key space, such as that of one database: see [command.SpaceOf]
+// and [View.Usage].
+func (v View) Count(ctx context.Context, space byte) (int64, error) {
+	mayHaveExpired := v.replica.expiries.Overdue(v.horizon)
+	usage, err := v.Usage(ctx)
+	keys := usage.Of(space)
+	if err != nil || !mayHaveExpired || keys.Expiring == 0 || keys.Keys > maxExactCount {
+		return keys.Keys, err
 	}
-	if err := r.node.applier.catchUp(ctx, r); err != nil {
+	if err := v.deleteAllExpired(ctx, space); err != nil {
 		return 0, err
 	}
-	return r.node.storage.Count(ctx, r.ID(), space)
+	usage, err = v.Usage(ctx)
+	return usage.Of(space).Keys, err
 }
 
-// countUnexpired deletes the expired values of a key space, and counts the rest. stored is the
-// number of keys before that.
-func (r *Replica) countUnexpired(ctx context.Context, view View, space byte, stored int64) (int64, error) {
+// deleteAllExpired deletes the expired values of a key space that has few keys.
+func (v View) deleteAllExpired(ctx context.Context, space byte) error {
+	if v.clean != nil {
+		return errNotClean
+	}
+	keys, err := v.Range(ctx, []byte{space}, []byte{space + 1}, false)
+	if err != nil {
+		return err
+	}
+	defer keys.Close()
 	var expired [][]byte
-	// The search must end even if clients keep adding keys, so it reads a limited number. The limit
-	// is twice the earlier count, so that it still reaches all old keys if some new ones were
-	// stored among them.
-	limit := 2 * stored
-	err := r.node.storage.Expiries(r.ID(), []byte{space}, []byte{space + 1}, func(key []byte, expires uint64) bool {
-		if view.Expired(storage.Value{Expires: expires}) {
-			expired = append(expired, bytes.Clone(key))
+	for keys.Entry().Key != nil && ctx.Err() == nil {
+		if entry := keys.Entry(); !entry.Deleted && v.Expired(entry.Value) {
+			expired = append(expired, entry.Key)
 		}
-		limit--
-		return limit > 0
-	})
-	if err == nil {
-		err = view.DeleteExpired(ctx, expired)
+		if err := keys.Next(); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		return 0, err
-	}
-	return r.countCommitted(ctx, space)
+	return cmp.Or(ctx.Err(), v.DeleteExpired(ctx, expired))
 }

@@ -21,6 +21,8 @@ type Iterator struct {
 	// recent returns the next recent write, with its data.
 	recent  func() storage.Entry
 	reverse bool
+	// dirty is the first key that the iterator must neither reach nor pass, or nil: see [Replica.CleanView].
+	dirty []byte
 
 	// nextStored or nextRecent has no key if its sequence has ended.
 	nextStored, nextRecent storage.Entry
@@ -62,6 +64,9 @@ func (it *Iterator) Next() error {
 	order := it.compareNext()
 	it.atRecent = order <= 0
 	it.atStored = order >= 0
+	if key := it.Entry().Key; it.dirty != nil && (key == nil || compareKeys(key, it.dirty, it.reverse) >= 0) {
+		return errNotClean
+	}
 	return nil
 }
 
@@ -73,11 +78,17 @@ func (it *Iterator) compareNext() int {
 		return 1
 	case it.nextStored.Key == nil:
 		return -1
-	case it.reverse:
-		return bytes.Compare(it.nextStored.Key, it.nextRecent.Key)
 	default:
-		return bytes.Compare(it.nextRecent.Key, it.nextStored.Key)
+		return compareKeys(it.nextRecent.Key, it.nextStored.Key, it.reverse)
 	}
+}
+
+// compareKeys orders two keys in the direction of an iterator.
+func compareKeys(a, b []byte, reverse bool) int {
+	if reverse {
+		return bytes.Compare(b, a)
+	}
+	return bytes.Compare(a, b)
 }
 
 // Entry returns the current key, or an entry without a key at the end. Next overwrites the entry,

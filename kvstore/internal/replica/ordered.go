@@ -1,114 +1,156 @@
 package replica
 
 import (
-	"maps"
 	"slices"
-	"sync"
+	"sort"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// The [overlay] keeps its writes in Go maps, which have no order. This file reads them in the order
-// of their keys, for [View.Range]. The sorted keys are kept between reads, so a read does not have
-// to sort the whole overlay again.
+// The [overlay] keeps its writes in Go maps, which have no order. This file lists them in the order of
+// their keys, for ranges and snapshots. The lists are kept between reads and never change, so a reader
+// pays only for the writes since the previous one, and needs neither a copy nor a lock.
 
 // maxLateKeys is the length above which the short list of a [keyOrder] is merged into the long one.
 const maxLateKeys = 256
 
-// keyOrder has the keys of one [table] of the overlay in sorted order. The first [View.Range] that
-// reads the table builds it, so writes pay nothing for it in a table that no range reads.
+// keyedChange is an element of a sorted list.
+type keyedChange struct {
+	key string
+	*change
+}
+
+func compareWithKey(c keyedChange, key string) int { return strings.Compare(c.key, key) }
+
+// keyOrder has the changes of one [table] in sorted order. The first reader of the table builds it, so
+// writes pay nothing for it in a table that no scan reads.
 //
-// Keys that are written later are collected in added. The next range sorts them into the short list
-// late, which is cheap. Only when late has grown is it merged into the long list early.
+// Later changes are collected in added. The next reader sorts them into the short list late, which is
+// cheap. Only when late has grown is it merged into the long list early.
 //
-// Invariant: once used is set, each key of the table is in added, early or late.
+// Invariant: once used is set, the last change of each key is in added, or else in late, or else in early.
 type keyOrder struct {
-	// used is set once a [View.Range] has read the table. From then on, added collects the keys
-	// that are new in the table, unsorted, until the next such read sorts them. The lock of the
-	// [overlay] guards both.
+	// The lock of the [overlay] guards used and added.
 	used  bool
-	added []string
-
-	// early and late together have the table's keys up to the last range read, and each is sorted.
-	// late is a short list of the newer keys, so that adding some does not copy the long list
-	// early. mu guards both. They are replaced and never changed, so a reader may keep using them
-	// without the lock.
-	mu          sync.Mutex
-	early, late []string
+	added []keyedChange
+	// [overlay.sorting] guards early and late. They are replaced and never changed.
+	early, late []keyedChange
 }
 
-// add records a new key of the table. The caller holds the lock of the [overlay].
-func (k *keyOrder) add(key []byte) {
+// add records a new change of the table. The caller holds the lock of the [overlay].
+func (k *keyOrder) add(key string, c *change) {
 	if k.used {
-		k.added = append(k.added, string(key))
+		k.added = append(k.added, keyedChange{key, c})
 	}
 }
 
-// sortedKeys returns all keys of a table, in two sorted lists. It sorts without the lock of the
-// [overlay], so commits do not wait for that.
-func (o *overlay) sortedKeys(t *table) [2][]string {
+// takeUnlisted returns the changes that no list has yet. The caller holds the lock of the [overlay].
+func (t *table) takeUnlisted() []keyedChange {
 	k := &t.order
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	o.mu.Lock()
-	added := k.added
 	if !k.used {
-		added = slices.AppendSeq(make([]string, 0, len(t.keys)), maps.Keys(t.keys))
-	}
-	k.used = true
-	k.added = nil
-	o.mu.Unlock()
-
-	if len(added) > 0 {
-		slices.Sort(added)
-		k.late = mergeKeys(k.late, added)
-	}
-	if len(k.late) > maxLateKeys {
-		k.early = mergeKeys(k.early, k.late)
-		k.late = nil
-	}
-	return [2][]string{k.early, k.late}
-}
-
-// mergeKeys returns a new sorted list with the keys of two sorted lists.
-func mergeKeys(a, b []string) []string {
-	all := make([]string, 0, len(a)+len(b))
-	for _, key := range b {
-		before, _ := slices.BinarySearch(a, key)
-		all = append(all, a[:before]...)
-		all = append(all, key)
-		a = a[before:]
-	}
-	return append(all, a...)
-}
-
-// recentWrites iterates over the writes in the [overlay], in the order of their keys. It keeps the
-// tables that the overlay had when it was created, so it misses no write that moves to the storage
-// meanwhile.
-type recentWrites struct {
-	overlay *overlay
-	tables  []*table
-	// lists have the keys that are still to be read, up to two lists for each table. Each list is
-	// sorted and not empty. A key that several tables have is in several lists.
-	lists   [][]string
-	reverse bool
-}
-
-// ordered returns an iterator over the [overlay]'s writes of the keys k with from <= k < below.
-func (o *overlay) ordered(from, below string, reverse bool) *recentWrites {
-	o.mu.RLock()
-	w := &recentWrites{overlay: o, tables: slices.Clone(o.tables), reverse: reverse}
-	o.mu.RUnlock()
-	for _, t := range w.tables {
-		for _, keys := range o.sortedKeys(t) {
-			first, _ := slices.BinarySearch(keys, from)
-			end, _ := slices.BinarySearch(keys, below)
-			if first < end {
-				w.lists = append(w.lists, keys[first:end])
-			}
+		k.used = true
+		k.added = make([]keyedChange, 0, len(t.keys))
+		for key, c := range t.keys {
+			k.add(key, c)
 		}
 	}
-	return w
+	added := k.added
+	k.added = nil
+	for _, c := range added {
+		c.isListed = true
+	}
+	return added
+}
+
+// insert sorts changes of distinct keys into the lists.
+func (k *keyOrder) insert(added []keyedChange) {
+	if len(added) == 0 {
+		return
+	}
+	slices.SortFunc(added, func(a, b keyedChange) int { return compareWithKey(a, b.key) })
+	k.late = mergeLists(k.late, added)
+	if len(k.late) > maxLateKeys {
+		k.early = mergeLists(k.early, k.late)
+		k.late = nil
+	}
+}
+
+// mergeLists returns a new sorted list. A change in newer replaces one of the same key in older.
+func mergeLists(older, newer []keyedChange) []keyedChange {
+	all := make([]keyedChange, 0, len(older)+len(newer))
+	for _, c := range newer {
+		before, isReplaced := slices.BinarySearchFunc(older, c.key, compareWithKey)
+		all = append(all, older[:before]...)
+		all = append(all, c)
+		older = older[before:]
+		if isReplaced {
+			older = older[1:]
+		}
+	}
+	return append(all, older...)
+}
+
+// sortedWrites has the writes of an [overlay] at one instant, in sorted lists. If several lists have a key,
+// the last of them has its newest change.
+type sortedWrites [][]keyedChange
+
+// sorted returns the present writes, and about how much memory they keep. It sorts without the lock of
+// the overlay, so commits do not wait for that.
+func (o *overlay) sorted() (writes sortedWrites, memory int64) {
+	o.sorting.Lock()
+	defer o.sorting.Unlock()
+	o.mu.Lock()
+	tables := slices.Clone(o.tables)
+	unlisted := make([][]keyedChange, len(tables))
+	for i, t := range tables {
+		unlisted[i] = t.takeUnlisted()
+		memory += t.memory
+	}
+	o.mu.Unlock()
+
+	for i, t := range tables {
+		t.order.insert(unlisted[i])
+		writes = append(writes, t.order.early, t.order.late)
+	}
+	return writes, memory
+}
+
+// between returns the writes from a key up to the first one that is beyond the range. No list is empty.
+func (w sortedWrites) between(from string, isBeyond func(key string) bool) (part sortedWrites) {
+	for _, list := range w {
+		first, _ := slices.BinarySearchFunc(list, from, compareWithKey)
+		list = list[first:]
+		end := sort.Search(len(list), func(i int) bool { return isBeyond(list[i].key) })
+		if end > 0 {
+			part = append(part, list[:end])
+		}
+	}
+	return part
+}
+
+// withPrefix returns the writes whose keys have a prefix and are not below from.
+func (w sortedWrites) withPrefix(prefix, from string) sortedWrites {
+	return w.between(max(prefix, from), func(key string) bool { return !strings.HasPrefix(key, prefix) })
+}
+
+// detach copies the lists, so that they keep no other writes in memory. It returns the size of their keys
+// and values.
+func (w sortedWrites) detach() (bytes int64) {
+	for i, list := range w {
+		w[i] = slices.Clone(list)
+		for _, c := range list {
+			bytes += int64(len(c.key) + len(c.value))
+		}
+	}
+	return bytes
+}
+
+// recentWrites iterates over the result of [sortedWrites.between], which it uses up.
+type recentWrites struct {
+	lists   sortedWrites
+	reverse bool
 }
 
 // next returns the newest state of the next key, or an entry without a key at the end.
@@ -116,49 +158,44 @@ func (w *recentWrites) next() storage.Entry {
 	if len(w.lists) == 0 {
 		return storage.Entry{}
 	}
-	key := w.nextKey()
-	w.overlay.mu.RLock()
-	defer w.overlay.mu.RUnlock()
-	var c change
-	for _, t := range w.tables {
-		if newer, ok := t.keys[key]; ok {
-			c = *newer
+	next := w.first(w.lists[0])
+	for _, list := range w.lists[1:] {
+		c := w.first(list)
+		if !w.reverse && c.key <= next.key || w.reverse && c.key >= next.key {
+			next = c
 		}
 	}
-	return recentEntry([]byte(key), c)
+	for i, list := range w.lists {
+		if w.first(list).key == next.key {
+			w.lists[i] = w.rest(list)
+		}
+	}
+	w.lists = slices.DeleteFunc(w.lists, func(list []keyedChange) bool { return len(list) == 0 })
+	return next.entry()
 }
 
-// nextKey returns the lowest key of all lists, or the highest in reverse, and removes it from them.
-func (w *recentWrites) nextKey() string {
-	key := w.first(w.lists[0])
-	for _, keys := range w.lists[1:] {
-		if w.reverse {
-			key = max(key, w.first(keys))
-		} else {
-			key = min(key, w.first(keys))
-		}
-	}
-	for i, keys := range w.lists {
-		if w.first(keys) == key {
-			w.lists[i] = w.rest(keys)
-		}
-	}
-	w.lists = slices.DeleteFunc(w.lists, func(keys []string) bool { return len(keys) == 0 })
-	return key
-}
-
-// first returns the key of a list that is read first.
-func (w *recentWrites) first(keys []string) string {
+// first returns the change of a list that is read first.
+func (w *recentWrites) first(list []keyedChange) keyedChange {
 	if w.reverse {
-		return keys[len(keys)-1]
+		return list[len(list)-1]
 	}
-	return keys[0]
+	return list[0]
 }
 
-// rest returns a list without the key that is read first.
-func (w *recentWrites) rest(keys []string) []string {
+// rest returns a list without the change that is read first.
+func (w *recentWrites) rest(list []keyedChange) []keyedChange {
 	if w.reverse {
-		return keys[:len(keys)-1]
+		return list[:len(list)-1]
 	}
-	return keys[1:]
+	return list[1:]
+}
+
+// entry returns the change in the form that an [Iterator] merges.
+func (c keyedChange) entry() storage.Entry {
+	value := storage.Value{Data: c.value, Epoch: c.at.Epoch, LSN: c.at.LSN, Expires: c.expires, Type: c.valueType}
+	return storage.Entry{
+		Item:    storage.Item{Key: []byte(c.key), Value: value},
+		Deleted: c.kind != effect.Set,
+		Size:    len(c.value),
+	}
 }

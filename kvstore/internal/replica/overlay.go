@@ -2,9 +2,7 @@ package replica
 
 import (
 	"bytes"
-	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +27,9 @@ type overlay struct {
 	// wasRead is set if a client has read from the replica since the last table was stored.
 	wasRead atomic.Bool
 
+	// sorting lets one reader at a time update the [keyOrder] of the tables. It is taken before mu.
+	sorting sync.Mutex
+
 	mu sync.RWMutex
 	// tables are sorted by age. The last one may be active: it takes new writes. The
 	// others are being stored.
@@ -38,7 +39,8 @@ type overlay struct {
 	prunes uint64
 
 	// limits are those of a table.
-	limits storage.Limits
+	limits  storage.Limits
+	counter storage.Counter
 
 	// cache holds states of keys under the name owner, for all replicas of the node.
 	//
@@ -53,9 +55,13 @@ type overlay struct {
 // key that was written many times is in it once. The storage writes a table in one
 // transaction.
 type table struct {
-	// keys has the last change of each key. In the active table, a later write overwrites it in place.
-	keys  map[string]*change
+	// keys has the last change of each key. In the active table, a later write replaces it.
+	keys map[string]*change
+	// names has the keys in the order of their first writes. It only grows, so a reader may keep using
+	// its present part without the lock.
+	names []string
 	order keyOrder
+	tally tally
 	// through is the position of the last entry, and marked is set if that is a mark.
 	through partition.Position
 	marked  bool
@@ -68,33 +74,35 @@ type table struct {
 // batch returns the table as a batch for the storage. It is sorted by key, so that the
 // storage writes values in the order in which it reads them later.
 func (t *table) batch(partition uint32) storage.Batch {
-	return storage.Batch{Partition: partition, Through: t.through, Writes: sortedWrites(t.keys)}
-}
-
-func sortedWrites(keys map[string]*change) []storage.Write {
-	writes := make([]storage.Write, 0, len(keys))
+	writes := make([]storage.Write, 0, len(t.names))
 	// Sorting the keys is faster than sorting the much larger writes.
-	sorted := slices.AppendSeq(make([]string, 0, len(keys)), maps.Keys(keys))
+	sorted := slices.Clone(t.names)
 	slices.Sort(sorted)
 	for _, key := range sorted {
-		c := keys[key]
+		c := t.keys[key]
 		o := effect.Effect{Kind: c.kind, Type: c.valueType, Key: []byte(key), Value: c.value, Expires: c.expires}
 		writes = append(writes, storage.Write{Effect: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
 	}
-	return writes
+	return storage.Batch{Partition: partition, Through: t.through, Writes: writes}
 }
 
 // change is the state of a key after its last write.
 type change struct {
 	kind      effect.Kind
 	valueType valuetype.Type
-	value     []byte
-	expires   uint64
-	at        partition.Position
+	// isListed is set once a reader may hold the change: see [keyOrder]. It is then never overwritten.
+	isListed bool
+	value    []byte
+	expires  uint64
+	at       partition.Position
 }
 
-func (c change) item() command.Item {
+func (c *change) item() command.Item {
 	return command.ItemOf(effect.Effect{Kind: c.kind, Type: c.valueType, Value: c.value, Expires: c.expires}, c.at)
+}
+
+func (c *change) shape(key []byte) storage.Shape {
+	return storage.Shape{Key: key, ValueBytes: len(c.value), Exists: c.kind == effect.Set, Expires: c.expires != 0}
 }
 
 const (
@@ -123,23 +131,36 @@ func (o *overlay) add(at partition.Position, logged int64, effects []effect.Effe
 		c, known := t.keys[string(w.Key)]
 		if known {
 			t.size -= o.limits.Cost(len(w.Key), len(c.value))
+			t.tally.written = o.counter.Add(t.tally.written, -1, c.shape(w.Key))
+		}
+		if known && !c.isListed {
 			t.memory -= int64(len(c.value))
 		} else {
-			c = new(change)
-			t.keys[string(w.Key)] = c
-			t.memory += int64(len(w.Key)) + changeOverhead
-			t.order.add(w.Key)
+			c = t.newChange(string(w.Key), known)
 		}
-		*c = change{w.Kind, w.Type, w.Value, w.Expires, w.VersionIn(at)}
+		*c = change{kind: w.Kind, valueType: w.Type, value: w.Value, expires: w.Expires, at: w.VersionIn(at)}
 		if len(c.value) <= copiedValue {
 			c.value = bytes.Clone(c.value)
 		}
 		t.size += o.limits.Cost(len(w.Key), len(c.value))
 		t.memory += int64(len(c.value))
+		t.tally.written = o.counter.Add(t.tally.written, 1, c.shape(w.Key))
 	}
 	t.through, t.marked = at, logged == 0
 	t.logged += logged
 	return t.memory - before, begun
+}
+
+// newChange returns an empty change for a key, in place of any earlier one.
+func (t *table) newChange(key string, known bool) *change {
+	c := new(change)
+	t.keys[key] = c
+	t.memory += int64(len(key)) + changeOverhead
+	t.order.add(key, c)
+	if !known {
+		t.names = append(t.names, key)
+	}
+	return c
 }
 
 // full reports whether the active table has no room for another entry.
@@ -207,34 +228,6 @@ func (o *overlay) item(key []byte) (command.Item, bool) {
 		}
 	}
 	return command.Item{}, false
-}
-
-// over is the part of an overlay whose keys have a certain prefix.
-type over struct {
-	writes []storage.Write // sorted by key
-	bytes  int
-	// pruned is the result of [overlay.pruned] at the time.
-	pruned uint64
-}
-
-// under returns the part of the overlay whose keys have the prefix.
-func (o *overlay) under(prefix string) over {
-	o.mu.RLock()
-	all := over{pruned: o.prunes}
-	newest := map[string]*change{}
-	for _, t := range o.tables {
-		for key, c := range t.keys {
-			if strings.HasPrefix(key, prefix) {
-				newest[key] = new(*c)
-			}
-		}
-	}
-	o.mu.RUnlock()
-	for key, c := range newest {
-		all.bytes += len(key) + len(c.value)
-	}
-	all.writes = sortedWrites(newest)
-	return all
 }
 
 // pruned returns a number that changes whenever the overlay removes writes.

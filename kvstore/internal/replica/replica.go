@@ -50,7 +50,7 @@ func newReplica(n *Node, r *engine.Replica) *Replica {
 	return &Replica{
 		Replica:  r,
 		node:     n,
-		overlay:  overlay{limits: n.storage.Limits(), cache: n.cache, owner: n.cache.NewOwner()},
+		overlay:  overlay{limits: n.storage.Limits(), counter: n.storage.Counter(), cache: n.cache, owner: n.cache.NewOwner()},
 		expiries: n.expirer.NewSchedule(),
 		requests: execute.NewPartition(r.ID(), &n.absences, latchHash),
 		dirty:    execute.NewDirtyKeys(latchHash),

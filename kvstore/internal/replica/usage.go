@@ -4,64 +4,118 @@ import (
 	"context"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Unstored describes the committed writes that are not in the storage yet. lsn is the number of
-// their last log entry, or 0 if there are none. keys is an upper bound for the number of their
-// keys.
-func (r *Replica) Unstored() (lsn uint64, keys int) {
-	r.overlay.mu.RLock()
-	defer r.overlay.mu.RUnlock()
-	for _, t := range r.overlay.tables {
-		lsn = t.through.LSN
-		keys += len(t.keys)
+// tally is what a [table] changes in the number of keys and bytes of its partition. A commit does not know
+// whether it creates a key or replaces a value. So [Replica.Usage] looks that up later, once for each key.
+type tally struct {
+	// written is the usage of the table's keys. Each commit updates it in place.
+	written storage.Usages
+	// replaced is the usage that the first lookedUp keys of [table.names] had before the table.
+	replaced storage.Usages
+	lookedUp int
+}
+
+// tableState is a copy of the fields of a table that commits change.
+type tableState struct {
+	table *table
+	names []string
+	lsn   uint64
+	tally
+}
+
+// Usage returns the number of committed keys and their bytes in each key space, such as a database. It
+// adds the tallies of the [overlay] to the storage's figures, and reads only the keys that are new in the
+// overlay since the last call. It fails if the storage may have lost keys.
+func (r *Replica) Usage(ctx context.Context) (storage.Usages, error) {
+	states := r.overlay.states()
+	var older []*table
+	for i := range states {
+		if err := r.lookUpReplaced(ctx, &states[i], older); err != nil {
+			return nil, err
+		}
+		older = append(older, states[i].table)
 	}
-	return lsn, keys
-}
-
-// Usage returns the number of keys and bytes in each key space, such as a database, after the log
-// entry at lsn. It starts from the storage's figures, and adds the writes in the [overlay]. For
-// that it looks each of their keys up in the storage, because the overlay does not know whether a
-// write has created its key or replaced a value.
-//
-// If a later entry than lsn reaches the storage during the call, the result is wrong. The caller
-// should then use the storage's own figures, which are newer.
-func (r *Replica) Usage(ctx context.Context) (usage storage.Usages, lsn uint64, err error) {
-	shapes, lsn := r.overlay.shapes()
-	usage, err = r.node.storage.UsageWith(ctx, r.ID(), shapes)
-	return usage, lsn, err
-}
-
-// shapes describes the newest write of each key in the [overlay] without its data: whether the key
-// exists, its size, and whether it expires. lsn is the number of the overlay's last log entry.
-func (o *overlay) shapes() (shapes []storage.Shape, lsn uint64) {
-	o.mu.RLock()
-	defer o.mu.RUnlock()
-	for i, t := range o.tables {
-		lsn = t.through.LSN
-		shapes = slices.Grow(shapes, len(t.keys))
-		for key, c := range t.keys {
-			if anyHas(o.tables[i+1:], key) {
-				continue
-			}
-			shapes = append(shapes, storage.Shape{
-				Key:        []byte(key),
-				ValueBytes: len(c.value),
-				Exists:     c.kind == effect.Set,
-				Expires:    c.expires != 0,
-			})
+	// A lookup is wrong if its table has reached the storage before. So the storage's figures are read last,
+	// and such a table is left out.
+	usage, stored, known := r.node.storage.Usage(r.ID())
+	if !known {
+		return nil, storage.ErrUncounted
+	}
+	for _, s := range states {
+		if s.lsn > stored {
+			usage = usage.Add(1, s.written).Add(-1, s.replaced)
 		}
 	}
-	return shapes, lsn
+	return usage, nil
 }
 
-func anyHas(tables []*table, key string) bool {
-	for _, t := range tables {
-		if _, ok := t.keys[key]; ok {
+// mayHaveTTLs reports false if no key of a client has an expiry. It looks up no key.
+func (r *Replica) mayHaveTTLs() bool {
+	states := r.overlay.states() // before the storage, to which writes move
+	usage, _, known := r.node.storage.Usage(r.ID())
+	for _, s := range states {
+		usage = usage.Add(1, s.written)
+	}
+	for database := range api.Databases {
+		if usage.Of(command.SpaceOf(database)).Expiring > 0 {
 			return true
 		}
 	}
-	return false
+	return !known
+}
+
+// states returns the states of all tables at one instant, oldest first.
+func (o *overlay) states() []tableState {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	states := make([]tableState, len(o.tables))
+	for i, t := range o.tables {
+		states[i] = tableState{table: t, names: t.names, lsn: t.through.LSN, tally: t.tally}
+		states[i].written = slices.Clone(t.tally.written)
+	}
+	return states
+}
+
+// lookUpReplaced completes the tally of a table. The earlier state of a key is in an older table, or else
+// in the storage.
+func (r *Replica) lookUpReplaced(ctx context.Context, s *tableState, older []*table) error {
+	if s.lookedUp == len(s.names) {
+		return nil
+	}
+	replaced := slices.Clone(s.replaced)
+	var stored []string
+	for _, name := range s.names[s.lookedUp:] {
+		if c := lastChange(older, name); c != nil {
+			replaced = r.overlay.counter.Add(replaced, 1, c.shape([]byte(name)))
+		} else {
+			stored = append(stored, name)
+		}
+	}
+	usage, err := r.node.storage.UsageOf(ctx, r.ID(), stored)
+	if err != nil {
+		return err
+	}
+	s.replaced = replaced.Add(1, usage)
+
+	r.overlay.mu.Lock()
+	defer r.overlay.mu.Unlock()
+	if t := &s.table.tally; t.lookedUp < len(s.names) { // else a concurrent call got further
+		t.replaced = s.replaced
+		t.lookedUp = len(s.names)
+	}
+	return nil
+}
+
+// lastChange returns the newest change of a key in some tables that take no more writes, or nil.
+func lastChange(frozen []*table, name string) *change {
+	for _, t := range slices.Backward(frozen) {
+		if c, ok := t.keys[name]; ok {
+			return c
+		}
+	}
+	return nil
 }

@@ -7,18 +7,21 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
-// View reads many keys of one partition on its primary, for example for a scan. Like a GET, it
-// never returns a stale value. A reader takes three steps:
+// View reads many keys of one partition, for example for a scan. Like a GET, it never returns a
+// stale value. On the primary, a reader takes three steps:
 //
 //  1. [Replica.Settle] waits for the writes that are under way, and returns the view.
 //  2. [View.Snapshot] or [View.Range] opens the keys, and then checks that this node is still the
 //     primary.
 //  3. The reader leaves out the values that are [View.Expired], and passes their keys to
 //     [View.DeleteExpired] before it answers.
+//
+// [Replica.CleanView] may replace the first step, on any in-sync replica.
 //
 // The keys are stored keys, see [command.StoredKey]. An error that wraps [engine.ErrNotServing]
 // asks for another attempt, perhaps on another primary. A view holds no resources, and never
@@ -34,6 +37,10 @@ type View struct {
 	epoch, clock uint64
 	// prefix is that of the clients' keys for which Settle has waited.
 	prefix []byte
+	// horizon is the time up to which a value counts as expired. It is above clock only on a follower.
+	horizon uint64
+	// clean is set if the view comes from [Replica.CleanView]. It then has no epoch.
+	clean *execute.CleanScan
 }
 
 // Settle returns a [View] for reading many keys. It reads the clock, and then waits until all
@@ -57,7 +64,7 @@ func (r *Replica) Settle(ctx context.Context, prefix []byte) (View, error) {
 	if err != nil {
 		return View{}, err
 	}
-	return View{replica: r, epoch: epoch, clock: clock, prefix: prefix}, nil
+	return View{replica: r, epoch: epoch, clock: clock, horizon: clock, prefix: prefix}, nil
 }
 
 // ConfirmedHead returns the position of the last committed entry, after it has checked that this node is
@@ -75,7 +82,7 @@ func (r *Replica) ConfirmedHead(ctx context.Context) (partition.Position, error)
 func (v View) Partition() uint32 { return v.replica.ID() }
 
 // Snapshot returns the keys with a prefix as they were at one instant during the call. The caller
-// closes the snapshot. This node was still the primary after that instant, so the caller may read
+// closes the snapshot. The replica was still current after that instant, so the caller may read
 // the snapshot for as long as it likes, without calling [View.Confirm].
 func (v View) Snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 	snapshot, err := v.UnconfirmedSnapshot(ctx, prefix)
@@ -94,6 +101,12 @@ func (v View) Snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 // later writes.
 func (v View) UnconfirmedSnapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 	r := v.replica
+	if v.hasDirtyKeys() {
+		return nil, errNotClean
+	}
+	if v.clean != nil {
+		return r.snapshot(ctx, prefix)
+	}
 	table := r.requests.Loaded(v.epoch)
 	if table == nil {
 		return nil, engine.ErrNotServing
@@ -119,17 +132,19 @@ func (v View) UnconfirmedSnapshot(ctx context.Context, prefix []byte) (*Snapshot
 
 // Range returns an iterator over the keys k with from <= k < below, in rising order or in reverse.
 // The iterator is already at its first key. Each key has a state that was current at some instant
-// after the call, but unlike in a snapshot, these instants may differ. A range is cheaper to open
-// than a snapshot, because it copies nothing. The caller closes the iterator.
+// after the call, but unlike in a snapshot, these instants may differ. The caller closes the iterator.
 func (v View) Range(ctx context.Context, from, below []byte, reverse bool) (*Iterator, error) {
 	// The [overlay] must be opened first. A write moves from there to the storage, so a reader that
 	// opened them in the other order could miss it in both.
-	recent := v.replica.overlay.ordered(string(from), string(below), reverse)
+	writes, _ := v.replica.overlay.sorted()
+	inRange := writes.between(string(from), func(key string) bool { return key >= string(below) })
+	recent := &recentWrites{lists: inRange, reverse: reverse}
 	stored, err := v.replica.node.storage.Iterate(v.replica.ID(), from, below, reverse)
 	if err != nil {
 		return nil, err
 	}
 	keys := newIterator(stored, recent.next, reverse)
+	keys.dirty = v.firstDirtyKey(from, below, reverse)
 	err = keys.Next()
 	if err == nil {
 		err = v.Confirm(ctx)
@@ -141,14 +156,26 @@ func (v View) Range(ctx context.Context, from, below []byte, reverse bool) (*Ite
 	return keys, nil
 }
 
-// Confirm returns nil if the replica was still the only primary at some instant after the call. Then
-// nothing that the caller has read from the replica since Settle is stale. [View.Snapshot] and
-// [View.Range] call it themselves.
-func (v View) Confirm(ctx context.Context) error { return v.replica.confirmPrimary(ctx, v.epoch) }
+// Confirm returns nil if nothing that the caller has read through the view is stale. After Settle, the
+// replica must still be the only primary for that. [View.Snapshot] and [View.Range] call it themselves.
+func (v View) Confirm(ctx context.Context) error {
+	if v.clean == nil {
+		return v.replica.confirmPrimary(ctx, v.epoch)
+	}
+	if v.clean.Confirm() != nil {
+		return errNotClean
+	}
+	return nil
+}
 
 // Expired reports whether a value had expired at the time when [Replica.Settle] was called.
 func (v View) Expired(value storage.Value) bool {
-	return value.Expires != 0 && value.Expires <= v.clock
+	return value.Expires != 0 && value.Expires <= v.horizon
+}
+
+// MayHaveExpired reports whether the replica may now hold a client's value that is [View.Expired].
+func (v View) MayHaveExpired() bool {
+	return v.replica.expiries.Overdue(v.horizon) && v.replica.mayHaveTTLs()
 }
 
 // TTL returns the milliseconds that a value had left to live when [Replica.Settle] was called. It
@@ -160,10 +187,13 @@ func (v View) TTL(value storage.Value) int64 {
 // DeleteExpired deletes values that are [View.Expired], unless they were overwritten since. Only
 // then may the reader report them as absent. Otherwise they could reappear after a failover, if the
 // next primary's clock is behind. It returns [engine.ErrNotServing] if this node has stopped being
-// the primary since Settle. Without keys, it does nothing.
+// the primary since Settle, or if the view is a clean one. Without keys, it does nothing.
 func (v View) DeleteExpired(ctx context.Context, keys [][]byte) error {
 	if len(keys) == 0 {
 		return nil
+	}
+	if v.clean != nil {
+		return errNotClean
 	}
 	if err := v.replica.deleteExpired(ctx, keys); err != nil {
 		return err

@@ -299,7 +299,8 @@ func (p *packer) write(g layout.Generation, bounds *keyBounds, sum *Sum, w *Writ
 	if old.at.Length > 0 {
 		p.replaced = append(p.replaced, old.at.RefFrom(key))
 	}
-	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Effect.Key)), -1, old.shape(w.Effect.Key))
+	counter := p.store.Counter()
+	p.usage[g] = counter.Add(counter.Add(p.usage[g], 1, left.shape(w.Effect.Key)), -1, old.shape(w.Effect.Key))
 	if left.found {
 		p.store.recent.Put(id, left)
 	} else {

@@ -125,7 +125,7 @@ func (s *Store) count(it *badger.Iterator, g layout.Generation, written *Sum) (c
 	var found Sum
 	var usage Usages
 	err := headers(context.Background(), g, it, nil, nil, func(key []byte, item current) {
-		usage = s.counting(usage, 1, item.shape(key))
+		usage = s.Counter().Add(usage, 1, item.shape(key))
 		found.add(item.hash)
 		if item.at.Length == 0 {
 			return // a small value

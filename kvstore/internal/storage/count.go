@@ -3,14 +3,14 @@ package storage
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"runtime/debug"
+	"errors"
 	"slices"
-
-	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
 )
+
+// ErrUncounted says that the usage of a partition is unknown, because keys may have been lost.
+var ErrUncounted = errors.New("storage: the keys of the partition are not counted")
 
 // Usage describes some keys of a partition. It is only kept in memory: the census finds it at each
 // start, and writes update it.
@@ -53,14 +53,16 @@ func (us Usages) bytes() (bytes int64) {
 	return bytes
 }
 
-// plus returns the sum in new memory.
-func (us Usages) plus(vs Usages) Usages {
-	us = slices.Clone(us)
+// Add adds a multiple of other usages. Like append, it may change us.
+func (us Usages) Add(times int64, vs Usages) Usages {
 	for space, v := range vs {
-		us = us.add(space, 1, v)
+		us = us.add(space, times, v)
 	}
 	return us
 }
+
+// plus returns the sum in new memory.
+func (us Usages) plus(vs Usages) Usages { return slices.Clone(us).Add(1, vs) }
 
 // Shape describes the state of a key without its value.
 type Shape struct {
@@ -77,27 +79,32 @@ func (c current) shape(key []byte) Shape {
 	return Shape{Key: key, ValueBytes: size, Exists: c.found, Expires: c.expires}
 }
 
-// counting adds a key to the usages, or subtracts it if times is -1. Like append, it may change us.
-func (s *Store) counting(us Usages, times int64, k Shape) Usages {
-	if !k.Exists || len(k.Key) == 0 || bytes.Compare(k.Key, s.opts.CountBelow) >= 0 {
+// Counter decides how a key counts in [Usages]: see [Options.CountBelow] and [Options.OwnerOf].
+type Counter struct {
+	below   []byte
+	ownerOf func(key []byte) []byte
+}
+
+// Counter returns the counter of the store.
+func (s *Store) Counter() Counter { return Counter{below: s.opts.CountBelow, ownerOf: s.opts.OwnerOf} }
+
+// Add adds a key to the usages, or subtracts it if times is -1. Like append, it may change us.
+func (c Counter) Add(us Usages, times int64, k Shape) Usages {
+	if !k.Exists || len(k.Key) == 0 || bytes.Compare(k.Key, c.below) >= 0 {
 		return us
 	}
 	u := Usage{Keys: 1, Bytes: int64(len(k.Key) + k.ValueBytes)}
 	if k.Expires {
 		u.Expiring = 1
 	}
-	if owner := s.ownerOf(k.Key); len(owner) > 0 {
+	if c.ownerOf == nil {
+		return us.add(int(k.Key[0]), times, u)
+	}
+	if owner := c.ownerOf(k.Key); len(owner) > 0 {
 		us = us.add(int(owner[0]), times, Usage{Bytes: u.Bytes})
 		u.Bytes = 0
 	}
 	return us.add(int(k.Key[0]), times, u)
-}
-
-func (s *Store) ownerOf(key []byte) []byte {
-	if s.opts.OwnerOf == nil {
-		return nil
-	}
-	return s.opts.OwnerOf(key)
 }
 
 // tally is the usage of a generation.
@@ -125,10 +132,9 @@ func (s *Store) Usage(partition uint32) (u Usages, lsn uint64, known bool) {
 	return slices.Clone(t.Usages), c.LSN, !t.partial && !mayLackKeys
 }
 
-// UsageWith returns the usage that a partition would have if some distinct keys had other
-// shapes. It looks up their current items as [Store.Apply] does, and caches them. So neither
-// a later call nor Apply reads them again.
-func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape) (Usages, error) {
+// UsageOf returns the usage of some distinct keys of a partition. It looks up their items as
+// [Store.Apply] does, and caches them, so that Apply need not read them again.
+func (s *Store) UsageOf(ctx context.Context, partition uint32, keys []string) (usage Usages, err error) {
 	if err := s.begin(); err != nil {
 		return nil, err
 	}
@@ -140,25 +146,22 @@ func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	u, _, known := s.Usage(partition)
-	if !known {
-		return nil, fmt.Errorf("storage: the keys of partition %d are not counted", partition)
-	}
 	c, stored := s.Checkpoint(partition)
+	if !stored {
+		return nil, nil
+	}
 	p := s.newPacker(w)
 	defer p.discard()
-	for _, k := range changed {
-		u = s.counting(u, 1, k)
-		if !stored {
-			continue
-		}
-		old, err := p.peek(ctx, layout.Generation{Partition: partition, Number: c.Generation}, k.Key)
+	var key []byte
+	for _, name := range keys {
+		key = append(key[:0], name...)
+		item, err := p.peek(ctx, layout.Generation{Partition: partition, Number: c.Generation}, key)
 		if err != nil {
 			return nil, err
 		}
-		u = s.counting(u, -1, old.shape(k.Key))
+		usage = s.Counter().Add(usage, 1, item.shape(key))
 	}
-	return u, nil
+	return usage, nil
 }
 
 // peek returns the current item of a key, and keeps it in the cache of recent items.
@@ -181,52 +184,4 @@ func (p *packer) peek(ctx context.Context, g layout.Generation, key []byte) (cur
 	}
 	p.store.recent.Put(id, item)
 	return item, nil
-}
-
-// Count returns [Usage.Keys] of a space after the last applied transaction. If the census found the
-// partition corrupt, it reads keys. Space 0 usually has most, so there it reads the others, and
-// subtracts them from the count of the checkpoint.
-// Count returns [ErrCorrupt] if keys may have been lost.
-func (s *Store) Count(ctx context.Context, partition uint32, space byte) (_ int64, err error) {
-	if u, _, known := s.Usage(partition); known {
-		return u.Of(space).Keys, nil
-	}
-	if err := s.incomplete(partition); err != nil {
-		return 0, err
-	}
-	r, err := s.ReadSnapshot(partition)
-	if err != nil {
-		return 0, err
-	}
-	defer r.Close()
-	if r.empty {
-		return 0, nil
-	}
-	defer recovered(&err, debug.SetPanicOnFault(true))
-	c, err := readCheckpoint(r.view.txn, partition)
-	if err != nil {
-		return 0, err
-	}
-	it, err := r.iterator(nil)
-	if err != nil {
-		return 0, err
-	}
-	defer it.Close()
-	if space != 0 {
-		return countKeys(ctx, r.generation, it, []byte{space}, []byte{space + 1})
-	}
-	others, err := countKeys(ctx, r.generation, it, []byte{1}, nil)
-	if err != nil {
-		return 0, err
-	}
-	return int64(c.Sum.Count) - others, nil
-}
-
-// countKeys counts the items of g in a range, as [headers] selects them.
-func countKeys(ctx context.Context, g layout.Generation, it *badger.Iterator, from, below []byte) (int64, error) {
-	var keys int64
-	if err := headers(ctx, g, it, from, below, func([]byte, current) { keys++ }); err != nil {
-		return 0, err
-	}
-	return keys, nil
 }

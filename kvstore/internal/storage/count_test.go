@@ -47,16 +47,18 @@ func wantUsage(t *testing.T, when string, s *Store, want counted) {
 	if got, _, known := s.Usage(0); !known || countedOf(got) != want || len(got) > len(want) {
 		t.Fatalf("%s: %+v, known %t, want %+v", when, got, known, want)
 	}
-	wantCounts(t, when, s, want)
 }
 
-func wantCounts(t *testing.T, when string, s *Store, want counted) {
-	t.Helper()
-	for space, u := range want {
-		if got, err := s.Count(t.Context(), 0, byte(space)); err != nil || got != u.Keys {
-			t.Fatalf("%s: the count of space %d is %d, %v, want %d", when, space, got, err, u.Keys)
-		}
+// usageWith returns the usage that partition 0 would have if some keys had other shapes.
+func usageWith(t *testing.T, s *Store, shapes []Shape) (Usages, error) {
+	usage, _, _ := s.Usage(0)
+	var keys []string
+	for _, shape := range shapes {
+		usage = s.Counter().Add(usage, 1, shape)
+		keys = append(keys, string(shape.Key))
 	}
+	replaced, err := s.UsageOf(t.Context(), 0, keys)
+	return usage.Add(-1, replaced), err
 }
 
 // The usage follows writes, a restart, a copy that is resumed after a restart, and a drop.
@@ -67,7 +69,7 @@ func TestCount(t *testing.T) {
 	for lsn := uint64(1); lsn <= 40; lsn++ {
 		writes, shapes := model.write(rng, lsn)
 		if lsn%2 == 1 {
-			if got, err := s.UsageWith(t.Context(), 0, shapes); err != nil || countedOf(got) != model.usage() {
+			if got, err := usageWith(t, s, shapes); err != nil || countedOf(got) != model.usage() {
 				t.Fatalf("before entry %d is applied: %+v, %v, want %+v", lsn, got, err, model.usage())
 			}
 		}
@@ -88,7 +90,6 @@ func TestCount(t *testing.T) {
 	if _, _, known := s.Usage(0); known {
 		t.Fatal("the usage is known without a census")
 	}
-	wantCounts(t, "without a census", s, model.usage())
 
 	source := mustOpen(t, Options{Dir: t.TempDir()})
 	mustApply(t, source, batch(0, set(50, "\x00", "v"), set(50, "\x02", strings.Repeat("v", 100)), set(50, "z", "v")))

@@ -4,10 +4,17 @@ import (
 	"bytes"
 	"fmt"
 	"runtime/debug"
+	"slices"
 
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/layout"
+)
+
+// The allocations for the entries of an [Iterator] double from the first size to the second.
+const (
+	firstEntryBytes = 512
+	maxEntryBytes   = 4 << 10
 )
 
 // Iterator reads a range of keys of one partition from a snapshot, in either direction. It also
@@ -21,6 +28,8 @@ type Iterator struct {
 	reverse     bool
 	// passed counts the deleted keys.
 	passed uint64
+	// memory has the last entries. Its spare capacity takes the next ones.
+	memory []byte
 }
 
 // Entry is a key that an [Iterator] has found.
@@ -94,7 +103,7 @@ func (i *Iterator) next() (e Entry, err error) {
 	if !i.inRange() {
 		return Entry{}, nil
 	}
-	key := i.it.Item().KeyCopy(nil)
+	key := i.keep(i.it.Item().Key())
 	e.Key = key[layout.ItemPrefix:]
 	if err := i.readNewest(key, &e); err != nil {
 		return Entry{}, err
@@ -128,12 +137,26 @@ func (i *Iterator) readNewest(key []byte, e *Entry) (err error) {
 		if e.Deleted {
 			continue
 		}
-		e.stored, err = item.ValueCopy(e.stored)
+		err = item.Value(func(stored []byte) error {
+			e.stored = i.keep(stored)
+			return nil
+		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// keep returns a copy that stays valid. Several copies share an allocation.
+func (i *Iterator) keep(b []byte) []byte {
+	if len(b) > cap(i.memory)-len(i.memory) {
+		size := min(max(2*cap(i.memory), firstEntryBytes), maxEntryBytes)
+		i.memory = make([]byte, 0, max(size, len(b)))
+	}
+	start := len(i.memory)
+	i.memory = append(i.memory, b...)
+	return slices.Clip(i.memory[start:])
 }
 
 // inRange reports whether the iterator is at a key of its range.

@@ -204,7 +204,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 		return fmt.Errorf("storage: load key %q: %w", item.Key, err)
 	}
 	l.size, l.count = l.size+size, l.count+1
-	l.usage = s.counting(l.usage, 1, Shape{Key: item.Key, ValueBytes: item.DataBytes(), Exists: true, Expires: item.Expires != 0})
+	l.usage = s.Counter().Add(l.usage, 1, Shape{Key: item.Key, ValueBytes: item.DataBytes(), Exists: true, Expires: item.Expires != 0})
 	l.loaded.Bytes += uint64(len(item.Key) + len(item.Data))
 	l.loaded.Last = append(l.loaded.Last[:0], item.Key...)
 	return nil

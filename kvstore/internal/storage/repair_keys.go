@@ -130,7 +130,7 @@ func (k *keyRepair) measure(ctx context.Context) error {
 	var uncounted [][]byte
 	err := k.snapshot.eachHeader(ctx, func(key []byte, item current) {
 		k.deficit.remove(item.hash)
-		k.miscounted = k.store.counting(k.miscounted, 1, item.shape(key))
+		k.miscounted = k.store.Counter().Add(k.miscounted, 1, item.shape(key))
 		if k.store.values.IsFree(item.at) {
 			uncounted = append(uncounted, bytes.Clone(key))
 		}

@@ -139,7 +139,7 @@ func (p *packer) restore(g layout.Generation, key []byte, old current, item *Ite
 	badgerKey := g.Key(key)
 	p.uncommitted = true
 	p.store.recent.Remove(p.store.recent.Fingerprint(badgerKey))
-	p.usage[g] = p.store.counting(p.usage[g], -1, old.shape(key))
+	p.usage[g] = p.store.Counter().Add(p.usage[g], -1, old.shape(key))
 	if old.at.Length > 0 {
 		p.replaced = append(p.replaced, old.at.RefFrom(badgerKey))
 	}
@@ -152,7 +152,7 @@ func (p *packer) restore(g layout.Generation, key []byte, old current, item *Ite
 		return err
 	}
 	p.store.boundsFor(g.Partition).admit(badgerKey[layout.ItemPrefix:])
-	p.usage[g] = p.store.counting(p.usage[g], 1, describe(&p.hasher, stored, key).shape(key))
+	p.usage[g] = p.store.Counter().Add(p.usage[g], 1, describe(&p.hasher, stored, key).shape(key))
 	return p.txn.Set(badgerKey, stored)
 }
 

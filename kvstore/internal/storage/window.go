@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// firstWindowBytes is small, because many readers want only a few keys.
-	firstWindowBytes = 2 << 10
+	// firstWindowBytes is small, because many readers want only a few keys. Each further window costs a
+	// seek, which takes as long as reading about twenty keys.
+	firstWindowBytes = 8 << 10
 	// baseWindowBytes is the size that every window may have without the [readAheadBudget].
 	baseWindowBytes = 128 << 10
 	// defaultReadAheadBytes is the default of the largest size.

@@ -85,7 +85,7 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 			}
 			if round%2 == 1 {
 				for _, p := range nodes {
-					p.Keyspace.CountKeys(storetest.Context(t), 0) // stores the overlay
+					p.StoreOverlays()
 				}
 			}
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 // This file finds the node for each page of a scan that is not sorted. The first page of a partition
-// is read on its primary, and the later ones on the node that has kept the snapshot.
+// is read on this node or on its primary, and the later ones on the node that has kept the snapshot.
 
 // unsorted returns the next page that has items, or the last one. It may return an empty page
 // before that if the time is up, or if the query must not be forwarded.
@@ -31,8 +31,11 @@ func (sc *Scanner) unsorted(ctx context.Context, query Query) (api.ScanAnswer, e
 		if err != nil {
 			return api.ScanAnswer{}, err
 		}
-		if answer.Cursor == "" || len(answer.Items) > 0 || query.NoForward || ctx.Err() != nil {
+		if answer.Cursor == "" || query.NoForward || ctx.Err() != nil {
 			return answer, nil
+		}
+		if len(answer.Items) > 0 {
+			return sc.fill(ctx, query, answer), nil
 		}
 		c, err = decodeCursor(answer.Cursor) // in the next partition, or after expired values
 		if err != nil {
@@ -78,13 +81,17 @@ func (sc *Scanner) pageAt(ctx context.Context, query Query, c cursor) (api.ScanA
 	return sc.firstPage(ctx, query, c)
 }
 
-// firstPage reads a page from a new snapshot, on the primary of the partition.
+// firstPage reads a page from a new snapshot: on this node's replica if it can, or else on the primary.
 func (sc *Scanner) firstPage(ctx context.Context, query Query, c cursor) (answer api.ScanAnswer, err error) {
+	answer, err = sc.cleanFirstPage(ctx, query, c)
+	if !errors.Is(err, errNeedsPrimary) {
+		return answer, err
+	}
 	route := sc.core.Engine.Route(ctx, int(c.partition))
 	for route.Next() {
 		switch {
 		case route.Replica != nil:
-			answer, err = sc.localFirstPage(ctx, replica.Of(route.Replica), query, c)
+			answer, err = sc.settledFirstPage(ctx, replica.Of(route.Replica), query, c)
 		case query.NoForward:
 			err = notPrimary(route.Primary)
 		default:
@@ -97,21 +104,56 @@ func (sc *Scanner) firstPage(ctx context.Context, query Query, c cursor) (answer
 	return api.ScanAnswer{}, api.Errorf(api.CodeUnavailable, "%v", route.Err())
 }
 
-// localFirstPage takes a snapshot, reads a page, and keeps the snapshot if it has more.
-func (sc *Scanner) localFirstPage(ctx context.Context, r *replica.Replica, query Query, c cursor) (api.ScanAnswer, error) {
-	s, err := begin(ctx, r, c)
+// cleanFirstPage reads a page through a clean view, which needs no primary. A backup reads from the
+// primary, which decides about corrupt values.
+func (sc *Scanner) cleanFirstPage(ctx context.Context, query Query, c cursor) (api.ScanAnswer, error) {
+	r := sc.core.Replicas.Replica(int(c.partition))
+	if r == nil || c.pieces || query.NoForward && r.Serving() == 0 {
+		return api.ScanAnswer{}, errNeedsPrimary
+	}
+	view, err := r.CleanView(c.prefix)
+	if err != nil {
+		return api.ScanAnswer{}, errNeedsPrimary
+	}
+	// The view cannot delete expired values, so a later page with one would end the snapshot. The check
+	// encloses the snapshot, because a commit can add or remove such a value.
+	mayEnd := view.MayHaveExpired()
+	answer, s, err := sc.localFirstPage(ctx, view, query, c)
+	if s != nil && !query.Newer && (mayEnd || view.MayHaveExpired()) {
+		s.close()
+		return api.ScanAnswer{}, errNeedsPrimary
+	}
+	if err != nil && !errors.Is(err, errNeedsTurn) {
+		return api.ScanAnswer{}, errNeedsPrimary
+	}
+	sc.kept.keep(s, query.Newer, time.Now())
+	return answer, err
+}
+
+func (sc *Scanner) settledFirstPage(ctx context.Context, primary *replica.Replica, query Query, c cursor) (api.ScanAnswer, error) {
+	view, err := primary.Settle(ctx, c.prefix)
 	if err != nil {
 		return api.ScanAnswer{}, err
+	}
+	answer, s, err := sc.localFirstPage(ctx, view, query, c)
+	sc.kept.keep(s, query.Newer, time.Now())
+	return answer, err
+}
+
+// localFirstPage takes a snapshot, and reads a page. It returns the scan if the snapshot has more.
+func (sc *Scanner) localFirstPage(ctx context.Context, view replica.View, query Query, c cursor) (api.ScanAnswer, *scan, error) {
+	s, err := begin(ctx, view, c)
+	if err != nil {
+		return api.ScanAnswer{}, nil, err
 	}
 	s.whole = len(c.from) == 0 && c.database == 0 && !query.KeysOnly
 	s.lastCopy = sc.isLastCopy(c.partition)
 	answer, ended, err := sc.pageOf(ctx, s, query, c)
 	if err != nil || ended {
 		s.close()
-		return answer, err
+		return answer, nil, err
 	}
-	sc.kept.keep(s, query.Newer, time.Now())
-	return answer, nil
+	return answer, s, nil
 }
 
 // laterPage reads a page from the cursor's snapshot, on the node that has kept it.

@@ -1,5 +1,23 @@
 package scan
 
+import (
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// fewItems is how many items the first allocation of a page holds.
+const fewItems = 12
+
+// appendItem is like append for a page with a limit. Most pages have either few items or as many as they
+// may, and growing step by step would take a quarter of their time.
+func appendItem(items []api.ScanItem, item api.ScanItem, limit int) []api.ScanItem {
+	if len(items) == cap(items) {
+		items = slices.Grow(items, min(limit-len(items), max(fewItems, 16*len(items))))
+	}
+	return append(items, item)
+}
+
 // room is what still fits into a page or a run.
 //
 // Invariant: items >= 0 and bytes >= 0.

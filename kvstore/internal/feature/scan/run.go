@@ -11,20 +11,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
 
 // A run ends early after runTime, or at runExpired expired values, so that its request does not
-// time out. The primary looks at the clock once in clockEvery keys.
+// time out. The node looks at the clock once in clockEvery keys.
 const (
 	runTime    = 250 * time.Millisecond
 	runExpired = 4096
 	clockEvery = 64
 )
 
-// runQuery asks a primary for the first keys of a span in some of its partitions.
+// runQuery asks a node for the first keys of a span in some of its partitions.
 type runQuery struct {
 	span       span
 	partitions []int
@@ -43,22 +42,69 @@ type run struct {
 	Next []byte
 }
 
-// localRun reads a run from partitions whose primary is this node. It reads no value that it does
-// not return. The error wraps [engine.ErrNotServing] if the caller should retry.
+// errNeedsPrimary says that a follower cannot read a run by itself.
+var errNeedsPrimary = fmt.Errorf("this node is not the primary of all partitions: %w", engine.ErrNotServing)
+
+// localRun reads a run from replicas on this node. It reads no value that it does not return. The error
+// wraps [engine.ErrNotServing] if the caller should retry.
 func (sc *Scanner) localRun(ctx context.Context, q runQuery) (run, error) {
-	readers := make([]*reader, len(q.partitions))
+	result, err := sc.runFrom(ctx, q, openClean)
+	if err == nil {
+		return result, nil
+	}
+	for _, partition := range q.partitions {
+		if r := sc.core.Replicas.Replica(partition); r == nil || r.Serving() == 0 {
+			return run{}, fmt.Errorf("partition-%d on %s: %w", partition, sc.core.ID, errNeedsPrimary)
+		}
+	}
+	return sc.runFrom(ctx, q, openSettled)
+}
+
+// opener opens all readers of a run.
+type opener func(ctx context.Context, readers []*reader, s span) error
+
+func openClean(ctx context.Context, readers []*reader, s span) (err error) {
+	for _, r := range readers {
+		r.view, err = r.replica.CleanView(s.prefix())
+		if err != nil {
+			return err
+		}
+		if err := r.open(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func openSettled(ctx context.Context, readers []*reader, s span) error {
 	var opening errgroup.Group // the partitions wait for their commits together
+	for _, r := range readers {
+		opening.Go(func() (err error) {
+			r.view, err = r.replica.Settle(ctx, s.prefix())
+			if err == nil {
+				err = r.open(ctx, s)
+			}
+			return r.explain(err)
+		})
+	}
+	return opening.Wait()
+}
+
+// runFrom is one attempt of [Scanner.localRun].
+func (sc *Scanner) runFrom(ctx context.Context, q runQuery, open opener) (run, error) {
+	readers := make([]*reader, len(q.partitions))
 	for i, id := range q.partitions {
-		r := &reader{core: sc.core, partition: id}
-		readers[i] = r
-		opening.Go(func() error { return r.explain(r.open(ctx, q.span)) })
+		readers[i] = &reader{node: sc.core.ID, replica: sc.core.Replicas.Replica(id)}
+		if readers[i].replica == nil {
+			return run{}, errNeedsPrimary
+		}
 	}
 	defer func() {
 		for _, r := range readers {
 			r.close()
 		}
 	}()
-	if err := opening.Wait(); err != nil {
+	if err := open(ctx, readers, q.span); err != nil {
 		return run{}, err
 	}
 
@@ -100,7 +146,7 @@ func mergePartitions(q runQuery, readers []*reader) (run, error) {
 			if err != nil {
 				return run{}, r.explain(err)
 			}
-			result.Items = append(result.Items, item)
+			result.Items = appendItem(result.Items, item, q.room.items)
 		} else if !entry.Deleted {
 			r.expired = append(r.expired, entry.Key)
 			expired++
@@ -118,10 +164,10 @@ func mergePartitions(q runQuery, readers []*reader) (run, error) {
 
 // reader is the part of one partition in a run.
 type reader struct {
-	core      *core.Core
-	partition int
+	node    string
+	replica *replica.Replica
 
-	// view and keys are valid after open has succeeded.
+	// view and keys are valid after an [opener] has succeeded.
 	view replica.View
 	keys *replica.Iterator
 	// expired are the keys that the run has left out, and must delete.
@@ -129,14 +175,6 @@ type reader struct {
 }
 
 func (r *reader) open(ctx context.Context, s span) (err error) {
-	local := r.core.Replicas.Replica(r.partition)
-	if local == nil {
-		return engine.ErrNotServing
-	}
-	r.view, err = local.Settle(ctx, s.prefix())
-	if err != nil {
-		return err
-	}
 	from := command.StoredKey(s.database, s.lo)
 	below := command.StoredKey(s.database, s.hi)
 	if len(s.hi) == 0 {
@@ -181,8 +219,8 @@ func (r *reader) explain(err error) error {
 	case err == nil, errors.As(err, new(*api.Error)):
 		return err
 	case errors.Is(err, engine.ErrNotServing), errors.Is(err, storage.ErrOutdated):
-		return fmt.Errorf("partition-%d: the primary %s accepts no requests now: %w", r.partition, r.core.ID, engine.ErrNotServing)
+		return fmt.Errorf("partition-%d: the primary %s accepts no requests now: %w", r.replica.ID(), r.node, engine.ErrNotServing)
 	default:
-		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.partition, err)
+		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.replica.ID(), err)
 	}
 }

@@ -40,13 +40,9 @@ type scan struct {
 }
 
 // begin takes a snapshot of the keys that a cursor selects. The caller must close the scan.
-func begin(ctx context.Context, r *replica.Replica, c cursor) (*scan, error) {
+func begin(ctx context.Context, view replica.View, c cursor) (*scan, error) {
 	database := c.scope()
 	prefix := c.prefix
-	view, err := r.Settle(ctx, prefix)
-	if err != nil {
-		return nil, err
-	}
 	var storedPrefix []byte
 	if database != kvwire.AllDatabases && !c.pieces {
 		storedPrefix = command.StoredKey(database, prefix)
@@ -193,7 +189,7 @@ func (s *scan) read(ctx context.Context, from []byte, limit, maxValue int) (rawP
 				p.largeValue = item.Unread
 				return p, nil
 			default:
-				p.items = append(p.items, found)
+				p.items = appendItem(p.items, found, limit)
 			}
 		}
 	}

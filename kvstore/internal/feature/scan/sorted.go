@@ -3,6 +3,7 @@ package scan
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,8 +16,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// A sorted page is merged twice. Each primary merges its partitions into a run, and the node that
-// has the request merges the runs of all primaries. Nothing stays open between requests.
+// A sorted page is merged twice. Each node merges its partitions into a run, and the node that
+// has the request merges the runs of all nodes. Nothing stays open between requests.
 
 const (
 	// MaxSortedItems is the greatest [Query.Limit] of a sorted scan. Clients get smaller pages.
@@ -56,7 +57,10 @@ func (sc *Scanner) sorted(ctx context.Context, query Query) (api.ScanAnswer, err
 	}
 	retries := sc.core.Engine.Retries(ctx)
 	for retries.Next() {
-		answer, err := sc.sortedOnce(ctx, only, page)
+		answer, err := sc.sortedOnce(ctx, only, page, withFollowers)
+		if errors.Is(err, errNeedsPrimary) {
+			answer, err = sc.sortedOnce(ctx, only, page, primariesOnly)
+		}
 		if err == nil {
 			return answer, admitPage(ctx, answer.Items)
 		}
@@ -67,8 +71,8 @@ func (sc *Scanner) sorted(ctx context.Context, query Query) (api.ScanAnswer, err
 	return api.ScanAnswer{}, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
 }
 
-// primary is a node with some of the partitions, and the unused rest of its last run.
-type primary struct {
+// server is a node with some of the partitions, and the unused rest of its last run.
+type server struct {
 	node       *clusterkit.Node
 	partitions []int
 	// asked is the number of items that the last run could have.
@@ -76,28 +80,46 @@ type primary struct {
 	run
 }
 
-func (p *primary) nextKey() []byte {
+func (p *server) nextKey() []byte {
 	if len(p.Items) > 0 {
 		return p.Items[0].Key
 	}
 	return p.Next
 }
 
-// primaries returns the primaries of some partitions.
-func primaries(m *clusterkit.Map, partitions []int) ([]*primary, error) {
-	shares, unled := peer.ByPrimary(m, partitions, func(partition int) int { return partition })
-	var list []*primary
-	for _, share := range shares {
-		list = append(list, &primary{node: share.Primary, partitions: share.Items})
+// These say whether a page may use the replicas on this node that are followers.
+const (
+	withFollowers = true
+	primariesOnly = false
+)
+
+// servers returns the nodes that read some partitions for a page.
+func (sc *Scanner) servers(m *clusterkit.Map, partitions []int, useFollowers bool) (list []*server, err error) {
+	local := &server{node: m.Node(sc.core.ID)}
+	var remote []int
+	for _, partition := range partitions {
+		r := sc.core.Replicas.Replica(partition)
+		if useFollowers && local.node != nil && r != nil && r.MayBeCurrent() {
+			local.partitions = append(local.partitions, partition)
+		} else {
+			remote = append(remote, partition)
+		}
 	}
+	if len(local.partitions) > 0 {
+		list = append(list, local)
+	}
+	shares, unled := peer.ByPrimary(m, remote, func(partition int) int { return partition })
 	if len(unled) > 0 {
 		return nil, &peer.NotExecuted{Cause: fmt.Errorf("partition-%d has no primary", unled[0])}
+	}
+	for _, share := range shares {
+		list = append(list, &server{node: share.Primary, partitions: share.Items})
 	}
 	return list, nil
 }
 
-// sortedOnce reads a page from the present primaries. only is the only partition to read, or -1.
-func (sc *Scanner) sortedOnce(ctx context.Context, only int, q runQuery) (api.ScanAnswer, error) {
+// sortedOnce reads a page from the present replicas. only is the only partition to read, or -1.
+func (sc *Scanner) sortedOnce(ctx context.Context, only int, q runQuery, useFollowers bool) (api.ScanAnswer, error) {
 	until := time.Now().Add(pageTime)
 	if deadline, ok := ctx.Deadline(); ok {
 		until = time.Now().Add(min(pageTime, time.Until(deadline)/3))
@@ -109,28 +131,35 @@ func (sc *Scanner) sortedOnce(ctx context.Context, only int, q runQuery) (api.Sc
 			partitions = append(partitions, partition)
 		}
 	}
-	nodes, err := primaries(m, partitions)
+	nodes, err := sc.servers(m, partitions, useFollowers)
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
 
-	// The first error ends the other calls, because the page needs a run from each primary.
-	first, firstCtx := errgroup.WithContext(ctx)
-	for _, p := range nodes {
-		share := q.room.share(len(p.partitions), len(partitions))
-		first.Go(func() error { return sc.refill(firstCtx, p, q.span, share, q.keysOnly) })
-	}
-	if err := first.Wait(); err != nil {
+	if err := sc.firstRuns(ctx, nodes, q, len(partitions)); err != nil {
 		return api.ScanAnswer{}, err
 	}
 
 	late := func() bool { return time.Now().After(until) }
-	refill := func(p *primary, s span, r room) error { return sc.refill(ctx, p, s, r, q.keysOnly) }
+	refill := func(p *server, s span, r room) error { return sc.refill(ctx, p, s, r, q.keysOnly) }
 	return mergeRuns(q, nodes, late, refill)
 }
 
-// refill replaces the run of a primary with its first keys in a span.
-func (sc *Scanner) refill(ctx context.Context, p *primary, s span, r room, keysOnly bool) (err error) {
+// firstRuns reads a run from each node. The first error ends the other calls, because the page needs all runs.
+func (sc *Scanner) firstRuns(ctx context.Context, nodes []*server, q runQuery, partitions int) error {
+	if len(nodes) == 1 {
+		return sc.refill(ctx, nodes[0], q.span, q.room, q.keysOnly)
+	}
+	calls, ctx := errgroup.WithContext(ctx)
+	for _, p := range nodes {
+		share := q.room.share(len(p.partitions), partitions)
+		calls.Go(func() error { return sc.refill(ctx, p, q.span, share, q.keysOnly) })
+	}
+	return calls.Wait()
+}
+
+// refill replaces the run of a node with its first keys in a span.
+func (sc *Scanner) refill(ctx context.Context, p *server, s span, r room, keysOnly bool) (err error) {
 	p.asked = r.items
 	p.run, err = sc.readRun(ctx, p.node, runQuery{span: s, partitions: p.partitions, room: r, keysOnly: keysOnly})
 	if err != nil || keysOnly {
@@ -146,8 +175,11 @@ func (sc *Scanner) refill(ctx context.Context, p *primary, s span, r room, keysO
 
 // mergeRuns fills a page from the runs of the nodes. When a node may have the next key and its
 // run is used up, mergeRuns reads another one, unless it is late.
-func mergeRuns(q runQuery, nodes []*primary, late func() bool, refill func(*primary, span, room) error) (api.ScanAnswer, error) {
+func mergeRuns(q runQuery, nodes []*server, late func() bool, refill func(*server, span, room) error) (api.ScanAnswer, error) {
 	page := api.ScanAnswer{Partition: -1}
+	if len(nodes) == 1 {
+		page.Items = nodes[0].Items[:0] // each item of the first run stays in its place
+	}
 	runs := newMerge(q.span, nodes)
 	left := q.room
 	advanced := false // even a late page must bring the cursor forward
@@ -159,7 +191,7 @@ func mergeRuns(q runQuery, nodes []*primary, late func() bool, refill func(*prim
 			if !fits {
 				break
 			}
-			page.Items = append(page.Items, item)
+			page.Items = appendItem(page.Items, item, q.room.items)
 			p.Items = p.Items[1:]
 		} else {
 			if left.items == 0 || left.bytes == 0 || advanced && late() {

@@ -98,7 +98,7 @@ func TestPagesOfShortRuns(t *testing.T) {
 			}
 			held[node] = append(held[node], item)
 		}
-		read := func(p *primary, s span, r room) error {
+		read := func(p *server, s span, r room) error {
 			p.run, p.asked = run{}, r.items
 			steps := 1 + rng.IntN(5)
 			for _, item := range held[p.partitions[0]] {
@@ -116,9 +116,9 @@ func TestPagesOfShortRuns(t *testing.T) {
 		}
 		for {
 			q := runQuery{span: s, room: room{1 + rng.IntN(8), 50, true}}
-			var nodes []*primary
+			var nodes []*server
 			for i := range held {
-				nodes = append(nodes, &primary{partitions: []int{i}})
+				nodes = append(nodes, &server{partitions: []int{i}})
 				_ = read(nodes[i], s, q.room.share(1, len(held)))
 			}
 			page, _ := mergeRuns(q, nodes, func() bool { return late }, read)

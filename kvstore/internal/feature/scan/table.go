@@ -74,8 +74,11 @@ func (k *keptScan) over(now time.Time, free uint64) bool {
 	return idle > scanIdle || k.ended && idle > scanEnd || free < scanReserve && now.Sub(k.taken) > scanAge
 }
 
-// keep stores a scan for its next pages and becomes responsible for closing it.
+// keep stores a scan for its next pages and becomes responsible for closing it. s may be nil.
 func (t *Table) keep(s *scan, replaceable bool, now time.Time) {
+	if s == nil {
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {

@@ -2,6 +2,7 @@ package status
 
 import (
 	"context"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -9,6 +10,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
+
+// measureTimeout limits the lookups of one request. Other nodes wait a second for the answer.
+const measureTimeout = 400 * time.Millisecond
 
 // Resources describes the process and the disk of this node.
 func (s *Service) Resources() api.Resources {
@@ -33,51 +37,40 @@ func (s *Service) report(ctx context.Context, m *clusterkit.Map) Capacity {
 		return report
 	}
 
-	led := map[int]MeteredPartition{}
-	for i := range m.Partitions {
-		r := c.Replicas.Replica(i)
-		// Until a primary serves, it may not have applied its log, and would count too few keys.
-		if r != nil && m.Partitions[i].Primary == c.ID && r.Serving() != 0 {
-			led[i] = metered{replica: r, storage: c.Replicas.Storage()}
-		}
-	}
-	usage := s.meter.Usage(ctx, led)
-
+	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
+	defer cancel()
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		if p.Primary != c.ID {
 			continue
 		}
 		state := api.PartitionState{Partition: p.ID, Primary: c.ID, Blocked: c.Engine.Blocked(uint32(i))}
-		if u, known := usage[i]; known {
-			state.Usage = &u
+		// Until a primary serves, it may not have applied its log, and would count too few keys.
+		if r := c.Replicas.Replica(i); r != nil && r.Serving() != 0 {
+			state.Usage = s.measure(ctx, r)
 		}
 		report.Partitions = append(report.Partitions, state)
 	}
 	return report
 }
 
-// metered implements [MeteredPartition].
-type metered struct {
-	replica *replica.Replica
-	storage *storage.Store
+// measure returns the usage of a replica, or nil if that is unknown. If the recent writes cannot be counted
+// in time, it leaves them out.
+func (s *Service) measure(ctx context.Context, r *replica.Replica) *api.Usage {
+	spaces, err := r.Usage(ctx)
+	if err == nil {
+		return usageOf(spaces)
+	}
+	spaces, _, known := s.core.Replicas.Storage().Usage(r.ID())
+	if !known {
+		return nil
+	}
+	stored := usageOf(spaces)
+	stored.Behind = true
+	return stored
 }
 
-func (m metered) Stored() (Figure, bool) {
-	usage, lsn, known := m.storage.Usage(m.replica.ID())
-	return figureOf(usage, lsn), known
-}
-
-func (m metered) Recent() (lsn uint64, keys int) { return m.replica.Unstored() }
-
-// Measure may be overtaken by the storage. The stored figure then has the higher LSN, and the meter
-// prefers it.
-func (m metered) Measure(ctx context.Context) (Figure, error) {
-	usage, lsn, err := m.replica.Usage(ctx)
-	return figureOf(usage, lsn), err
-}
-
-func figureOf(spaces storage.Usages, lsn uint64) Figure {
+func usageOf(spaces storage.Usages) *api.Usage {
 	var total api.Usage
 	var shares [api.Databases]api.Usage
 	for database := range shares {
@@ -89,5 +82,5 @@ func figureOf(spaces storage.Usages, lsn uint64) Figure {
 	if total != shares[0] {
 		total.Databases = new(shares)
 	}
-	return Figure{Usage: total, LSN: lsn}
+	return &total
 }

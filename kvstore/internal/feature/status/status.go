@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
@@ -22,11 +23,12 @@ type Service struct {
 
 	core     *core.Core
 	machine  *Machine
-	meter    *Meter
 	history  Recorder
 	refusals RefusalTally
 	// verifying has one slot, because a verification reads all data of a partition.
 	verifying chan struct{}
+	// usages and ownUsages serve [Service.PartitionUsages], with and without other nodes.
+	usages, ownUsages feature.SharedRead[[]api.PartitionState]
 
 	stop      context.CancelFunc
 	recording sync.WaitGroup
@@ -37,7 +39,6 @@ func New(c *core.Core) (*Service, error) {
 	s := &Service{
 		core:      c,
 		machine:   NewMachine(replica.DataDir(c.Dir), filepath.Join(c.Dir, "log")),
-		meter:     NewMeter(),
 		verifying: make(chan struct{}, 1),
 	}
 	s.history.Node = c.ID

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/engine"
@@ -78,6 +79,8 @@ type Keyspace struct {
 	core    *core.Core
 	store   Store
 	cursors cursors
+	// counts has the counts of each database: for the whole cluster, and for this node's partitions.
+	counts, localCounts [api.Databases]feature.SharedRead[int64]
 }
 
 // New returns the keyspace of a node. Other nodes must reach its [Keyspace.PeerRoutes].
@@ -105,6 +108,7 @@ func (k *Keyspace) Scan(ctx context.Context, v View, cursor uint64, pattern []by
 		if err != nil {
 			return nil, 0, err
 		}
+		keys = slices.Grow(keys, len(page))
 		for _, item := range page {
 			keys = append(keys, item.Key)
 		}
@@ -120,6 +124,7 @@ func (k *Keyspace) Each(ctx context.Context, v View, pattern []byte, f func(page
 	if err != nil {
 		return err
 	}
+	w.snapshots = true
 	for w.more() {
 		page, err := w.page(ctx, api.MaxScanItems)
 		if err != nil {
@@ -145,9 +150,13 @@ func (k *Keyspace) Random(ctx context.Context, v View) ([]byte, error) {
 	for _, part := range rand.Perm(len(w.partitions)) {
 		w.only(part)
 		for w.more() {
-			page, err := w.page(ctx, randomAmong)
+			limit := 1 + rand.IntN(randomAmong)
+			page, err := w.page(ctx, limit)
 			if err != nil {
 				return nil, err
+			}
+			if len(page) == limit {
+				return page[limit-1].Key, nil
 			}
 			if len(page) > 0 {
 				return page[rand.IntN(len(page))].Key, nil

@@ -170,7 +170,7 @@ func TestKeyspaceCountIsExact(t *testing.T) {
 	})
 }
 
-func TestKeyspaceCountScansWhereAPrimaryCannotCount(t *testing.T) {
+func TestKeyspaceCountsOnAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, nodes := storetest.StartInMemory(t)
 		a, b := nodes[0], nodes[1]

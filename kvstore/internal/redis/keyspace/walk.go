@@ -27,6 +27,8 @@ type walk struct {
 	pattern    []byte
 	prefixes   []prefix
 	partitions []clusterkit.Partition
+	// snapshots makes the walk read each partition from a snapshot. That pays off only if it goes on to the end.
+	snapshots bool
 	// at is the next page, and end the partition before which the walk ends.
 	at  position
 	end int
@@ -144,6 +146,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 		Cursor:    w.at.Cursor,
 		Database:  w.view.Database,
 		Limit:     limit,
+		Sorted:    !w.snapshots && w.at.Cursor == "", // a cursor has its own kind
 		Newer:     true,
 		KeysOnly:  true,
 	})
@@ -154,6 +157,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 	if w.at.Cursor == "" {
 		w.at.Prefix++
 	}
+	keys = answer.Items[:0]
 	for _, item := range answer.Items {
 		w.keys++
 		w.bytes += len(item.Key)

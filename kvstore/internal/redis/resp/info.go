@@ -20,7 +20,7 @@ import (
 type Capacity interface {
 	Resources() api.Resources
 	ClientRequests() uint64
-	PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error)
+	PartitionUsages(ctx context.Context, noForward bool) ([]api.PartitionState, error)
 }
 
 // section is a part of the response to INFO. Its fields are alternating names and values.
@@ -42,8 +42,8 @@ func infoCommand(c *client, a args) (reply, error) {
 		if figures == nil || !wantsData || len(v.Prefixes) > 0 {
 			return nil
 		}
-		if states, err := figures.PartitionStates(ctx, v.Local); err == nil { // else the node has no map yet
-			sections = append(sections, dataSections(c, states.Partitions)...)
+		if partitions, err := figures.PartitionUsages(ctx, v.Local); err == nil { // else the node has no map yet
+			sections = append(sections, dataSections(c, partitions)...)
 		}
 		return nil
 	})

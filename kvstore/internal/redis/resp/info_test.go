@@ -17,11 +17,11 @@ func (figures) Resources() api.Resources {
 
 func (figures) ClientRequests() uint64 { return 9 }
 
-func (f figures) PartitionStates(_ context.Context, noForward bool) (api.PartitionStates, error) {
+func (f figures) PartitionUsages(_ context.Context, noForward bool) ([]api.PartitionState, error) {
 	if noForward {
 		f = f[:1]
 	}
-	return api.PartitionStates{Partitions: f}, nil
+	return f, nil
 }
 
 type limitedUser struct{ admin }

@@ -51,9 +51,10 @@ func withView(c *client, f func(context.Context, Keyspace, keyspace.View) error)
 	return err
 }
 
-func valuesOf(keys [][]byte) (values []reply) {
-	for _, key := range keys {
-		values = append(values, message.Value(key))
+func valuesOf(keys [][]byte) []reply {
+	values := make([]reply, len(keys))
+	for i, key := range keys {
+		values[i] = message.Value(key)
 	}
 	return values
 }

@@ -83,7 +83,7 @@ func TestCapacityFollowsTheData(t *testing.T) {
 			}
 		}
 
-		must(t, "store the writes", r.DBSize(ctx).Err())
+		w.verify() // stores the writes
 		each(0, 100, func(p redis.Pipeliner, key string) { p.Set(ctx, key, strings.Repeat("v", 104), time.Hour) })
 		each(250, 350, func(p redis.Pipeliner, key string) { p.Del(ctx, key) })
 		// The cluster remembers this answer in a key of its own.

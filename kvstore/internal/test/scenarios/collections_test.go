@@ -134,7 +134,10 @@ func TestCollectionsSurviveTheStorageAPowerCutAndAMove(t *testing.T) {
 		}
 		fill(2)
 		fill(2000)
-		do("node-1", "DBSIZE") // it moves these to the storage
+		for _, partition := range []string{"partition-0", "partition-1"} {
+			_, err := c.Client().Verify(ctx, partition) // it moves these to the storage
+			must(t, "verify", err)
+		}
 		fill(200)
 		want := readAll("node-1")
 

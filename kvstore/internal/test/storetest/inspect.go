@@ -39,6 +39,15 @@ func (p *Node) WaitApplied() {
 	await.True(p.T, p.ID+" has stored its backlog", func() bool { return p.Metric("kvstore_apply_backlog_bytes", "") == 0 })
 }
 
+// StoreOverlays moves all committed entries to the storage now.
+func (p *Node) StoreOverlays() {
+	for r := range p.Core.Replicas.All() {
+		stored := make(chan struct{})
+		r.AfterApplied(func() { close(stored) })
+		<-stored
+	}
+}
+
 // Stored returns the number of items that the node's storage has for a
 // partition.
 func (p *Node) Stored(partition uint32) uint64 {

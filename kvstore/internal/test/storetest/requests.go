@@ -157,7 +157,7 @@ func (p *Node) ScanAll(req scan.Query) (found map[string]string, pages int, err 
 		}
 		for _, i := range page.Items {
 			key := string(i.Key)
-			if before, ok := last[page.Snapshot]; ok && before >= key {
+			if before, ok := last[page.Snapshot]; ok && before >= key && page.Partition >= 0 {
 				p.T.Errorf("%q stands behind %q", key, before)
 			}
 			last[page.Snapshot] = key
