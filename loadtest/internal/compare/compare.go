@@ -174,9 +174,6 @@ func (c *comparison) rounds(ctx context.Context, loads []load) error {
 // storeBacklogs calls [servers.storeBacklog] for each cluster of kvnodes.
 func (c *comparison) storeBacklogs(ctx context.Context) error {
 	for sys, s := range c.servers {
-		if len(s.nodes) == 0 {
-			continue
-		}
 		if err := s.storeBacklog(ctx); err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}

@@ -19,38 +19,33 @@ const backlogMetric = "kvstore_apply_backlog_bytes"
 // measureFlush returns the cost of moving the committed writes from memory to the storage on all
 // replicas, divided by a number of writes.
 //
-// DBSIZE forces that work, but only on the primaries. The followers do the same work later, so
-// measureFlush scales the cost from the flushed bytes to the backlog of all nodes. Verifying the
-// partitions would flush the followers too, but its scans cost more than the flush.
+// A verification forces that work, but also reads all data. So measureFlush subtracts the cost of a
+// second one, which has nothing to store.
 func measureFlush(ctx context.Context, s *servers, writes int) (requestCost, error) {
-	ctx, disconnect := context.WithTimeout(ctx, answerWithin)
-	defer disconnect()
-	c, err := s.dial(ctx, s.redisAddr)
-	if err != nil {
-		return requestCost{}, err
-	}
 	backlog, err := s.totalBacklog(ctx)
-	if err != nil {
+	if err != nil || backlog == 0 {
 		return requestCost{}, err
 	}
-	if backlog == 0 {
-		return requestCost{}, nil
-	}
-
-	cpuBefore, errBefore := timing.CPUSeconds(s.pids...)
-	began := time.Now()
-	_, errFlush := c.do(string(dbSize))
-	elapsed := time.Since(began)
-	cpuAfter, errAfter := timing.CPUSeconds(s.pids...)
+	withFlush, errFirst := measureVerification(ctx, s, writes)
 	remaining, errBacklog := s.totalBacklog(ctx)
-	if err := cmp.Or(errBefore, errFlush, errAfter, errBacklog); err != nil {
+	alone, errSecond := measureVerification(ctx, s, writes)
+	if err := cmp.Or(errFirst, errBacklog, errSecond); err != nil {
 		return requestCost{}, err
 	}
 	if remaining >= backlog {
-		return requestCost{}, fmt.Errorf("DBSIZE did not reduce %s", backlogMetric)
+		return requestCost{}, fmt.Errorf("the verification did not reduce %s", backlogMetric)
 	}
-	flushedShare := (backlog - remaining) / backlog
-	return costPerRequest(elapsed, cpuAfter-cpuBefore, flushedShare*float64(writes)), nil
+	return requestCost{seconds: withFlush.seconds - alone.seconds, cpuSeconds: withFlush.cpuSeconds - alone.cpuSeconds}, nil
+}
+
+// measureVerification returns the cost of [servers.storeBacklog], divided by a number of writes.
+func measureVerification(ctx context.Context, s *servers, writes int) (requestCost, error) {
+	cpuBefore, errBefore := timing.CPUSeconds(s.pids...)
+	began := time.Now()
+	err := s.storeBacklog(ctx)
+	elapsed := time.Since(began)
+	cpuAfter, errAfter := timing.CPUSeconds(s.pids...)
+	return costPerRequest(elapsed, cpuAfter-cpuBefore, float64(writes)), cmp.Or(errBefore, err, errAfter)
 }
 
 // totalBacklog returns the sum of [backlogMetric] over all nodes.

@@ -35,6 +35,7 @@ type servers struct {
 	// redisAddr is the Redis port of the first node.
 	redisAddr string
 	login     identity.Login
+	joinToken string
 	// needsWait is true if a write is on three disks only after WAIT.
 	needsWait bool
 	// unsharded is true if the server at redisAddr has all keys, and knows no slots.
@@ -95,7 +96,7 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 	if err != nil {
 		return nil, err
 	}
-	s := &servers{nodes: c.Nodes(), endpoints: c.Endpoints(), redisAddr: c.Nodes()[0].RESPAddr, close: c.Close}
+	s := &servers{nodes: c.Nodes(), endpoints: c.Endpoints(), redisAddr: c.Nodes()[0].RESPAddr, joinToken: options.JoinToken, close: c.Close}
 	for _, n := range s.nodes {
 		s.pids = append(s.pids, n.PID())
 	}
@@ -117,15 +118,25 @@ func (s *servers) goClient(a access) (*client.Client, error) {
 	return client.New(cfg)
 }
 
-// storeBacklog makes the primaries store their recent writes, which DBSIZE does before it counts.
+// storeBacklog makes all replicas store their recent writes, which a verification does before it reads.
 func (s *servers) storeBacklog(ctx context.Context) error {
-	ctx, disconnect := context.WithTimeout(ctx, answerWithin)
-	defer disconnect()
-	conn, err := s.dial(ctx, s.redisAddr)
+	if len(s.nodes) == 0 {
+		return nil
+	}
+	c, err := client.New(client.Config{Endpoints: s.endpoints, JoinToken: s.joinToken, Timeout: answerWithin})
 	if err != nil {
 		return err
 	}
-	_, _ = conn.do(string(dbSize)) // after a timeout, the primaries go on
+	defer c.Close()
+	status, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	for _, p := range status.Partitions {
+		if _, err := c.Verify(ctx, p.ID); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
