@@ -1,4 +1,4 @@
-// Package scan reads the keys with a prefix in pages, from snapshots on the primaries of their
+// Package scan reads the keys with a prefix in pages, from snapshots on in-sync replicas of their
 // partitions. Any node can continue a scan, because the cursor names the snapshot and its node.
 // A sorted scan instead merges all partitions, and its cursor is only a range of keys.
 //
