@@ -118,6 +118,9 @@ func (db *DB) Read(ctx context.Context, key string) (appdata.Item, error) {
 	if err != nil {
 		return appdata.Item{}, err
 	}
+	if item, ok := db.readLocal(ctx, partition, key); ok {
+		return item, nil
+	}
 	resp, err := db.send(ctx, request{Op: opRead, Partition: partition, Key: key})
 	return resp.Item, err
 }

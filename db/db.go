@@ -32,6 +32,8 @@ package db
 import (
 	"context"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -76,6 +78,8 @@ type DB struct {
 	readTimer           readTimer
 	follower            mapFollower
 	starting            startingNodes
+	// localReadFailedAt is when the storage has last failed a local read, or nil.
+	localReadFailedAt atomic.Pointer[time.Time]
 
 	mu sync.Mutex
 	// terms has the partitions that this node leads, by index.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/db/appdata"
 	"github.com/skshohagmiah/clusterkit/db/follower"
 	"github.com/skshohagmiah/clusterkit/internal/wait"
 )
@@ -40,6 +39,17 @@ func (db *DB) RevokeEligible(ctx context.Context, p *topology.Partition) error {
 	return db.host.RevokeEligible(ctx, p)
 }
 
+// settleAgain has an idle partition settled again, if this node leads it. Its followers serve no local
+// reads until they get the new [follower.Request.ReadVersion].
+func (db *DB) settleAgain(partition int) {
+	if t := db.term(partition); t != nil {
+		select {
+		case t.reconfigured <- struct{}{}:
+		default:
+		}
+	}
+}
+
 func (t *term) needsSettling() bool {
 	return !t.settled && t.opened && t.dirty.isEmpty()
 }
@@ -67,11 +77,11 @@ func (t *term) settle() {
 	defer end()
 	t.settled = true
 	m, p := t.current()
-	sequence := t.nextVersion()
+	req := follower.Request{Op: follower.OpSettle, Partition: p.Index, Sequence: t.nextVersion(), Clean: true, ReadVersion: t.readVersion(m, p)}
 	var calls wait.Group
 	for _, member := range p.Members {
 		if m.Present(member) {
-			calls.Go(func() { t.sendSettle(member, sequence) })
+			calls.Go(func() { t.sendSettle(member, req) })
 		}
 	}
 	t.host.Calls.Go(func() { _ = calls.Wait(context.Background()) })
@@ -80,8 +90,9 @@ func (t *term) settle() {
 	}
 }
 
-func (t *term) sendSettle(member topology.Member, sequence appdata.Version) {
+func (t *term) sendSettle(member topology.Member, req follower.Request) {
 	ctx, cancel := context.WithTimeout(t.host.Context, follower.StallTime)
 	defer cancel()
-	_, _ = t.host.Call(ctx, follower.Request{Op: follower.OpSettle, Partition: t.partition.Index, Member: member, Sequence: sequence, Clean: true})
+	req.Member = member
+	_, _ = t.host.Call(ctx, req)
 }

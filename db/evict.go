@@ -91,7 +91,8 @@ func (r *round) evictOverdue(ctx context.Context, m *topology.Map, p *topology.P
 	for _, member := range missing {
 		isSelf := member.Node == r.host.ID
 		// This node goes last, because the other replicas reject its requests afterwards.
-		if r.waited < r.patience(member) || isSelf && len(missing) > 1 {
+		waitsForOthers := len(missing) > 1 || r.departingReader(p) != ""
+		if r.waited < r.patience(member) || isSelf && waitsForOthers {
 			continue
 		}
 		failure := r.report(member)

@@ -27,7 +27,7 @@ const (
 var errRejected = errors.New("the storage has failed on every in-sync replica")
 
 // round is one request to all replicas of a partition, including the one on this node. It succeeds
-// when each has responded, or a map of the same epoch no longer has it.
+// when each has responded, or a map of the same epoch no longer has it and it serves no more reads.
 type round struct {
 	*term
 	req follower.Request
@@ -75,6 +75,7 @@ func (t *term) newRound(req follower.Request) *round {
 	t.settled = false
 	req.Partition = p.Index
 	req.Sequence = t.nextVersion()
+	req.ReadVersion = t.readVersion(m, p)
 	r := &round{
 		term:          t,
 		req:           req,
@@ -181,7 +182,7 @@ func (r *round) step(ctx context.Context) (done bool, err error) {
 	}
 	missing := r.missing(r.latest)
 	if len(missing) == 0 && r.latest.Epoch == r.partition.Epoch {
-		return true, nil
+		return r.awaitDepartures(ctx, p)
 	}
 	switch unsupported := slices.IndexFunc(missing, r.isUnsupported); {
 	case r.host.Context.Err() != nil:
@@ -204,6 +205,19 @@ func (r *round) step(ctx context.Context) (done bool, err error) {
 		return false, nil
 	default:
 		return r.evictOverdue(ctx, m, p, missing)
+	}
+}
+
+// awaitDepartures ends a round that all members have executed, once no departing replica serves reads.
+func (r *round) awaitDepartures(ctx context.Context, p *topology.Partition) (done bool, err error) {
+	reader := r.departingReader(p)
+	switch {
+	case reader == "":
+		return true, nil
+	case ctx.Err() != nil:
+		return true, fmt.Errorf("%s has not learned that its replica is no longer in sync", reader)
+	default:
+		return false, nil
 	}
 }
 

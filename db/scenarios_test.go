@@ -1,11 +1,14 @@
 package db_test
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/test/measure/model"
 )
 
 // scenario injects faults into a healthy cluster. When it returns, all nodes are running and connected.
@@ -22,6 +25,7 @@ var scenarios = []scenario{
 	{"short absences", 2, (*campaign).takeTurnsAway},
 	{"long pause", 2, (*campaign).pausePrimary},
 	{"last follower fails", 1, (*campaign).failLastFollower},
+	{"evicted reader", 2, (*campaign).evictReader},
 	{"degraded node", 2, (*campaign).degradeNode},
 	{"late commits", 2, (*campaign).commitLate},
 	{"bit flip", 1, (*campaign).flipBit},
@@ -255,6 +259,28 @@ func (c *campaign) failLastFollower() {
 		c.pause(3 * time.Second)
 		c.repairDisks()
 		c.pause(time.Second)
+	}
+}
+
+// evictReader cuts a follower off while its primary is about to evict it for a full disk. The follower
+// keeps its read lease and its outdated map for a moment, and reads each key that was just written.
+func (c *campaign) evictReader() {
+	primary, followers := c.drawReplicas()
+	reader := followers[0]
+	c.note("fill the disk of", reader, "and isolate it")
+	c.disk(reader).set(diskFault{full: true})
+	isolation := time.AfterFunc(100*time.Millisecond+c.upTo(100*time.Millisecond), func() { c.Isolate(reader) })
+	defer c.Heal()
+	defer isolation.Stop()
+	for end := time.Now().Add(time.Second); time.Now().Before(end); c.pause(10 * time.Millisecond) {
+		write := model.Step{Key: keyOf(c.random.IntN(c.newestKey() + 1)), Action: model.Set, Data: fmt.Sprint(c.random.Uint32())}
+		c.history.record(c.t, func() (model.Step, error) { return write, c.put(primary, write.Key, write.Data) })
+		ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Millisecond)
+		c.history.record(c.t, func() (model.Step, error) {
+			item, _, err := c.db(reader).Read(ctx, write.Key)
+			return readStep(write.Key, string(item.Value)), err
+		})
+		cancel()
 	}
 }
 

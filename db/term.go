@@ -24,7 +24,9 @@ type term struct {
 	writes, syncs, probes chan *job
 	verifications         chan func()
 	// unreadable takes a key for which the storage of this node has failed.
-	unreadable   chan string
+	unreadable chan string
+	// reconfigured takes the signal of [DB.settleAgain].
+	reconfigured chan struct{}
 	dirty        *dirtyKeys
 	reservations reservations
 
@@ -32,7 +34,7 @@ type term struct {
 
 	// opened is set when all replicas have reported their pending keys.
 	opened bool
-	// settled is set from [term.settle] until the next round or catch-up.
+	// settled is set from [term.settle] until the next round, catch-up or change of the partition.
 	settled bool
 	// failedAt is when a round has last failed.
 	failedAt time.Time
@@ -61,6 +63,7 @@ func newTerm(ctx context.Context, db *DB, p *topology.Partition) *term {
 		probes:        make(chan *job),
 		verifications: make(chan func()),
 		unreadable:    make(chan string, 1),
+		reconfigured:  make(chan struct{}, 1),
 		dirty:         newDirtyKeys(),
 		evictions:     map[string]eviction{},
 		withDB:        map[string]string{},
@@ -106,6 +109,8 @@ func (t *term) nextWrite(overflow *job) *job {
 		run()
 	case key := <-t.unreadable:
 		t.probe(key)
+	case <-t.reconfigured:
+		t.settled = false
 	case <-t.whenIdle():
 		t.settle()
 	case <-t.ctx.Done():

@@ -14,10 +14,10 @@ import (
 // replicateKey is the metadata entry that records the first call of Replicate in a program with a DB.
 const replicateKey = "clusterkit/db-replicate"
 
-// PrepareReplicate must precede a write of Replicate, which eligible replicas and key logs miss.
+// PrepareReplicate must precede a write of Replicate, which eligible replicas, key logs and local reads miss.
 func (db *DB) PrepareReplicate(ctx context.Context, p *topology.Partition) error {
 	if db.host.Map().Metadata[replicateKey] == "" {
-		if err := db.recordOnce(ctx, replicateKey, func() error { return nil }); err != nil {
+		if err := db.recordOnce(ctx, replicateKey, func() error { return db.stopLocalReads(ctx) }); err != nil {
 			return err
 		}
 	}
@@ -81,6 +81,9 @@ func (db *DB) followMap() {
 		}
 		if state.HasInSync(p, db.host.ID, db.host.Store) {
 			f.inSyncDuring[i] = session
+		}
+		if p.Version != f.last.Partitions[i].Version || m.Protocol != f.last.Protocol {
+			db.settleAgain(i)
 		}
 	}
 	f.last = m

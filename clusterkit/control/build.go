@@ -156,7 +156,7 @@ func (ck *Plane) buildData() {
 	opts := &ck.opts
 	ck.data = data.New(data.Config{
 		Node: ck.node, Ports: ck.ports, Peers: ck.peers, Proposer: ck.proposer, Degraded: ck.monitor, Hooks: ck.hooks,
-		IsPrimary: ck.IsPrimary, GiveUp: ck.handover.GiveUp, PrepareStop: ck.PrepareStop,
+		IsPrimary: ck.IsPrimary, LeasedMap: ck.LeasedMap, GiveUp: ck.handover.GiveUp, PrepareStop: ck.PrepareStop,
 		HandleForNodes: ck.handleForNodes, HandleUpgrade: ck.handleForAnyNode,
 		Volatile: opts.VolatileStore, Managed: opts.ManagedReplication, ExternalHTTP: opts.ExternalHTTP, Machine: opts.Machine,
 		MinInSync:  cmp.Or(opts.Config, new(topology.Config)).MinInSync,

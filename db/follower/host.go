@@ -4,6 +4,7 @@
 //   - host.go has the state of the replicas on a node.
 //   - request.go stores and reads single keys, in the order that the primary has chosen.
 //   - pending.go has that order, and the keys of the last write.
+//   - localread.go decides whether a follower may serve a read.
 //   - stall.go notices a storage that hangs, and evict.go takes a replica out of the in-sync set.
 //   - eligible.go has what a replica needs to stay electable outside that set.
 //   - compare.go finds the keys in which replicas differ, page by page.
@@ -45,6 +46,8 @@ type Node struct {
 	Context context.Context
 	// Map returns the newest map, or nil.
 	Map func() *topology.Map
+	// LeasedMap returns that map if the node's read lease covers it, and otherwise nil.
+	LeasedMap func() *topology.Map
 	// Joined reports whether the map shows an open session of this process.
 	Joined    func(*topology.Map) bool
 	IsPrimary func(*topology.Partition) bool
@@ -81,6 +84,8 @@ type Host struct {
 
 	// replicates is set if the application writes through a DB.
 	replicates atomic.Bool
+	// readsStopped is set by [OpStopReads].
+	readsStopped atomic.Bool
 	// checkedValue and checkedTombstone are set when [Host.checkStorage] has read back such an item.
 	checkedValue, checkedTombstone atomic.Bool
 	stores, reads                  stallDetector

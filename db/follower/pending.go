@@ -18,6 +18,11 @@ type sequenceState struct {
 	fence appdata.Version
 	// pending has the keys whose last write may be missing on another replica.
 	pending map[string]bool
+	// readVersion is the [Request.ReadVersion] of the last clean request. It is 0 while pending may
+	// lack a key, as after a restart.
+	readVersion uint64
+	// reads has the local reads in progress.
+	reads map[*LocalRead]bool
 }
 
 // admit rejects an outdated request. Otherwise it makes the keys pending that the request names for
@@ -34,6 +39,7 @@ func (s *sequenceState) admit(p *topology.Partition, req Request) error {
 	}
 	if req.Clean {
 		clear(s.pending)
+		s.readVersion = req.ReadVersion
 	}
 	if req.Op == OpPending {
 		for _, key := range req.Keys {
@@ -45,6 +51,11 @@ func (s *sequenceState) admit(p *topology.Partition, req Request) error {
 		for _, item := range req.Items {
 			s.pending[item.Key] = true
 		}
+	} else {
+		s.readVersion = 0
+	}
+	for read := range s.reads {
+		read.overtaken = read.overtaken || s.pending[read.key] || s.readVersion == 0
 	}
 	return nil
 }

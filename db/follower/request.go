@@ -29,6 +29,8 @@ const (
 	OpCondemn
 	// OpSettle says that all in-sync and eligible replicas have the writes so far.
 	OpSettle
+	// OpStopReads ends the local reads of all partitions for the rest of the process. It names only a node.
+	OpStopReads
 )
 
 // Request is a message from the primary of a partition to one of its replicas, which may be its own.
@@ -50,6 +52,9 @@ type Request struct {
 	Replacing *Replacing
 	// Rewrites describes the Items of a repair, for the history.
 	Rewrites []ledger.Rewrite
+	// ReadVersion is the version of the partition in the primary's map, or 0. After a Clean request, a
+	// replica that is in sync in this version serves local reads until the version changes.
+	ReadVersion uint64
 }
 
 // Response has one field for each operation that returns something.
@@ -93,6 +98,10 @@ func (h *Host) LacksDB(ctx context.Context, nodeID string) bool {
 func (h *Host) serve(ctx context.Context, req Request) (_ Response, err error) {
 	if !req.Verification && !h.replicates.Load() {
 		return Response{}, ErrUnsupported
+	}
+	if req.Op == OpStopReads {
+		h.readsStopped.Store(true)
+		return Response{}, nil
 	}
 	p, err := h.own(req.Partition, req.Member)
 	if err != nil {

@@ -41,6 +41,9 @@ const (
 	// EvacuatingNodes is the first version in which a stopping node can have its last replicas copied
 	// although its store is not volatile.
 	EvacuatingNodes = 7
+	// LocalReads is the first version in which the followers of a DB serve reads. Its primaries also read
+	// many keys in one request, serve reads on the shared connection, and reserve versions for updates.
+	LocalReads = 7
 )
 
 // Check returns an error if a program that knows the versions from oldest to latest cannot

@@ -44,6 +44,7 @@ type Config struct {
 	Hooks    *hooks.Runner
 
 	IsPrimary func(*topology.Partition) bool
+	LeasedMap func() *topology.Map
 	// GiveUp makes IsPrimary false for the rest of an epoch.
 	GiveUp func(partition int, epoch uint64)
 	// PrepareStop announces that the node is about to stop.

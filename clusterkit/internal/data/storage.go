@@ -88,7 +88,7 @@ func (d *Data) useStorage(data appdata.Storage, tombstones copier.Tombstones) (*
 		ID: d.ID, Store: d.StoreID, Context: d.Life.Running(), Map: d.Map, Joined: d.Joined, IsPrimary: d.IsPrimary,
 		Sequencer: &d.sequencer, Peers: d.Peers, Handle: d.HandleForNodes, HandleUpgrade: d.HandleUpgrade,
 		ExternalHTTP: d.ExternalHTTP, Calls: &d.storageCalls, Ledger: l, Salvage: saved, Throttle: c, Log: d.Log,
-		Degraded: d.Degraded,
+		Degraded: d.Degraded, LeasedMap: d.LeasedMap,
 		Propose: func(ctx context.Context, command state.Command) error {
 			_, err := d.Proposer.Propose(ctx, command)
 			return err
