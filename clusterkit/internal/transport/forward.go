@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/http/httputil"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,7 +45,22 @@ func IsForwarded(r *http.Request) bool { return r.Header.Get(forwardedHeader) !=
 type Forwarder struct {
 	*local.Node
 	connections *http.Transport
+	buffers     bufferPool
 }
+
+// bufferPool is an [httputil.BufferPool]. Without one, each response would allocate a buffer for its body.
+type bufferPool struct{ pool sync.Pool }
+
+type copyBuffer = [32 << 10]byte
+
+func (p *bufferPool) Get() []byte {
+	if buffer, ok := p.pool.Get().(*copyBuffer); ok {
+		return buffer[:]
+	}
+	return new(copyBuffer)[:]
+}
+
+func (p *bufferPool) Put(buffer []byte) { p.pool.Put((*copyBuffer)(buffer)) }
 
 // NewForwarder returns the forwarder of a node.
 func NewForwarder(d *Dialer) *Forwarder { return &Forwarder{Node: d.Node, connections: newForwards(d)} }
@@ -105,7 +121,8 @@ func (fw *Forwarder) Forward(w http.ResponseWriter, r *http.Request, partition *
 			}
 			http.Error(w, err.Error(), status)
 		},
-		ErrorLog: slog.NewLogLogger(fw.Log.Handler(), slog.LevelDebug),
+		BufferPool: &fw.buffers,
+		ErrorLog:   slog.NewLogLogger(fw.Log.Handler(), slog.LevelDebug),
 	}
 	proxy.ServeHTTP(w, r)
 }
