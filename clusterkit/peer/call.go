@@ -29,7 +29,7 @@ func (e *Endpoint[Q, A]) CallWith(ctx context.Context, c *Client, addr string, q
 	defer response.Close()
 
 	limit := cmp.Or(e.MaxAnswerBytes, DefaultMaxBytes)
-	body, err := io.ReadAll(io.LimitReader(response, limit+1))
+	body, err := response.readAll(limit + 1)
 	switch {
 	case err != nil:
 		return none, e.unanswered(err)
@@ -75,6 +75,16 @@ type Response struct {
 
 // Read reads the body.
 func (r *Response) Read(p []byte) (int, error) { return r.body.Read(p) }
+
+// readAll reads the body up to a limit. A body of a known length takes one allocation.
+func (r *Response) readAll(limit int64) ([]byte, error) {
+	if r.Length < 0 || r.Length > limit {
+		return io.ReadAll(io.LimitReader(r, limit))
+	}
+	body := make([]byte, r.Length)
+	_, err := io.ReadFull(r, body)
+	return body, err
+}
 
 // Close ends the call. Its connection is reused if the whole body has been read.
 func (r *Response) Close() {
