@@ -99,8 +99,11 @@ func (db *DB) Write(ctx context.Context, items ...Item) error {
 	return db.inner.Write(ctx, converted)
 }
 
-// Read returns the latest item of a key from its primary. found is false if the key was never
-// written or is deleted, and the item then has only its Key. The caller may change the value.
+// Read returns the latest item of a key. found is false if the key was never written or is deleted,
+// and the item then has only its Key. The caller may change the value.
+//
+// A node with an in-sync replica reads its own storage, unless the key was just written. Other reads go
+// to the primary. Both are linearizable.
 func (db *DB) Read(ctx context.Context, key string) (item Item, found bool, err error) {
 	read, err := db.inner.Read(ctx, key)
 	if err != nil {
@@ -108,6 +111,26 @@ func (db *DB) Read(ctx context.Context, key string) (item Item, found bool, err 
 	}
 	item, found = liveItem(read)
 	return item, found, nil
+}
+
+// ReadMany returns the latest items of many keys, by key. The map lacks the keys that were never written
+// or are deleted. After an error, it is nil.
+//
+// Each key is read as by [DB.Read], at some moment during the call. The result is no snapshot, so it may
+// have only some items of a concurrent write. The keys that this node cannot read itself cost one request
+// to each of their primaries, and another one for each further 1,000 keys or 1 MiB.
+func (db *DB) ReadMany(ctx context.Context, keys ...string) (map[string]Item, error) {
+	read, err := db.inner.ReadMany(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	items := make(map[string]Item, len(read))
+	for _, item := range read {
+		if !item.Deleted {
+			items[item.Key] = publicItem(item)
+		}
+	}
+	return items, nil
 }
 
 // Update is an atomic read-modify-write. It calls change with the result of [DB.Read], and writes
@@ -119,8 +142,12 @@ func (db *DB) Read(ctx context.Context, key string) (item Item, found bool, err 
 //	})
 //
 // change runs in the caller's goroutine, and other writes of the key wait for it for up to a second.
-// If the key changes all the same, change is called again, so it must have no side effects. If it
-// returns an error, Update writes nothing and returns that error.
+// It may be called again, for example if the key changes all the same, so it must have no side effects.
+// If it returns an error, Update writes nothing and returns that error.
+//
+// Concurrent updates of a key on one node share a write. change may then get the result of the previous
+// update before that is stored, with a Version of its own. Update returns only once that result is
+// committed, and otherwise calls change again.
 //
 // A retry after [ErrUnknown] may apply the change twice. If that matters, keep a request ID in the value.
 func (db *DB) Update(ctx context.Context, key string, change func(item Item, found bool) (Item, error)) error {
@@ -158,6 +185,11 @@ type Range struct {
 	// After selects the keys above it. To continue a scan, on any node, set it to the last key that
 	// the scan has returned.
 	After string
+	// Partition selects the keys of the partition with that ID. A job of [ClusterKit.WhilePrimary] can
+	// thus scan its own keys, which needs no other node.
+	Partition string
+	// Limit ends the scan after that many items, and lets it fetch few more. 0 means no limit.
+	Limit int
 }
 
 // Scan returns the items of a range from all partitions, in the order of their keys:
@@ -175,7 +207,7 @@ type Range struct {
 //
 // An error ends the sequence, and means that the list is incomplete. It matches [ErrUnavailable] if
 // a partition has been unavailable for ten seconds, or the context has ended. It matches [ErrRefused]
-// if a field of the range exceeds the size limit of an item.
+// if a bound of the range exceeds the size limit of an item, Limit is negative, or Partition is unknown.
 //
 // The loop may take any time, stop early, change the values, and call the DB. Each loop over the
 // sequence is a new scan. A scan buffers up to 16 MiB, plus one larger item and one key per partition.

@@ -43,6 +43,12 @@ func ExampleNewDB() {
 	}
 	fmt.Println("read:", string(order.Value), found)
 
+	orders, err := db.ReadMany(ctx, "orders/ann/1", "orders/bob/1", "orders/bob/2")
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("read many:", len(orders), string(orders["orders/ann/1"].Value))
+
 	for item, err := range db.Scan(ctx, clusterkit.Range{Prefix: "orders/ann/"}) {
 		if err != nil {
 			log.Fatal(err) // the list is incomplete
@@ -50,7 +56,7 @@ func ExampleNewDB() {
 		fmt.Println("list:", item.Key, string(item.Value))
 	}
 
-	for item, err := range db.Scan(ctx, clusterkit.Range{Prefix: "orders/", After: "orders/ann/2"}) {
+	for item, err := range db.Scan(ctx, clusterkit.Range{Prefix: "orders/", After: "orders/ann/2", Limit: 10}) {
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -58,6 +64,7 @@ func ExampleNewDB() {
 	}
 	// Output:
 	// read: salt true
+	// read many: 2 tea
 	// list: orders/ann/1 tea
 	// list: orders/ann/2 rice
 	// next page: orders/bob/1

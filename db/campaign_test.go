@@ -2,6 +2,7 @@ package db_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -210,7 +211,14 @@ func (c *campaign) keepCalling(running context.Context, random *rand.Rand) {
 		timer := time.AfterFunc(patience, cancel)
 		age := random.IntN([]int{2, 2, 30}[random.IntN(3)])
 		key := keyOf(max(0, c.newestKey()-age))
-		c.history.record(c.t, func() (model.Step, error) { return call(ctx, db, key, random) })
+		switch random.IntN(16) {
+		case 0:
+			c.readMany(ctx, db, []string{key, keyOf(c.newestKey() + 1), keyOf(random.IntN(c.newestKey() + 1))})
+		case 1:
+			c.updateTogether(ctx, db, key, random)
+		default:
+			c.history.record(c.t, func() (model.Step, error) { return call(ctx, db, key, random) })
+		}
 		c.calls.Release(1)
 		timer.Stop()
 		cancel()
@@ -229,18 +237,59 @@ func call(ctx context.Context, db *clusterkit.DB, key string, random *rand.Rand)
 	case 0:
 		return write, db.Write(ctx, item)
 	case 1:
-		tried := model.Step{Key: key} // an update writes nothing before it has read
-		err := db.Update(ctx, key, func(old clusterkit.Item, _ bool) (clusterkit.Item, error) {
-			tried = write
-			tried.If = model.IfEqual
-			tried.Expect = valueOf(string(old.Value))
-			return item, nil
-		})
-		return tried, err
+		return update(ctx, db, write, false)
 	default:
 		read, _, err := db.Read(ctx, key)
 		return readStep(key, string(read.Value)), err
 	}
+}
+
+var errDeclined = errors.New("the function of the update has failed")
+
+// update makes a write conditional on the value that its function has last seen. If that function
+// declines, the update counts as a read of that value.
+func update(ctx context.Context, db *clusterkit.DB, write model.Step, declines bool) (model.Step, error) {
+	tried := model.Step{Key: write.Key} // an update writes nothing before it has read
+	err := db.Update(ctx, write.Key, func(old clusterkit.Item, _ bool) (clusterkit.Item, error) {
+		if declines {
+			tried = readStep(write.Key, string(old.Value))
+			return old, errDeclined
+		}
+		tried = write
+		tried.If = model.IfEqual
+		tried.Expect = valueOf(string(old.Value))
+		return clusterkit.Item{Value: []byte(write.Data), Deleted: write.Action == model.Delete}, nil
+	})
+	if errors.Is(err, errDeclined) {
+		return tried, nil
+	}
+	return tried, err
+}
+
+// updateTogether runs updates of one key at the same time, so that their node combines them.
+func (c *campaign) updateTogether(ctx context.Context, db *clusterkit.DB, key string, random *rand.Rand) {
+	var updates sync.WaitGroup
+	for range 3 {
+		write := model.Step{Key: key, Action: model.Set, Data: fmt.Sprint(random.Uint32())}
+		declines := random.IntN(3) == 0
+		updates.Go(func() { c.history.record(c.t, func() (model.Step, error) { return update(ctx, db, write, declines) }) })
+	}
+	updates.Wait()
+}
+
+// readMany counts as a read of each key.
+func (c *campaign) readMany(ctx context.Context, db *clusterkit.DB, keys []string) {
+	c.history.record(c.t, func() (model.Step, error) {
+		called := c.history.now()
+		items, err := db.ReadMany(ctx, keys...)
+		if err != nil {
+			return model.Step{Key: keys[0]}, err
+		}
+		for _, key := range keys[1:] {
+			c.history.add(model.Operation{Call: called, Return: c.history.now(), Steps: []model.Step{readStep(key, string(items[key].Value))}})
+		}
+		return readStep(keys[0], string(items[keys[0]].Value)), nil
+	})
 }
 
 func (c *campaign) upTo(limit time.Duration) time.Duration {

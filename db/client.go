@@ -6,8 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/db/appdata"
@@ -17,7 +22,7 @@ import (
 const (
 	// maxItemBytes limits the key and the value of a written item together.
 	maxItemBytes = 32 << 20
-	// maxParallel limits the partitions to which one call of Write writes at a time.
+	// maxParallel limits the partitions or keys on which one call works at a time.
 	maxParallel = 16
 	// itemOverhead is about the memory that an item needs beside its key and its value.
 	itemOverhead = 256
@@ -40,30 +45,41 @@ func (db *DB) Write(ctx context.Context, items []appdata.Item) error {
 	}
 
 	var result outcome
-	var writers sync.WaitGroup
-	partitions := make(chan int, len(byPartition))
-	for partition := range byPartition {
-		partitions <- partition
-	}
-	close(partitions)
-	work := func() {
-		for partition := range partitions {
-			db.writePartition(ctx, partition, byPartition[partition], &result)
+	_ = inParallel(slices.Collect(maps.Keys(byPartition)), func(partition int) error { // result has all errors
+		db.writePartition(ctx, partition, byPartition[partition], &result)
+		return nil
+	})
+	return result.err()
+}
+
+// inParallel calls f for all inputs, with up to [maxParallel] goroutines. A goroutine stops at its first
+// error, and inParallel returns one of those.
+func inParallel[T any](inputs []T, f func(T) error) error {
+	var taken atomic.Int64
+	work := func() error {
+		for {
+			i := int(taken.Add(1)) - 1
+			if i >= len(inputs) {
+				return nil
+			}
+			if err := f(inputs[i]); err != nil {
+				return err
+			}
 		}
 	}
-	for range min(len(byPartition), maxParallel) - 1 {
-		writers.Go(work)
+	var workers errgroup.Group
+	for range min(len(inputs), maxParallel) - 1 {
+		workers.Go(work)
 	}
-	work()
-	writers.Wait()
-	return result.err()
+	err := work()
+	return cmp.Or(workers.Wait(), err)
 }
 
 // writePartition writes items in their order, one batch at a time, until any part of the write fails.
 func (db *DB) writePartition(ctx context.Context, partition int, items []appdata.Item, result *outcome) {
 	for len(items) > 0 && result.err() == nil {
 		count := fitInBatch(items)
-		result.add(db.sendWrite(ctx, request{Op: opWrite, Partition: partition, Items: items[:count]}))
+		result.add(db.sendWrite(ctx, request{Op: opWrite, Partition: partition, Items: items[:count]}, db.send))
 		items = items[count:]
 	}
 }
@@ -94,9 +110,9 @@ func (o *outcome) err() error {
 	return o.first
 }
 
-// sendWrite sends a request with items. It copies their values, because the caller may reuse them
-// after a cancellation, and the storage may keep them.
-func (db *DB) sendWrite(ctx context.Context, req request) error {
+// sendWrite passes a request with items to send. It copies their values, because the caller may reuse
+// them after a cancellation, and the storage may keep them.
+func (db *DB) sendWrite(ctx context.Context, req request, send func(context.Context, request) (response, error)) error {
 	cost := int64(appdata.SizeOf(req.Items) + itemOverhead*len(req.Items))
 	waiting, cancel := context.WithTimeout(ctx, retryTime)
 	defer cancel()
@@ -108,7 +124,7 @@ func (db *DB) sendWrite(ctx context.Context, req request) error {
 	for i := range req.Items {
 		req.Items[i].Value = bytes.Clone(req.Items[i].Value)
 	}
-	_, err := db.send(ctx, req)
+	_, err := send(ctx, req)
 	return err
 }
 
@@ -123,56 +139,6 @@ func (db *DB) Read(ctx context.Context, key string) (appdata.Item, error) {
 	}
 	resp, err := db.send(ctx, request{Op: opRead, Partition: partition, Key: key})
 	return resp.Item, err
-}
-
-// Update is clusterkit.DB.Update. It is a read and a compare-and-set, which it retries after a conflict.
-func (db *DB) Update(ctx context.Context, key string, change func(appdata.Item) (appdata.Item, error)) error {
-	partition, err := db.partitionOf(ctx, key)
-	if err != nil {
-		return err
-	}
-	retrying, cancel := context.WithTimeout(ctx, retryTime)
-	defer cancel()
-	owner := newOwner()
-	if err := db.updates.acquire(retrying, key, owner); err != nil {
-		return unavailableError{err}
-	}
-	defer db.updates.release(key, owner)
-
-	req := request{Partition: partition, Key: key, Owner: owner}
-	err = db.tryUpdate(ctx, req, change)
-	for errors.Is(err, errConflict) && retrying.Err() == nil {
-		err = db.tryUpdate(ctx, req, change)
-	}
-	if err != nil {
-		db.host.Calls.Go(func() { db.abandon(req) })
-	}
-	return err
-}
-
-func (db *DB) tryUpdate(ctx context.Context, req request, change func(appdata.Item) (appdata.Item, error)) error {
-	req.Op = opRead
-	read, err := db.send(ctx, req)
-	if err != nil {
-		return err
-	}
-	item, err := change(read.Item)
-	item.Key = req.Key
-	if err := cmp.Or(err, checkItem(item)); err != nil {
-		return err
-	}
-	req.Op = opCompareAndSet
-	req.Expected = read.Item.Version
-	req.Items = []appdata.Item{item}
-	return db.sendWrite(ctx, req)
-}
-
-// abandon ends the reservation of an update that has failed.
-func (db *DB) abandon(req request) {
-	ctx, cancel := context.WithTimeout(db.host.Context, reservationTime)
-	defer cancel()
-	req.Op = opAbandon
-	_, _ = db.sendOnce(ctx, req) // otherwise the reservation expires
 }
 
 // partitionOf returns the index of a key's partition. It waits for the first map of the node.

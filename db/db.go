@@ -10,11 +10,15 @@
 //
 // A key is dirty while the replicas may disagree on it (dirty.go). read.go waits for such a key,
 // and repair.go makes it clean after a failure. catchup.go brings a new or returning replica in
-// sync. reservation.go lets the updates of a hot key take turns. probe.go finds a storage that
-// cannot read. eligible.go lets a replica that has missed no write take over after a full stop.
+// sync. probe.go finds a storage that cannot read.
+// eligible.go lets a replica that has missed no write take over after a full stop.
 // lostwrites.go has the replicas save the items that a repair replaces.
 // latecommits.go handles a failed Store or Delete that commits later, and verification.go orders
 // the repairs of a verification (verify.go) with the batches.
+//
+// localread.go serves a read on a follower, and readmany.go reads many keys. smallreads.go chooses the
+// connection of a forwarded read. update.go is a compare-and-set. reservation.go queues the updates of
+// a hot key, and updategroup.go combines them.
 //
 // A replica that was away only briefly compares the keys of changedkeys.go, and the pages of sample.go.
 // unlogged.go notices writes that the key logs miss. pages.go compares one page of two replicas.
@@ -63,6 +67,9 @@ type DB struct {
 	host    *follower.Host
 	cluster Cluster
 
+	// reader is the storage for the reads and scans of clients.
+	reader appdata.Storage
+
 	// outgoing limits the bytes of the writes that have begun on this node, and incoming those
 	// from other nodes. With a single limit, two full nodes would wait for each other.
 	outgoing, incoming *semaphore.Weighted
@@ -78,6 +85,8 @@ type DB struct {
 	readTimer           readTimer
 	follower            mapFollower
 	starting            startingNodes
+	// lastReadWasLarge predicts the size of the next response to a forwarded read.
+	lastReadWasLarge atomic.Bool
 	// localReadFailedAt is when the storage has last failed a local read, or nil.
 	localReadFailedAt atomic.Pointer[time.Time]
 
@@ -100,6 +109,7 @@ func NewDB(host *follower.Host, cluster Cluster) *DB {
 	db := &DB{
 		host:      host,
 		cluster:   cluster,
+		reader:    host.Ledger.ForClients(),
 		outgoing:  semaphore.NewWeighted(queueBytes),
 		incoming:  semaphore.NewWeighted(queueBytes),
 		storing:   make(chan struct{}, 1),
@@ -113,7 +123,8 @@ func NewDB(host *follower.Host, cluster Cluster) *DB {
 	}
 	cluster.Degraded.AddDetector(db.findFailingStorage)
 	shared := host.AcceptWrites()
-	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(db.serve))
+	shared.Handle(primaryRoute.Pattern(), primaryRoute.Serve(onlySmall(db.serve, response.size)))
+	shared.Handle(pageRoute.Pattern(), pageRoute.Serve(onlySmall(db.servePage, appdata.ScanPage.Size)))
 	host.Handle(primaryRoute.Pattern(), db.limitIncoming(primaryRoute.Serve(db.serve)))
 	host.Handle(pageRoute.Pattern(), pageRoute.Serve(db.servePage))
 	host.BetweenBatches = db.betweenBatches

@@ -105,9 +105,12 @@ func TestReadsDoWithoutANodeThatReadsSlowly(t *testing.T) {
 			inWorld(t, setup{partitions: 6, minInSync: 2}, func(w *world) {
 				w.fill(50)
 				w.disk("node-3").set(diskFault{readDelay: delay})
-				w.slowestRead("node-1", 10*time.Second)
-				if took := w.slowestRead("node-1", 2*time.Minute); took >= delay {
-					w.t.Errorf("a read took %s:\n%s", took, w.Describe())
+				w.slowestRead("node-2", time.Second)
+				w.slowestRead("node-3", 10*time.Second) // the other nodes read their own replicas
+				for _, id := range []string{"node-3", "node-1"} {
+					if took := w.slowestRead(id, time.Minute); took >= delay {
+						w.t.Errorf("a read on %s took %s:\n%s", id, took, w.Describe())
+					}
 				}
 				if _, health := w.request("GET", "node-1", "/health/detailed"); !strings.Contains(health, "node-3 is degraded (slow_reads)") {
 					w.t.Errorf("the status does not name it: %s", health)

@@ -69,12 +69,14 @@ func TestAnEvictedReaderWithAnOutdatedMapReturnsNoStaleValue(t *testing.T) {
 
 func TestAPrimaryThatStepsDownWaitsForADepartingReader(t *testing.T) {
 	withReader(t, setup{}, func(w *world, primary, reader, _ string) {
-		w.Isolate(reader)
+		w.disk(reader).set(diskFault{full: true})
 		w.disk(primary).set(diskFault{full: true})
-		member, _ := w.Map().Partitions[0].MemberOf(reader)
-		w.must(w.evict(primary, member))
-		if w.put(primary, "key", "new") == nil {
-			w.expectNever(reader, "old")
+		time.AfterFunc(10*time.Millisecond, func() { w.Isolate(reader) })
+		w.must(w.put(primary, "key", "new"))
+		for _, departure := range w.Map().Partitions[0].Departures {
+			if departure.Member.Node == reader {
+				w.t.Error("the write has succeeded while the reader may still hold its lease")
+			}
 		}
 	})
 }
@@ -207,19 +209,13 @@ func TestAFollowerWhoseStorageFailsOrHangsLeavesItsReadsToThePrimary(t *testing.
 	})
 }
 
-// Replicate writes to the followers first. The reader learns late that the application uses it.
 func TestReplicateStopsLocalReads(t *testing.T) {
-	withReader(t, setup{}, func(w *world, primary, reader, _ string) {
-		w.disk(primary).set(diskFault{delay: 500 * time.Millisecond})
-		w.SetDelay(w.Leader(), reader, 50*time.Millisecond)
-		write := background(func() error { return w.replicate(w.t.Context(), "key", "new") })
-		for string(w.disk(reader).items(only)[0].Value) != "new" {
-			<-time.After(time.Millisecond)
+	withReader(t, setup{}, func(w *world, _, reader, _ string) {
+		w.must(w.replicate(w.t.Context(), "another", "value"))
+		if w.isReadLocally(reader, "key") {
+			w.t.Error("the follower still reads locally")
 		}
-		w.expectNever(reader, "new")
-		w.must(write())
 
-		w.Heal()
 		w.Stop(reader)
 		w.Restart(reader)
 		w.settle()

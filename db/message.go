@@ -27,9 +27,12 @@ const (
 	opSync
 	// opProbe evicts the replicas that cannot read. See [DB.ProbeReplicas].
 	opProbe
+	// opReadMany returns the items of some of Keys. They may be of any partitions with the same primary.
+	opReadMany
 )
 
 func (o op) writes() bool { return o == opWrite || o == opCompareAndSet }
+func (o op) reads() bool  { return o == opRead || o == opReadMany }
 
 // request is a message to the primary of a partition. The operations name the fields that they use.
 type request struct {
@@ -55,7 +58,21 @@ type response struct {
 	Item appdata.Item
 	// Latest is the result of opSync: a version above those of all writes so far.
 	Latest appdata.Version
+	// Reserved is the first of [groupUpdates] versions that an opRead with an Owner has reserved, or zero.
+	Reserved appdata.Version
+	// Items is the result of opReadMany, in no order.
+	Items []appdata.Item
 }
+
+func (r request) keyBytes() int {
+	size := len(r.Key)
+	for _, key := range r.Keys {
+		size += len(key)
+	}
+	return size
+}
+
+func (r response) size() int { return r.Item.Size() + appdata.SizeOf(r.Items) }
 
 // Within this package, every error means "not executed", unless it is a [fault.UnknownWrite].
 var (
@@ -75,6 +92,9 @@ func (e unavailableError) Unwrap() []error { return []error{fault.ErrUnavailable
 // application's server returns it for a request that is still running.
 const statusRetry = http.StatusMisdirectedRequest
 
+// statusLarge is the status of [errLargeResponse].
+const statusLarge = http.StatusNotAcceptable
+
 var primaryRoute = peer.Endpoint[request, response]{
 	Method:           http.MethodPost,
 	Path:             "/clusterkit/primary",
@@ -93,6 +113,8 @@ func encodeError(w http.ResponseWriter, err error) {
 		http.Error(w, unknown.Cause.Error(), http.StatusGatewayTimeout)
 	case errors.Is(err, errConflict):
 		http.Error(w, err.Error(), http.StatusConflict)
+	case errors.Is(err, errLargeResponse):
+		http.Error(w, err.Error(), statusLarge)
 	case errors.Is(err, follower.ErrUnsupported):
 		http.Error(w, err.Error(), http.StatusNotFound)
 	default:
@@ -104,6 +126,8 @@ func decodeError(refusal *peer.Refusal) error {
 	switch {
 	case refusal.Status == http.StatusConflict:
 		return &peer.NotExecuted{Cause: errConflict}
+	case refusal.Status == statusLarge:
+		return &peer.NotExecuted{Cause: errLargeResponse}
 	case refusal.Status == http.StatusNotFound, refusal.Status == http.StatusMethodNotAllowed:
 		return &peer.NotExecuted{Cause: follower.ErrUnsupported}
 	case refusal.Status < http.StatusInternalServerError:

@@ -27,6 +27,8 @@ type reservation struct {
 	owner          uint64
 	granted, ended chan struct{}
 	expiry         *time.Timer
+	// turns is the same for a whole queue. On the caller's node, the waiting updates receive from it.
+	turns chan turn
 }
 
 // newOwner returns a random ID for an update, which is never 0.
@@ -34,13 +36,26 @@ func newOwner() uint64 { return rand.Uint64() | 1 }
 
 // acquire waits until the owner has the key. It may have it already.
 func (rs *reservations) acquire(ctx context.Context, key string, owner uint64) error {
+	err := rs.enqueue(key, owner).await(ctx)
+	if err != nil {
+		rs.release(key, owner)
+	}
+	return err
+}
+
+func (r *reservation) await(ctx context.Context) error {
 	select {
-	case <-rs.enqueue(key, owner).granted:
+	case <-r.granted:
 		return nil
 	case <-ctx.Done():
-		rs.release(key, owner)
 		return fmt.Errorf("wait for other updates of the key: %w", ctx.Err())
 	}
+}
+
+func (rs *reservations) hasWaiters(key string) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	return len(rs.queues[key]) > 1
 }
 
 func (rs *reservations) enqueue(key string, owner uint64) *reservation {
@@ -52,7 +67,10 @@ func (rs *reservations) enqueue(key string, owner uint64) *reservation {
 	}
 	r := &reservation{owner: owner, granted: make(chan struct{}), ended: make(chan struct{})}
 	if len(queue) == 0 {
+		r.turns = make(chan turn)
 		rs.grant(key, r)
+	} else {
+		r.turns = queue[0].turns
 	}
 	if rs.queues == nil {
 		rs.queues = map[string][]*reservation{}

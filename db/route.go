@@ -95,9 +95,7 @@ func (db *DB) forward(ctx context.Context, p *topology.Partition, req request) (
 	}
 	ctx, cancel := db.untilSilent(ctx, p.Primary, req.Wait+roundTimeout)
 	defer cancel()
-	route := primaryRoute
-	route.Lane = db.host.LaneFor(req.Items, route.Lane)
-	resp, err := route.Call(ctx, db.host.Peers, address, req)
+	resp, err := db.callPrimary(ctx, address, req)
 	if err == nil {
 		return resp, nil
 	}
@@ -106,6 +104,19 @@ func (db *DB) forward(ctx context.Context, p *topology.Partition, req request) (
 		return response{}, fault.UnknownWrite{Cause: err}
 	}
 	return response{}, err
+}
+
+// callPrimary chooses the connection for a request, and sends it.
+func (db *DB) callPrimary(ctx context.Context, address string, req request) (response, error) {
+	route := primaryRoute
+	if !req.Op.reads() {
+		route.Lane = db.host.LaneFor(req.Items, route.Lane)
+		return route.Call(ctx, db.host.Peers, address, req)
+	}
+	isSmall := req.keyBytes() <= follower.SharedBytes && !db.lastReadWasLarge.Load()
+	resp, err := callRead(ctx, db, route, address, req, isSmall)
+	db.lastReadWasLarge.Store(resp.size() > follower.SharedBytes)
+	return resp, err
 }
 
 // withoutVerdict removes [peer.ErrOutcomeUnknown] from an error, because it does not apply to a read.
@@ -181,7 +192,9 @@ func (db *DB) serve(ctx context.Context, req request) (response, error) {
 		return response{}, t.write(ctx, req)
 	case opRead:
 		item, err := t.read(ctx, req)
-		return response{Item: item}, err
+		return response{Item: item, Reserved: t.reserveVersions(req)}, err
+	case opReadMany:
+		return db.serveReadMany(ctx, req)
 	case opAbandon:
 		t.reservations.release(req.Key, req.Owner)
 		return response{}, nil

@@ -1,8 +1,10 @@
 package db
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
+	"math"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -23,6 +25,8 @@ type merge struct {
 	db *DB
 	// cursors has the partitions that may have further items.
 	cursors cursorHeap
+	// returnedBytes is the sum of the footprints of the items that the caller has got.
+	returnedBytes int
 }
 
 // Scan is clusterkit.DB.Scan. It calls yield for each item, until that returns false.
@@ -38,8 +42,12 @@ func (db *DB) Scan(ctx context.Context, keys Range, yield func(appdata.Item) boo
 	if err != nil {
 		return err
 	}
-	m := merge{db: db, cursors: newCursors(len(clusterMap.Partitions), span)}
-	for len(m.cursors) > 0 {
+	partitions, err := keys.partitions(clusterMap)
+	if err != nil {
+		return err
+	}
+	m := merge{db: db, cursors: newCursors(partitions, span, keys.Limit)}
+	for remaining := cmp.Or(keys.Limit, math.MaxInt); remaining > 0 && len(m.cursors) > 0; {
 		if err := ctx.Err(); err != nil {
 			return unavailableError{err}
 		}
@@ -47,9 +55,12 @@ func (db *DB) Scan(ctx context.Context, keys Range, yield func(appdata.Item) boo
 			if err := m.refill(ctx); err != nil {
 				return err
 			}
-		} else if !yield(m.pop()) {
+			continue
+		}
+		if !yield(m.pop()) {
 			return nil
 		}
+		remaining--
 	}
 	return nil
 }
@@ -58,6 +69,7 @@ func (db *DB) Scan(ctx context.Context, keys Range, yield func(appdata.Item) boo
 func (m *merge) pop() appdata.Item {
 	first := m.cursors[0]
 	item := first.pop()
+	m.returnedBytes += item.Footprint()
 	if first.isExhausted() {
 		heap.Pop(&m.cursors)
 	} else {
@@ -71,10 +83,12 @@ func (m *merge) pop() appdata.Item {
 func (m *merge) refill(ctx context.Context) error {
 	fetches, ctx := errgroup.WithContext(ctx)
 	fetches.SetLimit(concurrentPages)
+	// The caller may stop at any item, so the scan reads ahead in proportion to what it has returned.
+	readAhead := max(firstScanBytes, pageGrowth*m.returnedBytes) / len(m.cursors)
 	for i, c := range m.cursors {
 		isFirst := i == 0
-		if isFirst || c.runsLow() {
-			fetches.Go(func() error { return m.fetch(ctx, c, isFirst) })
+		if isFirst || c.runsLow(readAhead) {
+			fetches.Go(func() error { return m.fetch(ctx, c, c.nextRequest(isFirst, readAhead)) })
 		}
 	}
 	if err := fetches.Wait(); err != nil {
@@ -85,8 +99,7 @@ func (m *merge) refill(ctx context.Context) error {
 	return nil
 }
 
-func (m *merge) fetch(ctx context.Context, c *cursor, isFirst bool) error {
-	req := c.nextRequest(isFirst)
+func (m *merge) fetch(ctx context.Context, c *cursor, req pageRequest) error {
 	page, err := m.db.requestPage(ctx, req)
 	if err != nil {
 		return err

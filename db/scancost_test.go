@@ -2,7 +2,11 @@ package db_test
 
 import (
 	"fmt"
+	"math"
+	"os"
+	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,27 +14,22 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
 
 func TestScanOfAShortPrefixTakesOneRoundTripAndReadsLittleElse(t *testing.T) {
 	const partitions = 16
-	var hook readHook
-	inWorld(t, setup{partitions: partitions, prepare: hook.prepare}, func(w *world) {
+	inWorld(t, setup{partitions: partitions}, func(w *world) {
 		w.fill(3000)
 		list := func() {
 			w.expectKeys(w.db("node-1").Scan(w.t.Context(), clusterkit.Range{Prefix: "key-010"}), keysBetween(1000, 1100)...)
 		}
 		w.RoundTrips(list) // it opens the connections
-		var read atomic.Int64
-		hook.set(func(call readCall) error {
-			return call.disk(func(item clusterkit.Item) bool {
-				read.Add(1)
-				return call.yield(item)
-			})
-		})
-		if trips := w.RoundTrips(list); trips != 1 || read.Load() > 100+partitions {
-			w.t.Errorf("100 keys took %d round trips, and %d items were read", trips, read.Load())
+		var trips int
+		read := w.itemsRead(func() { trips = w.RoundTrips(list) })
+		if trips != 1 || read > 100+partitions {
+			w.t.Errorf("100 keys took %d round trips, and %d items were read", trips, read)
 		}
 		if trips := w.RoundTrips(func() { w.expectKeys(w.scanAll("node-1"), keysBetween(0, 3000)...) }); trips > 3 {
 			w.t.Errorf("3,000 keys took %d round trips", trips)
@@ -167,5 +166,72 @@ func TestScanDegradesNoNode(t *testing.T) {
 		if w.Map().Version != before || len(w.Node("node-1").SlowNodes()) > 0 {
 			w.t.Errorf("the degraded nodes are %v:\n%s", w.Node("node-1").SlowNodes(), w.Describe())
 		}
+	})
+}
+
+func (w *world) breakAfter(count int, keys clusterkit.Range) {
+	for _, err := range w.db("node-1").Scan(w.t.Context(), keys) {
+		w.must(err)
+		count--
+		if count == 0 {
+			break
+		}
+	}
+}
+
+func TestAScanThatStopsEarlyReadsLittleAndWritesNothing(t *testing.T) {
+	inWorld(t, setup{partitions: 16}, func(w *world) {
+		w.fill(3000)
+		<-time.After(3 * time.Second) // the ledgers settle and anchor the partitions
+		ledgerBytes := func() int64 {
+			info, err := os.Stat(filepath.Join(w.Dir("node-1"), "clusterkit-ledger.log"))
+			w.must(err)
+			return info.Size()
+		}
+		before := ledgerBytes()
+		if read := w.itemsRead(func() { w.breakAfter(10, clusterkit.Range{}) }); read > 200 {
+			w.t.Errorf("a loop that breaks after 10 items has read %d", read)
+		}
+		for limit, most := range map[int]int{1: 32, 10: 64, 1000: 1500} {
+			page := func() {
+				w.expectKeys(w.db("node-1").Scan(w.t.Context(), clusterkit.Range{Limit: limit}), keysBetween(0, limit)...)
+			}
+			if read := w.itemsRead(page); read > most {
+				w.t.Errorf("a limit of %d has read %d items", limit, read)
+			}
+		}
+		if after := ledgerBytes(); after != before {
+			w.t.Errorf("the ledger has grown from %d to %d bytes", before, after)
+		}
+
+		value := make([]byte, 50_000)
+		for _, key := range keysBetween(0, 300) {
+			w.must(w.db("node-1").Write(w.t.Context(), clusterkit.Item{Key: key, Value: value}))
+		}
+		if read := w.itemsRead(func() { w.breakAfter(10, clusterkit.Range{}) }); read > 50 {
+			w.t.Errorf("a loop that breaks after 10 large items has read %d", read)
+		}
+	})
+}
+
+func TestScanOfOnePartitionNeedsOnlyItsPrimary(t *testing.T) {
+	inWorld(t, setup{partitions: 4}, func(w *world) {
+		w.fill(200)
+		for _, p := range w.Map().Partitions {
+			own := slices.DeleteFunc(keysBetween(0, 200), func(key string) bool {
+				return topology.PartitionOf(topology.HashXX64, key, 4) != p.Index
+			})
+			db := w.db(p.Primary)
+			trips := w.RoundTrips(func() { w.expectKeys(db.Scan(w.t.Context(), clusterkit.Range{Partition: p.ID}), own...) })
+			if trips > 0 {
+				w.t.Errorf("%s took %d round trips", p.ID, trips)
+			}
+			w.expectKeys(db.Scan(w.t.Context(), clusterkit.Range{Partition: p.ID, After: own[0], Limit: 3}), own[1:4]...)
+			w.expectKeys(db.Scan(w.t.Context(), clusterkit.Range{Partition: p.ID, Limit: math.MaxInt}), own...)
+		}
+		_, err := scanKeys(w.db("node-1").Scan(w.t.Context(), clusterkit.Range{Partition: "partition-4"}))
+		w.fails(err, clusterkit.ErrRefused, "use partition-0 to partition-3")
+		_, err = scanKeys(w.db("node-1").Scan(w.t.Context(), clusterkit.Range{Limit: -1}))
+		w.fails(err, clusterkit.ErrRefused, "Range.Limit is -1")
 	})
 }

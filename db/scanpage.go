@@ -87,7 +87,7 @@ func (t *term) scanStorage(ctx context.Context, req pageRequest) (appdata.ScanPa
 		defer time.AfterFunc(slowRead, func() { t.reportUnreadable(cmp.Or(req.Span.Start, probeKey)) }).Stop()
 		t.readTimer.pagesBegun.Add(1)
 		defer t.readTimer.pagesEnded.Add(1)
-		return t.host.Storage.Scan(ctx, t.partition.ID, req.Span, req.Limits)
+		return t.reader.Scan(ctx, t.partition.ID, req.Span, req.Limits)
 	})
 	if err != nil {
 		if ctx.Err() == nil {

@@ -20,6 +20,9 @@ type pageRequest struct {
 	Limits    appdata.ScanLimits
 	// Wait limits the time on the primary.
 	Wait time.Duration
+
+	// expectedBytes is the most that the page probably has. It is not sent.
+	expectedBytes int
 }
 
 var pageRoute = peer.Endpoint[pageRequest, appdata.ScanPage]{
@@ -31,7 +34,7 @@ var pageRoute = peer.Endpoint[pageRequest, appdata.ScanPage]{
 	MaxAnswerBytes:   appdata.MaxItemBytes + maxItemBytes + appdata.BatchBytes,
 	EncodeError:      encodeError,
 	DecodeError:      decodeError,
-	Lane:             peer.Bulk, // no read or write waits for these connections
+	Lane:             peer.Bulk, // for large pages: no read or write waits for these connections
 	ReadOnly:         true,
 }
 
@@ -65,7 +68,8 @@ func (db *DB) requestPageOnce(ctx context.Context, req pageRequest) (appdata.Sca
 func (db *DB) forwardPage(ctx context.Context, primary *topology.Node, req pageRequest) (appdata.ScanPage, error) {
 	ctx, cancel := db.untilSilent(ctx, primary.ID, req.Wait+roundTimeout)
 	defer cancel()
-	return pageRoute.Call(ctx, db.host.Peers, primary.IP, req)
+	isSmall := max(req.expectedBytes, len(req.Span.Start)+len(req.Span.End)) <= follower.SharedBytes
+	return callRead(ctx, db, pageRoute, primary.IP, req, isSmall)
 }
 
 // servePage executes the request of any node on the primary.

@@ -35,7 +35,7 @@ func (db *DB) timedGet(ctx context.Context, partition int, key string) (appdata.
 	defer db.readTimer.running.Add(-1)
 	pagesEnded := db.readTimer.pagesEnded.Load()
 	began := time.Now()
-	item, err := db.host.Storage.Get(ctx, db.host.Partition(partition).ID, key)
+	item, err := db.reader.Get(ctx, db.host.Partition(partition).ID, key)
 	overlapsPage := db.readTimer.pagesBegun.Load() != pagesEnded
 	if err != nil || item.Size() > smallWrite || overlapsPage {
 		return item, err

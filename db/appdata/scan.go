@@ -36,6 +36,9 @@ type ScanPage struct {
 	NextBytes int
 }
 
+// Size returns the bytes of all keys and values, including Next.
+func (p ScanPage) Size() int { return SizeOf(p.Items) + len(p.Next) }
+
 // Covered returns the part of the requested span for which the page is complete.
 func (p ScanPage) Covered(requested Span) Span { return requested.Intersect(Span{End: p.Next}) }
 

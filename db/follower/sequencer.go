@@ -30,6 +30,11 @@ func (s *Sequencer) Next(epoch uint64) appdata.Version {
 	return appdata.Version{Epoch: epoch, Counter: s.counter.Add(1)}
 }
 
+// Reserve returns the first of count consecutive versions that no write gets.
+func (s *Sequencer) Reserve(epoch, count uint64) appdata.Version {
+	return appdata.Version{Epoch: epoch, Counter: s.counter.Add(count) - count + 1}
+}
+
 // BeginWrite waits until no repair of the partition runs. Writes do not wait for each other.
 func (s *Sequencer) BeginWrite(ctx context.Context, partition int) (end func(), err error) {
 	return s.acquire(ctx, partition, 1)

@@ -9,11 +9,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/db/appdata"
 )
 
-// Small writes share one connection to each node, so that the messages of all partitions travel in a
+// Small writes and reads share one connection to each node, so that the messages of all partitions travel in a
 // few packets. Other requests use HTTP, where a large body delays nothing else.
 
-// sharedBytes limits the items of a request on the shared connection.
-const sharedBytes = 64 << 10
+// SharedBytes limits the items of a request or a response on the shared connection.
+const SharedBytes = 64 << 10
 
 // AcceptWrites lets the replicas accept the requests of a DB, and not only those of a verification.
 // It returns the routes of the shared connection, to which the DB adds its own.
@@ -34,7 +34,7 @@ func (h *Host) AcceptWrites() *http.ServeMux {
 
 // LaneFor returns the lane of a request that writes items, and otherwise the given one.
 func (h *Host) LaneFor(items []appdata.Item, otherwise peer.Lane) peer.Lane {
-	if h.ExternalHTTP || !h.replicates.Load() || len(items) == 0 || appdata.SizeOf(items) > sharedBytes {
+	if h.ExternalHTTP || !h.replicates.Load() || len(items) == 0 || appdata.SizeOf(items) > SharedBytes {
 		return otherwise
 	}
 	return peer.Shared

@@ -59,6 +59,10 @@ func (l *Ledger) ForReplicas() appdata.Storage {
 	return appdata.Storage{ReadFunc: read, StoreFunc: l.storeFunc(fromPrimary), DeleteFunc: l.deletePartition}
 }
 
+// ForClients returns a storage that only reads. It takes no witnesses, which would cost each read a
+// write to the journal.
+func (l *Ledger) ForClients() appdata.Storage { return appdata.Storage{ReadFunc: l.storage.ReadFunc} }
+
 // ForCopier returns the storage for the copier.
 func (l *Ledger) ForCopier() appdata.Storage {
 	return appdata.Storage{ReadFunc: l.storage.ReadFunc, StoreFunc: l.storeFunc(fromCopier), DeleteFunc: l.deletePartition}

@@ -82,15 +82,13 @@ func serve(ck *clusterkit.ClusterKit, db *clusterkit.DB) {
 	})
 	ck.HandleFunc("GET /kv", func(w http.ResponseWriter, r *http.Request) {
 		keys := []string{}
-		for item, err := range db.Scan(r.Context(), clusterkit.Range{Prefix: r.FormValue("prefix"), After: r.FormValue("after")}) {
+		page := clusterkit.Range{Prefix: r.FormValue("prefix"), After: r.FormValue("after"), Limit: pageSize}
+		for item, err := range db.Scan(r.Context(), page) {
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusServiceUnavailable)
 				return
 			}
 			keys = append(keys, item.Key)
-			if len(keys) == pageSize {
-				break
-			}
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(keys)

@@ -94,7 +94,7 @@ var dbScanRules = []Rule{
 	},
 	{
 		Name: "db-scan-unbounded-buffers", Broken: "the buffers of a scan grow with the partitions",
-		Edits: []Edit{{replicationDir + "scancursor.go", "min(scanBytes/partitions, appdata.BatchBytes)", "appdata.BatchBytes"}},
+		Edits: []Edit{{replicationDir + "scancursor.go", "min(scanBytes/len(partitions), appdata.BatchBytes)", "appdata.BatchBytes"}},
 	},
 	{
 		Name: "db-scan-unbounded-requests", Broken: "a scan sends a request for each partition at once",
@@ -115,6 +115,14 @@ var dbScanRules = []Rule{
 	{
 		Name: "db-scan-keeps-broken-primary", Broken: "a primary that cannot read a page keeps its role",
 		Edits: []Edit{{replicationDir + "scanpage.go", "\t\t\tt.reportUnreadable(page.Next)\n", ""}},
+	},
+	{
+		Name: "db-scan-writes-ledger", Broken: "a scan that stops early reads little, but writes to the ledger",
+		Edits: []Edit{{replicationDir + "scanpage.go", "t.reader.Scan(", "t.host.Storage.Scan("}},
+	},
+	{
+		Name: "db-scan-reads-ahead", Broken: "a scan that stops early reads not a little, but its whole buffer",
+		Edits: []Edit{{replicationDir + "scan.go", "max(firstScanBytes, ", "max(scanBytes, "}},
 	},
 	{
 		Name: "db-scan-degrades-node", Broken: "a node is degraded because its reads wait for pages",

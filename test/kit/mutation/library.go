@@ -11,7 +11,7 @@ const (
 
 // LibraryRules are the rules by which the library replicates the data of an application. The tests
 // of db must notice when one is broken.
-var LibraryRules = slices.Concat(dbRules, keyLogRules, dbScanRules)
+var LibraryRules = slices.Concat(dbRules, keyLogRules, dbScanRules, dbReadRules, dbUpdateRules)
 
 var dbRules = []Rule{
 	{
