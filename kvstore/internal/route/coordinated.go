@@ -10,6 +10,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
+// fewPartitions is the number of partitions up to which a transaction starts at once, in a group of its own.
+// For a transfer between two keys, a shared group saves little, and more often meets the locks of another.
+const fewPartitions = 2
+
 // coordinatedRequest is the [work] for a request that needs more than one log entry in one partition: a
 // transaction, a read of several partitions, or a reservation. The call's partition is the coordinator
 // partition ([txn.Home]). Its primary sends steps ([txn.Step]) to the primaries of the other keys.
@@ -47,6 +51,7 @@ func (r coordinatedRequest) execute() error {
 // transact executes the request as a group of one, and waits for its replies.
 func (r coordinatedRequest) transact() error {
 	t := transaction{call: &r.call, requests: command.NewGroup(&r.parsed)}
+	t.shares = r.isWide && r.plan.Writes && !r.parsed.HasScripts
 	responses, err := t.run()
 	if errors.As(err, new(*command.Incomplete)) {
 		return command.ErrUndeclaredKeys

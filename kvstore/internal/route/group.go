@@ -123,7 +123,9 @@ func (g *groupCall) tryLocalRead() bool { return false }
 
 func (g *groupCall) execute() error {
 	return g.acrossHandover(func() (err error) {
-		g.responses, err = transaction{call: &g.call, requests: g.requests}.run()
+		t := transaction{call: &g.call, requests: g.requests}
+		t.shares = len(g.requests.Members) > 1 && !g.requests.Extends
+		g.responses, err = t.run()
 		return err
 	})
 }

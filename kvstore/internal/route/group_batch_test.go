@@ -5,43 +5,56 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
-func TestPipelinesOfABusyNodeShareAGroup(t *testing.T) {
+func TestSubmissionsOfABusyNodeShareAGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		started := make(chan *txn.Group, 100)
 		b := groupBatcher{waitlist: txn.NewWaitlist(func(g *txn.Group) { started <- g }, nil)}
-		submit := func(pipelines int) {
-			for range pipelines {
-				b.waitlist.Gather(&txn.Submission{Wake: func() {}})
-				b.Flush()
+		submit := func(submissions int) {
+			for range submissions {
+				b.add(task.New(), &txn.Submission{Wake: func() {}})
 			}
 		}
-		var running []*txn.Group
-		wantGroup := func(pipelines int, delay time.Duration) {
+		// The callers of a group get their results in one round.
+		finish := func(submissions int) {
+			for range submissions {
+				b.done()
+			}
+			b.Flush()
+		}
+		wantGroup := func(submissions int, delay time.Duration) {
 			t.Helper()
 			began := time.Now()
 			g := <-started
-			running = append(running, g)
-			if took := time.Since(began); len(g.Submissions) != pipelines || took != delay {
-				t.Fatalf("%d pipelines start after %v, want %d after %v", len(g.Submissions), took, pipelines, delay)
+			if took := time.Since(began); len(g.Submissions) != submissions || took != delay {
+				t.Fatalf("%d submissions start after %v, want %d after %v", len(g.Submissions), took, submissions, delay)
 			}
 		}
 
-		for range busyPipelines {
+		for range busySubmissions {
 			submit(1)
 			wantGroup(1, 0)
 		}
-		submit(3)
-		wantGroup(3, maxGroupDelay) // all running groups are stuck
-		submit(5)
-		running[0].Fail(txn.ErrBehindLarge)
-		wantGroup(5, 0)
+		submit(4)
+		wantGroup(4, maxGroupDelay) // all running groups are stuck
 
-		for _, g := range running {
-			g.Fail(txn.ErrBehindLarge)
-		}
+		// Most clients return in time, and join those that have waited.
+		submit(4)
+		<-time.After(4 * time.Millisecond)
+		finish(busySubmissions + 4)
+		submit(8)
+		wantGroup(12, 0)
+
+		// They do not return, so the next group starts after half of the time that the last one took.
+		submit(2)
+		<-time.After(4 * time.Millisecond)
+		finish(12)
+		wantGroup(2, 2*time.Millisecond)
+
+		finish(2)
 		submit(1)
 		wantGroup(1, 0)
 	})

@@ -2,6 +2,7 @@ package route
 
 import (
 	"cmp"
+	"math/bits"
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
@@ -35,6 +36,7 @@ func (r *request) parse(m message.Request) error {
 // chooses one of them as the coordinator.
 func (r *request) findPartition(m *clusterkit.Map) error {
 	highest := 0
+	var used uint64 // one bit for each partition; beyond 64 partitions, they share bits
 	for i, key := range r.plan.Keys {
 		partition, err := r.router.Partition(key)
 		if err != nil {
@@ -44,7 +46,9 @@ func (r *request) findPartition(m *clusterkit.Map) error {
 			r.spansPartitions = true
 		}
 		highest = max(highest, partition)
+		used |= 1 << (partition % 64)
 	}
+	r.isWide = bits.OnesCount64(used) > fewPartitions
 	if r.elsewhere == Redirect && !inOneSlot(r.plan.Keys) { // MOVED can name only one slot
 		r.elsewhere = Forward
 	}

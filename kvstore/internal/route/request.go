@@ -30,6 +30,8 @@ type request struct {
 	plan command.Plan
 	// spansPartitions is set if the keys are in more than one partition.
 	spansPartitions bool
+	// isWide is set if they are in more than [fewPartitions].
+	isWide bool
 
 	// Most requests have one key and one reply. This memory spares them two allocations.
 	oneKey   [1][]byte

@@ -25,6 +25,9 @@ var (
 type transaction struct {
 	*call
 	requests *command.Group
+	// shares is set if the requests may share a group with others that have none of their keys: see
+	// [txn.Waitlist.Gather]. Scripts do not, because a slow one would delay the others.
+	shares bool
 }
 
 // run executes the requests, and returns a response for each. After an error, it may return those of the
@@ -137,9 +140,10 @@ func (t transaction) commit() ([]command.Response, error) {
 	switch {
 	case requests.Large || table.HasReserved(requests):
 		rt.waitlist.StartAlone(submission)
-	case len(requests.Members) > 1 && !requests.Extends: // a slow script would delay the other pipelines
-		rt.waitlist.Gather(submission)
-		t.caller.Task.Defer(&rt.groupBatcher)
+	case t.shares:
+		rt.groupBatcher.add(t.caller.Task, submission)
+		defer t.caller.Task.Defer(&rt.groupBatcher)
+		defer rt.groupBatcher.done()
 	default:
 		rt.waitlist.Join(submission)
 	}

@@ -51,8 +51,6 @@ type Waitlist struct {
 	waiting []*Submission
 	// gathered has the submissions of [Waitlist.Gather] since the last [Waitlist.Flush].
 	gathered []*Submission
-	// runningPipelines counts the gathered submissions in the groups with hasClaims.
-	runningPipelines int
 }
 
 // NewWaitlist returns an empty waitlist. It calls start for each group that is ready to run, while
@@ -78,11 +76,11 @@ func (w *Waitlist) Join(s *Submission) {
 	w.begin(w.place(s, nil))
 }
 
-// Gather is like [Waitlist.Join], but the submission waits for the next [Waitlist.Flush], or for the
-// end of a group. The gathered submissions then share groups, even if they have no key in common.
+// Gather is like [Waitlist.Join], but the submission waits for the next [Waitlist.Flush]. The gathered
+// submissions then share groups, even if they have no key in common.
 //
-// It is for pipelines. A transaction costs two log entries in each partition, however many keys it has
-// there. Fifty pipelines of 16 keys would make a thousand entries, and in groups of twenty they make a hundred.
+// It is for pipelines, and for requests across many partitions. A transaction costs two log entries in each
+// partition, however many keys it has there. Fifty pipelines of 16 keys would make a thousand entries, and in groups of twenty they make a hundred.
 func (w *Waitlist) Gather(s *Submission) {
 	w.describe(s)
 	s.shares = true
@@ -95,25 +93,14 @@ func (w *Waitlist) Gather(s *Submission) {
 func (w *Waitlist) Flush() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.begin(w.placeGathered(nil))
-}
-
-// RunningPipelines returns how many gathered submissions have started, and not ended.
-func (w *Waitlist) RunningPipelines() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.runningPipelines
-}
-
-// placeGathered calls [Waitlist.place] for each gathered submission whose caller still waits.
-func (w *Waitlist) placeGathered(forming []*Group) []*Group {
+	var forming []*Group
 	for _, s := range w.gathered {
 		if !s.ended {
 			forming = w.place(s, forming)
 		}
 	}
 	w.gathered = nil
-	return forming
+	w.begin(forming)
 }
 
 // describe notes the keys and the size of a new submission.
@@ -194,16 +181,17 @@ func (w *Waitlist) regroup() []*Group {
 // place finds the place for a submission. forming are the new groups that have not started yet, and
 // so can still grow. place returns them, with any that it adds.
 //   - If no key of the submission is claimed or waited for, it begins a new group. A gathered one
-//     joins the last forming group instead, if that began with a gathered one too.
+//     joins a forming group instead, if one that began with a gathered submission accepts it.
 //   - If its claimed keys all belong to one forming group, and that accepts it, it joins that
 //     group.
 //   - Otherwise it waits.
 func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 	g, several := w.claimant(s)
 	isFree := g == nil && !w.isWanted(s.keys)
+	shared := slices.IndexFunc(forming, func(g *Group) bool { return g.mayShare(s) })
 	switch {
-	case isFree && len(forming) > 0 && forming[len(forming)-1].mayShare(s):
-		g = forming[len(forming)-1]
+	case isFree && shared >= 0:
+		g = forming[shared]
 	case isFree:
 		g = &Group{Home: s.Home, waitlist: w, hasClaims: true}
 		forming = append(forming, g)
@@ -212,9 +200,6 @@ func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 		return forming
 	}
 	g.add(s)
-	if s.shares {
-		w.runningPipelines++
-	}
 	// A single request claims only the keys outside its [Home], because it locks no others. When a
 	// second submission joins, the group claims the remaining keys of the first.
 	switch {
@@ -287,7 +272,7 @@ func (w *Waitlist) begin(groups []*Group) {
 }
 
 // release removes the claims of a group that has ended (see [Waitlist]), and starts the submissions
-// that wait for its keys, and the gathered ones. A second call does nothing.
+// that wait for its keys. A second call does nothing.
 func (w *Waitlist) release(g *Group) {
 	if !g.hasClaims {
 		return
@@ -300,13 +285,9 @@ func (w *Waitlist) release(g *Group) {
 				delete(w.claimed, key)
 			}
 		}
-		if s.shares {
-			w.runningPipelines--
-		}
 		wanted = wanted || w.isWanted(s.keys)
 	}
-	if wanted || len(w.gathered) > 0 {
-		forming := w.regroup()
-		w.begin(w.placeGathered(forming))
+	if wanted {
+		w.begin(w.regroup())
 	}
 }

@@ -131,7 +131,7 @@ func (t *task) transact(submission *txn.Submission, alone bool, deadline time.Du
 	switch {
 	case alone:
 		waitlist.StartAlone(submission)
-	case len(submission.Requests) > 1 && c.chance(0.5):
+	case (len(submission.Requests) > 1 || submission.Writes()) && c.chance(0.5):
 		waitlist.Gather(submission)
 		t.await(min(deadline, c.now+c.someTime()), isDone) // the end of the round
 		waitlist.Flush()
