@@ -18,13 +18,16 @@ import (
 var (
 	replicas         = flag.Int("replicas", 1, "number of replicas in containers")
 	overwrittenShare = flag.Float64("overwritten", 0.2, "share of the keys in containers that are written twice")
-	slowShare        = flag.Float64("slow", 0, "share of the writes to containers that are stored in short runs, like those of a slow client")
+	slowShare        = flag.Float64("slow", 0, "share of the writes to containers that are stored in short runs, like those of a slow client; it needs -written-by")
 	runKeys          = flag.Int("run-keys", 32, "average number of keys in such a run")
 )
 
 // TestMoreDataThanMemory runs each bulk operation once on nodes in small containers, with a cold
 // page cache. It fails if a node is killed, or if the data change.
 func TestMoreDataThanMemory(t *testing.T) {
+	if *slowShare > 0 && *writerDir == "" {
+		t.Fatal("-slow needs -written-by with the kvnode of release 0.6.0, whose DBSIZE stores the recent writes")
+	}
 	data := newDataset(10_000_000, 256)
 	t.Setenv("CGO_ENABLED", "0") // the containers have no C library
 	c := startLimited(t, writer(t))
@@ -100,7 +103,7 @@ func (c limitedCluster) measure(name string, copiedMiB float64, step func()) {
 }
 
 // writeMixed writes the first count items, the last of them in short runs. A node stores the writes
-// of a slow client every 30 seconds. DBSIZE makes the primary store them at once.
+// of a slow client every 30 seconds. In release 0.6.0, DBSIZE makes the primary store them at once.
 func (c *cluster) writeMixed(d harness.Dataset, count int) {
 	c.t.Helper()
 	fast := count - int(*slowShare*float64(count))
