@@ -55,8 +55,17 @@ func (p *Pending) last(key []byte) (w pendingWrite, pending, placed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w, pending = p.keys[string(key)]
-	return w, pending, pending && p.order[0].lsn <= p.placed
+	return w, pending, pending && p.hasPlaced()
 }
+
+// HasPlaced reports whether all reads must see the pending writes: see [Pending.Placed].
+func (p *Pending) HasPlaced() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.hasPlaced()
+}
+
+func (p *Pending) hasPlaced() bool { return len(p.order) > 0 && p.order[0].lsn <= p.placed }
 
 // Placed records that a pipeline goes on before the entry at lsn is committed. A client that sees a
 // later command of the pipeline must see that entry too. So until the commit, every read sees the

@@ -11,6 +11,8 @@ type ScanReplica interface {
 	ReadReplica
 	// IsLeasedPrimary reports whether the replica is the primary, and holds the lease.
 	IsLeasedPrimary() bool
+	// Requests returns what the requests of the replica share while it is the primary.
+	Requests() *Partition
 }
 
 // CleanScan lets a reader of many keys use any in-sync replica, without waiting for a commit. The reader
@@ -41,6 +43,9 @@ func BeginCleanScan(env ReadEnv, replica ScanReplica, prefix []byte) (CleanScan,
 		return CleanScan{}, ErrAskPrimary
 	}
 	s := CleanScan{replica: replica, interruptions: dirty.interruptions.Load()}
+	// A primary may ignore its uncommitted writes, unless a client can have seen a later write of their
+	// pipeline. The role is checked last, because its end drops the pending writes.
+	hasPlaced := replica.Requests().pending.HasPlaced()
 	isPrimary := replica.IsLeasedPrimary()
 	if !replica.Current() {
 		return CleanScan{}, ErrAskPrimary
@@ -51,7 +56,7 @@ func BeginCleanScan(env ReadEnv, replica ScanReplica, prefix []byte) (CleanScan,
 		s.Horizon += env.ClockTolerance()
 	}
 	var err error
-	s.Dirty, err = dirty.withPrefix(prefix, isPrimary)
+	s.Dirty, err = dirty.withPrefix(prefix, isPrimary && !hasPlaced)
 	return s, err
 }
 
@@ -65,9 +70,8 @@ func (s *CleanScan) Confirm() error {
 	return nil
 }
 
-// withPrefix lists the dirty keys with a prefix. On the primary, only intents count: no client has seen a
-// write that is not committed there.
-func (d *DirtyKeys) withPrefix(prefix []byte, isPrimary bool) (found [][]byte, err error) {
+// withPrefix lists the dirty keys with a prefix. With onlyIntents, it leaves out uncommitted writes.
+func (d *DirtyKeys) withPrefix(prefix []byte, onlyIntents bool) (found [][]byte, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.loaded.Load() || len(d.counts) > maxDirtyKeys {
@@ -86,7 +90,7 @@ func (d *DirtyKeys) withPrefix(prefix []byte, isPrimary bool) (found [][]byte, e
 	for _, change := range d.intentChanges {
 		add(change.keys...)
 	}
-	if !isPrimary {
+	if !onlyIntents {
 		for _, w := range d.writes {
 			add(w.key)
 		}

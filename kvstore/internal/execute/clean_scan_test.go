@@ -17,6 +17,8 @@ type scannedNode struct {
 
 func (n scannedNode) IsLeasedPrimary() bool { return n.isPrimary }
 
+func (scannedNode) Requests() *Partition { return new(Partition) }
+
 func TestACleanScanAvoidsUncommittedWritesOnlyOnAFollower(t *testing.T) {
 	n := newNode(t)
 	n.write("k/committed")

@@ -31,6 +31,9 @@ func (r *Replica) IsLeasedPrimary() bool {
 	return epoch != 0 && r.Leased(epoch)
 }
 
+// Requests implements [execute.ScanReplica].
+func (r *Replica) Requests() *execute.Partition { return r.requests }
+
 // scanEnv is the environment of a reader that has a goroutine of its own, and so may block.
 type scanEnv struct{ readerEnv }
 

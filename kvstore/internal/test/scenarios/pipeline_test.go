@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -325,4 +326,40 @@ func TestADateIsTheSameThroughEveryWayToItsKey(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The first write of the pipeline waits for slow disks, while the second is committed on other nodes.
+func TestAScanFindsTheEarlierWriteOfAPipeline(t *testing.T) {
+	config := kvtest.Config{Nodes: 5, Cluster: clusterkit.Config{PartitionCount: 16, ReplicationFactor: 2, MinInSync: 1}}
+	for name, finds := range map[string]func(r *redis.Client, data string) (bool, error){
+		"KEYS": func(r *redis.Client, data string) (bool, error) {
+			keys, err := r.Keys(context.Background(), data+"*").Result()
+			return len(keys) == 1, err
+		},
+		"DBSIZE": func(r *redis.Client, _ string) (bool, error) {
+			keys, err := r.DBSize(context.Background()).Result()
+			return keys == 2, err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, config, func(t *testing.T, w *world) {
+				w.settle()
+				data, slow, ready, _ := w.keysForAnOutage()
+				writer := w.redisWithoutRetries(w.WaitPrimary(ready))
+				reader := w.redisWithoutRetries(w.WaitPrimary(data))
+				pipeline(t, writer, []any{"DEL", data}, []any{"DEL", ready}) // it opens the connections
+				for _, id := range slow {
+					w.Disk(id).SetDelay(100 * time.Millisecond)
+				}
+				var client sync.WaitGroup
+				defer client.Wait()
+				client.Go(func() { pipeline(t, writer, []any{"SET", data, 1}, []any{"SET", ready, 1}) })
+				<-time.After(20 * time.Millisecond)
+				must(t, "GET of the second key", reader.Get(t.Context(), ready).Err())
+				if found, err := finds(reader, data); !found || err != nil {
+					t.Errorf("%s misses the first key: %v", name, err)
+				}
+			})
+		})
+	}
 }

@@ -50,6 +50,9 @@ func (c *nodeCopy) IsLeasedPrimary() bool {
 	return c.runs() && epoch != 0 && c.node.leased(epoch)
 }
 
+// Requests follows the method of package replica.
+func (c *nodeCopy) Requests() *execute.Partition { return c.node.primary }
+
 func (c *nodeCopy) runs() bool { return c.node.up && c.node.process == c.process }
 
 func (n *node) isCurrent() bool {
