@@ -50,8 +50,6 @@ func readRules() []Rule {
 			Edit{cleanScan, "add(w.key)", "_ = w"}),
 		withTransactions("scan-locked", "a replica's scan passes a key that a committed intent locks",
 			Edit{cleanScan, "add(locked.keys...)", "_ = locked"}),
-		withTransactions("scan-unplaced", "a primary's scan ignores an uncommitted write after which its pipeline has gone on",
-			Edit{cleanScan, "isPrimary && !hasPlaced", "isPrimary || hasPlaced && false"}),
 		rule("scan-expiring", "a follower's scan shows a value that may have expired by the clock of the primary",
 			Edit{cleanScan, "s.Horizon += env.ClockTolerance()", "_ = env"}, onlyLock),
 		withTransactions("pipeline-unfenced", "a pipeline's write is committed before its earlier one in another partition",

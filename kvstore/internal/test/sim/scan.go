@@ -31,7 +31,7 @@ func (t *task) scan(op *operation, pause, deadline time.Duration) ([]api.Result,
 		n.w.count(barriers)
 	}
 	if txn.IsBehindLarge(err) {
-		return nil, errNotServing // its client tries again
+		return nil, err // its client tries again
 	}
 	if err != nil {
 		return nil, e.simplify(err)
