@@ -136,6 +136,7 @@ var sections = []section{
 	{"DB", library, etcd, libraryValues, []breadthRow{
 		{"Read", 64, inNode("Read", 1), callersOf(overGRPC, get)},
 		{"Read of 100 kB", 16, with(largeValues, inNode("Read", 1)), with(largeValues, callersOf(overGRPC, get))},
+		{"ReadMany of 10", 16, inNode("ReadMany", 10), batches(overGRPC, batchGetCaller, 10)},
 		{"Scan of 100", 1, inNode("Scan", wholePrefix), scans(overGRPC, sorted, wholePrefix)},
 		{"Scan, first 10", 1, inNode("ScanAndBreak", 10), scans(overGRPC, sorted, 10)},
 		{"Scan, first 10 of 100 kB", 1, with(largeValues, inNode("ScanAndBreak", 10)), with(largeValues, scans(overGRPC, sorted, 10))},

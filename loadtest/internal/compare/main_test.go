@@ -166,6 +166,7 @@ func (n *libraryNode) run(ctx context.Context, r libraryRun) (int, error) {
 var libraryCalls = map[string]func(d *libraryData, ctx context.Context, items int) error{
 	"Write":        (*libraryData).writeRandom,
 	"Read":         (*libraryData).readRandom,
+	"ReadMany":     (*libraryData).readMany,
 	"Update":       (*libraryData).updateRandom,
 	"UpdateHotKey": (*libraryData).updateHotKey,
 	"Scan":         (*libraryData).scanPrefix,
@@ -197,11 +198,15 @@ func (d *libraryData) write(ctx context.Context, keys ...string) error {
 }
 
 func (d *libraryData) writeRandom(ctx context.Context, items int) error {
-	keys := make([]string, items)
+	return d.write(ctx, d.randomKeys(items)...)
+}
+
+func (d *libraryData) randomKeys(count int) []string {
+	keys := make([]string, count)
 	for i := range keys {
 		keys[i] = anyOf(d.Keys)
 	}
-	return d.write(ctx, keys...)
+	return keys
 }
 
 func (d *libraryData) readRandom(ctx context.Context, _ int) error {
@@ -211,6 +216,25 @@ func (d *libraryData) readRandom(ctx context.Context, _ int) error {
 		return err
 	}
 	return d.check(key, item)
+}
+
+// readMany reads the keys one by one in a release without ReadMany.
+func (d *libraryData) readMany(ctx context.Context, items int) (err error) {
+	db, hasCall := any(d.db).(interface {
+		ReadMany(ctx context.Context, keys ...string) (map[string]clusterkit.Item, error)
+	})
+	if !hasCall {
+		for range items {
+			err = errors.Join(err, d.readRandom(ctx, 1))
+		}
+		return err
+	}
+	keys := d.randomKeys(items)
+	read, err := db.ReadMany(ctx, keys...)
+	for i := 0; i < len(keys) && err == nil; i++ {
+		err = d.check(keys[i], read[keys[i]])
+	}
+	return err
 }
 
 func (d *libraryData) updateRandom(ctx context.Context, _ int) error {
