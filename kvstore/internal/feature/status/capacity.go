@@ -11,8 +11,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
 
-// measureTimeout limits the lookups of one request. Other nodes wait a second for the answer.
-const measureTimeout = 400 * time.Millisecond
+const (
+	// measureTimeout limits the lookups of one request. Other nodes wait a second for the answer.
+	measureTimeout = 400 * time.Millisecond
+	// settleTimeout is the part of it in which the request waits for writes in flight, which may be stuck.
+	settleTimeout = 100 * time.Millisecond
+)
 
 // Resources describes the process and the disk of this node.
 func (s *Service) Resources() api.Resources {
@@ -39,6 +43,8 @@ func (s *Service) report(ctx context.Context, m *clusterkit.Map) Capacity {
 
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
+	settling, stopSettling := context.WithTimeout(ctx, settleTimeout)
+	defer stopSettling()
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		if p.Primary != c.ID {
@@ -47,7 +53,8 @@ func (s *Service) report(ctx context.Context, m *clusterkit.Map) Capacity {
 		state := api.PartitionState{Partition: p.ID, Primary: c.ID, Blocked: c.Engine.Blocked(uint32(i))}
 		// Until a primary serves, it may not have applied its log, and would count too few keys.
 		if r := c.Replicas.Replica(i); r != nil && r.Serving() != 0 {
-			state.Usage = s.measure(ctx, r)
+			_, err := r.Settle(settling, nil) // a transaction is acknowledged before all its writes are committed
+			state.Usage = s.measure(ctx, r, err == nil)
 		}
 		report.Partitions = append(report.Partitions, state)
 	}
@@ -56,18 +63,18 @@ func (s *Service) report(ctx context.Context, m *clusterkit.Map) Capacity {
 
 // measure returns the usage of a replica, or nil if that is unknown. If the recent writes cannot be counted
 // in time, it leaves them out.
-func (s *Service) measure(ctx context.Context, r *replica.Replica) *api.Usage {
+func (s *Service) measure(ctx context.Context, r *replica.Replica, isSettled bool) *api.Usage {
 	spaces, err := r.Usage(ctx)
-	if err == nil {
-		return usageOf(spaces)
+	if err != nil {
+		var known bool
+		spaces, _, known = s.core.Replicas.Storage().Usage(r.ID())
+		if !known {
+			return nil
+		}
 	}
-	spaces, _, known := s.core.Replicas.Storage().Usage(r.ID())
-	if !known {
-		return nil
-	}
-	stored := usageOf(spaces)
-	stored.Behind = true
-	return stored
+	usage := usageOf(spaces)
+	usage.Behind = err != nil || !isSettled
+	return usage
 }
 
 func usageOf(spaces storage.Usages) *api.Usage {

@@ -59,6 +59,38 @@ func (w *world) clusterMetric(name string) (sum float64) {
 	return sum
 }
 
+// A transaction is acknowledged before its other partitions have their writes.
+func TestFiguresIncludeATransactionAtOnce(t *testing.T) {
+	run(t, partitions(8), func(t *testing.T, w *world) {
+		w.setAllRoundTrips(2 * time.Millisecond)
+		writer, reader := w.Redis("node-1"), w.Redis("node-2")
+		var keys []string
+		write := func() {
+			for range 10 {
+				keys = append(keys, fmt.Sprint("key", len(keys)))
+			}
+			must(t, "MSET", writer.MSet(t.Context(), pairsOf(keys, "v")...).Err())
+		}
+		for range 3 {
+			write()
+			if info := reader.Info(t.Context(), "keyspace").Val(); !strings.Contains(info, fmt.Sprintf("db0:keys=%d,", len(keys))) {
+				t.Errorf("with %d keys, INFO says %q", len(keys), info)
+			}
+
+			write()
+			status, err := w.kv.Status(t.Context())
+			must(t, "status", err)
+			var total api.Usage
+			for _, p := range status.Partitions {
+				total = total.Plus(*p.Usage)
+			}
+			if total.Keys != int64(len(keys)) || total.Behind {
+				t.Errorf("with %d keys, the status has %+v", len(keys), total)
+			}
+		}
+	})
+}
+
 func TestCapacityFollowsTheData(t *testing.T) {
 	t.Parallel()
 	need.Time(t)
