@@ -143,7 +143,7 @@ func (db *DB) Read(ctx context.Context, key string) (appdata.Item, error) {
 
 // partitionOf returns the index of a key's partition. It waits for the first map of the node.
 func (db *DB) partitionOf(ctx context.Context, key string) (partition int, err error) {
-	if err := checkItem(appdata.Item{Key: key}); err != nil {
+	if err := checkKey(key); err != nil {
 		return 0, err
 	}
 	m, err := db.awaitMap(ctx)
@@ -163,6 +163,17 @@ func (db *DB) awaitMap(ctx context.Context) (m *topology.Map, err error) {
 		return nil
 	})
 	return m, err
+}
+
+func checkKey(key string) error {
+	switch {
+	case key == "":
+		return fmt.Errorf("%w: the key is empty: use a key of at least one byte", fault.ErrBadRequest)
+	case len(key) > maxItemBytes:
+		return fmt.Errorf("%w: the key %.100q has %d bytes, and the limit is %d: use a shorter key", fault.ErrBadRequest, key, len(key), maxItemBytes)
+	default:
+		return nil
+	}
 }
 
 func checkItem(item appdata.Item) error {

@@ -31,7 +31,9 @@ func TestReadManyReturnsTheKeysThatExist(t *testing.T) {
 		}
 		w.expectMany("node-1", nil)
 		_, err := w.db("node-1").ReadMany(w.t.Context(), keyOf(0), "")
-		w.fails(err, clusterkit.ErrRefused, "Item.Key is empty")
+		w.fails(err, clusterkit.ErrRefused, "the key is empty")
+		_, err = w.db("node-1").ReadMany(w.t.Context(), strings.Repeat("k", 33<<20))
+		w.fails(err, clusterkit.ErrRefused, "use a shorter key")
 	})
 }
 

@@ -34,10 +34,6 @@ func (db *DB) Scan(ctx context.Context, keys Range, yield func(appdata.Item) boo
 	if err := keys.check(); err != nil {
 		return err
 	}
-	span := keys.span()
-	if span.IsEmpty() {
-		return nil
-	}
 	clusterMap, err := db.awaitMap(ctx)
 	if err != nil {
 		return err
@@ -45,6 +41,10 @@ func (db *DB) Scan(ctx context.Context, keys Range, yield func(appdata.Item) boo
 	partitions, err := keys.partitions(clusterMap)
 	if err != nil {
 		return err
+	}
+	span := keys.span()
+	if span.IsEmpty() {
+		return nil
 	}
 	m := merge{db: db, cursors: newCursors(partitions, span, keys.Limit)}
 	for remaining := cmp.Or(keys.Limit, math.MaxInt); remaining > 0 && len(m.cursors) > 0; {

@@ -231,6 +231,8 @@ func TestScanOfOnePartitionNeedsOnlyItsPrimary(t *testing.T) {
 		}
 		_, err := scanKeys(w.db("node-1").Scan(w.t.Context(), clusterkit.Range{Partition: "partition-4"}))
 		w.fails(err, clusterkit.ErrRefused, "use partition-0 to partition-3")
+		_, err = scanKeys(w.db("node-1").Scan(w.t.Context(), clusterkit.Range{Partition: "nope", Start: "z", End: "a"}))
+		w.fails(err, clusterkit.ErrRefused, "Range.Partition")
 		_, err = scanKeys(w.db("node-1").Scan(w.t.Context(), clusterkit.Range{Limit: -1}))
 		w.fails(err, clusterkit.ErrRefused, "Range.Limit is -1")
 	})

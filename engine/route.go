@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit"
@@ -177,8 +178,10 @@ func (r *Route) Again(err error) bool {
 	switch m := r.node.cluster.Map(); {
 	case len(m.Nodes) < m.Config.MinInSync:
 		r.reason = fmt.Errorf("%s: min-in-sync requires %d nodes, and the cluster has %d: let another node join, or lower min-in-sync", r.Partition.ID, m.Config.MinInSync, len(m.Nodes))
+	case r.Replica == nil && strings.HasPrefix(err.Error(), r.Partition.ID+": "):
+		r.reason = err // the other node has named the partition and the cause
 	case r.Replica == nil:
-		r.reason = fmt.Errorf("%s: the primary %s accepts no requests: %w", r.Partition.ID, r.Primary.ID, err)
+		r.reason = fmt.Errorf("%s: the request to the primary %s has failed: %w", r.Partition.ID, r.Primary.ID, err)
 	default:
 		r.reason = fmt.Errorf("%s: the primary %s accepts no requests now: %s", r.Partition.ID, r.Primary.ID, r.Replica.obstacle())
 	}
