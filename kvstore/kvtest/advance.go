@@ -2,9 +2,12 @@ package kvtest
 
 import (
 	"errors"
+	"fmt"
 	"maps"
+	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/test/kit/await"
 )
@@ -75,6 +78,9 @@ func (c *Cluster) runDueTimers() (next stop) {
 		if store == nil {
 			return errors.New("no node has contact with a majority")
 		}
+		if err := c.checkPrimaries(); err != nil { // followers could serve the scan, but only a primary runs timers
+			return err
+		}
 		began := time.Now()
 		found, err := readTimers(store.Client())
 		if err != nil {
@@ -96,6 +102,17 @@ func (c *Cluster) runDueTimers() (next stop) {
 		c.tb.Fatalf("kvtest: Advance: waited %s for the timers that are due: %v\n%s", c.timeout, err, c.Describe())
 	}
 	return next
+}
+
+// checkPrimaries returns an error if a partition has no running primary.
+func (c *Cluster) checkPrimaries() error {
+	nodes := c.Nodes()
+	for _, p := range c.Map().Partitions {
+		if !slices.ContainsFunc(nodes, func(n *clusterkit.ClusterKit) bool { return n.IsPrimary(&p) }) {
+			return fmt.Errorf("%s has no primary", p.ID)
+		}
+	}
+	return nil
 }
 
 // reachableStore returns the store of a node that holds its lease, or nil.
