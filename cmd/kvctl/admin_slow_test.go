@@ -89,7 +89,9 @@ func TestSlowShowsEachUserOnlyWhatItMaySee(t *testing.T) {
 
 func TestExpensiveClientIsFoundAndDisconnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := kvtest.New(t, threeNodes(6))
+		config := threeNodes(6)
+		config.Cluster.ReplicationFactor = 2 // so that a scan needs other nodes
+		c := kvtest.New(t, config)
 		ctx, admin := t.Context(), operatorOf(t, c)
 		name := "report" + strings.Repeat("-", 100)
 		victim, scanner, waiter := c.Redis("node-1"), c.Redis("node-2").Conn(), c.Redis("node-3").Conn()
@@ -103,8 +105,10 @@ func TestExpensiveClientIsFoundAndDisconnected(t *testing.T) {
 		}
 		admin.run("set", "large", strings.Repeat("v", 900_000))
 		c.SetDelay("node-2", "node-1", 50*time.Millisecond) // only waits take virtual time
+		c.SetDelay("node-2", "node-3", 50*time.Millisecond)
 		must(t, "keys", scanner.Keys(ctx, "*x").Err())
 		c.SetDelay("node-2", "node-1", 0)
+		c.SetDelay("node-2", "node-3", 0)
 		<-time.After(2 * time.Second)
 
 		var busy api.Busy

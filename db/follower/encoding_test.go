@@ -21,7 +21,7 @@ var sample = Request{
 // The order of the fields is a part of the protocol.
 func TestARequestKeepsItsFormatAndArrivesWholeOrNotAtAll(t *testing.T) {
 	encoded, err := encode(sample)
-	const want = "9a010393a16ea17304920102c3c29194a1ffc40100920101c2c0c0c0"
+	const want = "9b010393a16ea17304920102c3c29194a1ffc40100920101c2c0c0c000"
 	if got := hex.EncodeToString(encoded[:len(encoded)-crc32.Size]); err != nil || got != want {
 		t.Fatalf("encoded as %s, %v", got, err)
 	}
@@ -39,6 +39,7 @@ func TestARequestKeepsItsFormatAndArrivesWholeOrNotAtAll(t *testing.T) {
 	}
 }
 
+// Older releases ignore the fields that were appended since, and do not send them.
 func TestARequestIsCompatibleWithProtocol5(t *testing.T) {
 	type request5 struct {
 		Op                  Op
@@ -51,6 +52,7 @@ func TestARequestIsCompatibleWithProtocol5(t *testing.T) {
 	}
 	extended := sample
 	extended.Replacing = &Replacing{Items: []Surplus{{}}, History: ledger.History{Deletions: map[uint64]appdata.Version{1: {}}}}
+	extended.ReadVersion = 7
 	old := convert[request5](t, extended)
 	if got := convert[Request](t, old); !reflect.DeepEqual(got, sample) {
 		t.Errorf("decoded %+v", got)

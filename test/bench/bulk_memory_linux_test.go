@@ -26,7 +26,8 @@ var (
 // page cache. It fails if a node is killed, or if the data change.
 func TestMoreDataThanMemory(t *testing.T) {
 	if *slowShare > 0 && *writerDir == "" {
-		t.Fatal("-slow needs -written-by with the kvnode of release 0.6.0, whose DBSIZE stores the recent writes")
+		t.Fatal("-slow needs -written-by with the kvnode of release 0.6.0, whose DBSIZE stores the recent writes. " +
+			"Build it with: CGO_ENABLED=0 go run ./test/kit/release/buildnode 0.6.0 DIR/kvnode")
 	}
 	data := newDataset(10_000_000, 256)
 	t.Setenv("CGO_ENABLED", "0") // the containers have no C library
