@@ -125,7 +125,7 @@ func TestScanSelectsTheKeysOfItsRangeOnEveryNode(t *testing.T) {
 		} {
 			for _, id := range w.IDs() {
 				if got, err := scanKeys(w.db(id).Scan(w.t.Context(), keys)); err != nil || !slices.Equal(got, want) {
-					w.t.Errorf("%q on %s: got %q, %v, want %q", keys, id, got, err, want)
+					w.t.Errorf("%#v on %s: got %q, %v, want %q", keys, id, got, err, want)
 				}
 			}
 		}

@@ -17,7 +17,7 @@ func TestRequestsShareOnlyAReadThatBeginsAfterThem(t *testing.T) {
 			reads++
 			number := reads
 			<-proceed
-			return number, nil
+			return number, t.Context().Err()
 		}
 		for _, want := range []int{1, 2, 2, 2} {
 			callers.Go(func() {

@@ -291,7 +291,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 		t.Trace = &c.meter.Trace
 		if c.conn.counted == nil {
 			_ = raw.SetDeadline(time.Now().Add(time.Second)) // with TLS, the write waits for the client
-			_, _ = c.conn.Conn.Write([]byte("-ERR max number of clients reached\r\n"))
+			_, _ = c.conn.Write([]byte("-ERR max number of clients reached\r\n"))
 			return
 		}
 		defer s.forget(c)
