@@ -54,6 +54,6 @@ func (r *PairedResult) WriteText(w io.Writer) error {
 		fmt.Fprintf(table, "%.3f\t%.3f to %.3f\t%s\n", ratio.mean, ratio.low, ratio.high, ratio.verdict(m.higherIsBetter))
 	}
 	fmt.Fprintln(table, "\nCPU is the sum of all nodes. \"With storage\" adds the deferred move of the writes to Badger,")
-	fmt.Fprintln(table, "measured on the primaries and scaled to all replicas.")
+	fmt.Fprintln(table, "measured on all replicas.")
 	return table.Flush()
 }
