@@ -10,7 +10,7 @@ import (
 
 const (
 	// busySubmissions is the number of concurrent submissions from which new ones wait to share a group.
-	busySubmissions = 8
+	busySubmissions = 4
 	// maxGroupDelay limits that wait, because the running ones may be stuck on an unavailable partition.
 	maxGroupDelay = 10 * time.Millisecond
 )

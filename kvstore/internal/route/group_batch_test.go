@@ -38,13 +38,13 @@ func TestSubmissionsOfABusyNodeShareAGroup(t *testing.T) {
 			submit(1)
 			wantGroup(1, 0)
 		}
-		submit(4)
-		wantGroup(4, maxGroupDelay) // all running groups are stuck
+		submit(8)
+		wantGroup(8, maxGroupDelay) // all running groups are stuck
 
 		// Most clients return in time, and join those that have waited.
 		submit(4)
 		<-time.After(4 * time.Millisecond)
-		finish(busySubmissions + 4)
+		finish(busySubmissions + 8)
 		submit(8)
 		wantGroup(12, 0)
 
