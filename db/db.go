@@ -87,6 +87,8 @@ type DB struct {
 	starting            startingNodes
 	// lastReadWasLarge predicts the size of the next response to a forwarded read.
 	lastReadWasLarge atomic.Bool
+	// localReads counts the local reads that the storage has served.
+	localReads atomic.Uint64
 	// localReadFailedAt is when the storage has last failed a local read, or nil.
 	localReadFailedAt atomic.Pointer[time.Time]
 

@@ -48,14 +48,22 @@ func (db *DB) avoidsLocalReads() bool {
 }
 
 // getOrBackOff reads a key from the storage of this node, and records if that has held the caller up in vain.
+// The storage is not at fault if it has served other reads meanwhile: on a saturated node, the read may have
+// waited for a processor, and forwarding would only add to the load.
 func (db *DB) getOrBackOff(ctx context.Context, partition int, key string) (appdata.Item, error) {
 	began := time.Now()
+	servedBefore := db.localReads.Load()
 	limited, cancel := context.WithTimeout(ctx, localReadTimeout)
 	defer cancel()
 	item, err := follower.Detached(limited, db.host, func() (appdata.Item, error) {
 		return db.timedGet(limited, partition, key)
 	})
-	if err != nil && time.Since(began) >= noticeableRead { // a quick error costs later reads little
+	if err == nil {
+		db.localReads.Add(1)
+		return item, nil
+	}
+	isQuick := time.Since(began) < noticeableRead // a quick error costs later reads little
+	if !isQuick && db.localReads.Load() == servedBefore {
 		db.localReadFailedAt.Store(new(time.Now()))
 	}
 	return item, err

@@ -209,6 +209,30 @@ func TestAFollowerWhoseStorageFailsOrHangsLeavesItsReadsToThePrimary(t *testing.
 	})
 }
 
+// On a saturated node, a goroutine can wait that long for a processor.
+func TestOneLateReadAmongQuickOnesDoesNotStopLocalReads(t *testing.T) {
+	var hook readHook
+	withReader(t, setup{prepare: hook.prepare}, func(w *world, _, reader, _ string) {
+		var isDelayed atomic.Bool
+		hook.set(func(call readCall) error {
+			if call.node == reader && !isDelayed.Swap(true) {
+				<-time.After(300 * time.Millisecond)
+			}
+			return call.disk(call.yield)
+		})
+		late := background(func() error {
+			_, _, err := w.db(reader).Read(w.t.Context(), "key")
+			return err
+		})
+		<-time.After(100 * time.Millisecond)
+		w.expect(reader, "key", "old")
+		w.must(late())
+		if !w.isReadLocally(reader, "key") {
+			w.t.Error("the follower has stopped its local reads")
+		}
+	})
+}
+
 func TestReplicateStopsLocalReads(t *testing.T) {
 	withReader(t, setup{}, func(w *world, _, reader, _ string) {
 		w.must(w.replicate(w.t.Context(), "another", "value"))
