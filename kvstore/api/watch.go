@@ -84,29 +84,7 @@ func isLongWithEscapes(text []byte) bool {
 func (c *Change) UnmarshalJSON(b []byte) error {
 	var j changeJSON
 	err := json.Unmarshal(b, &j)
-	*c = j.change()
-	return err
-}
-
-func (j *changeJSON) change() Change {
-	c := Change(j.plainChange)
-	c.Key = bytesOf(j.Key, j.KeyBase64)
-	c.Value = bytesOf(j.Value, j.ValueBase64)
-	return c
-}
-
-// UnmarshalJSON implements [json.Unmarshaler]. It decodes the changes in the same pass as the event, which
-// halves the time: the method of each [Change] would read its part again.
-func (e *WatchEvent) UnmarshalJSON(b []byte) error {
-	var j struct {
-		Number  uint64       `json:"number"`
-		Changes []changeJSON `json:"changes"`
-		Cursor  string       `json:"cursor"`
-	}
-	err := json.Unmarshal(b, &j)
-	*e = WatchEvent{Number: j.Number, Changes: make([]Change, len(j.Changes)), Cursor: j.Cursor}
-	for i := range j.Changes {
-		e.Changes[i] = j.Changes[i].change()
-	}
+	*c = Change(j.plainChange)
+	c.Key, c.Value = bytesOf(j.Key, j.KeyBase64), bytesOf(j.Value, j.ValueBase64)
 	return err
 }

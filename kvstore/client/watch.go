@@ -247,7 +247,7 @@ func refusalOf(body []byte, status string) error {
 // take passes one event on, after checking that it follows the last one.
 func (w *watcher) take(data []byte) error {
 	var e api.WatchEvent
-	if err := e.UnmarshalJSON(data); err != nil {
+	if err := json.Unmarshal(data, &e); err != nil {
 		return fmt.Errorf("the last event is incomplete: %w", err) // it is sent again
 	}
 	if w.number != 0 && e.Number != w.number+1 {

@@ -86,7 +86,7 @@ func (w *watch) readLog(ctx context.Context, primary string, q changesQuestion, 
 		}
 		advanced = advanced || a.To != a.From
 	}
-	return advanced, stopped, w.flush()
+	return advanced, stopped, nil
 }
 
 // indexOf returns the index of a partition in w.positions.

@@ -35,6 +35,7 @@ func mayKeepWatching(r *http.Request, rights rest.Permissions) error {
 // getEvents sends the changes of keys as server-sent events until the client disconnects.
 func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
+	out := http.NewResponseController(w)
 	db, err := rest.Database(query)
 	if err != nil {
 		rest.Fail(w, err)
@@ -44,7 +45,6 @@ func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
 		Database: db,
 		Prefix:   []byte(query.Get(kvwire.QueryPrefix)),
 		Cursor:   cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(kvwire.QueryCursor)),
-		Flush:    http.NewResponseController(w).Flush,
 	}
 	session := access.From(r.Context())
 	if err := session.CheckPrefix(api.RoleReadOnly, subscription.Database, subscription.Prefix); err != nil {
@@ -62,7 +62,10 @@ func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Cache-Control", "no-store")
 			w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 		}
-		return errors.Join(httpkit.RenewDeadline(w, 0), wr.encoder.writeEvent(w, e))
+		return errors.Join(
+			httpkit.RenewDeadline(w, 0),
+			wr.encoder.writeEvent(w, e),
+			out.Flush())
 	})
 	if !begun {
 		rest.Fail(w, err)

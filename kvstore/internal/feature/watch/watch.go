@@ -25,9 +25,6 @@ type Subscription struct {
 	Database int
 	// Cursor continues an earlier watch. Without it, the watch starts with the next change.
 	Cursor string
-	// Flush, if set, is called after each run of events that were ready together. A caller that buffers its
-	// events then needs one system call for the changes of all partitions.
-	Flush func() error
 }
 
 // watch reports the changes of several partitions to one client.
@@ -39,9 +36,6 @@ type watch struct {
 	prefix   []byte
 	database int
 	emit     func(api.WatchEvent) error
-	// onFlush is [Subscription.Flush], and unflushed is set if an event was emitted since its last call.
-	onFlush   func() error
-	unflushed bool
 	// scope is what cursors are valid for: the database, the cluster and the prefix.
 	scope []byte
 
@@ -64,7 +58,7 @@ func (wr *Watcher) Watch(ctx context.Context, sub Subscription, emit func(api.Wa
 	unlink := context.AfterFunc(wr.running, cancel)
 	defer unlink()
 
-	w := &watch{Watcher: wr, prefix: sub.Prefix, database: sub.Database, emit: emit, onFlush: sub.Flush}
+	w := &watch{Watcher: wr, prefix: sub.Prefix, database: sub.Database, emit: emit}
 	if err := w.start(ctx, sub.Cursor); err != nil {
 		return err
 	}
@@ -74,7 +68,7 @@ func (wr *Watcher) Watch(ctx context.Context, sub Subscription, emit func(api.Wa
 	}
 	s := wr.hub.subscribe(string(sub.Prefix), partitions)
 	defer wr.hub.unsubscribe(s)
-	if err := w.sendCursor(); err != nil {
+	if err := w.send(nil); err != nil {
 		return err
 	}
 	return w.run(ctx, s)
@@ -96,7 +90,7 @@ func (w *watch) run(ctx context.Context, s *subscriber) error {
 			return err
 		}
 		if w.needsNewCursor(d) {
-			if err := w.sendCursor(); err != nil {
+			if err := w.send(nil); err != nil {
 				return err
 			}
 		}
@@ -160,7 +154,7 @@ func (w *watch) apply(segments []segment) (behind []int, err error) {
 			return nil, err
 		}
 	}
-	return behind, w.flush()
+	return behind, nil
 }
 
 // advance moves the position of a partition, and reports the changes up to there.
@@ -175,26 +169,11 @@ func (w *watch) advance(i int, to partition.Position, changes []api.Change) erro
 	return w.send(changes)
 }
 
-// sendCursor sends an event without changes.
-func (w *watch) sendCursor() error {
-	if err := w.send([]api.Change{}); err != nil {
-		return err
-	}
-	return w.flush()
-}
-
-// flush ends a run of events. The watch must call it before it waits for anything.
-func (w *watch) flush() error {
-	if w.onFlush == nil || !w.unflushed {
-		return nil
-	}
-	w.unflushed = false
-	return w.onFlush()
-}
-
-// send emits an event.
+// send sends an event.
 func (w *watch) send(changes []api.Change) error {
-	w.unflushed = true
+	if changes == nil {
+		changes = []api.Change{}
+	}
 	w.number++
 	w.reported = time.Now()
 	cursor := encodeCursor(w.number, w.positions, w.scope)
