@@ -28,7 +28,7 @@ type tableState struct {
 }
 
 // Usage returns the number of committed keys and their bytes in each key space, such as a database. It
-// adds the tallies of the [overlay] to the storage's figures, and reads only the keys that are new in the
+// adds the tallies of the [overlay] to the storage's counts, and reads only the keys that are new in the
 // overlay since the last call. It fails if the storage may have lost keys.
 func (r *Replica) Usage(ctx context.Context) (storage.Usages, error) {
 	states := r.overlay.states()
@@ -39,7 +39,7 @@ func (r *Replica) Usage(ctx context.Context) (storage.Usages, error) {
 		}
 		older = append(older, states[i].table)
 	}
-	// A lookup is wrong if its table has reached the storage before. So the storage's figures are read last,
+	// A lookup is wrong if its table has reached the storage before. So the storage's counts are read last,
 	// and such a table is left out.
 	usage, stored, known := r.node.storage.Usage(r.ID())
 	if !known {

@@ -60,7 +60,7 @@ func (w *world) clusterMetric(name string) (sum float64) {
 }
 
 // A transaction is acknowledged before its other partitions have their writes.
-func TestFiguresIncludeATransactionAtOnce(t *testing.T) {
+func TestCountsIncludeATransactionAtOnce(t *testing.T) {
 	run(t, partitions(8), func(t *testing.T, w *world) {
 		w.setAllRoundTrips(2 * time.Millisecond)
 		writer, reader := w.Redis("node-1"), w.Redis("node-2")
