@@ -139,7 +139,7 @@ func (t *Table) enqueue(`}
 		rule("group-no-spares", "a lock appends no entries for the versions of a group",
 			Edit{txnStep, "if len(s.slots) == 0 || s.spareVersions == 0 {", "if true {"}),
 		rule("group-asleep", "the end of a group does not start the members that wait",
-			Edit{txnWaitlist, "if wanted || len(w.gathered) > 0 {", "if wanted && false {"}),
+			Edit{txnWaitlist, "if wanted {\n\t\tw.begin(", "if false {\n\t\tw.begin("}),
 
 		// The pause for a backup.
 		rule("pause-ignored", "a paused home begins transactions",
