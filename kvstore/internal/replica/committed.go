@@ -46,6 +46,12 @@ func NewSnapshot(stored *storage.ReadSnapshot, recent []storage.Write) *Snapshot
 
 // snapshot returns the committed keys with a prefix, whatever the role of the replica.
 func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
+	return r.snapshotWith(ctx, prefix, r.overlay.shared)
+}
+
+// snapshotWith is like [Replica.snapshot]. recentOf returns the writes of the [overlay] with the prefix, and
+// the memory that they keep.
+func (r *Replica) snapshotWith(ctx context.Context, prefix []byte, recentOf func(prefix string) (sortedWrites, int64)) (*Snapshot, error) {
 	for {
 		// A write that moves from the [overlay] to the storage between the two reads would be in
 		// neither. So the loop starts again if the overlay has dropped ("pruned") any writes
@@ -56,14 +62,10 @@ func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error
 		if err != nil {
 			return nil, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
 		}
-		writes, memory := r.overlay.sorted()
+		recent, memory := recentOf(string(prefix))
 		if r.overlay.pruned() != before {
 			stored.Close()
 			continue
-		}
-		recent := writes.withPrefix(string(prefix), "")
-		if memory > maxRecentBytes {
-			memory = recent.detach()
 		}
 		if memory <= maxRecentBytes {
 			return &Snapshot{stored: stored, recent: recent}, nil
@@ -189,7 +191,7 @@ func (r *Replica) Each(space byte, f func(key, value []byte, version partition.P
 	ctx, cancel := context.WithTimeout(context.Background(), CommitTimeout)
 	defer cancel()
 	prefix := []byte{space}
-	snapshot, err := r.snapshot(ctx, prefix)
+	snapshot, err := r.snapshotWith(ctx, prefix, r.overlay.copied)
 	if err != nil {
 		return err
 	}

@@ -117,6 +117,36 @@ func (o *overlay) sorted() (writes sortedWrites, memory int64) {
 	return writes, memory
 }
 
+// shared returns the present writes with a prefix from the sorted lists, and about how much memory they keep.
+func (o *overlay) shared(prefix string) (sortedWrites, int64) {
+	writes, memory := o.sorted()
+	part := writes.withPrefix(prefix, "")
+	if memory > maxRecentBytes {
+		memory = part.detach()
+	}
+	return part, memory
+}
+
+// copied is like [overlay.shared] for a single read of few keys, such as the intents. It builds no lists.
+// These would keep each change in memory beside its replacement, so the tables would fill sooner.
+func (o *overlay) copied(prefix string) (writes sortedWrites, memory int64) {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	for _, t := range o.tables {
+		var list []keyedChange
+		for _, key := range t.names {
+			if strings.HasPrefix(key, prefix) {
+				c := *t.keys[key]
+				list = append(list, keyedChange{key, &c})
+				memory += int64(len(key) + len(c.value))
+			}
+		}
+		slices.SortFunc(list, func(a, b keyedChange) int { return compareWithKey(a, b.key) })
+		writes = append(writes, list)
+	}
+	return writes, memory
+}
+
 // between returns the writes from a key up to the first one that is beyond the range. No list is empty.
 func (w sortedWrites) between(from string, isBeyond func(key string) bool) (part sortedWrites) {
 	for _, list := range w {
