@@ -30,6 +30,9 @@ func (n *Node) Copies() (received []copies.Copy, sent []copies.Giving) { return 
 // CopyLimits returns the limits for copies that this node applies now.
 func (n *Node) CopyLimits() migration.Settings { return n.copies.Limits() }
 
+// Intake returns what this node has received in the current rebalance.
+func (n *Node) Intake() migration.Intake { return n.copies.Intake() }
+
 func newCopies(n *Node, limits func(*clusterkit.Map) migration.Settings) *copies.Manager {
 	return copies.New(n.ctx, copies.Options{
 		Node:         copyNode{n},

@@ -128,7 +128,9 @@ func (n *Node) Reconnected(to replication.Peer) {
 		if member, ok := r.memberOf(to); ok {
 			r.do(func(sm *partition.Replica) {
 				sm.Reconnected(member)
-				delete(r.backlogs, member) // the backlog grew while the peer was away
+				if b := r.backlogs[member]; b != nil {
+					b.restart(sm.Last().LSN) // the backlog grew while the peer was away
+				}
 			})
 		}
 	}

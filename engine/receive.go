@@ -41,6 +41,10 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 	if e.Message.Kind == partition.Append && len(e.Message.Entries) > 0 && n.storage.Busy() {
 		return nil // the primary sends them again
 	}
+	if e.Message.Kind == partition.Backlog || e.Message.Kind == partition.Credit {
+		n.controlFlow(e)
+		return nil
+	}
 	if r := n.Replica(e.Partition); r != nil {
 		asksEarlyAck := e.Message.AsksEarlyAck()
 		var output Outbox

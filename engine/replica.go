@@ -74,9 +74,8 @@ type Replica struct {
 	// logDeferred is set on a follower whose last message asked for an early acknowledgement. The entries of that
 	// message are queued, but the log has not been woken. The next other message wakes it.
 	logDeferred bool
-	// backlogs holds, for each learner, the LSN up to which entries are sent at
-	// the throttled rate for copies.
-	backlogs map[partition.Member]uint64
+	// backlogs has the backlog of each learner, while this replica is the primary.
+	backlogs map[partition.Member]*backlog
 	acks     ackTimer
 	// lost is set when the disk was found to lack acknowledged entries.
 	lost atomic.Bool

@@ -47,7 +47,7 @@ func (f *features) open(c *core.Core, o Options) error {
 	}
 	f.add(f.status)
 
-	f.migrations, err = migrations.New(c)
+	f.migrations, err = migrations.New(c, f.status)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/membership"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/transport"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
@@ -22,6 +23,7 @@ type apiNode struct{ *Plane }
 func (n apiNode) Nameplate() httpapi.Nameplate   { return n.dialer.Nameplate() }
 func (n apiNode) LeaderNode() (id, addr string)  { return n.node.Leader() }
 func (n apiNode) OwnCopies() []httpapi.CopyStats { return n.data.OwnCopies() }
+func (n apiNode) Intake() *migration.Intake      { return n.data.Intake() }
 func (n apiNode) HasCopier() bool                { return n.data.HasStorage() }
 
 // These methods complete [httpapi.Checks].

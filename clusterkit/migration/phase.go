@@ -12,7 +12,7 @@ type Phase string
 // misses, the copy begins with CatchingUp. A copy that falls too far behind
 // returns to Waiting.
 const (
-	// Waiting: the replica needs a snapshot, and the transfer has not started.
+	// Waiting: the transfer of the snapshot or of the log has not started.
 	Waiting Phase = "waiting"
 	// Copying: the replica is receiving a snapshot.
 	Copying Phase = "copying snapshot"
@@ -39,6 +39,8 @@ type Facts struct {
 	// queue. Limit is the number of copies that may run at a time.
 	Slot         bool
 	Ahead, Limit int
+	// Queued: the replica needs only the log, and waits for a slot.
+	Queued bool
 	// Paused: moves are paused, and the partition has enough replicas without
 	// this one.
 	Paused bool
@@ -60,6 +62,12 @@ type Facts struct {
 	Comparing bool
 }
 
+// The reason of a copy that only waits for its turn begins with AtLimit, or ends with SourceBusy.
+const (
+	AtLimit    = "this node has reached its concurrent migration limit"
+	SourceBusy = "is already sending the maximum number of snapshots"
+)
+
 // silentAfter is how long a source may be silent before the copy is reported as
 // waiting for it.
 const silentAfter = 3 * time.Second
@@ -73,6 +81,8 @@ func (f Facts) Phase() (phase Phase, waiting string) {
 		return CatchingUp, "the partition has no primary"
 	case !f.Needed && f.NoLease:
 		return CatchingUp, fmt.Sprintf("this node holds no lease: check its links to the primary %s and to the other nodes", f.Primary)
+	case f.Queued && f.Unwritten == "":
+		return Waiting, fmt.Sprintf("%s (%d)", AtLimit, f.Limit)
 	case !f.Needed && f.Comparing:
 		return Comparing, f.Unwritten
 	case !f.Needed:
@@ -80,7 +90,7 @@ func (f Facts) Phase() (phase Phase, waiting string) {
 	case f.Paused:
 		return Waiting, "moves are paused"
 	case f.Busy:
-		return Waiting, fmt.Sprintf("the source %s is already sending the maximum number of snapshots", f.Source)
+		return Waiting, fmt.Sprintf("the source %s %s", f.Source, SourceBusy)
 	case f.Unwritten != "":
 		return Copying, f.Unwritten
 	case f.Stalled != "" && f.Slot:
@@ -88,7 +98,7 @@ func (f Facts) Phase() (phase Phase, waiting string) {
 	case f.Stalled != "":
 		return Waiting, f.Stalled
 	case !f.Slot:
-		return Waiting, fmt.Sprintf("this node has reached its concurrent migration limit (%d), with %d ahead in the queue", f.Limit, f.Ahead)
+		return Waiting, fmt.Sprintf("%s (%d), with %d ahead in the queue", AtLimit, f.Limit, f.Ahead)
 	case f.Silent >= silentAfter:
 		return Copying, fmt.Sprintf("the source %s has sent nothing for %v", f.Source, f.Silent.Truncate(time.Second))
 	default:

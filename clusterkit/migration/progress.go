@@ -2,7 +2,10 @@ package migration
 
 import "time"
 
-// Progress counts the received part of a snapshot.
+// maxETA is the longest time that counts as an estimate.
+const maxETA = 100 * 365 * 24 * time.Hour
+
+// Progress counts the received part of a snapshot or a backlog.
 type Progress struct {
 	// Items of TotalItems were received, with a size of Bytes.
 	Items, TotalItems, Bytes uint64
@@ -25,7 +28,7 @@ func (p Progress) ETA(rate float64) (time.Duration, bool) {
 		return 0, false
 	}
 	seconds := float64(total-min(p.Bytes, total)) / rate
-	if seconds > (100 * 365 * 24 * time.Hour).Seconds() {
+	if seconds > maxETA.Seconds() {
 		return 0, false
 	}
 	return time.Duration(seconds * float64(time.Second)), true
@@ -42,9 +45,10 @@ const (
 // to use.
 type Meter struct {
 	begun bool
-	at    time.Duration
-	bytes uint64
-	rate  float64
+	// The first reading was at since, and the last one at at.
+	since, at time.Duration
+	bytes     uint64
+	rate      float64
 }
 
 // Observe returns the meter after a reading: the bytes transferred in total, at
@@ -52,18 +56,18 @@ type Meter struct {
 // the measurement restarts.
 func (m Meter) Observe(now time.Duration, bytes uint64) Meter {
 	if !m.begun || bytes < m.bytes {
-		return Meter{begun: true, at: now, bytes: bytes}
+		return Meter{begun: true, since: now, at: now, bytes: bytes}
 	}
 	passed := now - m.at
 	if passed < meterWindow {
 		return m
 	}
 	measured := float64(bytes-m.bytes) / passed.Seconds()
-	weight := min(1, passed.Seconds()/meterMemory.Seconds())
+	weight := min(1, passed.Seconds()/min(now-m.since, meterMemory).Seconds())
 	if m.rate == 0 {
 		weight = 1
 	}
-	return Meter{true, now, bytes, m.rate + weight*(measured-m.rate)}
+	return Meter{true, m.since, now, bytes, m.rate + weight*(measured-m.rate)}
 }
 
 // Rate returns the rate in bytes per second.

@@ -11,8 +11,8 @@ type Settings struct {
 	// BytesPerSecond is the maximum rate at which a node receives copies, and
 	// separately the maximum rate at which it sends them. 0 means unlimited.
 	BytesPerSecond int64
-	// Copies is the maximum number of snapshots that a node receives at the same
-	// time, and separately the maximum number that it sends.
+	// Copies is the maximum number of partitions that a node receives at the same
+	// time, and separately the maximum number of snapshots that it sends.
 	Copies int
 }
 

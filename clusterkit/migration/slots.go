@@ -22,6 +22,8 @@ func NewSlots(throttle *Throttle) *Slots { return &Slots{throttle: throttle} }
 // Waiter is a copy that waits for a slot. Its functions may be nil. All but Changed are called
 // with the lock of the slots held.
 type Waiter struct {
+	// Overtakes puts the copy ahead of all waiting copies that do not overtake.
+	Overtakes bool
 	// Standing reports whether the copy is paused or urgent now.
 	Standing func() Applicant
 	// Queued learns the number of slots, and how many copies run or wait ahead of this one.
@@ -40,7 +42,11 @@ type slotRequest struct {
 func (s *Slots) Acquire(ctx context.Context, w Waiter) error {
 	req := &slotRequest{Waiter: w, granted: make(chan struct{})}
 	s.mu.Lock()
-	s.queue = append(s.queue, req)
+	place := len(s.queue)
+	for w.Overtakes && place > 0 && !s.queue[place-1].Overtakes {
+		place--
+	}
+	s.queue = slices.Insert(s.queue, place, req)
 	s.mu.Unlock()
 	for {
 		var changed <-chan struct{}

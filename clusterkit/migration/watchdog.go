@@ -52,7 +52,7 @@ func (w *Watchdog) Observe(now time.Duration, bytes, committed uint64) {
 
 // Excuse restarts the timer if the facts show that the copy waits for its turn.
 func (w *Watchdog) Excuse(now time.Duration, f Facts) {
-	isQueued := f.Needed && !f.Slot && f.Stalled == "" && f.Unwritten == ""
+	isQueued := (f.Needed && !f.Slot || f.Queued) && f.Stalled == "" && f.Unwritten == ""
 	if f.InSync || f.Paused || f.Busy || isQueued {
 		w.activeAt = now
 	}

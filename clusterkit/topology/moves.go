@@ -67,6 +67,26 @@ func (m *Map) Moves() []Move {
 	return out
 }
 
+// PendingCopies returns, by node ID, the indexes of the partitions that each running node has yet to
+// receive. The cluster starts only some of these copies at a time.
+func (m *Map) PendingCopies() map[string][]int {
+	pending := map[string][]int{}
+	for i := range m.Partitions {
+		v := moveView{m: m, p: &m.Partitions[i]}
+		for _, id := range v.p.Desired {
+			if n := m.Node(id); n != nil && n.Alive && len(v.p.Members) > 0 && !v.complete(id) {
+				pending[id] = append(pending[id], i)
+			}
+		}
+		for _, c := range v.p.Members {
+			if m.Present(c) && !v.p.IsInSync(c) && !slices.Contains(v.p.Desired, c.Node) {
+				pending[c.Node] = append(pending[c.Node], i)
+			}
+		}
+	}
+	return pending
+}
+
 // moveView derives the pending moves of one partition.
 type moveView struct {
 	m      *Map
@@ -87,6 +107,14 @@ func (v moveView) move(kind placement.StepKind, node, from, waiting string) Move
 func (v moveView) complete(node string) bool {
 	c, ok := v.m.CurrentMember(v.p, node)
 	return ok && v.p.IsInSync(c) && v.m.Present(c)
+}
+
+// awaited returns why a move waits for the incomplete replica on a node.
+func (v moveView) awaited(id string) string {
+	if n := v.m.Node(id); n == nil || !n.Alive {
+		return id + " is down"
+	}
+	return id + " must receive its replica first"
 }
 
 func (v moveView) copies() []Move {
@@ -141,7 +169,7 @@ func (v moveView) handOver() []Move {
 	waiting := ""
 	switch n := v.m.Node(v.p.Primary); {
 	case !v.complete(wanted):
-		waiting = "the replica on " + wanted + " is not in sync or is down"
+		waiting = v.awaited(wanted)
 	case n == nil || !n.Alive:
 		waiting = "there is no primary to hand over"
 	case v.m.Paused:
@@ -171,7 +199,7 @@ func (v moveView) releases() []Move {
 		case v.m.Paused:
 			waiting = "moves are paused"
 		case missing != "" && (!v.m.Present(c) || !v.isNext(placement.StepRelease, c.Node)):
-			waiting = "the replica on " + missing + " is not in sync or is down"
+			waiting = v.awaited(missing)
 		}
 		out = append(out, v.move(placement.StepRelease, c.Node, "", waiting))
 	}

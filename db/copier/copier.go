@@ -64,6 +64,7 @@ type Copier struct {
 	// receiving has a slot for each copy that this node makes, and sending one for each batch
 	// that it has in memory for another node.
 	receiving, sending *migration.Slots
+	tally              migration.Tally
 
 	// valueWasReadBack and deletionWasReadBack are set when the storage has returned such an item.
 	valueWasReadBack, deletionWasReadBack atomic.Bool
@@ -106,6 +107,7 @@ func (c *Copier) Run(ctx context.Context) {
 			limits.BytesPerSecond = 0 // no limit, because a stopping node waits only for seconds
 		}
 		c.throttle.Apply(limits)
+		c.tally.Follow(m)
 		c.receiving.Grant()
 		c.sending.Grant()
 	}
@@ -167,6 +169,9 @@ func (c *Copier) Report(partition int, member topology.Member) (migration.Report
 	}
 	return t.report(), true
 }
+
+// Intake returns what this node has received in the current rebalance.
+func (c *Copier) Intake() migration.Intake { return c.tally.Intake(c.throttle.Current()) }
 
 func (c *Copier) countFinished(bytes uint64) {
 	c.mu.Lock()

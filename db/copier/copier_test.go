@@ -111,6 +111,10 @@ func TestCopiesKeepToTheLimitAndReportTheirProgress(t *testing.T) {
 				if running != migration.DefaultCopies || math.Abs(rate/limit-1) > 0.2 {
 					t.Errorf("%d copies report %.0f bytes per second", running, rate)
 				}
+				left := size/float64(limit) - 5
+				if r := w.moves("node-1").Rebalance; r.TotalCopies != 4 || math.Abs(r.ETA/left-1) > 0.25 || r.Throttle != limit {
+					t.Errorf("with about %.0f s left, the rebalance is %+v", left, r)
+				}
 				w.awaitCopied("node-2", size/valueBytes)
 				if rate := size / time.Since(began).Seconds(); math.Abs(rate/limit-1) > 0.05 {
 					t.Errorf("the rate was %.0f, and the limit is %d", rate, limit)

@@ -33,6 +33,8 @@ type progress struct {
 	// received counts the bytes from the network, and unstored those that bytes does not include yet.
 	received, unstored uint64
 	meter              migration.Meter
+	// tallied is the part of the bytes that the rebalance includes.
+	tallied uint64
 
 	phase, source string
 	// refusal is the reason why the last source has refused for now.
@@ -135,7 +137,7 @@ func (p *progress) waiting() string {
 	lasts := func(since time.Time) bool { return !since.IsZero() && time.Since(since) >= noticeable }
 	switch {
 	case p.slots > 0:
-		return fmt.Sprintf("this node has reached its concurrent migration limit (%d)", p.slots)
+		return fmt.Sprintf("%s (%d)", migration.AtLimit, p.slots)
 	case lasts(p.storingSince):
 		return fmt.Sprintf("Storage.Store has not returned for %s", time.Since(p.storingSince).Truncate(time.Second))
 	case lasts(p.silentSince):
@@ -172,4 +174,17 @@ func (t *transfer) report() migration.Report {
 		r.ETA = float64(r.Total-r.Bytes) / r.Rate
 	}
 	return r
+}
+
+// updateTally adds the progress since the last call to that of the whole rebalance.
+func (t *transfer) updateTally() {
+	r := t.report()
+	var added uint64
+	t.progress.update(func() {
+		added = r.Bytes - min(t.progress.tallied, r.Bytes)
+		t.progress.tallied += added
+	})
+	if r.Bytes > 0 || r.Phase == phaseCopied {
+		t.tally.Add(t.partition, added, r.Total-min(r.Bytes, r.Total))
+	}
 }

@@ -55,6 +55,7 @@ func (t *transfer) run(ctx context.Context) error {
 		case err == nil:
 			t.complete = true
 			t.countFinished(t.progress.finish())
+			t.updateTally()
 		case errors.Is(err, errInterrupted):
 		case peer.StatusOf(err) == statusLater:
 			t.refusals++
@@ -178,7 +179,10 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 	for {
 		p := last.Next(a.PageBytes())
 		req := request{Page: p, Held: held.in(ctx, p), Seed: held.digester.seed}
-		b, err := a.fetch(ctx, req, a.progress.arrived)
+		b, err := a.fetch(ctx, req, func(bytes int) {
+			a.progress.arrived(bytes)
+			a.updateTally()
+		})
 		if err != nil || b.page.Items == 0 {
 			return err
 		}
@@ -230,6 +234,7 @@ func (a *attempt) store(ctx context.Context, b batch) error {
 		return err
 	}
 	a.progress.stored(b)
+	a.updateTally()
 	a.node.Progressed(a.partition)
 	return nil
 }

@@ -185,13 +185,17 @@ func (w *world) throttle(bytesPerSecond int) {
 }
 
 // reports returns the copies that GET /moves of a node lists.
-func (w *world) reports(nodeID string) []migration.Report {
+func (w *world) reports(nodeID string) []migration.Report { return w.moves(nodeID).Copies }
+
+func (w *world) moves(nodeID string) (answer struct {
+	Copies    []migration.Report
+	Rebalance *migration.Rebalance
+}) {
 	resp, err := w.HTTPClient().Get("http://" + nodeID + ":8080/moves")
 	w.must(err)
 	defer resp.Body.Close()
-	var answer struct{ Copies []migration.Report }
 	w.must(json.NewDecoder(resp.Body).Decode(&answer))
-	return answer.Copies
+	return answer
 }
 
 // awaitCopied waits until the copier of a node has stored that many items.

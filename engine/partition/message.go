@@ -18,6 +18,10 @@ const (
 	Behind
 	// Committed tells an in-sync replica the primary's commit LSN. It has no answer.
 	Committed
+	// Backlog and Credit are the flow control of a learner that catches up from the log. The caller
+	// of the replica sends and handles them.
+	Backlog
+	Credit
 )
 
 // Status is the result in an answer.

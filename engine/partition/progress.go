@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -43,6 +44,8 @@ type progress struct {
 	waiting bool
 	// held: the caller has paused the entries for this peer.
 	held bool
+	// batchBytes is the caller's limit for the entries of one message, or 0.
+	batchBytes int
 	// loading: the caller is reading entries from the disk.
 	loading bool
 	sentAt  time.Duration
@@ -141,7 +144,7 @@ func (r *Replica) NextAppend(to Member) (m Message, load, ok bool) {
 	if !p.takesEntries(r) {
 		return m, false, due
 	}
-	entries, inMemory := r.log.entries(p.next, r.cfg.MaxBatchBytes)
+	entries, inMemory := r.log.entries(p.next, cmp.Or(p.batchBytes, r.cfg.MaxBatchBytes))
 	if !inMemory {
 		p.loading = true
 		return m, true, true
@@ -237,6 +240,23 @@ func (r *Replica) Hold(to Member, hold bool) {
 	if p := r.peer(to); p != nil {
 		p.held = hold && !p.joined && !r.proposed(to) && !slices.Contains(r.view.InSync, to)
 	}
+}
+
+// LimitBatch limits the entries in each message to a peer, below [Config.MaxBatchBytes]. 0 removes the limit.
+func (r *Replica) LimitBatch(to Member, bytes int) {
+	if p := r.peer(to); p != nil {
+		p.batchBytes = min(bytes, r.cfg.MaxBatchBytes)
+	}
+}
+
+// Unsent returns how many entries through an LSN have yet to be sent to a peer, and whether the peer
+// accepts messages. A peer that needs a snapshot gets no entries.
+func (r *Replica) Unsent(to Member, through uint64) (entries uint64, accepts bool) {
+	p := r.peer(to)
+	if p == nil || p.state == behind || p.next > through {
+		return 0, false
+	}
+	return through - p.next + 1, !r.silent(p)
 }
 
 // Reconnected reports that the connection to a peer is new, so messages may have

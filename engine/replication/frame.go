@@ -149,7 +149,7 @@ func (d *decoder) message(from, to Peer) (env Envelope, err error) {
 		return env, Reject(Malformed, "a message ends early")
 	case part > math.MaxUint32:
 		return env, Reject(BadPartition, "partition %d", part)
-	case kind == 0 || kind > uint64(partition.Committed) && kind != kindPart || status > uint64(partition.Received):
+	case kind == 0 || kind > uint64(partition.Credit) && kind != kindPart || status > uint64(partition.Received):
 		return env, Reject(Malformed, "message of partition %d has kind %d and status %d", part, kind, status)
 	case n > 0 && kind != uint64(partition.Append):
 		return env, Reject(Malformed, "message of partition %d and kind %d has %d entries", part, kind, n)

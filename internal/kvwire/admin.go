@@ -22,6 +22,8 @@ const (
 	// PathMigrations answers GET with api.Migrations: the copies that this node
 	// receives and sends, or the node in [QueryNode].
 	PathMigrations = "/v1/migrations"
+	// PathProgress answers GET with api.Progress, which is about the whole cluster.
+	PathProgress = PathMigrations + "/progress"
 	// PathThrottle accepts PUT with an api.Throttle, which applies to all nodes of the
 	// cluster. DELETE removes it, and each node uses its own settings again.
 	PathThrottle = PathMigrations + "/throttle"

@@ -44,6 +44,8 @@ const (
 	// LocalReads is the first version in which the followers of a DB serve reads. Its primaries also read
 	// many keys in one request, serve reads on the shared connection, and reserve versions for updates.
 	LocalReads = 7
+	// BacklogCredits is the first version in which a learner limits the rate at which it catches up from the log.
+	BacklogCredits = 7
 )
 
 // Check returns an error if a program that knows the versions from oldest to latest cannot

@@ -26,6 +26,29 @@ type Migrations struct {
 	Garbage Garbage `json:"garbage"`
 }
 
+// Progress is the state of the migrations in the whole cluster.
+type Progress struct {
+	// Rebalance is nil if no running node has a replica to receive.
+	Rebalance *Rebalance `json:"rebalance,omitempty"`
+}
+
+// Rebalance adds up all migrations since the last moment at which none was pending. A node that
+// restarts forgets its complete ones.
+type Rebalance struct {
+	// Copies of TotalCopies replicas are complete.
+	Copies      int `json:"copies"`
+	TotalCopies int `json:"total_copies"`
+	// Bytes have been received. Total is an estimate that includes the migrations in the queue.
+	Bytes uint64 `json:"bytes"`
+	Total uint64 `json:"total"`
+	// Rate is in bytes per second. ETA is in seconds, or 0 if it is unknown.
+	Rate float64 `json:"rate"`
+	ETA  float64 `json:"eta_seconds"`
+	// Throttle is the rate limit of each node, if it is below the default or the rate comes near it.
+	Throttle int64 `json:"throttle_bytes_per_second,omitempty"`
+	Paused   bool  `json:"paused,omitempty"`
+}
+
 // ThrottleState is the throttle that a node currently applies.
 type ThrottleState struct {
 	BytesPerSecond int64 `json:"bytes_per_second"`
@@ -46,14 +69,14 @@ type Migration struct {
 	// Waiting is the reason why the copy makes no progress now, or "" if it does.
 	Waiting string `json:"waiting,omitempty"`
 	// Bytes is the size of the keys and values received so far, and Total the
-	// approximate size of the snapshot. Total is 0 while it is unknown, or if no
-	// snapshot is needed.
+	// approximate size of the snapshot, or of the missing part of the log. Total
+	// is 0 while it is unknown.
 	Bytes uint64 `json:"bytes"`
 	Total uint64 `json:"total"`
 	// Resumed is the part of Bytes that an earlier attempt had already received.
 	Resumed uint64 `json:"resumed"`
 	// Rate is the current rate in bytes per second. ETA is the estimated time in
-	// seconds until the snapshot is complete, or 0 if it is unknown.
+	// seconds until Total is reached, or 0 if it is unknown.
 	Rate float64 `json:"rate"`
 	ETA  float64 `json:"eta_seconds"`
 	// Behind is the number of log entries that are still missing, as far as known.

@@ -47,6 +47,8 @@ type Status struct {
 	LibraryOnly bool `json:"library_only,omitempty"`
 	// WaitingCopies are only set with LibraryOnly. The store reports them at /v1/migrations.
 	WaitingCopies []WaitingCopy `json:"waiting_copies,omitempty"`
+	// Rebalance is nil if no replica is being copied, or if the progress is unknown.
+	Rebalance *api.Rebalance `json:"rebalance,omitempty"`
 }
 
 // WaitingCopy is a copy of a partition that makes no progress.
@@ -144,14 +146,19 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		return nil, fmt.Errorf("cluster status: %w", err)
 	}
 	var states api.PartitionStates
-	var waiting []WaitingCopy
+	var moves pendingMoves
 	if answer.libraryOnly {
-		states, waiting, err = c.libraryStates(ctx)
+		states, moves, err = c.libraryStates(ctx)
 	} else {
 		err = c.getJSON(ctx, kvwire.PathPartitionStates, &states)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cluster status: %w", err)
+	}
+	if !answer.libraryOnly && cluster.Leader != "" && isReceiving(cluster.Nodes, partitions.Partitions) {
+		brief, cancel := context.WithTimeout(ctx, progressTimeout)
+		defer cancel()
+		_ = c.getJSON(brief, kvwire.PathProgress, &moves.Progress) // the status is useful without it
 	}
 	for i := range partitions.Partitions {
 		p := &partitions.Partitions[i]
@@ -184,32 +191,53 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		Warnings:          states.Warnings,
 		Time:              states.Time,
 		LibraryOnly:       answer.libraryOnly,
-		WaitingCopies:     waiting,
+		WaitingCopies:     moves.waitingCopies(),
+		Rebalance:         moves.Rebalance,
 	}, nil
 }
 
-// libraryStates returns what the nodes of an application without the store report.
-func (c *Client) libraryStates(ctx context.Context) (api.PartitionStates, []WaitingCopy, error) {
-	var health api.Survey
-	if err := c.getJSON(ctx, kvwire.PathSurvey, &health); err != nil {
-		return api.PartitionStates{}, nil, err
+// progressTimeout is how long a status waits for the progress of a rebalance.
+const progressTimeout = 1500 * time.Millisecond
+
+// isReceiving reports whether a running node lacks a planned replica.
+func isReceiving(nodes []Node, partitions []Partition) bool {
+	for _, p := range partitions {
+		for _, id := range p.Desired {
+			isAlive := func(n Node) bool { return n.ID == id && n.Alive }
+			if !slices.Contains(p.InSync, Member{Node: id}) && slices.ContainsFunc(nodes, isAlive) {
+				return true
+			}
+		}
 	}
-	var pending struct {
-		Moves []struct {
-			WaitingCopy
-			Kind string `json:"kind"`
-		} `json:"moves"`
-	}
-	if err := c.getJSON(ctx, "/moves", &pending); err != nil {
-		return api.PartitionStates{}, nil, err
-	}
-	var waiting []WaitingCopy
-	for _, move := range pending.Moves {
+	return false
+}
+
+// pendingMoves is the answer to GET /moves of an application without the store.
+type pendingMoves struct {
+	api.Progress
+	Moves []struct {
+		WaitingCopy
+		Kind string `json:"kind"`
+	} `json:"moves"`
+}
+
+func (p pendingMoves) waitingCopies() (waiting []WaitingCopy) {
+	for _, move := range p.Moves {
 		if move.Kind == "copy" && move.Waiting != "" {
 			waiting = append(waiting, move.WaitingCopy)
 		}
 	}
-	return health.States, waiting, nil
+	return waiting
+}
+
+// libraryStates returns what the nodes of an application without the store report.
+func (c *Client) libraryStates(ctx context.Context) (_ api.PartitionStates, moves pendingMoves, err error) {
+	var health api.Survey
+	if err := c.getJSON(ctx, kvwire.PathSurvey, &health); err != nil {
+		return api.PartitionStates{}, moves, err
+	}
+	err = c.getJSON(ctx, "/moves", &moves)
+	return health.States, moves, err
 }
 
 func (c *Client) getJSON(ctx context.Context, path string, to any) error {

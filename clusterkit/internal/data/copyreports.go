@@ -66,6 +66,15 @@ func (d *Data) OwnCopy(p *topology.Partition) (httpapi.CopyStats, bool) {
 	return stats, true
 }
 
+// Intake returns what the copier has received in the current rebalance, or nil if there is neither.
+func (d *Data) Intake() *migration.Intake {
+	c, m := d.copier.Load(), d.Map()
+	if c == nil || m == nil || len(m.PendingCopies()) == 0 {
+		return nil
+	}
+	return new(c.Intake())
+}
+
 // The phases of a report that the copier has not made.
 const (
 	phaseWaiting = string(migration.Waiting)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/joining"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -45,6 +46,8 @@ type Node interface {
 	CheckMajority() error
 	// OwnCopies returns the copies that hooks are making on this node.
 	OwnCopies() []CopyStats
+	// Intake returns what the copier has received in the current rebalance, or nil if there is neither.
+	Intake() *migration.Intake
 	// HasCopier reports whether the application lets the library make its copies.
 	HasCopier() bool
 }

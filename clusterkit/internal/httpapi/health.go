@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -61,6 +62,8 @@ type healthAnswer struct {
 	Partitions  *PartitionStats `json:"partitions,omitempty"`
 	// Copies are those on this node that hooks are called for.
 	Copies []CopyStats `json:"copies"`
+	// Intake is there during a rebalance, if the library makes the copies.
+	Intake *migration.Intake `json:"intake,omitempty"`
 	// Warnings are the problems that an operator should fix. They do not change the status.
 	Warnings []string `json:"warnings,omitempty"`
 	// Survey is there if the request has the parameter survey.
@@ -84,6 +87,7 @@ func (a *API) healthDetailed(w *Responder, r *http.Request) error {
 
 func (a *API) ownHealth() healthAnswer {
 	health := healthAnswer{Status: "ok", Node: a.node.Self(), HoldsLease: a.checks.HoldsLease(), Copies: a.node.OwnCopies()}
+	health.Intake = a.node.Intake()
 	health.Leader, _ = a.node.LeaderNode()
 	health.Ready = health.HoldsLease && !slices.ContainsFunc(a.checks.Readiness(), func(c Check) bool { return c.Status == CheckFailed })
 	health.Warnings = a.checks.HealthWarnings()

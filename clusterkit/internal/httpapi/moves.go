@@ -17,9 +17,10 @@ type movesAnswer struct {
 	// Paused is as in [topology.Map].
 	Paused bool            `json:"paused"`
 	Moves  []topology.Move `json:"moves"`
-	// Copies and Throttle are there only without the store, which reports on its copies itself.
-	Copies   []migration.Report `json:"copies,omitempty"`
-	Throttle *throttleAnswer    `json:"throttle,omitempty"`
+	// The other fields are there only without the store, which reports on its copies itself.
+	Rebalance *migration.Rebalance `json:"rebalance,omitempty"`
+	Copies    []migration.Report   `json:"copies,omitempty"`
+	Throttle  *throttleAnswer      `json:"throttle,omitempty"`
 }
 
 func newMovesAnswer(m *topology.Map, moves []topology.Move) movesAnswer {
@@ -34,9 +35,8 @@ func newMovesAnswer(m *topology.Map, moves []topology.Move) movesAnswer {
 func (a *API) moves() Endpoint {
 	ofMap := a.view(func(s mapView) any { return newMovesAnswer(s.m, s.m.Moves()) })
 	ofNodes := a.viewOf(func(r *http.Request, m *topology.Map) (any, error) {
-		moves, copies := a.surveyMoves(r.Context(), m)
-		answer := newMovesAnswer(m, moves)
-		answer.Copies, answer.Throttle = copies, a.throttleIn(m)
+		answer := a.surveyMoves(r.Context(), m)
+		answer.Throttle = a.throttleIn(m)
 		return answer, nil
 	})
 	return func(w *Responder, r *http.Request) error {

@@ -102,8 +102,9 @@ func whyBlocked(m *topology.Map, p *topology.Partition, reports map[string]healt
 
 // surveyMoves returns the moves of the map, and the reports of the nodes on the copies that they
 // make. The move of such a copy has its source, and the reason for which it waits.
-func (a *API) surveyMoves(ctx context.Context, m *topology.Map) (moves []topology.Move, reports []migration.Report) {
-	moves = m.Moves()
+func (a *API) surveyMoves(ctx context.Context, m *topology.Map) movesAnswer {
+	moves := m.Moves()
+	answer := newMovesAnswer(m, moves)
 	copying := map[string][]*topology.Move{} // by node ID
 	for i := range moves {
 		move := &moves[i]
@@ -111,8 +112,14 @@ func (a *API) surveyMoves(ctx context.Context, m *topology.Map) (moves []topolog
 			copying[move.Node] = append(copying[move.Node], move)
 		}
 	}
-	idle := func(n topology.Node) bool { return len(copying[n.ID]) == 0 }
+	// The progress of a rebalance includes the nodes that have all their copies by now.
+	hasProgress := a.node.HasCopier() && len(m.PendingCopies()) > 0
+	idle := func(n topology.Node) bool { return !hasProgress && len(copying[n.ID]) == 0 }
+	intakes := map[string]migration.Intake{}
 	for _, result := range a.healthOf(ctx, slices.DeleteFunc(slices.Clone(m.Nodes), idle)) {
+		if intake := result.Answer.Intake; intake != nil {
+			intakes[result.Node.ID] = *intake
+		}
 		copies := map[string]CopyStats{} // by partition ID
 		for _, c := range result.Answer.Copies {
 			copies[c.Partition] = c
@@ -124,11 +131,14 @@ func (a *API) surveyMoves(ctx context.Context, m *topology.Map) (moves []topolog
 			}
 			c.Complete(move)
 			if c.Report.Partition != "" {
-				reports = append(reports, c.Report)
+				answer.Copies = append(answer.Copies, c.Report)
 			}
 		}
 	}
-	return moves, reports
+	if hasProgress {
+		answer.Rebalance = migration.Overall(m, intakes, nil)
+	}
+	return answer
 }
 
 // healthOf returns the report of each node on itself.

@@ -385,6 +385,7 @@ func (c *copying) commit(r Replica, l Loader) error {
 		return err
 	}
 	r.SnapshotLoaded(at)
+	c.manager.metrics.loaded.Inc()
 	c.manager.log.Info("snapshot loaded", "partition", c.partition, "lsn", at.LSN)
 	return nil
 }

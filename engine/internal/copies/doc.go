@@ -10,4 +10,5 @@
 //  3. copy.go fetches the snapshot through snapshot_client.go and writes it to the storage.
 //  4. On the source, snapshot_server.go serves the snapshot, which snapshot_leases.go
 //     keeps open. Package migration limits the rate on both nodes.
+//  5. The replica receives the primary's log, within the credits that backlog.go grants.
 package copies

@@ -43,6 +43,7 @@ type Manager struct {
 	throttle *migration.Throttle
 	slots    *migration.Slots
 	leases   *snapshotLeases
+	tally    migration.Tally
 	// inPriority and outPriority divide the rates of the throttle among snapshots.
 	inPriority, outPriority migration.Priority
 	// forced holds the last Partition.Forced that [Manager.Follow] has acted on, by partition.
@@ -54,8 +55,14 @@ type Manager struct {
 	open map[uint32]*copying
 	// wanted holds the snapshots that replicas need, by partition.
 	wanted map[uint32]wantedSnapshot
-	closed bool
-	wg     sync.WaitGroup
+	// backlogs holds those that this node is receiving or waiting for, by partition.
+	backlogs map[uint32]*backlog
+	// nextSend has, for each node ID, when the throttle has paid for the backlogs that were sent there.
+	nextSend map[string]time.Time
+	// arrived counts the entries of the current backlogs. Their average size estimates those in the queue.
+	arrived migration.Progress
+	closed  bool
+	wg      sync.WaitGroup
 }
 
 // New returns a manager whose copies stop when the context ends.
@@ -74,6 +81,8 @@ func New(ctx context.Context, opts Options) *Manager {
 		forced:   map[int]uint64{},
 		open:     map[uint32]*copying{},
 		wanted:   map[uint32]wantedSnapshot{},
+		backlogs: map[uint32]*backlog{},
+		nextSend: map[string]time.Time{},
 	}
 	m.slots = migration.NewSlots(m.throttle)
 	m.leases = newSnapshotLeases(m)
@@ -85,6 +94,7 @@ func New(ctx context.Context, opts Options) *Manager {
 // replica. The node calls it always from the same goroutine.
 func (m *Manager) Follow(cluster *clusterkit.Map) {
 	m.throttle.Apply(m.limits(cluster))
+	m.tally.Follow(cluster)
 	for i := range cluster.Partitions {
 		p := &cluster.Partitions[i]
 		if p.Forced > m.forced[i] && p.Primary == m.self.Node && m.storage.DiscardLoad(uint32(i)) == nil {
@@ -93,17 +103,25 @@ func (m *Manager) Follow(cluster *clusterkit.Map) {
 	}
 }
 
-// Sent charges the throttle for n bytes of log entries that were sent to a new replica.
-func (m *Manager) Sent(n int) {
+// Sent charges the throttle for n bytes of a backlog that were sent to a node.
+func (m *Manager) Sent(node string, n int) {
 	migration.Owe(m.throttle.Out, n)
 	m.metrics.out.Add(float64(n))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.nextSend[node] = time.Now().Add(migration.Debt(m.throttle.Out))
 }
 
-// ChunkBytes returns how many bytes of entries to send to a new replica at a time.
+// ChunkBytes returns how many bytes of a backlog to send at a time.
 func (m *Manager) ChunkBytes() int { return m.throttle.ChunkBytes() }
 
-// Debt returns how long to wait before more entries are sent to a new replica.
-func (m *Manager) Debt() time.Duration { return migration.Debt(m.throttle.Out) }
+// Debt returns how long to wait before more of a backlog is sent to a node. It leaves out what other
+// copies have reserved since the last call of [Manager.Sent], because they could starve the backlog.
+func (m *Manager) Debt(node string) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return min(time.Until(m.nextSend[node]), migration.Debt(m.throttle.Out))
+}
 
 // Close waits until all copies have ended, and closes the snapshots that other nodes
 // read. The context of [New] must have ended before.

@@ -13,6 +13,7 @@ type metrics struct {
 	// in and out count the bytes of copies.
 	in, out  prometheus.Counter
 	bytes    *prometheus.CounterVec
+	loaded   prometheus.Counter
 	resumed  prometheus.Counter
 	repeated prometheus.Counter
 	failures *prometheus.CounterVec
@@ -22,8 +23,12 @@ func newMetrics() *metrics {
 	m := &metrics{
 		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "migration_bytes_total",
-			Help: "Snapshot bytes received from (in) and sent to (out) other nodes. Sent bytes include the WAL entries that new replicas start with.",
+			Help: "Bytes of snapshots, and of the WAL entries that learners start with, received from (in) and sent to (out) other nodes.",
 		}, []string{"direction"}),
+		loaded: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "migration_snapshots_loaded_total",
+			Help: "Snapshots that this node has received, because the WAL did not reach back far enough.",
+		}),
 		resumed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "migration_resumed_bytes_total",
 			Help: "Bytes that resumed migrations did not have to transfer again.",
@@ -56,7 +61,7 @@ func (m *Manager) Register(to prometheus.Registerer) error {
 	}
 	var errs []error
 	for _, c := range []prometheus.Collector{
-		m.metrics.bytes, m.metrics.resumed, m.metrics.repeated, m.metrics.failures, copiesByPhase{m},
+		m.metrics.bytes, m.metrics.loaded, m.metrics.resumed, m.metrics.repeated, m.metrics.failures, copiesByPhase{m},
 		gauge("migration_stuck", "Migrations to this node that make no progress or keep failing, without those that are paused, queued or throttled.",
 			func() float64 { return float64(len(m.stuck())) }),
 		gauge("migration_snapshots_given", "Snapshots that this node holds open for other nodes.",

@@ -19,7 +19,7 @@ func TestMetrics(t *testing.T) {
 	m.metrics.failed(fmt.Errorf("wrapped: %w", errSnapshotGone))
 	m.metrics.failed(errors.New("disk on fire"))
 	m.metrics.in.Add(5)
-	m.Sent(7)
+	m.Sent("b", 7)
 
 	got := map[string]float64{}
 	families, err := registry.Gather()

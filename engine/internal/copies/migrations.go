@@ -198,8 +198,11 @@ func (c *copying) look() bool {
 // whether it is urgent. It is urgent if the partition accepts no writes without
 // it.
 func (c *copying) standing() migration.Applicant {
-	m := c.manager.node.Map()
-	p := &m.Partitions[c.partition]
+	return standingOf(c.manager.node.Map(), c.partition)
+}
+
+func standingOf(m *clusterkit.Map, partition uint32) migration.Applicant {
+	p := &m.Partitions[partition]
 	urgent := Complete(m, p) < m.Config.MinInSync
 	return migration.Applicant{Urgent: urgent, Paused: topology.CopiesPaused(m, p) && !urgent}
 }
@@ -284,7 +287,11 @@ func (c *copying) loaded(l Loader) {
 	have := l.Loaded()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	added := have.Bytes - min(max(c.progress.Bytes, c.resumed), have.Bytes)
 	c.progress = migration.Progress{Items: have.Items, TotalItems: l.Origin().Sum.Count, Bytes: have.Bytes}
+	if total := c.progress.Total(); total > 0 {
+		c.manager.tally.Add(int(c.partition), added, total-min(have.Bytes, total))
+	}
 	c.meter = c.meter.Observe(time.Since(c.began), have.Bytes)
 }
 

@@ -19,7 +19,7 @@ type Copy struct {
 	// Stuck is the cause if the copy is stuck, and otherwise "". See [migration.Watchdog].
 	Stuck string
 	// Bytes have been received, Resumed of them in an earlier attempt. Total is
-	// the approximate size of the snapshot, or 0 while it is unknown.
+	// the approximate size of the snapshot or backlog, or 0 while it is unknown.
 	Bytes, Total, Resumed uint64
 	// Rate is in bytes per second. ETA is 0 if it is unknown.
 	Rate float64
@@ -81,15 +81,23 @@ func (m *Manager) Status() (received []Copy, sent []Giving) {
 // Limits returns the limits for copies that this node applies now.
 func (m *Manager) Limits() migration.Settings { return m.throttle.Current() }
 
+// Intake returns what this node has received in the current rebalance.
+func (m *Manager) Intake() migration.Intake { return m.tally.Intake(m.Limits()) }
+
 // status returns the status of the copy for operators.
 func (c *copying) status() Copy {
 	committed, behind := c.logPosition()
 	share := c.manager.throttleShare()
+	backlog := c.manager.backlogStatus(c.partition)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f := c.facts
 	f.Paused = c.standing().Paused
 	f.Silent = c.silent()
+	if backlog.isQueued && !f.Needed {
+		f.Queued = true
+		f.Limit = c.manager.throttle.Copies()
+	}
 	f.NoLease = !c.manager.node.HoldsLease()
 	if !f.Needed && c.manager.node.DiskSlow() {
 		f.Unwritten = "this node has a slow disk, so the replica stays out of the in-sync set"
@@ -116,6 +124,11 @@ func (c *copying) status() Copy {
 		if eta, ok := c.progress.ETA(s.Rate); ok {
 			s.ETA = eta
 		}
+	}
+	if phase == migration.CatchingUp && backlog.progress.Bytes > 0 {
+		s.Bytes, s.Total = backlog.progress.Bytes, backlog.progress.Total()
+		s.Rate = backlog.rate
+		s.ETA, _ = backlog.progress.ETA(s.Rate)
 	}
 	return s
 }

@@ -28,21 +28,9 @@ func stuckWarning(m *clusterkit.Map, node string, stuck []Copy) string {
 	if len(stuck) == 1 {
 		count = fmt.Sprintf("1 migration to %s is stuck", node)
 	}
-	if pending := pendingCopies(m, node); pending > len(stuck) {
+	if pending := len(m.PendingCopies()[node]); pending > len(stuck) {
 		count += fmt.Sprintf(", of %d pending", pending)
 	}
 	first := stuck[0]
 	return fmt.Sprintf("%s. %s: %s (kvctl migration ls lists all)", count, m.Partitions[first.Partition].ID, first.Stuck)
-}
-
-// pendingCopies counts the replicas that are planned for a node and not in sync. The cluster starts only
-// some of them at a time, so the others wait for those that are stuck.
-func pendingCopies(m *clusterkit.Map, node string) (n int) {
-	isOnNode := func(c clusterkit.Member) bool { return c.Node == node }
-	for _, p := range m.Partitions {
-		if slices.Contains(p.Desired, node) && !slices.ContainsFunc(p.InSync, isOnNode) {
-			n++
-		}
-	}
-	return n
 }

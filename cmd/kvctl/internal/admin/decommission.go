@@ -197,7 +197,11 @@ func (d *decommissioning) report(ctx context.Context, replicas int) {
 		fmt.Fprintln(d.progress, d.id+" holds no replicas, but is still needed as a Raft voter: keep it running")
 		return
 	}
-	fmt.Fprintf(d.progress, "%s still holds %d replicas\n", d.id, replicas)
+	line := fmt.Sprintf("%s still holds %d replicas", d.id, replicas)
+	if rebalance := d.rebalance(ctx); rebalance != nil {
+		line += ": " + progressLine(rebalance)
+	}
+	fmt.Fprintln(d.progress, line)
 	if obstacle := d.obstacle(ctx); obstacle != "" {
 		fmt.Fprintln(d.progress, obstacle)
 	}

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 
@@ -80,8 +81,11 @@ func (k *kvctl) migrationListCommand() *cobra.Command {
 				return err
 			}
 			printList := func() error {
-				defer l.printLowLimit(k.Stderr)
-				return l.print(k.Stdout)
+				err := l.print(k.Stdout, l.rows())
+				if l.Rebalance != nil {
+					fmt.Fprintln(k.Stderr, progressLine(l.Rebalance))
+				}
+				return err
 			}
 			return cmp.Or(k.Print(o, l.moves, printList), l.incomplete())
 		})

@@ -26,6 +26,8 @@ type moves struct {
 	Version uint64 `json:"version"`
 	Paused  bool   `json:"paused"`
 	Moves   []move `json:"moves"`
+	// Rebalance is nil if no copy is pending, or if the cluster cannot report on them.
+	Rebalance *api.Rebalance `json:"rebalance,omitempty"`
 	// Copies and Throttle come from an application on the library alone. Throttle is nil unless the
 	// library makes its copies.
 	Copies   []api.Migration    `json:"copies,omitempty"`
@@ -59,6 +61,9 @@ func (a *admin) migrations(ctx context.Context) (*migrations, error) {
 	}
 	if a.LibraryOnly() {
 		return ofLibrary(m), nil
+	}
+	if len(m.Moves) > 0 {
+		m.Rebalance = a.storeRebalance(ctx)
 	}
 	return a.withCopies(ctx, m)
 }
@@ -192,6 +197,11 @@ func (r row) why() string {
 	return r.Waiting
 }
 
+// awaitsTurn reports whether a copy waits only because others use the slots.
+func (r row) awaitsTurn() bool {
+	return strings.HasPrefix(r.why(), migration.AtLimit) || strings.HasSuffix(r.why(), migration.SourceBusy)
+}
+
 // phase, progress, rate and eta return "-" if there is no value.
 func (r row) phase() string {
 	if r.copying == nil {
@@ -229,26 +239,14 @@ func (r row) eta() string {
 	if r.copying == nil || r.copying.ETA == 0 {
 		return "-"
 	}
-	return (time.Duration(r.copying.ETA*float64(time.Second)) + time.Second).Truncate(time.Second).String()
+	return timeLeft(r.copying.ETA)
 }
 
-// bar draws a progress bar. part is between 0 and 1.
-func bar(part float64) string {
-	const width = 20
-	part = min(max(part, 0), 1)
-	full := int(part * width)
-	head := ""
-	if full < width {
-		head = ">"
-	}
-	return fmt.Sprintf("[%s%s%s] %3d%%", strings.Repeat("=", full), head, strings.Repeat(" ", width-full-len(head)), int(part*100))
-}
-
-func (l *migrations) print(w io.Writer) error {
+// print prints some of the rows as a table.
+func (l *migrations) print(w io.Writer, rows []row) error {
 	if l.Paused {
 		fmt.Fprintln(w, "Moves are paused.")
 	}
-	rows := l.rows()
 	if len(rows) == 0 {
 		_, err := fmt.Fprintln(w, "No moves are pending.")
 		return err
@@ -260,69 +258,4 @@ func (l *migrations) print(w io.Writer) error {
 			r.Partition, r.Kind, r.Node, orDash(r.From), r.phase(), r.progress(), r.rate(), r.eta(), orDash(session.Cell(w, r.why())))
 	}
 	return tw.Flush()
-}
-
-// timeLeft estimates the seconds until a node has all its copies, or returns 0. A copy whose size is
-// unknown, for example because it waits in the queue, counts like the average of the others.
-func (l *migrations) timeLeft(node string) float64 {
-	var left, sizes, rate, longest float64
-	sized := 0
-	for _, m := range l.nodes[node].Migrations {
-		rate += m.Rate
-		longest = max(longest, m.ETA)
-		if m.Total > 0 {
-			sized++
-			sizes += float64(m.Total)
-			left += float64(m.Total - min(m.Bytes, m.Total))
-		}
-	}
-	if sized == 0 || rate < 1 {
-		return longest
-	}
-	pending := 0
-	for _, m := range l.Moves {
-		if m.Kind == "copy" && m.Node == node {
-			pending++
-		}
-	}
-	left += float64(max(0, pending-sized)) * sizes / float64(sized)
-	return max(longest, left/rate)
-}
-
-// summary returns how much of the open copies is done, and when all pending ones will be complete.
-func (l *migrations) summary() string {
-	var done, total uint64
-	var eta float64
-	for id, of := range l.nodes {
-		eta = max(eta, l.timeLeft(id))
-		for _, m := range of.Migrations {
-			done, total = done+m.Bytes, total+m.Total
-		}
-	}
-	if total == 0 {
-		return ""
-	}
-	text := fmt.Sprintf(", %s of %s copied", size(float64(done)), size(float64(total)))
-	if eta > 0 {
-		text += fmt.Sprintf(", ETA %v", time.Duration(eta*float64(time.Second)).Round(time.Second))
-	}
-	return text
-}
-
-// printLowLimit names a rate limit below the default, because it is the usual cause of a slow rebalance.
-func (l *migrations) printLowLimit(w io.Writer) {
-	lowest := int64(migration.DefaultBytesPerSecond)
-	lower := func(throttle *api.ThrottleState) {
-		if throttle != nil && throttle.BytesPerSecond > 0 {
-			lowest = min(lowest, throttle.BytesPerSecond)
-		}
-	}
-	lower(l.Throttle)
-	for _, of := range l.nodes {
-		lower(&of.Throttle)
-	}
-	if len(l.Moves) > 0 && lowest < migration.DefaultBytesPerSecond {
-		fmt.Fprintf(w, "Migrations are throttled to %s/s, and the default is %s/s: see kvctl migration throttle\n",
-			size(float64(lowest)), size(migration.DefaultBytesPerSecond))
-	}
 }

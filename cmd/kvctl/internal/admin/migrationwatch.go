@@ -2,9 +2,12 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,15 +69,50 @@ func (a *admin) watchMigrations(ctx context.Context, show func(*migrations) erro
 	}
 }
 
+// headline returns the progress of the rebalance if the cluster reports it, and otherwise counts the moves.
+func (l *migrations) headline() string {
+	if l.Rebalance != nil {
+		return progressLine(l.Rebalance)
+	}
+	rows := l.rows()
+	waiting := 0
+	for _, r := range rows {
+		if r.why() != "" {
+			waiting++
+		}
+	}
+	return fmt.Sprintf("map %d: %d moves pending, %d of them waiting%s", l.Version, len(rows), waiting, mark(l.Paused, ", paused", ""))
+}
+
+// screenRows is the number of moves that fit on a screen of 24 lines, if each wraps once.
+const screenRows = 8
+
+// urgency orders the rows on the screen: copies that run or are held up, queued copies, and then other moves.
+func (r row) urgency() int {
+	switch {
+	case r.copying != nil && !r.awaitsTurn():
+		return 0
+	case r.Kind == "copy":
+		return 1
+	default:
+		return 2
+	}
+}
+
 // showScreen returns a function that draws the list in place of the previous one.
 func showScreen(w io.Writer) func(*migrations) error {
 	const home, clearLine, clearRest = "\x1b[H", "\x1b[K\n", "\x1b[J"
 	fmt.Fprint(w, "\x1b[2J")
 	return func(l *migrations) error {
+		rows := l.rows()
+		slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.urgency(), b.urgency()) })
 		var b bytes.Buffer
-		fmt.Fprintf(&b, "%s, map %d%s\n\n", time.Now().Format(time.TimeOnly), l.Version, l.summary())
-		if err := l.print(&b); err != nil {
+		fmt.Fprintf(&b, "%s\n\n", l.headline())
+		if err := l.print(&b, rows[:min(len(rows), screenRows)]); err != nil {
 			return err
+		}
+		if more := len(rows) - screenRows; more > 0 {
+			fmt.Fprintf(&b, "and %d more (kvctl migration ls lists all)\n", more)
 		}
 		if err := l.incomplete(); err != nil {
 			fmt.Fprintln(&b, err)
@@ -85,47 +123,46 @@ func showScreen(w io.Writer) func(*migrations) error {
 	}
 }
 
-// showLines returns a function that writes a line for each copy that has changed.
+// showLines returns a function that writes the lines that have changed.
 func showLines(w io.Writer) func(*migrations) error {
-	shown := map[string]string{}
+	var shown []string
 	return func(l *migrations) error {
-		rows, waiting := l.rows(), 0
-		next := map[string]string{}
-		var lines []string
-		for _, r := range rows {
-			if r.why() != "" {
-				waiting++
+		lines := []string{l.headline()}
+		for _, r := range l.rows() {
+			if l.deservesLine(r) {
+				lines = append(lines, r.line())
 			}
-			ofApplication := l.libraryOnly && r.Kind == "copy"
-			if r.copying == nil && !ofApplication {
+		}
+		for _, line := range lines {
+			if slices.Contains(shown, line) {
 				continue
 			}
-			name := r.Partition + " " + r.Node
-			line := fmt.Sprintf("%s: %s <- %s", r.Partition, r.Node, orDash(r.From))
-			if r.copying != nil {
-				line += fmt.Sprintf(": %s, %s, %s, ETA %s", r.phase(), r.progress(), r.rate(), r.eta())
-			}
-			if why := r.why(); why != "" {
-				line += ", waiting because " + why
-			}
-			if next[name] = line; shown[name] != line {
-				lines = append(lines, line)
-			}
-		}
-		paused := ""
-		if l.Paused {
-			paused = ", paused"
-		}
-		total := fmt.Sprintf("map %d: %d moves pending, %d of them waiting%s%s", l.Version, len(rows), waiting, paused, l.summary())
-		if next[""] = total; shown[""] != total {
-			lines = append([]string{total}, lines...)
-		}
-		shown = next
-		for _, line := range lines {
 			if _, err := fmt.Fprintln(w, line); err != nil {
 				return err
 			}
 		}
+		shown = lines
 		return nil
 	}
+}
+
+// deservesLine reports whether a row has a copy that the headline does not cover: it is held up, or there is no bar.
+func (l *migrations) deservesLine(r row) bool {
+	if l.Rebalance != nil {
+		return r.copying != nil && r.why() != "" && !r.awaitsTurn()
+	}
+	return r.copying != nil || l.libraryOnly && r.Kind == "copy"
+}
+
+// line describes a copy, as far as its state is known.
+func (r row) line() string {
+	parts := slices.DeleteFunc([]string{r.phase(), r.progress()}, func(cell string) bool { return cell == "-" })
+	if why := r.why(); why != "" {
+		parts = append(parts, "waiting because "+why)
+	}
+	line := fmt.Sprintf("%s: %s <- %s", r.Partition, r.Node, orDash(r.From))
+	if len(parts) > 0 {
+		line += ": " + strings.Join(parts, ", ")
+	}
+	return line
 }

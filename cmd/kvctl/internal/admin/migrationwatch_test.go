@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -25,10 +26,10 @@ func TestWatchPrintsOnlyChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const want = `map 3: 2 moves pending, 1 of them waiting, 10 B of 100 B copied
-partition-0: n2 <- n1: copying snapshot, [==>                 ]  10% 10 B/100 B, -, ETA -
-map 3: 2 moves pending, 2 of them waiting, 20 B of 100 B copied
-partition-0: n2 <- n1: copying snapshot, [====>               ]  20% 20 B/100 B, -, ETA -, waiting because moves are paused
+	const want = `map 3: 2 moves pending, 1 of them waiting
+partition-0: n2 <- n1: copying snapshot, [==>                 ]  10% 10 B/100 B
+map 3: 2 moves pending, 2 of them waiting
+partition-0: n2 <- n1: copying snapshot, [====>               ]  20% 20 B/100 B, waiting because moves are paused
 `
 	if b.String() != want {
 		t.Errorf("got\n%swant\n%s", b.String(), want)
@@ -60,15 +61,41 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestTheTimeLeftIncludesTheCopiesInTheQueue(t *testing.T) {
-	pending := moves{Copies: []api.Migration{
-		{Node: "n4", Bytes: 500, Total: 1000, Rate: 100, ETA: 5},
-		{Node: "n4", Total: 1000},
-	}}
-	for range 5 {
-		pending.Moves = append(pending.Moves, move{Kind: "copy", Node: "n4"})
+func TestWatchShowsOneBarAndOnlyTheCopiesThatAreHeldUp(t *testing.T) {
+	var b strings.Builder
+	show := showLines(&b)
+	for _, step := range []struct {
+		waiting   string
+		rebalance api.Rebalance
+	}{
+		{"", api.Rebalance{Copies: 1, TotalCopies: 4}},
+		{migration.AtLimit + " (2)", api.Rebalance{Copies: 1, TotalCopies: 4, Bytes: 300, Total: 1000, Rate: 100, ETA: 6.5, Throttle: 1 << 20}},
+		{"the disk is full", api.Rebalance{Copies: 3, TotalCopies: 4, Bytes: 900, Total: 900, ETA: 9, Paused: true}},
+	} {
+		l := progress(10, step.waiting)
+		l.Rebalance = &step.rebalance
+		if err := show(l); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if got := ofLibrary(pending).summary(); !strings.HasSuffix(got, "ETA 45s") {
-		t.Errorf("the summary is %q", got)
+	const want = `[=====>              ]  25% 1 of 4 replicas
+[======>             ]  30% 300 B of 1.0 KiB, 1 of 4 replicas, 100 B/s, ETA 7s, throttled to 1.0 MiB/s
+[===================>]  99% 900 B of 900 B, 3 of 4 replicas, paused
+partition-0: n2 <- n1: copying snapshot, [==>                 ]  10% 10 B/100 B, waiting because the disk is full
+`
+	if b.String() != want {
+		t.Errorf("got\n%swant\n%s", b.String(), want)
+	}
+}
+
+func TestTheBarStaysOnTheScreenWithManyMoves(t *testing.T) {
+	l := progress(10, "")
+	l.Moves = append(make([]move, 100), l.Moves...)
+	var b strings.Builder
+	if err := showScreen(&b)(l); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.String(); strings.Count(got, "\n") > 12 || !strings.Contains(got, "copying snapshot") || !strings.Contains(got, "and 94 more") {
+		t.Errorf("%q", got)
 	}
 }

@@ -91,7 +91,7 @@ func rebalancingNotes(s *client.Status) (notes []string) {
 		}
 	}
 	if others := len(moving) - len(heldUp); others > 0 {
-		notes = append(notes, fmt.Sprintf("Rebalancing: %d of %d partitions still have to move (kvctl migration ls shows the progress)", others, len(s.Partitions)))
+		notes = append(notes, fmt.Sprintf("Rebalancing: %d of %d partitions still have to move (kvctl migration watch follows them)", others, len(s.Partitions)))
 	}
 	return notes
 }

@@ -121,6 +121,9 @@ func printTable(w io.Writer, s *client.Status) error {
 	for _, note := range rebalancingNotes(s) {
 		printNote(w, note)
 	}
+	if s.Rebalance != nil {
+		fmt.Fprintln(w, progressLine(s.Rebalance))
+	}
 	summary := fmt.Sprintf("%d healthy, %d under-replicated, %d unavailable",
 		t.health[client.Healthy], t.health[client.UnderReplicated], t.health[client.Unavailable])
 	if n := t.health[corrupted]; n > 0 {

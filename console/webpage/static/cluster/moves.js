@@ -1,7 +1,7 @@
 // The data on the move, and how an operator holds it back.
 
 import { ask } from '../api.js'
-import { plural, size } from '../format.js'
+import { duration, number, plural, size } from '../format.js'
 import { confirmed, element, fill, find, libraryOnly, say, table } from '../page.js'
 import { holds } from './capacity.js'
 
@@ -26,6 +26,22 @@ function progressOf(c) {
 
 const phaseOf = (c) => c.phase === 'in the hook' ? `hook running for ${Math.floor(c.seconds)} s, source ${c.source}` : c.phase
 
+// drawRebalance shows one bar for all migrations, or none if the cluster reports no rebalance.
+export function drawRebalance(r) {
+  find('#rebalance').hidden = !r
+  if (!r) return
+  const almost = 0.99 // the bar is full only when all replicas are in sync
+  const share = r.total ? Math.min(r.bytes / r.total, almost) : r.copies / r.total_copies
+  const parts = [`${Math.floor(share * 100)}%`]
+  if (r.total) parts.push(`${size(r.bytes)} of ${size(r.total)}`)
+  parts.push(`${number(r.copies)} of ${plural(r.total_copies, 'replica')}`)
+  if (r.rate >= 1) parts.push(`${size(r.rate)}/s`)
+  if (r.eta_seconds && !r.paused) parts.push(`${duration(Math.ceil(r.eta_seconds))} left`)
+  if (r.throttle_bytes_per_second) parts.push(`throttled to ${size(r.throttle_bytes_per_second)}/s per node`)
+  find('#rebalance progress').value = share
+  say('#rebalance span', parts.join(' · '))
+}
+
 // drawMoves lists what the cluster still moves. copies are those that the nodes are receiving.
 // Moves that wait for the same reason share a row. Those in progress are first.
 export function drawMoves({ paused, moves, throttle }, copies) {
@@ -36,10 +52,10 @@ export function drawMoves({ paused, moves, throttle }, copies) {
   for (const m of moves) {
     const c = m.kind === 'copy' && receives.get(`${m.partition} ${m.node}`)
     const what = kinds[m.kind](m.node)
-    const progress = progressOf(c)
+    const progress = progressOf(c?.phase === 'waiting' && !c.bytes ? undefined : c)
     const waiting = c ? c.waiting : m.waiting
     const state = waiting ? `waiting: ${waiting}` : c ? phaseOf(c) : libraryOnly ? 'in progress' : 'starting'
-    const same = c ? m.partition : `${what} ${state}`
+    const same = progress[0] ? m.partition : `${what} ${state}`
     if (rows.has(same)) rows.get(same)[0] += `, ${m.index}`
     else rows.set(same, [`${m.index}`, what, ...progress, state])
   }

@@ -8,7 +8,7 @@ import { libraryOnly, say } from '../page.js'
 import { poll } from '../poll.js'
 import { expectAnswer, showFailure, showVerdict } from '../verdict.js'
 import { drawPartitions } from './capacity.js'
-import { drawMoves, watchMoves } from './moves.js'
+import { drawMoves, drawRebalance, watchMoves } from './moves.js'
 import { drawNodes } from './nodes.js'
 import { watchPlaceForm } from './place.js'
 import { summary, understand } from './state.js'
@@ -39,8 +39,8 @@ async function askCluster() {
   know(cluster.nodes.map((n) => n.ip))
   const answering = states.nodes?.filter((n) => n.answers).map((n) => n.node) ?? []
   const receiving = answering.filter((id) => moves.moves.some((m) => m.kind === 'copy' && m.node === id))
-  const copies = libraryOnly ? moves.copies ?? [] : await copiesOf(receiving)
-  return { cluster, partitions, states, moves, copies }
+  const [copies, rebalance] = libraryOnly ? [moves.copies ?? [], moves.rebalance] : await Promise.all([copiesOf(receiving), rebalanceOf(receiving)])
+  return { cluster, partitions, states, moves, copies, rebalance }
 }
 
 // reports returns what the nodes say about themselves and their partitions.
@@ -56,13 +56,21 @@ async function copiesOf(ids) {
   return answers.flatMap((a) => a.value?.migrations ?? [])
 }
 
+// rebalanceOf returns the progress of all migrations, if some nodes are receiving any.
+async function rebalanceOf(ids) {
+  if (!ids.length) return undefined
+  const progress = await ask('/v1/migrations/progress', { once: true, patience: progressPatience }).catch(() => ({}))
+  return progress.rebalance
+}
+
 function draw(answers) {
-  const { cluster, states, moves, copies } = answers
+  const { cluster, states, moves, copies, rebalance } = answers
   const state = understand(answers)
   const warnings = states.warnings ?? []
   showVerdict(cluster.cluster_name, summary(state, hour.events, warnings))
   say('#warnings', warningText(warnings, cluster.nodes.length))
   drawNodes(state, act)
+  drawRebalance(rebalance)
   drawMoves(moves, copies)
   if (libraryOnly) return
   drawPartitions(states.partitions)

@@ -13,9 +13,10 @@ import (
 // maxThrottleBytes limits the body of a throttle request.
 const maxThrottleBytes = 4 << 10
 
-// lister reports the copies that a node receives and sends. [Service] implements it.
+// lister reports the copies of a node, and the progress of all. [Service] implements it.
 type lister interface {
 	MigrationsOf(ctx context.Context, node string) (api.Migrations, error)
+	Progress(ctx context.Context) (api.Progress, error)
 }
 
 // throttler changes the throttle. [Service] implements it.
@@ -36,6 +37,11 @@ func (m migrationRoutes) routes() []rest.Route {
 			WhileStarting: true,
 		},
 		{
+			Path:    kvwire.PathProgress,
+			Methods: []rest.Method{rest.Get(m.progress), rest.Head(m.progress)},
+			Timeout: rest.NodeTimeout,
+		},
+		{
 			Path:    kvwire.PathThrottle,
 			Methods: []rest.Method{rest.Put(m.throttle).With(httpkit.Action), rest.Delete(m.reset).With(httpkit.Action)},
 			Timeout: rest.NodeTimeout,
@@ -52,6 +58,12 @@ func (m migrationRoutes) list(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	of, err := m.of.MigrationsOf(r.Context(), r.URL.Query().Get(kvwire.QueryNode))
 	rest.Respond(w, of, err)
+}
+
+func (m migrationRoutes) progress(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	progress, err := m.of.Progress(r.Context())
+	rest.Respond(w, progress, err)
 }
 
 func (m migrationRoutes) throttle(w http.ResponseWriter, r *http.Request) {

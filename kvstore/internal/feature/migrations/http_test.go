@@ -23,6 +23,10 @@ func (f *fakeMigrations) MigrationsOf(_ context.Context, node string) (api.Migra
 	return api.Migrations{Node: node, Migrations: []api.Migration{{Partition: "partition-3", Phase: "waiting"}}, Giving: []api.Giving{}}, f.err
 }
 
+func (f *fakeMigrations) Progress(context.Context) (api.Progress, error) {
+	return api.Progress{}, f.err
+}
+
 func (f *fakeMigrations) Throttle(_ context.Context, change api.Throttle) error {
 	f.change = change
 	return f.err

@@ -23,11 +23,12 @@ import (
 type Service struct {
 	feature.Base
 
-	core *core.Core
+	core   *core.Core
+	usages Usages
 }
 
 // New returns the service of a node whose engine has the limits of [Limits].
-func New(c *core.Core) (*Service, error) {
+func New(c *core.Core, usages Usages) (*Service, error) {
 	garbage := c.Replicas.Storage().Garbage
 	copies := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "migration_garbage_copies",
@@ -45,7 +46,7 @@ func New(c *core.Core) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Service{core: c}, nil
+	return &Service{core: c, usages: usages}, nil
 }
 
 var migrationsEndpoint = route.Forwarding(peer.Endpoint[peer.None, api.Migrations]{

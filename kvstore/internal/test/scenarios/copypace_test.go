@@ -34,9 +34,9 @@ func drainStory(t *testing.T, nodes int, story func(t *testing.T, w *world)) {
 				}
 				w.WaitReady()
 				story(t, w)
-				received := w.Metric("node-2", `kvstore_migration_bytes_total{direction="in"}`)
+				received := w.Metric("node-2", "kvstore_migration_snapshots_loaded_total")
 				if (received > 0) != (source == "snapshots") {
-					t.Errorf("node-2 has received %v bytes of snapshots", received)
+					t.Errorf("node-2 has received %v snapshots", received)
 				}
 				w.wantBlobs(pacedBlobs)
 			})

@@ -15,7 +15,7 @@ func TestAPauseDoesNotStopTheRepairOfAReplacedDisk(t *testing.T) {
 		w.Restart("node-3")
 		w.WaitReady()
 		w.Eventually("the repair", func() bool {
-			received := w.Metric("node-3", `kvstore_migration_bytes_total{direction="in"}`)
+			received := w.Metric("node-3", "kvstore_migration_snapshots_loaded_total")
 			return received > 0 && w.Map().Health().UnderReplicated == 0
 		})
 		w.wantBlobs(blobs)

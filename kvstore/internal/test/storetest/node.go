@@ -193,7 +193,7 @@ func (p *Node) openFeatures() error {
 	var failures [4]error
 	p.Scanner, failures[0] = scan.New(p.Core)
 	p.Status, failures[1] = status.New(p.Core)
-	p.Migrations, failures[2] = migrations.New(p.Core)
+	p.Migrations, failures[2] = migrations.New(p.Core, p.Status)
 	p.Keyspace = keyspace.New(p.Core, p.Scanner)
 	p.Watcher = watch.New(p.Core)
 	p.features = []feature.Feature{p.Scanner, p.Status, p.Migrations, p.Keyspace, p.Watcher}

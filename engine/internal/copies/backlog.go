@@ -1,0 +1,172 @@
+package copies
+
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/migration"
+)
+
+const (
+	// backlogTimeout ends a backlog whose primary has stopped reporting, so that its slot is free again.
+	backlogTimeout = 3 * time.Second
+	// A credit covers creditTime at the throttled rate, so that the next one arrives before it is used up.
+	creditTime     = 125 * time.Millisecond
+	maxCreditBytes = 8 << 20
+)
+
+// BacklogReport is what a primary says about the log entries that a learner on this node has to catch up with.
+type BacklogReport struct {
+	Epoch uint64
+	// Sent is the size of all entries that the primary has sent in this epoch.
+	Sent        uint64
+	EntriesLeft uint64
+	// Grant allows the primary to send more entries, until Sent reaches total. It does not block.
+	Grant func(total uint64)
+}
+
+// backlog is one that this node receives. Like a snapshot, it needs a slot and is charged to the throttle.
+// The lock of the manager guards its fields.
+type backlog struct {
+	// first and last are reports of one primary.
+	first, last BacklogReport
+	reported    chan struct{} // one slot
+	// cancel ends the backlog, and timeout calls it.
+	cancel  context.CancelFunc
+	timeout *time.Timer
+	began   time.Time
+	meter   migration.Meter
+	backlogStatus
+}
+
+// backlogStatus is what operators see of a backlog.
+type backlogStatus struct {
+	// isQueued is set while it waits for a slot.
+	isQueued bool
+	progress migration.Progress
+	rate     float64
+}
+
+// ReceiveBacklog handles the report of a primary. It does not block.
+func (m *Manager) ReceiveBacklog(partition uint32, report BacklogReport) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	b := m.backlogs[partition]
+	switch {
+	case m.closed, b != nil && report.Epoch < b.last.Epoch:
+		return
+	case b != nil && (report.Epoch > b.last.Epoch || report.Sent < b.last.Sent):
+		b.cancel() // the report is about another backlog
+		delete(m.backlogs, partition)
+		b = nil
+	}
+	if b == nil && report.EntriesLeft == 0 {
+		return
+	}
+	if b == nil {
+		b = m.beginBacklog(partition, report)
+	}
+	m.recordReport(partition, b, report)
+	b.timeout.Reset(backlogTimeout)
+	select {
+	case b.reported <- struct{}{}:
+	default:
+	}
+	if report.EntriesLeft == 0 {
+		delete(m.backlogs, partition)
+		if b.isQueued {
+			b.cancel()
+		}
+	}
+}
+
+// beginBacklog starts the goroutine of a backlog. The caller holds the lock.
+func (m *Manager) beginBacklog(partition uint32, report BacklogReport) *backlog {
+	ctx, cancel := context.WithCancel(m.ctx)
+	b := &backlog{first: report, last: report, reported: make(chan struct{}, 1), cancel: cancel, began: time.Now()}
+	b.timeout = time.AfterFunc(backlogTimeout, cancel)
+	b.isQueued = true
+	if len(m.backlogs) == 0 {
+		m.arrived = migration.Progress{}
+	}
+	m.backlogs[partition] = b
+	m.wg.Go(func() {
+		m.grantCredits(ctx, partition, b)
+		cancel()
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		b.timeout.Stop()
+		if m.backlogs[partition] == b {
+			delete(m.backlogs, partition)
+		}
+	})
+	return b
+}
+
+// recordReport updates the progress of a backlog and of the rebalance. The caller holds the lock.
+func (m *Manager) recordReport(partition uint32, b *backlog, report BacklogReport) {
+	added := report.Sent - b.last.Sent
+	m.arrived.Bytes += added
+	if added > 0 {
+		m.arrived.Items += b.last.EntriesLeft - min(report.EntriesLeft, b.last.EntriesLeft)
+	}
+	b.last = report
+	b.progress = migration.Progress{
+		Items:      b.first.EntriesLeft - min(report.EntriesLeft, b.first.EntriesLeft),
+		TotalItems: b.first.EntriesLeft,
+		Bytes:      report.Sent - b.first.Sent,
+	}
+	m.metrics.in.Add(float64(added))
+	if m.arrived.Items > 0 {
+		m.tally.Add(int(partition), added, report.EntriesLeft*(m.arrived.Bytes/m.arrived.Items))
+	}
+	if !b.isQueued {
+		b.meter = b.meter.Observe(time.Since(b.began), b.progress.Bytes)
+		b.rate = b.meter.Rate()
+	}
+}
+
+// grantCredits waits for a slot. It then pays for the entries that were sent, and grants more, until none
+// is left. It overtakes snapshots, because a replica that has only missed some writes returns quickly.
+func (m *Manager) grantCredits(ctx context.Context, partition uint32, b *backlog) {
+	err := m.slots.Acquire(ctx, migration.Waiter{
+		Overtakes: true,
+		Changed:   m.node.Changed,
+		Standing: func() migration.Applicant {
+			return migration.Applicant{Urgent: standingOf(m.node.Map(), partition).Urgent}
+		},
+	})
+	if err != nil {
+		return
+	}
+	defer m.slots.Release()
+	m.mu.Lock()
+	b.isQueued = false
+	paid := b.last.Sent
+	m.mu.Unlock()
+	for {
+		m.mu.Lock()
+		report := b.last
+		m.mu.Unlock()
+		// The debt counts even if the backlog has timed out meanwhile.
+		if migration.Take(m.ctx, m.throttle.In, int(report.Sent-paid)) != nil || report.EntriesLeft == 0 {
+			return
+		}
+		paid = report.Sent
+		report.Grant(paid + uint64(min(m.throttle.Rate()*creditTime.Seconds(), maxCreditBytes)))
+		select {
+		case <-b.reported:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *Manager) backlogStatus(partition uint32) backlogStatus {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if b := m.backlogs[partition]; b != nil {
+		return b.backlogStatus
+	}
+	return backlogStatus{}
+}
