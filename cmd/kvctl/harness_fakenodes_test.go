@@ -90,6 +90,9 @@ func script(t *testing.T, answers map[string]string) (addr string) {
 		body, _ := io.ReadAll(r.Body)
 		name := strings.TrimSpace(r.Method + " " + r.URL.String() + " " + string(body))
 		answer, ok := answers[name]
+		if !ok && name == "GET /v1/migrations/progress" {
+			answer, ok = "200 {}", true
+		}
 		if !ok {
 			t.Errorf("asked for %s", name)
 		}
