@@ -3,6 +3,7 @@ package clusterkit
 import (
 	"context"
 	"iter"
+	"time"
 
 	impl "github.com/skshohagmiah/clusterkit/db"
 	"github.com/skshohagmiah/clusterkit/db/appdata"
@@ -39,13 +40,10 @@ type DB struct {
 //	if err != nil {
 //		return err
 //	}
-//	store, err := boltstorage.Open(filepath.Join(options.DataDir, "items.db"), boltstorage.PurgeTombstones)
+//	db, err := boltstorage.OpenDB(ck) // it calls NewDB
 //	if err != nil {
-//		return err
+//		return errors.Join(err, ck.Stop())
 //	}
-//	defer store.Close()
-//	db := clusterkit.NewDB(ck, store.Storage())
-//	db.GroupCommit(store.StoreAll)
 //
 //	ck.HandleFunc("POST /greetings/{name}", func(w http.ResponseWriter, r *http.Request) {
 //		item := clusterkit.Item{Key: r.PathValue("name"), Value: []byte("hello")}
@@ -55,7 +53,14 @@ type DB struct {
 //	})
 //	return clusterkit.Run(ctx, ck)
 func NewDB(ck *ClusterKit, storage Storage) *DB {
-	return &DB{ck: ck, inner: ck.plane().NewDB(storage.internal(), storage.Seal)}
+	inner := ck.plane().NewDB(storage.internal(), storage.Seal, storage.Size)
+	ck.plane().CloseOnStop(storage.Close)
+	return &DB{ck: ck, inner: inner}
+}
+
+// observe records a call in the metrics. It must be deferred.
+func (db *DB) observe(operation string, began time.Time, err *error) {
+	db.ck.plane().ObserveDB(operation, began, *err)
 }
 
 // GroupCommit lets the writes of all partitions share a transaction, and thus an fsync. It is optional,
@@ -91,7 +96,8 @@ func (db *DB) Seal(swap func(ctx context.Context, next string) (previous string,
 // The primary assigns the versions, so Item.Version is ignored. The key and the value of an item may
 // have 32 MiB together. If a key occurs twice, the later item wins. Several items are no transaction:
 // a reader may see some before others, and after [ErrUnknown] only some may be written.
-func (db *DB) Write(ctx context.Context, items ...Item) error {
+func (db *DB) Write(ctx context.Context, items ...Item) (err error) {
+	defer db.observe("write", time.Now(), &err)
 	converted := make([]appdata.Item, len(items))
 	for i, item := range items {
 		converted[i] = item.toWrite()
@@ -105,6 +111,7 @@ func (db *DB) Write(ctx context.Context, items ...Item) error {
 // A node with an in-sync replica reads its own storage, unless the key was just written. Other reads go
 // to the primary. Both are linearizable.
 func (db *DB) Read(ctx context.Context, key string) (item Item, found bool, err error) {
+	defer db.observe("read", time.Now(), &err)
 	read, err := db.inner.Read(ctx, key)
 	if err != nil {
 		return Item{}, false, err
@@ -119,12 +126,13 @@ func (db *DB) Read(ctx context.Context, key string) (item Item, found bool, err 
 // Each key is read as by [DB.Read], at some moment during the call. The result is no snapshot, so it may
 // have only some items of a concurrent write. The keys that this node cannot read itself cost one request
 // to each of their primaries, and another one for each further 1,000 keys or 1 MiB.
-func (db *DB) ReadMany(ctx context.Context, keys ...string) (map[string]Item, error) {
+func (db *DB) ReadMany(ctx context.Context, keys ...string) (items map[string]Item, err error) {
+	defer db.observe("read_many", time.Now(), &err)
 	read, err := db.inner.ReadMany(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
-	items := make(map[string]Item, len(read))
+	items = make(map[string]Item, len(read))
 	for _, item := range read {
 		if !item.Deleted {
 			items[item.Key] = publicItem(item)
@@ -150,7 +158,8 @@ func (db *DB) ReadMany(ctx context.Context, keys ...string) (map[string]Item, er
 // committed, and otherwise calls change again.
 //
 // A retry after [ErrUnknown] may apply the change twice. If that matters, keep a request ID in the value.
-func (db *DB) Update(ctx context.Context, key string, change func(item Item, found bool) (Item, error)) error {
+func (db *DB) Update(ctx context.Context, key string, change func(item Item, found bool) (Item, error)) (err error) {
+	defer db.observe("update", time.Now(), &err)
 	return db.inner.Update(ctx, key, func(read appdata.Item) (appdata.Item, error) {
 		changed, err := change(liveItem(read))
 		return changed.toWrite(), err
@@ -213,7 +222,15 @@ type Range struct {
 // sequence is a new scan. A scan buffers up to 16 MiB, plus one larger item and one key per partition.
 func (db *DB) Scan(ctx context.Context, keys Range) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
-		err := db.inner.Scan(ctx, impl.Range(keys), func(item appdata.Item) bool { return yield(publicItem(item), nil) })
+		began := time.Now()
+		var inLoop time.Duration
+		err := db.inner.Scan(ctx, impl.Range(keys), func(item appdata.Item) bool {
+			yielded := time.Now()
+			more := yield(publicItem(item), nil)
+			inLoop += time.Since(yielded)
+			return more
+		})
+		db.ck.plane().ObserveDB("scan", began.Add(inLoop), err)
 		if err != nil {
 			yield(Item{}, err)
 		}

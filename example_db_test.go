@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"path/filepath"
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
@@ -14,15 +13,11 @@ import (
 // each of them. The keys need no hash tag, although they are in different partitions.
 func ExampleNewDB() {
 	ck, end := newNode()
-	store, err := boltstorage.Open(filepath.Join(ck.Options().DataDir, "items.db"), boltstorage.PurgeTombstones)
+	defer end()
+	db, err := boltstorage.OpenDB(ck) // it calls NewDB
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer func() { _ = store.Close() }()
-	defer end() // the node stops before its storage is closed
-	db := clusterkit.NewDB(ck, store.Storage())
-	db.GroupCommit(store.StoreAll)
-	db.Seal(store.SwapSeal)
 	if err := ck.Start(); err != nil {
 		log.Fatal(err)
 	}

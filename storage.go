@@ -60,6 +60,14 @@ type Storage struct {
 	// any older copy of the storage, and a restarted node does not have to compare all its items. If Seal
 	// cannot detect other writers, the DB may miss single edited items.
 	Seal func(ctx context.Context, next string) (previous string, err error)
+
+	// Size is optional. It returns the bytes that all items take on this node, for the metrics of a [DB].
+	// Each scrape calls it, so it must not read the items.
+	Size func(ctx context.Context) (bytes int64, err error)
+
+	// Close is optional. The node calls it once when it stops, even if its start has failed or has never
+	// begun. A canceled call of another function may overlap with it or follow it, and may then fail.
+	Close func() error
 }
 
 // CopyPartitions lets the library move the data of the application. It copies each partition that
@@ -77,6 +85,7 @@ type Storage struct {
 // function is nil, and with [Options.ManagedReplication] or [Options.ExplicitAcknowledge].
 func (ck *ClusterKit) CopyPartitions(storage Storage) {
 	ck.plane().CopyPartitions(storage.internal())
+	ck.plane().CloseOnStop(storage.Close)
 }
 
 // Version orders the writes of one partition. A write that begins after another one has ended

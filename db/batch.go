@@ -99,10 +99,30 @@ func (t *term) checkWrite(ctx context.Context, req request, written map[string]b
 			return errConflict
 		}
 	}
+	if req.Op == opCreate {
+		if err := t.checkAbsent(ctx, req.Items, written); err != nil {
+			return err
+		}
+	}
 	if !t.host.IsPrimary(t.partition) {
 		return errNotPrimary
 	}
 	return state.CheckMinInSync(t.current())
+}
+
+// checkAbsent returns [errConflict] if a key exists, or if a late commit may hide or create it.
+func (t *term) checkAbsent(ctx context.Context, items []appdata.Item, written map[string]bool) error {
+	for _, item := range items {
+		_, inDoubt := t.host.Guard.Lookup(t.partition.ID, item.Key)
+		held, err := t.get(ctx, item.Key)
+		if err != nil {
+			return err
+		}
+		if inDoubt || written[item.Key] || !held.Deleted {
+			return errConflict
+		}
+	}
+	return nil
 }
 
 // replicate stores a batch on all replicas, and ends its jobs. It reports whether all have succeeded.

@@ -30,26 +30,34 @@ const (
 
 // Write is clusterkit.DB.Write.
 func (db *DB) Write(ctx context.Context, items []appdata.Item) error {
-	for _, item := range items {
-		if err := checkItem(item); err != nil {
-			return err
-		}
+	byPartition, err := db.splitByPartition(ctx, items)
+	if err != nil {
+		return err
 	}
-	byPartition := map[int][]appdata.Item{}
-	for _, item := range items {
-		partition, err := db.partitionOf(ctx, item.Key)
-		if err != nil {
-			return err
-		}
-		byPartition[partition] = append(byPartition[partition], item)
-	}
-
 	var result outcome
 	_ = inParallel(slices.Collect(maps.Keys(byPartition)), func(partition int) error { // result has all errors
 		db.writePartition(ctx, partition, byPartition[partition], &result)
 		return nil
 	})
 	return result.err()
+}
+
+// splitByPartition checks the items of a write, and groups them by the index of their partition.
+func (db *DB) splitByPartition(ctx context.Context, items []appdata.Item) (map[int][]appdata.Item, error) {
+	for _, item := range items {
+		if err := checkItem(item); err != nil {
+			return nil, err
+		}
+	}
+	byPartition := map[int][]appdata.Item{}
+	for _, item := range items {
+		partition, err := db.partitionOf(ctx, item.Key)
+		if err != nil {
+			return nil, err
+		}
+		byPartition[partition] = append(byPartition[partition], item)
+	}
+	return byPartition, nil
 }
 
 // inParallel calls f for all inputs, with up to [maxParallel] goroutines. A goroutine stops at its first

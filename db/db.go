@@ -29,6 +29,8 @@
 // degraded.go keeps writes from waiting for degraded nodes, except those of starting.go. storagehealth.go
 // and slowreads.go watch the storage of this one.
 //
+// admin.go serves kvctl.
+//
 // Two checks guard against a wrong deployment: versions.go finds a storage from another cluster, and
 // deletions.go keeps a node without a DB from bringing deleted keys back.
 package db

@@ -29,9 +29,11 @@ const (
 	opProbe
 	// opReadMany returns the items of some of Keys. They may be of any partitions with the same primary.
 	opReadMany
+	// opCreate writes Items if none of their keys exists.
+	opCreate
 )
 
-func (o op) writes() bool { return o == opWrite || o == opCompareAndSet }
+func (o op) writes() bool { return o == opWrite || o == opCompareAndSet || o == opCreate }
 func (o op) reads() bool  { return o == opRead || o == opReadMany }
 
 // request is a message to the primary of a partition. The operations name the fields that they use.

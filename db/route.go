@@ -188,7 +188,7 @@ func (db *DB) serve(ctx context.Context, req request) (response, error) {
 		return response{}, errNotPrimary
 	}
 	switch req.Op {
-	case opWrite, opCompareAndSet:
+	case opWrite, opCompareAndSet, opCreate:
 		return response{}, t.write(ctx, req)
 	case opRead:
 		item, err := t.read(ctx, req)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"path/filepath"
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/boltstorage"
@@ -20,12 +19,6 @@ func Example() {
 	}
 	defer os.RemoveAll(dataDir)
 
-	store, err := boltstorage.Open(filepath.Join(dataDir, "items.db"), boltstorage.PurgeTombstones)
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer store.Close() // runs after ck.Stop
-
 	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
 		NodeID:    "node-1",
 		HTTPAddr:  "127.0.0.1:0", // any free port; a real node needs fixed ones
@@ -37,9 +30,10 @@ func Example() {
 		log.Fatal(err)
 	}
 	defer ck.Stop()
-	db := clusterkit.NewDB(ck, store.Storage())
-	db.GroupCommit(store.StoreAll)
-	db.Seal(store.SwapSeal)
+	db, err := boltstorage.OpenDB(ck)
+	if err != nil {
+		log.Fatal(err)
+	}
 	if err := ck.Start(); err != nil {
 		log.Fatal(err)
 	}

@@ -1,12 +1,8 @@
 // Package boltstorage is a durable [clusterkit.Storage] in one bbolt file for each node.
 //
-//	store, err := boltstorage.Open(filepath.Join(dataDir, "items.db"), boltstorage.PurgeTombstones)
-//	if err != nil {
-//		return err
-//	}
-//	defer store.Close() // after the node has stopped
-//	db := clusterkit.NewDB(ck, store.Storage())
-//	db.GroupCommit(store.StoreAll)
+//	db, err := boltstorage.OpenDB(ck)
+//
+// [Open] is for another path, and for applications that need the [Store] itself.
 //
 // It works with the module's root package and with package clusterkit, whose types are the same.
 //
@@ -75,7 +71,7 @@ func Open(path string, tombstones Tombstones) (*Store, error) {
 
 // Storage returns the functions for [clusterkit.NewDB] or [clusterkit.ClusterKit.CopyPartitions].
 func (s *Store) Storage() clusterkit.Storage {
-	return clusterkit.Storage{Read: s.read, Store: s.store, Delete: s.delete, Seal: s.SwapSeal}
+	return clusterkit.Storage{Read: s.read, Store: s.store, Delete: s.delete, Seal: s.SwapSeal, Size: s.size}
 }
 
 // StoreAll stores the items of several partitions in one transaction. Pass it to
@@ -101,6 +97,15 @@ func (s *Store) StoreAll(ctx context.Context, byPartition map[string][]clusterki
 // stopped. Later reads and writes return an error that matches [io/fs.ErrClosed]. A second Close
 // does nothing.
 func (s *Store) Close() error { return s.file.close() }
+
+// size returns the bytes of the file without its free pages.
+func (s *Store) size(context.Context) (bytes int64, err error) {
+	err = s.file.view(func(tx *bbolt.Tx) error {
+		bytes = tx.Size() - int64(tx.DB().Stats().FreeAlloc)
+		return nil
+	})
+	return bytes, err
+}
 
 func (s *Store) read(ctx context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
 	if err := ctx.Err(); err != nil {

@@ -22,7 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 )
 
-// This file and metrics_map.go have the Prometheus metrics of a node, whose names begin with clusterkit_.
+// This file, metrics_map.go and metrics_db.go have the Prometheus metrics of a node, whose names begin with clusterkit_.
 
 // Metrics are those of one node. What is not counted is read at the moment of
 // a scrape. Set all fields before [Metrics.Register].
@@ -30,9 +30,10 @@ type Metrics struct {
 	Registerer prometheus.Registerer
 	NodeID     string
 
-	// Seen and Requests count events as they happen.
+	// Seen, Requests and DB count events as they happen.
 	Seen     *MapCounters
 	Requests prometheus.Collector
+	DB       *DBMetrics
 
 	// A scrape reads these parts of the node. Certificates may be nil.
 	Map          func() *topology.Map
@@ -91,13 +92,15 @@ func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
 		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers, metricBadLinks,
-		metricFailing, metricLost, metricDegraded,
+		metricFailing, metricLost, metricDegraded, metricDBSize,
 		metricDropped, metricGoroutineWait, metricCertificateExpiry, metricCertificateProblem,
 	} {
 		ch <- d
 	}
 	m.Seen.Describe(ch)
 	m.Requests.Describe(ch)
+	m.DB.total.Describe(ch)
+	m.DB.duration.Describe(ch)
 }
 
 // scrape collects what is read at that moment.
@@ -117,6 +120,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	m.Requests.Collect(ch)
 	s := scrape(ch)
 	s.session(m)
+	s.db(m.DB)
 	cut, slow := m.Links.State().Count()
 	s.gauge(metricBadLinks, float64(cut), "cut")
 	s.gauge(metricBadLinks, float64(slow), "slow")

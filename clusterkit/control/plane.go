@@ -70,6 +70,8 @@ type Plane struct {
 	jobs, terms *handover.Tasks
 	events      *eventFeeds
 	data        *data.Data
+	// closeStorage is Storage.Close, or nil.
+	closeStorage func() error
 
 	// What operators see. logs holds the lines until Options.Logger has written them.
 	api     *httpapi.API

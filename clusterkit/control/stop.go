@@ -155,6 +155,10 @@ func (ck *Plane) release(ctx context.Context) error {
 	ck.life.Wait()
 	_ = ck.proposer.Pending.Wait(context.Background())
 	errs = append(errs, ck.hooks.Cursor.Flush(), ck.data.Close())
+	if ck.closeStorage != nil {
+		_ = ck.data.AwaitStorage(ctx) // a shutdown reports a call that hangs
+		errs = append(errs, ck.closeStorage())
+	}
 	if node.RaftStore != nil {
 		errs = append(errs, node.RaftStore.Close())
 	}

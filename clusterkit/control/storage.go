@@ -19,15 +19,22 @@ func (ck *Plane) CopyPartitions(storage appdata.Storage) {
 	ck.data.AddVerify(ck.api)
 }
 
-// NewDB lets the library write, read and move the data of a storage. seal may be nil.
-func (ck *Plane) NewDB(storage appdata.Storage, seal func(ctx context.Context, next string) (string, error)) *db.DB {
+// NewDB lets the library write, read and move the data of a storage. seal and size may be nil.
+func (ck *Plane) NewDB(storage appdata.Storage, seal func(ctx context.Context, next string) (string, error), size func(context.Context) (int64, error)) *db.DB {
 	ck.checkStorageOptions()
 	database := ck.data.NewDB(storage)
 	ck.data.UseSeal(seal)
 	ck.data.AddVerify(ck.api)
+	ck.addDBRoutes(database)
+	if size != nil {
+		ck.metrics.DB.size.Store(&size)
+	}
 	ck.terms.Add(database.Lead)
 	return database
 }
+
+// CloseOnStop sets the function that closes the storage. It may be nil.
+func (ck *Plane) CloseOnStop(closeStorage func() error) { ck.closeStorage = closeStorage }
 
 // checkStorageOptions panics unless the node can use a storage.
 func (ck *Plane) checkStorageOptions() {

@@ -1,13 +1,7 @@
 package main
 
 import (
-	"bytes"
-	"compress/gzip"
-	"context"
-	"encoding/gob"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -17,51 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 )
 
-// docs/library/backup.md shows these three functions.
-
-func backup(ctx context.Context, db *clusterkit.DB, w io.Writer) error {
-	compressor := gzip.NewWriter(w)
-	encoder := gob.NewEncoder(compressor)
-	for item, err := range db.Scan(ctx, clusterkit.Range{}) {
-		if err != nil {
-			return err
-		}
-		if err := encoder.Encode(item); err != nil {
-			return err
-		}
-	}
-	return compressor.Close() // it adds the checksum that marks a backup as complete
-}
-
-func restore(ctx context.Context, db *clusterkit.DB, r io.Reader) error {
-	decompressor, err := gzip.NewReader(r)
-	if err != nil {
-		return err
-	}
-	decoder := gob.NewDecoder(decompressor)
-	var batch []clusterkit.Item
-	size := 0
-	for {
-		var item clusterkit.Item
-		err := decoder.Decode(&item)
-		if errors.Is(err, io.EOF) {
-			return db.Write(ctx, batch...)
-		}
-		if err != nil {
-			return err
-		}
-		batch = append(batch, item)
-		size += len(item.Key) + len(item.Value)
-		if size < 1<<20 {
-			continue
-		}
-		if err := db.Write(ctx, batch...); err != nil {
-			return err
-		}
-		batch, size = nil, 0
-	}
-}
-
+// docs/library/backup.md shows this function.
 func restoreDirectory(saved, dataDir, name string) error {
 	if err := os.Mkdir(dataDir, 0o700); err != nil { // CopyFS would let other users read it
 		return err
@@ -73,7 +23,7 @@ func restoreDirectory(saved, dataDir, name string) error {
 	return err
 }
 
-// fill writes more than one batch of a restore, with keys and values that are no text.
+// fill writes to all partitions, and returns the values.
 func (c *cluster) fill(t *testing.T) map[string]string {
 	t.Helper()
 	values := map[string]string{"\x00\xff": "\xff", "empty": ""}
@@ -98,38 +48,6 @@ func (c *cluster) expectValues(t *testing.T, want map[string]string) {
 	if !maps.Equal(got, want) {
 		t.Errorf("the cluster has %d items, which differ from the %d of the backup", len(got), len(want))
 	}
-}
-
-func TestABackupRestoresIntoAClusterOfAnotherSize(t *testing.T) {
-	var file bytes.Buffer
-	var values map[string]string
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 4)
-		values = c.fill(t)
-		c.Kill("node-1")
-		must(t, backup(t.Context(), c.dbs["node-2"], &file))
-	})
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 7)
-		whole := file.Bytes()
-		for _, length := range []int{0, 5, len(whole) / 2, len(whole) - 8, len(whole) - 1} {
-			if restore(t.Context(), c.dbs["node-3"], bytes.NewReader(whole[:length])) == nil {
-				t.Errorf("%d of %d bytes count as a backup", length, len(whole))
-			}
-		}
-		must(t, restore(t.Context(), c.dbs["node-3"], &file))
-		c.expectValues(t, values)
-	})
-}
-
-func TestAnEmptyClusterHasABackupToo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 4)
-		var file bytes.Buffer
-		must(t, backup(t.Context(), c.dbs["node-1"], &file))
-		must(t, restore(t.Context(), c.dbs["node-1"], &file))
-		c.expectValues(t, map[string]string{})
-	})
 }
 
 func TestCopiedDirectoriesRestoreTheCluster(t *testing.T) {
@@ -163,7 +81,6 @@ func (c *cluster) whileStopped(t *testing.T, f func(nodeID string)) {
 	ids := c.IDs()
 	for _, id := range ids {
 		c.Stop(id)
-		must(t, c.stores[id].Close())
 	}
 	for _, id := range ids {
 		f(id)

@@ -1,4 +1,4 @@
-// Command durable is a replicated key-value store on disk, built on NewDB and package boltstorage.
+// Command durable is a replicated key-value store on disk, built on boltstorage.OpenDB.
 // Every node takes every request.
 //
 //	go build ./examples/durable
@@ -8,6 +8,7 @@
 //	curl -fs --retry 5 --retry-all-errors -X PUT -d hello localhost:8080/kv/greeting
 //	curl -fs --retry 5 --retry-all-errors localhost:8082/kv/greeting
 //	curl -fs --retry 5 --retry-all-errors 'localhost:8081/kv?prefix=g'
+//	kvctl backup backups/monday
 //
 // A list has up to 1,000 keys. The parameter after continues it.
 //
@@ -21,13 +22,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"log"
 	"net/http"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"syscall"
 
 	"github.com/skshohagmiah/clusterkit"
@@ -36,29 +35,25 @@ import (
 
 func main() {
 	id := os.Getenv("NODE_ID")
-	options := clusterkit.Options{
+	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
 		NodeID:    id,
 		HTTPAddr:  os.Getenv("HTTP_ADDR"),
 		RaftAddr:  os.Getenv("RAFT_ADDR"),
 		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
 		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
 		DataDir:   "data-" + id,
-	}
-	ck, err := clusterkit.NewClusterKit(options)
+	})
 	if err != nil {
 		log.Fatal(err)
 	}
-	store, err := boltstorage.Open(filepath.Join(options.DataDir, "items.db"), boltstorage.PurgeTombstones)
+	db, err := boltstorage.OpenDB(ck)
 	if err != nil {
 		log.Fatal(err)
 	}
-	db := clusterkit.NewDB(ck, store.Storage())
-	db.GroupCommit(store.StoreAll)
 	serve(ck, db)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err = clusterkit.Run(ctx, ck)
-	if err := errors.Join(err, store.Close()); err != nil {
+	if err := clusterkit.Run(ctx, ck); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,34 +19,21 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// cluster also has the store and the DB of each node's latest process.
+// cluster also has the DB of each node's latest process.
 type cluster struct {
 	*clustertest.Cluster
-	stores map[string]*boltstorage.Store
-	dbs    map[string]*clusterkit.DB
+	dbs map[string]*clusterkit.DB
 }
 
-// newCluster starts three nodes. A node that restarts opens its file again.
+// newCluster starts three nodes.
 func newCluster(t *testing.T, partitions int) *cluster {
-	c := &cluster{stores: map[string]*boltstorage.Store{}, dbs: map[string]*clusterkit.DB{}}
+	c := &cluster{dbs: map[string]*clusterkit.DB{}}
 	prepare := func(ck *clusterkit.ClusterKit) {
-		id := ck.GetMyNodeID()
-		if earlier := c.stores[id]; earlier != nil {
-			must(t, earlier.Close())
-		}
-		store, err := boltstorage.Open(filepath.Join(ck.Options().DataDir, "items.db"), boltstorage.PurgeTombstones)
+		db, err := boltstorage.OpenDB(ck)
 		must(t, err)
-		c.stores[id] = store
-		c.dbs[id] = clusterkit.NewDB(ck, store.Storage())
-		c.dbs[id].GroupCommit(store.StoreAll)
-		c.dbs[id].Seal(store.SwapSeal)
-		serve(ck, c.dbs[id])
+		c.dbs[ck.GetMyNodeID()] = db
+		serve(ck, db)
 	}
-	t.Cleanup(func() { // runs after the cluster has stopped
-		for _, store := range c.stores {
-			must(t, store.Close())
-		}
-	})
 	c.Cluster = clustertest.New(t, clustertest.Config{
 		Cluster: clusterkit.Config{PartitionCount: partitions},
 		Prepare: prepare,

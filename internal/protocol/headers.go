@@ -12,6 +12,9 @@ const (
 	NoStore = "none"
 )
 
+// DBHeader is in those responses if the node serves the routes with which kvctl uses a DB.
+const DBHeader = "Clusterkit-Db"
+
 // ForwardedHeader marks the request of a client that ClusterKit.Forward has passed on. It arrives with
 // the certificate of a node, and must not get that node's permissions.
 const ForwardedHeader = "Clusterkit-Forwarded"

@@ -25,6 +25,7 @@ Names that end in ~_total~ are counters, those that end in ~_duration_seconds~ a
 // metricSections assigns each metric to the first section that has a prefix of its name.
 var metricSections = []struct{ title, prefixes string }{
 	{"Requests", "kvstore_client kvstore_request kvstore_reads kvstore_limit kvstore_repeated kvstore_stuck kvstore_blocked kvstore_open clusterkit_http"},
+	{"The library's DB", "clusterkit_db"},
 	{"Raft and leases", "clusterkit_raft clusterkit_lease clusterkit_session"},
 	{"Rebalancing", "clusterkit_moves clusterkit_hook kvstore_migration"},
 	{"Storage", "kvstore_disk kvstore_log kvstore_apply kvstore_scrub kvstore_damaged kvstore_quarantined kvstore_partition_"},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -27,6 +28,8 @@ type Responder struct {
 type Endpoints struct {
 	origins  *http.CrossOriginProtection
 	Requests *requestMetrics
+	// HasDB is set once the node has the routes of a DB.
+	HasDB atomic.Bool
 }
 
 // NewEndpoints returns endpoints without requests so far.
@@ -43,6 +46,9 @@ func (a *Endpoints) Handler(route string, e Endpoint) http.Handler {
 		w.Within(0)
 		if w.Header().Get(protocol.StoreHeader) == "" {
 			w.Header().Set(protocol.StoreHeader, protocol.NoStore)
+		}
+		if a.HasDB.Load() {
+			w.Header().Set(protocol.DBHeader, "1")
 		}
 		err := a.origins.Check(r)
 		if err != nil {

@@ -3,6 +3,7 @@ package transport
 import (
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
@@ -71,6 +72,19 @@ func (g *Gate) CheckNode(r *http.Request) error {
 	default:
 		return nil
 	}
+}
+
+// indirectHeaders show that a browser or a reverse proxy has sent a request.
+var indirectHeaders = []string{"Origin", "Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"}
+
+// CheckAdministrator returns an error unless the sender may read and write all data. It admits only
+// senders that [Gate.CheckNode] admits, so neither the console token nor Insecure grants anything.
+func (g *Gate) CheckAdministrator(r *http.Request) error {
+	isIndirect := slices.ContainsFunc(indirectHeaders, func(name string) bool { return r.Header.Get(name) != "" })
+	if g.Keyring == nil && (!g.isLocalOnly(r) || g.ExternalHTTP || isIndirect) {
+		return httpapi.Error{Code: fault.CodeForbidden, Message: "without a token, only a local tool may use the data, and not with ExternalHTTP: set Options.Token on all nodes, and JOIN_TOKEN for kvctl"}
+	}
+	return g.CheckNode(r)
 }
 
 // CheckApplication returns an error for a request to the application's routes that a browser has sent
