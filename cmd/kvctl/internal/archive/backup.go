@@ -56,6 +56,9 @@ type Manifest struct {
 	Moment time.Time `json:"moment,omitzero"`
 	// SplitTransactions is set if the user has accepted half a transaction.
 	SplitTransactions bool `json:"split_transactions,omitempty"`
+	// DB is set for the backup of a library application's DB. It has no Moment: each key is from some
+	// time since its file was begun.
+	DB bool `json:"db,omitempty"`
 	// Files are the partitions that are complete, in their order.
 	Files []File `json:"files"`
 	// Epoch is the highest epoch of any partition at the end of the backup. The tokens of locks
@@ -109,6 +112,8 @@ func (m *Manifest) Keys() (n int) {
 // Cluster is the source of a backup, or the target of a restore.
 type Cluster struct {
 	Client *client.Client
+	// DB is nil for the store.
+	DB *bulk.DB
 	// Call sends a request to the cluster's API, and repeats it until a node answers. It encodes
 	// body and decodes into answer, unless they are nil.
 	Call func(ctx context.Context, method, path string, body, answer any) error

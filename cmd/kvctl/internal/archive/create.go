@@ -70,6 +70,8 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 	if err != nil {
 		return err
 	}
+	source.DB = c.DB
+	o.SplitTransactions = o.SplitTransactions || c.DB != nil // a DB has no log to take a cut of
 	r := newRun(c, source, to, o)
 	if err := r.begin(ctx); err != nil {
 		return err
@@ -83,6 +85,9 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 		return err
 	}
 	o.Progress(r.manifest)
+	if r.manifest.DB {
+		o.Warn(dbWarning)
+	}
 	return r.manifest.Damage().Err()
 }
 
@@ -98,7 +103,7 @@ func newRun(c Cluster, source *bulk.Cluster, to Place, o Options) *run {
 
 // reset forgets all files.
 func (r *run) reset() {
-	r.manifest = Manifest{Format: format, Cluster: r.source.UUID, Partitions: r.source.Partitions}
+	r.manifest = Manifest{Format: format, Cluster: r.source.UUID, Partitions: r.source.Partitions, DB: r.source.DB != nil}
 	r.unfinished = Unfinished{Logs: make([]Log, r.source.Partitions)}
 	r.follower = newFollower(r.unfinished.Logs)
 }

@@ -108,7 +108,7 @@ func (r *run) reachCut(ctx context.Context) (err error) {
 		return err
 	}
 	r.manifest.Moment = moment
-	r.manifest.SplitTransactions = r.SplitTransactions
+	r.manifest.SplitTransactions = r.SplitTransactions && !r.manifest.DB
 	r.unfinished.AtCut = true
 	return nil
 }

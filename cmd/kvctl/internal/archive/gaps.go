@@ -11,6 +11,7 @@ import (
 const (
 	oldKvctlWarning  = "this backup was made by the kvctl of release 0.1.0. If the cluster ran a later release, the backup lacks databases 1 to 15, and may contain partial transactions: make a new backup with this kvctl"
 	unorderedWarning = "this backup was made by a kvctl before release 0.7.0. It contains no partial transactions, but may have a write without an earlier one to another key"
+	dbWarning        = "the backup of a DB is not one moment: it has every write from before it began, and may have any of the later ones"
 )
 
 // MayLackDatabases reports whether the kvctl of release 0.1.0 has written some of the files.
@@ -18,9 +19,11 @@ func (m *Manifest) MayLackDatabases() bool {
 	return m.Epoch == 0 || slices.ContainsFunc(m.Files, File.hasOnlyDatabase0)
 }
 
-// Gaps returns a warning about what the release that has made a backup may have left out, or "".
+// Gaps returns a warning about what a backup may have left out, or "".
 func (m *Manifest) Gaps() string {
 	switch {
+	case m.DB:
+		return dbWarning
 	case m.MayLackDatabases():
 		return oldKvctlWarning
 	case m.Moment.IsZero() && !m.SplitTransactions:

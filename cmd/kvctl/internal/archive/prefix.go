@@ -19,7 +19,7 @@ func restorePrefix(ctx context.Context, cluster *bulk.Cluster, all bulk.Records,
 	if err := cluster.CheckPrefix(ctx, o.Keys); err != nil {
 		return done, err
 	}
-	filter := prefixFilter{keys: o.Keys, found: map[int]bool{}}
+	filter := prefixFilter{keys: o.Keys, intoDB: cluster.DB != nil, found: map[int]bool{}}
 	counts, err := cluster.Write(ctx, filter.apply(all), bulk.WriteOptions{})
 	done.addKeys(counts)
 	if err != nil {
@@ -40,6 +40,8 @@ func restorePrefix(ctx context.Context, cluster *bulk.Cluster, all bulk.Records,
 // prefixFilter selects the records that a restore of a prefix writes.
 type prefixFilter struct {
 	keys bulk.Selection
+	// intoDB is set if the target reserves no keys for timers.
+	intoDB bool
 	// found is set for the databases in which the backup has keys with the prefix.
 	found map[int]bool
 	// locks and timers count the selected keys that were skipped.
@@ -71,7 +73,7 @@ func (f *prefixFilter) admit(r bulk.Record) bool {
 	case r.IsLock():
 		f.locks++
 		return false
-	case r.IsTimerState():
+	case r.IsTimerState() && !f.intoDB:
 		f.timers++
 		return false
 	default:

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -31,7 +32,8 @@ type RestoreOptions struct {
 	// Continue accepts a cluster that has keys.
 	Continue bool
 	// AllowPartial accepts a backup that fails [Manifest.CheckWhole], and a prefix whose timers are skipped.
-	// With Continue, it also accepts keys that have other values than in the backup.
+	// With Continue, it also accepts keys that have other values than in the backup. For a DB, it
+	// skips the keys that do not fit.
 	AllowPartial bool
 	// Users also creates the users of the backup.
 	Users bool
@@ -44,7 +46,7 @@ type RestoreOptions struct {
 // Restore writes a backup into a cluster. It first verifies the backup. It refuses a cluster that
 // has keys, unless it continues an earlier restore or restores a prefix. It never overwrites a key or a user.
 func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done Restored, err error) {
-	m, err := verifyFor(ctx, from, o)
+	m, err := verifyFor(ctx, c, from, o)
 	if err != nil {
 		return done, err
 	}
@@ -55,10 +57,14 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if err != nil {
 		return done, err
 	}
+	cluster.DB = c.DB
 	if err := checkTarget(ctx, cluster, o); err != nil {
 		return done, err
 	}
 	records := readRecords(ctx, from, m.Files...)
+	if c.DB != nil {
+		records = fittingDB(records)
+	}
 	if o.Keys.Prefix != "" {
 		return restorePrefix(ctx, cluster, records, o)
 	}
@@ -66,7 +72,7 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 		if done.Users, done.KeptUsers, err = restoreUsers(ctx, c, from, *m.Users, o.Warn); err != nil {
 			return done, err
 		}
-	} else if m.Users != nil && m.Users.Count > 0 {
+	} else if m.Users != nil && m.Users.Count > 0 && c.DB == nil {
 		o.Warn("the backup's users are not restored: to restore them, rerun the command with --users --continue")
 	}
 	if err := continueTokens(ctx, c, m, o); err != nil {
@@ -85,11 +91,19 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 }
 
 // verifyFor verifies a backup, and returns an error if its restore would leave out data without permission.
-func verifyFor(ctx context.Context, from Place, o RestoreOptions) (Manifest, error) {
+func verifyFor(ctx context.Context, c Cluster, from Place, o RestoreOptions) (Manifest, error) {
 	var skipsTimers atomic.Bool
+	var unfit, reserved keyTally
 	m, err := verify(ctx, from, o.Users, func(r bulk.Record) {
-		if o.Keys.Prefix != "" && o.Keys.Has(r) && r.IsTimerState() && strings.HasPrefix(r.Key, api.TimerPrefix) {
-			skipsTimers.Store(true)
+		switch {
+		case o.Keys.Prefix != "" && !o.Keys.Has(r):
+		case c.DB != nil && !r.FitsDB():
+			unfit.add(r)
+		case c.DB == nil && r.IsTimerState():
+			reserved.add(r)
+			if o.Keys.Prefix != "" && strings.HasPrefix(r.Key, api.TimerPrefix) {
+				skipsTimers.Store(true)
+			}
 		}
 	})
 	if err != nil {
@@ -101,7 +115,10 @@ func verifyFor(ctx context.Context, from Place, o RestoreOptions) (Manifest, err
 	for _, line := range m.Damage().Lines() {
 		o.Warn("the backup omits data that was corrupted: " + line)
 	}
-	partial := m.CheckWhole()
+	partial := errors.Join(m.CheckWhole(), unfit.err("a DB cannot hold collections, keys with a TTL, or keys outside database 0"))
+	if m.DB {
+		partial = errors.Join(partial, reserved.err("the store reserves some keys of this DB for object timers, and may skip them"))
+	}
 	switch {
 	case partial != nil && o.AllowPartial:
 		o.Warn(partial.Error())

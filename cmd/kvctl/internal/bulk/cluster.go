@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"time"
 
@@ -23,6 +24,8 @@ type Cluster struct {
 	// OutlastLarge calls read, and may repeat it if the large request of another client has made it fail.
 	// The default calls it once.
 	OutlastLarge func(ctx context.Context, read func() error) error
+	// DB is nil for the store. Otherwise it takes the scans and the writes, and there are no snapshots.
+	DB *DB
 
 	client *client.Client
 	// The cluster's clock showed remote when this machine's clock showed local.
@@ -101,7 +104,7 @@ func (c *Cluster) storedRecords(ctx context.Context, keys Selection, o client.Sc
 	return func(yield func(Record, error) bool) {
 		var taken time.Time
 		hasLostKeys := false
-		for item, err := range c.client.Database(keys.Database).Scan(ctx, keys.Prefix, o) {
+		for item, err := range c.scan(ctx, keys.Database, keys.Prefix, o) {
 			if taken.IsZero() {
 				taken = c.Now() // not before the request, which may have waited for a failover
 			}
@@ -120,6 +123,13 @@ func (c *Cluster) storedRecords(ctx context.Context, keys Selection, o client.Sc
 			}
 		}
 	}
+}
+
+func (c *Cluster) scan(ctx context.Context, database int, prefix string, o client.ScanOptions) iter.Seq2[client.Item, error] {
+	if c.DB != nil {
+		return c.DB.Scan(ctx, prefix, o)
+	}
+	return c.client.Database(database).Scan(ctx, prefix, o)
 }
 
 // expiry returns the end of a remaining time to live, or the zero time if ttl is 0.
@@ -204,7 +214,7 @@ func (c *Cluster) find(
 	ctx context.Context, database int, prefix string, o client.ScanOptions, wanted func(client.Item) bool,
 ) (key string, found bool, err error) {
 	err = c.OutlastLarge(ctx, func() error {
-		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
+		for item, err := range c.scan(ctx, database, prefix, o) {
 			if err != nil {
 				return err
 			}
@@ -235,6 +245,9 @@ func (c *Cluster) CheckRights(ctx context.Context, records Records) error {
 // CheckPrefix returns [api.ErrForbidden] if some of the selected keys of one database are outside the
 // prefixes or the databases of the user.
 func (c *Cluster) CheckPrefix(ctx context.Context, keys Selection) error {
+	if c.DB != nil {
+		return nil
+	}
 	_, err := c.client.Database(keys.Database).MGet(ctx, keys.Prefix)
 	if errors.Is(err, api.ErrForbidden) {
 		return err

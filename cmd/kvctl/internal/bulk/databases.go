@@ -49,6 +49,9 @@ func (c *Cluster) FirstKeys(ctx context.Context, prefix string) (first []Record,
 		case err != nil:
 			return nil, err
 		}
+		if c.DB != nil {
+			break // it has only database 0
+		}
 	}
 	return first, nil
 }

@@ -43,7 +43,7 @@ const (
 // Counts is the number of records for each [Outcome].
 type Counts [outcomes]int
 
-// WriteOptions are the options of [Cluster.Write].
+// WriteOptions are the options of [Cluster.Write]. A [DB] supports only Done.
 type WriteOptions struct {
 	// Overwrite replaces keys that have another value or expiry.
 	Overwrite bool
@@ -57,6 +57,9 @@ type WriteOptions struct {
 // It is safe to repeat after an error. The counts then lack the batches that were in flight.
 // If the cluster rejects a key, Write stores the other keys before it returns that error.
 func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
+	if c.DB != nil {
+		return c.write(ctx, records, o)
+	}
 	timers := timerGuard{client: c.client, dryRun: o.DryRun}
 	counts, err := c.write(ctx, timers.filter(ctx, records), o)
 	if counts[Unchanged] += timers.skipped; err == nil {
@@ -174,6 +177,9 @@ func (w *writer) write(ctx context.Context, records []Record) error {
 // tryBatch stores a batch atomically, and returns the outcomes. It first assumes that all keys are new, which
 // saves a read. Whenever the cluster rejects that plan, tryBatch reads the keys and makes a new one.
 func (w *writer) tryBatch(ctx context.Context, records []Record) ([]Outcome, error) {
+	if w.DB != nil {
+		return w.DB.create(ctx, records)
+	}
 	plan := make([]Outcome, len(records)) // all Created
 	attempts := maxConflicts
 	if len(records) > 1 {

@@ -10,9 +10,11 @@ type kvctl struct{ *session.Session }
 // Commands returns the commands on keys.
 func Commands(s *session.Session) session.Commands {
 	k := &kvctl{s}
-	inDatabase := k.WithDatabase(
-		k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(),
-		k.scanCommand(), k.countCommand(), k.watchCommand(), k.batchCommand(), k.runCommand(),
+	reading := k.NeedStoreOrDB(k.getCommand(), k.scanCommand(), k.countCommand())
+	others := k.NeedStore(session.NoKeys,
+		k.setCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(),
+		k.watchCommand(), k.batchCommand(), k.runCommand(),
 	)
-	return session.Commands{Keys: k.NeedStore(session.NoKeys, append(inDatabase, k.lockCommand())...)}
+	inDatabase := k.WithDatabase(append(reading, others...)...)
+	return session.Commands{Keys: append(inDatabase, k.NeedStore(session.NoKeys, k.lockCommand())...)}
 }

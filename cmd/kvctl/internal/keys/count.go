@@ -19,12 +19,11 @@ func (k *kvctl) countCommand() *cobra.Command {
 --timeout applies to each request, not to the whole count.`,
 		Example: "  kvctl count user:\n  kvctl count --prefix log/ --end log/2026",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := k.NewClient(k.Timeout)
-			if err != nil {
+			var n int64
+			err := k.WithReader(cmd.Context(), func(r session.KeyReader) (err error) {
+				n, err = r.Count(cmd.Context(), keys)
 				return err
-			}
-			defer c.Close()
-			n, err := c.Count(cmd.Context(), keys)
+			})
 			if err != nil {
 				return rangeError(err)
 			}

@@ -27,22 +27,11 @@ func (k *kvctl) getCommand() *cobra.Command {
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := session.Usage(client.CheckKey(args[0])); err != nil {
-				return err
+			if err := client.CheckKey(args[0]); err != nil && !k.UsesDB { // a DB has its own limit
+				return session.Usage(err)
 			}
-			err := k.WithClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
-				value, err := c.Get(ctx, args[0])
-				if err != nil {
-					return err
-				}
-				if output == "json" {
-					return k.printEntry(args[0], true, "", value)
-				}
-				if session.IsTerminal(k.Stdout) {
-					value.Data = append(value.Data, '\n')
-				}
-				_, err = k.Stdout.Write(value.Data)
-				return err
+			err := k.WithReader(cmd.Context(), func(r session.KeyReader) error {
+				return k.InTime(cmd.Context(), func(ctx context.Context) error { return k.printValue(ctx, r, args[0], output) })
 			})
 			switch {
 			case !api.IsWrongType(err):
@@ -56,6 +45,21 @@ func (k *kvctl) getCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "raw", "output format: raw, or json to include the version and remaining TTL")
 	return cmd
+}
+
+func (k *kvctl) printValue(ctx context.Context, r session.KeyReader, key, output string) error {
+	value, err := r.Get(ctx, key)
+	if err != nil {
+		return err
+	}
+	if output == "json" {
+		return k.printEntry(key, true, "", value)
+	}
+	if session.IsTerminal(k.Stdout) {
+		value.Data = append(value.Data, '\n')
+	}
+	_, err = k.Stdout.Write(value.Data)
+	return err
 }
 
 // entry is a key and its value, with the field names of the HTTP API.

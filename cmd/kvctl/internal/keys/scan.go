@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,7 @@ use --quoted to pass them to other commands.
 
 By default, the scan reads one partition at a time, each from a consistent snapshot.
 With --sorted, --start, --end or --reverse, it merges all partitions in byte order.
+The DB of a library application is always scanned in byte order, without a snapshot.
 --timeout applies to each request, not to the whole scan.`,
 		Example: "  kvctl scan user:\n  kvctl scan --sorted --limit 10 --prefix user:\n  kvctl scan --reverse --start log/2025 --end log/2026\n  " + scanLoop,
 		Args: func(cmd *cobra.Command, _ []string) error {
@@ -35,29 +37,11 @@ With --sorted, --start, --end or --reverse, it merges all partitions in byte ord
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := k.NewClient(k.Timeout)
-			if err != nil {
-				return err
-			}
-			defer c.Close()
 			o.KeysOnly = output != "json"
 			o.Sorted = o.Sorted || cmd.Flags().Changed("start") || cmd.Flags().Changed("end")
-			found := false
-			for item, err := range c.Scan(cmd.Context(), prefix, o) {
-				if errors.Is(err, api.ErrSnapshotGone) {
-					return fmt.Errorf("%w: start again, or use --newer to continue with a newer snapshot", err)
-				} else if err != nil {
-					return err
-				}
-				if err := k.printItem(item, output); err != nil {
-					return err
-				}
-				found = true
-			}
-			if !found {
-				k.explainEmptyScan(prefix)
-			}
-			return nil
+			return k.WithReader(cmd.Context(), func(r session.KeyReader) error {
+				return k.printScan(r.Scan(cmd.Context(), prefix, o), prefix, output)
+			})
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "keys", "output format: keys, types (type and key), or json (key, value or type, version and remaining TTL)")
@@ -68,6 +52,25 @@ With --sorted, --start, --end or --reverse, it merges all partitions in byte ord
 	boundFlags(cmd, &o.Start, &o.End)
 	cmd.Flags().BoolVar(&o.Newer, "newer", false, "continue with a newer snapshot if the current one is lost, for example because a partition moved")
 	return cmd
+}
+
+func (k *kvctl) printScan(items iter.Seq2[client.Item, error], prefix, output string) error {
+	found := false
+	for item, err := range items {
+		if errors.Is(err, api.ErrSnapshotGone) {
+			return fmt.Errorf("%w: start again, or use --newer to continue with a newer snapshot", err)
+		} else if err != nil {
+			return err
+		}
+		if err := k.printItem(item, output); err != nil {
+			return err
+		}
+		found = true
+	}
+	if !found {
+		k.explainEmptyScan(prefix)
+	}
+	return nil
 }
 
 // explainEmptyScan warns if the prefix was probably meant as an argument of Redis's SCAN.

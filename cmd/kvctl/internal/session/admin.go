@@ -186,6 +186,9 @@ type retryable struct{ error }
 
 func (r retryable) Unwrap() []error { return []error{r.error, errAskAgain} }
 
+// decoder is a target of [Admin.Ask] for a successful response that is not JSON.
+type decoder func(header http.Header, body []byte) error
+
 // Ask is like [Admin.Call], but makes one attempt at the node at addr. The body is already encoded.
 func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte, to any) (status int, err error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, bytes.NewReader(body))
@@ -210,6 +213,9 @@ func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte,
 	}
 	if resp.StatusCode >= http.StatusBadRequest {
 		return 0, refusal(addr, resp, answer)
+	}
+	if decode, ok := to.(decoder); ok {
+		return resp.StatusCode, decode(resp.Header, answer)
 	}
 	if to != nil && len(answer) > 0 {
 		if err := json.Unmarshal(answer, to); err != nil {

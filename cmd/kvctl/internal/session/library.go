@@ -14,6 +14,7 @@ import (
 
 // An application that imports clusterkit alone has nodes, partitions and moves, but no store.
 // All paths of the store belong to the application there, so kvctl must not send requests to them.
+// db.go has the commands that use its DB instead.
 
 // These reasons for [Session.NeedStore] tell the user what to do without the store.
 const (
@@ -48,13 +49,17 @@ func (k *Session) NeedStore(reason string, commands ...*cobra.Command) []*cobra.
 // LacksStore reports whether the first node that answers has no store. Every node answers /livez
 // without credentials.
 func (k *Session) LacksStore(ctx context.Context) bool {
+	return k.lacksStoreWithin(ctx, min(storeCheckTimeout, k.Timeout/4))
+}
+
+func (k *Session) lacksStoreWithin(ctx context.Context, timeout time.Duration) bool {
 	transport := &http.Transport{DialContext: k.Dial, DisableKeepAlives: true}
 	defer transport.CloseIdleConnections()
 	scheme, err := k.prepareProbe(transport)
 	if err != nil {
 		return false // the command itself reports a missing or invalid token
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(storeCheckTimeout, k.Timeout/4))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var lacks bool
 	var first sync.Once

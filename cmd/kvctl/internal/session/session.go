@@ -50,6 +50,8 @@ type Session struct {
 	Endpoints []string
 	Timeout   time.Duration
 	Database  DatabaseFlag
+	// UsesDB is set if a command of [Session.NeedStoreOrDB] has found a cluster without the store.
+	UsesDB bool
 
 	// customDial is the argument of [New]. If it is nil, a client of the cluster uses its own DNS cache,
 	// and so knows when an address is only the last known one.

@@ -69,8 +69,8 @@ func (k *Session) consoleTokenCommand() *cobra.Command {
 		Short: "Print the console token for a library-only application",
 		Long: `Print the console token for an application that uses the library without the key-value store.
 
-The token is derived from JOIN_TOKEN. It authorizes all console and kvctl operations, but a node
-cannot use it to join the cluster. For the key-value store's console, use a user token instead.`,
+The token is derived from JOIN_TOKEN. It authorizes all console operations, but it cannot read the
+data or join the cluster. For the key-value store's console, use a user token instead.`,
 		Args: Named(),
 		RunE: func(*cobra.Command, []string) error {
 			login, err := k.credentials()

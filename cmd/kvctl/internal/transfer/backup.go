@@ -25,6 +25,7 @@ The backup is the store at one moment, near the end of the command. It overwrite
 backup at the same location, but never a complete one. Use --continue to resume an interrupted
 backup instead.
 If keys are corrupted, the command saves all readable data, lists those keys, and exits with code 8.
+The backup of a library application's DB has every write from before the command, but is not one moment.
 
 Any S3-compatible service works. kvctl uses the standard AWS settings, such as AWS_ACCESS_KEY_ID,
 AWS_SECRET_ACCESS_KEY and AWS_REGION. For a service other than AWS, set AWS_ENDPOINT_URL or
@@ -115,7 +116,7 @@ func (k *kvctl) placeToRead(name string) (archive.Place, error) {
 // withBackup is withCluster for a backup or a restore.
 func (k *kvctl) withBackup(ctx context.Context, do func(archive.Cluster) error) error {
 	err := k.withCluster(ctx, do)
-	if errors.Is(err, api.ErrForbidden) {
+	if errors.Is(err, api.ErrForbidden) && !k.UsesDB {
 		return fmt.Errorf("a backup requires permission to read all keys, and --users requires the admin role: %w", err)
 	}
 	return err

@@ -28,7 +28,14 @@ func (k *kvctl) withCluster(ctx context.Context, do func(archive.Cluster) error)
 				return err
 			})
 		}
-		return do(archive.Cluster{Client: c, Authority: authority, Call: call, OutlastLarge: k.OutlastLarge})
+		cluster := archive.Cluster{Client: c, Authority: authority, Call: call, OutlastLarge: k.OutlastLarge}
+		if k.UsesDB {
+			cluster.DB = k.NewDB(a)
+			if err := cluster.DB.Check(ctx); err != nil {
+				return err
+			}
+		}
+		return do(cluster)
 	})
 }
 

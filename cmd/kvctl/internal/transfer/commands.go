@@ -7,8 +7,8 @@ package transfer
 
 import "github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 
-// noBackups says why backup and restore need the store.
-const noBackups = "The application stores its own data, so use the tools for its storage engine"
+// noQuarantine says why quarantine needs the store.
+const noQuarantine = "The application stores its own data, so use the tools for its storage engine"
 
 // kvctl is the session, with the commands of this package as its methods.
 type kvctl struct{ *session.Session }
@@ -18,6 +18,6 @@ func Commands(s *session.Session) session.Commands {
 	k := &kvctl{s}
 	return session.Commands{
 		Keys:    k.NeedStore(session.NoKeys, k.WithDatabase(k.importCommand(), k.exportCommand())...),
-		Cluster: k.NeedStore(noBackups, k.backupCommand(), k.restoreCommand(), k.quarantineCommand()),
+		Cluster: append(k.NeedStoreOrDB(k.backupCommand(), k.restoreCommand()), k.NeedStore(noQuarantine, k.quarantineCommand())...),
 	}
 }

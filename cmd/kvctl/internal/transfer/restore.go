@@ -24,7 +24,8 @@ prefix, in database 0 or the one selected by --db. It never overwrites a key, an
 A key that exists when the restore reaches it is left to the application.
 
 The command fails before it writes if the backup lacks corrupted keys, if it was made with
---split-transactions, or if the prefix includes object timers. --allow-partial restores the rest.
+--split-transactions, if the prefix includes object timers, or if the target is a library application's
+DB, and the backup has collections, TTLs or other databases than 0. --allow-partial restores the rest.
 
 If the cluster rejects a key, the other keys are still restored. The command then fails and names it.`,
 		Example: "  kvctl restore /backups/monday --users\n  kvctl restore /backups/monday --prefix user/",
