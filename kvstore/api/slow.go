@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
 	"time"
@@ -14,6 +15,8 @@ type SlowRequests struct {
 	Thresholds map[string]float64 `json:"threshold_seconds"`
 	// Requests took at least the threshold of their node. The newest is first.
 	Requests []SlowRequest `json:"requests"`
+	// Slowest are the same kind of requests, but selected and sorted by duration. The slowest is first.
+	Slowest []SlowRequest `json:"slowest"`
 	// BelowThreshold took less, but at least a tenth of it. They are not logged.
 	BelowThreshold []SlowRequest `json:"below_threshold"`
 	// Restricted is set if the user is no admin, and so does not see the senders of other users' requests.
@@ -44,6 +47,11 @@ type SlowRequest struct {
 	Error Code `json:"error,omitempty"`
 	// Waits add up to Seconds. The longest is first.
 	Waits []Wait `json:"waits"`
+}
+
+// SlowestFirst compares requests, to sort them by falling duration and then from new to old.
+func SlowestFirst(a, b SlowRequest) int {
+	return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), b.Time.Compare(a.Time))
 }
 
 // Wait is the time that a request spent on one cause.

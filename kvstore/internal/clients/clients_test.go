@@ -83,6 +83,24 @@ func TestRequestsBelowTheThresholdDisplaceNoSlowOne(t *testing.T) {
 	})
 }
 
+func TestAFloodOfSlowRequestsDisplacesTheWorstOnlyAfterAnHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := newMonitor()
+		conn := m.Open(&socket{from: "10.0.0.7:4000"})
+		wait(conn, "stall", time.Minute)
+		for range 5 * keptRequests {
+			wait(conn, "flood", time.Second)
+		}
+		if slow, _ := m.SlowRequests(); len(slow) != 2*keptRequests || string(slow[0].Key) != "stall" {
+			t.Errorf("there are %d slow requests, and the oldest is %+v", len(slow), slow[0])
+		}
+		<-time.After(2 * worstAge)
+		if slow, _ := m.SlowRequests(); len(slow) != keptRequests {
+			t.Errorf("later, there are %d slow requests", len(slow))
+		}
+	})
+}
+
 func TestFastRequestAllocatesNothing(t *testing.T) {
 	m, _ := newMonitor()
 	m.SetThreshold(time.Hour)

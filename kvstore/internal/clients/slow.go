@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	// keptRequests is the length of each of the two lists of a node.
+	// keptRequests is the length of each list of a node.
 	keptRequests = 128
+	// worstAge is how long a node keeps its slowest requests after newer ones have displaced them.
+	worstAge = time.Hour
 	// A request is notable from the threshold divided by notableDivisor. A node keeps it without logging it, because
 	// the operator cannot lower the threshold for an incident that has passed.
 	notableDivisor = 10
@@ -49,9 +51,12 @@ type Entry struct {
 // slowRequests are the latest notable requests of a node, the oldest first. They are two lists, so that the many
 // below the threshold do not displace the few above it.
 type slowRequests struct {
-	mu     sync.Mutex
-	above  []Entry
-	below  []api.SlowRequest
+	mu    sync.Mutex
+	above []Entry
+	below []api.SlowRequest
+	// worst has the slowest of the requests that have left above. Otherwise a flood of slightly slow requests
+	// would displace the stall that has caused it.
+	worst  []api.SlowRequest
 	nextID int
 	// loggedAt is the time of the last log line. skipped counts the slow requests since then.
 	loggedAt time.Time
@@ -82,10 +87,13 @@ func (m *Monitor) Detail() time.Duration {
 	return max(threshold/notableDivisor/detailDivisor, 1)
 }
 
-// SlowRequests returns the latest requests that were slow, and those that were only notable. The oldest are first.
+// SlowRequests returns the latest and the slowest requests that were slow, and the latest that were only notable.
+// The oldest are first.
 func (m *Monitor) SlowRequests() (slow, belowThreshold []api.SlowRequest) {
 	m.slow.mu.Lock()
 	defer m.slow.mu.Unlock()
+	m.slow.expireWorst(time.Now())
+	slow = slices.Clone(m.slow.worst)
 	for _, entry := range m.slow.above {
 		slow = append(slow, entry.SlowRequest)
 	}
@@ -168,6 +176,9 @@ func (s *slowRequests) addBelow(entry api.SlowRequest) {
 func (s *slowRequests) addAbove(entry api.SlowRequest, command *Command) (skipped int, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.above) == keptRequests {
+		s.addWorst(s.above[0].SlowRequest, entry.Time)
+	}
 	s.above = appendLatest(s.above, Entry{SlowRequest: entry, ID: s.nextID, Command: command})
 	s.nextID++
 	if entry.Time.Sub(s.loggedAt) < logInterval {
@@ -178,6 +189,28 @@ func (s *slowRequests) addAbove(entry api.SlowRequest, command *Command) (skippe
 	s.skipped = 0
 	s.loggedAt = entry.Time
 	return skipped, true
+}
+
+// addWorst adds a request to s.worst, and drops the fastest if that is full. The caller holds s.mu.
+func (s *slowRequests) addWorst(request api.SlowRequest, now time.Time) {
+	s.worst = append(s.worst, request)
+	s.expireWorst(now)
+	if len(s.worst) <= keptRequests {
+		return
+	}
+	fastest := 0
+	for i := range s.worst {
+		if s.worst[i].Seconds < s.worst[fastest].Seconds {
+			fastest = i
+		}
+	}
+	s.worst = slices.Delete(s.worst, fastest, fastest+1)
+}
+
+func (s *slowRequests) expireWorst(now time.Time) {
+	for len(s.worst) > 0 && now.Sub(s.worst[0].Time) > worstAge {
+		s.worst = s.worst[1:]
+	}
 }
 
 func appendLatest[T any](list []T, entry T) []T {

@@ -39,12 +39,12 @@ type slowOptions struct {
 func (k *kvctl) slowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "slow",
-		Short: "Show the latest slow requests, their clients, and where they waited",
-		Long: `Show the latest slow requests of all nodes, their clients, and where they waited.
+		Short: "Show the slowest requests, their clients, and where they waited",
+		Long: `Show the slow requests of all nodes, slowest first, with their clients and where they waited.
 
-A request is slow if it takes at least SLOW_REQUEST. The nodes also keep the latest requests that
-took a tenth of that. Both lists are in memory. The causes are explained in
-docs/operate/troubleshoot.md.`,
+A request is slow if it takes at least SLOW_REQUEST. The nodes keep the latest ones and the slowest
+of the last hour in memory, and also the latest requests that took a tenth of the threshold. The
+causes are explained in docs/operate/troubleshoot.md.`,
 		Args: session.Named(),
 	}
 	o := session.OutputOf(cmd)
@@ -87,9 +87,13 @@ func (a *admin) slowRequests(ctx context.Context, options slowOptions) (api.Slow
 	if _, err := a.Call(ctx, http.MethodGet, kvwire.PathSlow+"?"+query.Encode(), nil, &list); err != nil {
 		return list, err
 	}
+	if list.Slowest == nil { // the node runs release 0.6.0
+		list.Slowest = slices.SortedFunc(slices.Values(list.Requests), api.SlowestFirst)
+	}
 	if options.since > 0 {
 		isOld := func(r api.SlowRequest) bool { return time.Since(r.Time) > options.since }
 		list.Requests = slices.DeleteFunc(list.Requests, isOld)
+		list.Slowest = slices.DeleteFunc(list.Slowest, isOld)
 		list.BelowThreshold = slices.DeleteFunc(list.BelowThreshold, isOld)
 	}
 	return list, nil
@@ -101,10 +105,10 @@ func printSlow(w io.Writer, list api.SlowRequests, options slowOptions) error {
 		fmt.Fprintf(tw, "In the last %v:\n", options.since)
 	}
 	printSlowSummary(tw, list)
-	listed := list.Requests
+	listed := list.Slowest
 	if options.all {
-		listed = slices.Concat(list.Requests, list.BelowThreshold)
-		slices.SortFunc(listed, func(a, b api.SlowRequest) int { return b.Time.Compare(a.Time) })
+		listed = slices.Concat(list.Slowest, list.BelowThreshold)
+		slices.SortFunc(listed, api.SlowestFirst)
 	}
 	if len(listed) > 0 {
 		fmt.Fprintln(tw, "\nAGO\tTOOK\tWAITED FOR\tNODE\tCLIENT\tUSER\tNAME\tOP\tIN\tOUT\tERROR\tDB\tKEY")

@@ -1,4 +1,4 @@
-// The latest slow requests of all nodes, and where they waited.
+// The slow requests of all nodes, slowest first, and where they waited.
 
 import { ask, Refused } from '../api.js'
 import { fromAPI } from '../bytes.js'
@@ -27,9 +27,9 @@ export async function updateSlow() {
   }
 }
 
-function drawSlow({ threshold_seconds: thresholds, requests, below_threshold: below, restricted, missing = [] }) {
-  const all = [...requests, ...below].sort((a, b) => Date.parse(b.time) - Date.parse(a.time))
-  const rows = all.map((request) => rowOf(request, requests.includes(request)))
+function drawSlow({ threshold_seconds: thresholds, requests, slowest = requests, below_threshold: below, restricted, missing = [] }) {
+  const all = [...slowest, ...below].sort((a, b) => b.seconds - a.seconds)
+  const rows = all.map((request) => rowOf(request, slowest.includes(request)))
   const notes = missing.map((m) => `Requests to ${m.node} are not included: ${m.reason}.`)
   say('#slow-missing', notes.join(' '))
   say('#slow-causes', all.length ? `${plural(all.length, 'request')} waited for ${causesOf(all)}` : '')

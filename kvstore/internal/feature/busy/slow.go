@@ -102,7 +102,7 @@ func (s *SlowRequests) nodesFor(query url.Values) (*clusterkit.Map, error) {
 	return &clusterkit.Map{Nodes: []clusterkit.Node{*node}}, nil
 }
 
-// mergeSlow returns the newest requests of some nodes that a viewer may see.
+// mergeSlow returns the newest and the slowest requests of some nodes that a viewer may see.
 func mergeSlow(reports map[string]slowReport, v viewer, limit int) api.SlowRequests {
 	list := api.SlowRequests{Thresholds: map[string]float64{}, Restricted: !v.seesSenders}
 	for node, r := range reports {
@@ -110,12 +110,15 @@ func mergeSlow(reports map[string]slowReport, v viewer, limit int) api.SlowReque
 		list.Requests = append(list.Requests, v.visible(r.Requests)...)
 		list.BelowThreshold = append(list.BelowThreshold, v.visible(r.BelowThreshold)...)
 	}
-	list.Requests = newest(list.Requests, limit)
-	list.BelowThreshold = newest(list.BelowThreshold, limit)
+	newestFirst := func(a, b api.SlowRequest) int { return b.Time.Compare(a.Time) }
+	list.Slowest = first(list.Requests, limit, api.SlowestFirst)
+	list.Requests = first(list.Requests, limit, newestFirst)
+	list.BelowThreshold = first(list.BelowThreshold, limit, newestFirst)
 	return list
 }
 
-func newest(requests []api.SlowRequest, limit int) []api.SlowRequest {
-	slices.SortFunc(requests, func(a, b api.SlowRequest) int { return b.Time.Compare(a.Time) })
+// first sorts the requests, and returns a copy of at most limit of them.
+func first(requests []api.SlowRequest, limit int, order func(a, b api.SlowRequest) int) []api.SlowRequest {
+	slices.SortFunc(requests, order)
 	return append([]api.SlowRequest{}, requests[:min(limit, len(requests))]...)
 }
