@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -44,6 +45,25 @@ func TestEvents(t *testing.T) {
 		}
 		if got := kvctlRun(t, "", "events", "--endpoints", withoutMap); !strings.Contains(got.stderr, "only the events that n0 has seen") {
 			t.Errorf("with a node that has no map: %+v", got)
+		}
+	})
+}
+
+func TestEventsFoldAndSayWhereTheirRecordBegins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		history := api.History{Node: "n1", Cluster: true, EventsSince: time.Now().Add(-20 * time.Minute)}
+		for i, text := range []string{"n2 is down", "n1 took over 1 partition from n2", "n2 is back", "n1 took over 4 partitions from n2", "n2 is down"} {
+			history.Events = append(history.Events, api.Event{Time: time.Now().Add(time.Duration(i-10) * time.Minute), Text: text})
+		}
+		node := serve(t, func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(history) })
+		got := kvctlRun(t, "", "events", "--endpoints", node)
+		want := regexp.MustCompile(`^TIME.*\n.* 8m0s +n2 is back\n.* 7m0s +n1 took over 5 partitions from n2 \(2 steps since [\d:]+\)\n.* 6m0s +n2 is down \(2 times since [\d:]+\)\n$`)
+		if !want.MatchString(got.stdout) || !strings.Contains(got.stderr, "20m0s ago. Earlier events are unknown") {
+			t.Errorf("kvctl events: %+v", got)
+		}
+		got = kvctlRun(t, "", "events", "--endpoints", node, "-o", "json")
+		if strings.Count(got.stdout, `"text"`) != len(history.Events) || !strings.Contains(got.stdout, `"events_since"`) {
+			t.Errorf("kvctl events -o json: %+v", got)
 		}
 	})
 }

@@ -8,6 +8,8 @@ type History struct {
 	// Samples are at equal intervals, the oldest first.
 	Samples []Sample `json:"samples"`
 	Events  []Event  `json:"events"`
+	// EventsSince is when the record of events begins. Earlier ones are unknown. It is zero if no node says.
+	EventsSince time.Time `json:"events_since,omitzero"`
 	// Cluster is set if the samples cover all nodes. Missing are the nodes that did not answer.
 	// The samples lack some or all of the requests to them.
 	Cluster bool     `json:"cluster,omitempty"`

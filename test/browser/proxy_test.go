@@ -136,6 +136,24 @@ func (w consoleWorld) checkMessages(t *testing.T) {
 	}
 }
 
+// checkSlowOrder lets the node return a slow request that is older than all the latest ones.
+func (w consoleWorld) checkSlowOrder(t *testing.T) {
+	request := func(key string, seconds float64) api.SlowRequest {
+		return api.SlowRequest{Time: time.Now(), Key: []byte(key), Seconds: seconds, Waits: []api.Wait{{Cause: "fsync", Seconds: seconds}}}
+	}
+	stall, latest, brief := request("stall", 9), request("latest", 1), request("brief", 0.2)
+	proxy := w.newProxy(t)
+	proxy.replace(map[string]http.HandlerFunc{kvwire.PathSlow: answerWith(api.SlowRequests{
+		Thresholds: map[string]float64{"node-1": 1},
+		Requests:   []api.SlowRequest{latest}, Slowest: []api.SlowRequest{stall, latest}, BelowThreshold: []api.SlowRequest{brief},
+	})})
+	w.load(t, proxy.URL+"/#activity")
+	sees(t, w.page, "#slow", "stall")
+	if keys := evaluate[string](t, w.page, `[...document.querySelectorAll("#slow .name")].map((cell) => cell.textContent).join()`); keys != "stall,latest,brief" {
+		t.Errorf("the slow requests are %s", keys)
+	}
+}
+
 // checkHistory lets node-1 answer first. Then node-2 answers, which knows nothing of the requests to
 // node-1, and has seen the same events later.
 func (w consoleWorld) checkHistory(t *testing.T) {
@@ -151,7 +169,7 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 	}
 	proxy := w.newProxy(t)
 	proxy.replace(map[string]http.HandlerFunc{kvwire.PathHistory: answerWith(api.History{
-		Node: "node-1", Cluster: true, Samples: samples(3, 8000),
+		Node: "node-1", Cluster: true, Samples: samples(3, 8000), EventsSince: start,
 		Nodes:  map[string][]api.Sample{"node-1": samples(3, 7900), "node-2": samples(3, 100)},
 		Events: []api.Event{event(0, "node-2 has joined"), event(10, "node-3 is down"), event(11, "node-3 is back"), event(20, "node-3 is down")},
 	})})
@@ -160,7 +178,7 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 
 	opensView(t, w.page, "cluster")
 	proxy.replace(map[string]http.HandlerFunc{kvwire.PathHistory: answerWith(api.History{
-		Node: "node-2", Cluster: true, Samples: samples(5, 100),
+		Node: "node-2", Cluster: true, Samples: samples(5, 100), EventsSince: start.Add(11 * time.Second),
 		Nodes: map[string][]api.Sample{"node-2": samples(5, 100)},
 		Events: []api.Event{
 			event(12, "node-2 has joined"), event(21, "node-3 is down"), event(30, "node-1 is down"),
@@ -176,6 +194,7 @@ func (w consoleWorld) checkHistory(t *testing.T) {
 		t.Errorf("the chart has lost the requests to node-1: its labels are %s", labels)
 	}
 	sees(t, w.page, "#events", "node-3 is down 2 times since")
+	sees(t, w.page, "#events-since", "recorded since "+evaluate[string](t, w.page, `document.querySelector("#events li:last-child time").textContent`))
 	sees(t, w.page, "#events", "node-2 took over 5 partitions from node-1 in 3 steps since")
 	if lines, repeated := count(t, w.page, "#events li"), count(t, w.page, "#events small"); lines != 5 || repeated != 2 {
 		t.Errorf("the events have %d lines, of which %d have a count, want 5 and 2", lines, repeated)

@@ -46,6 +46,7 @@ func TestConsoleViews(t *testing.T) {
 	t.Run("every character is escaped as in Go", w.checkCharacters)
 	t.Run("messages are escaped", w.checkMessages)
 	t.Run("charts and events outlive a node", w.checkHistory)
+	t.Run("slow requests begin with the worst", w.checkSlowOrder)
 	t.Run("no answer is never green", w.checkSilence)
 	t.Run("tables fit a phone", w.checkPhone)
 }

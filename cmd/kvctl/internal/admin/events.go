@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,8 @@ const historyAge = time.Hour
 // eventList is the output of kvctl events.
 type eventList struct {
 	Events []api.Event `json:"events"`
+	// Since is when the nodes' record begins.
+	Since time.Time `json:"events_since,omitzero"`
 	// Missing are the nodes that did not respond. They may have seen other events.
 	Missing []string `json:"missing,omitempty"`
 }
@@ -36,6 +39,7 @@ func (k *kvctl) eventsCommand() *cobra.Command {
 		Use:   "events",
 		Short: "Show the joins, failed and degraded nodes, drains and failovers of the last hour",
 		Long: `Show the joins, failed and degraded nodes, drains and failovers of the last hour, the oldest first.
+Repeated events are one line, at the time of the latest. -o json lists each of them.
 
 The nodes keep these events in memory, and the command merges those of all nodes that respond.
 It works without a quorum, but the cluster records no events until it has one again.`,
@@ -56,13 +60,14 @@ It works without a quorum, but the cluster records no events until it has one ag
 			if err != nil {
 				return err
 			}
-			list := eventList{Events: history.Events, Missing: history.Missing}
+			list := eventList{Events: history.Events, Since: history.EventsSince, Missing: history.Missing}
 			if *since < historyAge { // otherwise the nodes decide, whose clocks may differ from this one
 				list.dropBefore(time.Now().Add(-*since))
 			}
-			list.keepNewest(*limit)
+			lines := newest(foldEvents(list.Events), *limit)
+			list.Events = newest(list.Events, *limit)
 			printEventNotes(k.Stderr, history, *since)
-			return k.Print(o, list, func() error { return list.print(k.Stdout) })
+			return k.Print(o, list, func() error { return printEvents(k.Stdout, lines) })
 		})
 	}
 	return cmd
@@ -90,21 +95,59 @@ func (l *eventList) dropBefore(start time.Time) {
 	l.Events = slices.DeleteFunc(l.Events, func(e api.Event) bool { return e.Time.Before(start) })
 }
 
-// keepNewest keeps all events if limit is 0.
-func (l *eventList) keepNewest(limit int) {
-	if limit > 0 && len(l.Events) > limit {
-		l.Events = l.Events[len(l.Events)-limit:]
+// newest returns the last limit events, or all if limit is 0.
+func newest(events []api.Event, limit int) []api.Event {
+	if limit > 0 && len(events) > limit {
+		return events[len(events)-limit:]
 	}
+	return events
 }
 
-func (l *eventList) print(w io.Writer) error {
-	if len(l.Events) == 0 {
+// partitionCount matches the number in an event such as "node-1 took over 2 partitions from node-3".
+var partitionCount = regexp.MustCompile(` (\d+) partitions?\b`)
+
+// foldEvents replaces equal events with one, at the time of the latest. As in the console, events that differ only
+// in their number of partitions count as equal, and the numbers add up.
+func foldEvents(events []api.Event) (folded []api.Event) {
+	kindOf := func(e api.Event) string { return partitionCount.ReplaceAllString(e.Text, "") }
+	groups := map[string][]api.Event{}
+	for _, e := range events {
+		groups[kindOf(e)] = append(groups[kindOf(e)], e)
+	}
+	for _, e := range slices.Backward(events) {
+		if group, isLatest := groups[kindOf(e)]; isLatest {
+			folded = append(folded, api.Event{Time: e.Time, Text: summarizeEvents(group)})
+			delete(groups, kindOf(e))
+		}
+	}
+	slices.Reverse(folded)
+	return folded
+}
+
+// summarizeEvents describes a group of equal events, which has the oldest first.
+func summarizeEvents(group []api.Event) string {
+	if len(group) == 1 {
+		return group[0].Text
+	}
+	partitions := 0
+	for _, e := range group {
+		if match := partitionCount.FindStringSubmatch(e.Text); match != nil {
+			count, _ := strconv.Atoi(match[1]) // it has only digits
+			partitions += count
+		}
+	}
+	text := partitionCount.ReplaceAllString(group[0].Text, " "+session.CountOf(partitions, "partition"))
+	return fmt.Sprintf("%s (%d %s since %s)", text, len(group), mark(partitions > 0, "steps", "times"), group[0].Time.Local().Format(time.TimeOnly))
+}
+
+func printEvents(w io.Writer, events []api.Event) error {
+	if len(events) == 0 {
 		_, err := fmt.Fprintln(w, "No events.")
 		return err
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(tw, "TIME\tAGO\tEVENT")
-	for _, e := range l.Events {
+	for _, e := range events {
 		ago := max(0, time.Since(e.Time)).Truncate(time.Second)
 		fmt.Fprintf(tw, "%s\t%v\t%s\n", e.Time.Local().Format(time.RFC3339), ago, oneLine(e.Text))
 	}
@@ -113,6 +156,10 @@ func (l *eventList) print(w io.Writer) error {
 
 // printEventNotes says why the list may lack events.
 func printEventNotes(w io.Writer, history api.History, since time.Duration) {
+	if begins := history.EventsSince; !begins.IsZero() {
+		ago := max(0, time.Since(begins)).Truncate(time.Second)
+		fmt.Fprintf(w, "The record begins at %s, %v ago. Earlier events are unknown.\n", begins.Local().Format(time.RFC3339), ago)
+	}
 	if since > historyAge {
 		fmt.Fprintln(w, "The nodes keep only the events of the last hour.")
 	}

@@ -16,7 +16,7 @@ export function drawEvents(events, hasAnswer) {
     groups.get(kind).push(event)
   }
   const lines = [...groups.values()].map(line)
-  const ifNone = hasAnswer ? 'No events in the last hour.' : 'Events have not loaded yet.'
+  const ifNone = hasAnswer ? 'No events were recorded.' : 'Events have not loaded yet.'
   update(find('#events'), lines.length ? element('ol', {}, ...lines) : note(ifNone))
 }
 

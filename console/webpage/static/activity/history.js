@@ -11,7 +11,8 @@ const eventSpread = 5000
 
 // hour is what the page knows. total, and each series in nodes, has samples by their time. All
 // times are in milliseconds. last is the latest answer, and error is set if the latest request has failed.
-export const hour = { total: new Map(), nodes: new Map(), events: [], last: undefined, error: undefined }
+// eventsSince is when the record of events begins, or Infinity if that is unknown.
+export const hour = { total: new Map(), nodes: new Map(), events: [], eventsSince: Infinity, last: undefined, error: undefined }
 
 // eventsFrom is the time up to which earlier nodes have told the page the events.
 let eventsFrom = 0
@@ -54,7 +55,8 @@ function addSamples(series, samples) {
 
 // addEvents takes the events of each time from one node. Another node may have seen the same ones much
 // later, for example after a pause.
-function addEvents({ node: seenBy, events }) {
+function addEvents({ node: seenBy, events, events_since: since }) {
+  if (since) hour.eventsSince = Math.min(hour.eventsSince, Date.parse(since))
   const previous = hour.last
   if (previous?.samples.length && previous.node !== seenBy) eventsFrom = Date.parse(previous.samples.at(-1).time)
   // Each known event stands for at most one of the answer, so equal events keep their number.
@@ -78,4 +80,5 @@ function dropBefore(oldest) {
     if (!series.size) hour.nodes.delete(node)
   }
   hour.events = hour.events.filter((event) => event.time >= oldest)
+  hour.eventsSince = Math.max(hour.eventsSince, oldest)
 }

@@ -46,6 +46,7 @@ function draw() {
   drawCharts(series, timeAxis(total.samples))
   drawFigures(choice === eachNode ? total.samples : series[0]?.samples ?? [], total.samples.at(-1)?.time)
   drawEvents(hour.events, Boolean(hour.last))
+  say('#events-since', Number.isFinite(hour.eventsSince) ? `recorded since ${clock(hour.eventsSince)}` : '')
   say('#seen-by', hour.last ? coverage(hour.last) : '')
   say('#history-missing', hour.error ? `Unable to refresh the charts. ${hour.error.message}.` : '')
 }

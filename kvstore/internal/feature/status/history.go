@@ -50,6 +50,7 @@ func (s *Service) History(ctx context.Context, ofCluster bool) api.History {
 	}
 	hour := s.history.ClusterHour()
 	hour.Events = EventsOf(answers)
+	hour.EventsSince = eventsSince(answers)
 	hour.Cluster = true
 	hour.Missing = missing
 	return hour

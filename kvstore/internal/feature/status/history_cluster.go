@@ -16,6 +16,8 @@ type HistoryShare struct {
 	// Since is when the node has opened its session.
 	Since  time.Time   `json:"since,omitzero"`
 	Events []api.Event `json:"events,omitempty"`
+	// EventsSince is when the node's record of events begins.
+	EventsSince time.Time `json:"events_since,omitzero"`
 }
 
 // skew returns by how much the clock of this node is ahead of the share's, in whole intervals.
@@ -38,11 +40,26 @@ func EventsOf(shares []HistoryShare) []api.Event {
 	return mergeEvents(witnesses)
 }
 
+// eventsSince returns when the earliest record of the shares begins, by the clock of this node. A record reaches
+// back at least to its first event.
+func eventsSince(shares []HistoryShare) (earliest time.Time) {
+	for _, share := range shares {
+		begins := share.EventsSince
+		if len(share.Events) > 0 && (begins.IsZero() || share.Events[0].Time.Before(begins)) {
+			begins = share.Events[0].Time
+		}
+		if !begins.IsZero() && (earliest.IsZero() || begins.Add(share.skew()).Before(earliest)) {
+			earliest = begins.Add(share.skew())
+		}
+	}
+	return earliest
+}
+
 // Share returns the part of this node.
 func (h *Recorder) Share() HistoryShare {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return HistoryShare{Now: time.Now(), Counts: slices.Clone(h.counts), Since: h.since, Events: slices.Clone(h.events)}
+	return HistoryShare{Now: time.Now(), Counts: slices.Clone(h.counts), Since: h.since, Events: slices.Clone(h.events), EventsSince: h.eventsSince}
 }
 
 // Learn records the part of another node. The recorder keeps it for an hour, so the past does

@@ -90,3 +90,26 @@ func TestANewSessionIsTheBeginningOfWhatANodeVouchesFor(t *testing.T) {
 		}
 	})
 }
+
+func TestTheRecordOfEventsBeginsWithTheLeaseAndFollowsWhatIsDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now().Add(time.Minute)
+		h := &Recorder{HoldsLease: func() bool { return !time.Now().Before(began) }}
+		go h.Run(t.Context(), make(chan *clusterkit.Map))
+		check := func(when string, want time.Time) {
+			t.Helper()
+			restarted := HistoryShare{Now: time.Now(), EventsSince: time.Now()}
+			if own, merged := h.Hour().EventsSince, eventsSince([]HistoryShare{restarted, h.Share(), {Now: time.Now()}}); !own.Equal(want) || !merged.Equal(want) {
+				t.Errorf("%s, the record begins at %v, and that of the cluster at %v, want %v", when, own, merged, want)
+			}
+		}
+		<-time.After(10 * time.Minute)
+		check("after the start", began)
+		<-time.After(2 * time.Hour)
+		check("after hours", time.Now().Add(-historyAge))
+		flood := time.Now()
+		h.note(flood, make([]string, maxEvents+1))
+		<-time.After(time.Minute)
+		check("after a flood", flood)
+	})
+}

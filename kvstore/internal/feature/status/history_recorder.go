@@ -42,6 +42,8 @@ type Recorder struct {
 	counts  []RequestCounts
 	learned map[source]RequestCounts
 	events  []api.Event
+	// eventsSince is when the record of events begins, or zero before it has.
+	eventsSince time.Time
 	// incarnation is that of this node in the latest map, and since is when it has changed.
 	incarnation uint64
 	since       time.Time
@@ -52,7 +54,7 @@ func (h *Recorder) Hour() api.History {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.dropOld(time.Now())
-	hour := api.History{Node: h.Node, Samples: []api.Sample{}, Events: append([]api.Event{}, h.events...)}
+	hour := api.History{Node: h.Node, Samples: []api.Sample{}, Events: append([]api.Event{}, h.events...), EventsSince: h.eventsSince}
 	for _, c := range h.counts {
 		hour.Samples = append(hour.Samples, c.sample())
 	}
@@ -92,6 +94,18 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 			h.add(counts)
 			timer.Reset(time.Until(endAfter(counts.Time)))
 		}
+		if caughtUp {
+			h.beginEvents()
+		}
+	}
+}
+
+// beginEvents notes that the record of events has begun, unless it already has.
+func (h *Recorder) beginEvents() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.eventsSince.IsZero() {
+		h.eventsSince = time.Now()
 	}
 }
 
@@ -128,6 +142,13 @@ func (h *Recorder) dropOld(now time.Time) {
 	old := 0
 	for old < len(h.events) && (now.Sub(h.events[old].Time) > historyAge || len(h.events)-old > maxEvents) {
 		old++
+	}
+	begins := now.Add(-historyAge)
+	if old > 0 && h.events[old-1].Time.After(begins) {
+		begins = h.events[old-1].Time
+	}
+	if !h.eventsSince.IsZero() && h.eventsSince.Before(begins) {
+		h.eventsSince = begins
 	}
 	h.events = slices.Delete(h.events, 0, old)
 }
