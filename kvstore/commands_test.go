@@ -125,7 +125,7 @@ func TestTheClientRepeatsOnlyCommandsThatAreSafe(t *testing.T) {
 			errs = append(errs, err)
 		}
 		for _, err := range errs {
-			if !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "0.6.0 or later") {
+			if !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "upgrade them") {
 				t.Errorf("an older node: got %v", err)
 			}
 		}

@@ -56,7 +56,7 @@ func (f *features) open(c *core.Core, o Options) error {
 	f.watches = watch.New(c)
 	f.add(f.watches)
 
-	f.locks = lock.New(c)
+	f.locks = lock.New(c, f.scans)
 	f.add(f.locks)
 
 	f.add(backup.New(c))

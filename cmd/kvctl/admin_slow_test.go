@@ -44,9 +44,9 @@ func TestSlowShowsEachUserOnlyWhatItMaySee(t *testing.T) {
 			user       operator
 			has, lacks []string
 		}{
-			"owner": {owner, []string{"2 requests", "fsync node-1 (100%)", `"ann/own\nforged row"`, "3    secret", " ann ", " cat ", "slow --all"}, []string{"brief"}},
+			"owner": {owner, []string{"2 requests", "fsync node-1 (100%)", `"ann/own\nforged row"`, "3    secret", " ann ", " cat ", "kvctl.test", "slow --all"}, []string{"brief"}},
 			"ann":   {ann, []string{"1 request,", "ann/own", " ann "}, []string{"secret", " cat "}},
-			"bob":   {bob, []string{"2 requests", "secret"}, []string{" ann ", " cat ", "Go-http"}},
+			"bob":   {bob, []string{"2 requests", "secret"}, []string{" ann ", " cat ", "kvctl.test"}},
 		} {
 			out := tc.user.run("slow")
 			for _, text := range tc.has {
@@ -60,7 +60,10 @@ func TestSlowShowsEachUserOnlyWhatItMaySee(t *testing.T) {
 				}
 			}
 		}
-		owner.says("slow --all --limit 1", "brief")
+		owner.says("slow --all --limit 3", "brief")
+		if out := owner.run("slow", "--all", "--limit", "2"); strings.Contains(out, "brief") {
+			t.Errorf("the latest request is ahead of slower ones:\n%s", out)
+		}
 		owner.run("user", "create", "ann", "--prefix", "other/")
 		if out := ann.run("slow", "-o", "json"); strings.Contains(out, "ann/own") || !strings.Contains(out, `"user":"ann"`) {
 			t.Errorf("after a change of her prefix, ann sees %s", out)

@@ -14,6 +14,18 @@ package kvwire
 // api.OpCheck of this key takes effect only while its sender holds the lock.
 const PathLocks = "/v1/locks/"
 
+// PathLockList responds to GET with an api.LockPage. It takes [QueryPrefix], [QueryCursor] and [QueryLimit].
+const PathLockList = "/v1/locks"
+
+// The default and the highest [QueryLimit] of [PathLockList].
+const (
+	DefaultListedLocks = 100
+	MaxListedLocks     = 1000
+)
+
+// HeaderProcess names the process that asks for a lock, as HOST:PID.
+const HeaderProcess = "Clusterkit-Process"
+
 // QueryToken is the token of a lock.
 const QueryToken = "token"
 

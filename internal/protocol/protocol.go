@@ -35,6 +35,8 @@ const (
 	// OrderedCuts is the first version in which the cut of a backup also orders single writes, and in
 	// which a user can read the changes of only some keys. Nothing of that is stored.
 	OrderedCuts = 7
+	// LockHolders is the first version that stores a record of the holder beside each lock.
+	LockHolders = 7
 	// DefaultMinInSync is the first version whose map records whether the MinInSync of a library
 	// application follows the default.
 	DefaultMinInSync = 7

@@ -17,7 +17,7 @@ type Sender struct {
 	Address string `json:"address,omitempty"`
 	// User is empty without authentication.
 	User string `json:"user,omitempty"`
-	// Name is from CLIENT SETNAME or the header User-Agent. The client chooses it, so it may be any text.
+	// Name is from CLIENT SETNAME, the header User-Agent or the Go client's Config.Name. It may be any text.
 	Name string `json:"name,omitempty"`
 }
 

@@ -37,13 +37,13 @@ type binaryConns struct {
 	waiters sync.Pool
 }
 
-func newBinaryConns(t *transport, login secured.Login, zone string) *binaryConns {
+func newBinaryConns(t *transport, login secured.Login, name, zone string) *binaryConns {
 	s := &binaryConns{view: t.view, offered: &t.offered, zone: zone}
 	s.readKeys.seed = maphash.MakeSeed()
 	s.waiters.New = newWaiter
 	s.pool = binaryconn.Pool{
 		Dial:       t.view.Dial,
-		Header:     http.Header{kvwire.HeaderLarge: {kvwire.LargeAsk}},
+		Header:     http.Header{kvwire.HeaderLarge: {kvwire.LargeAsk}, "User-Agent": {name}},
 		Membership: t.view,
 		MinPause:   250 * time.Millisecond,
 		MaxPause:   15 * time.Second,

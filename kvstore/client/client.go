@@ -51,6 +51,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
@@ -108,6 +109,9 @@ type Config struct {
 	// Zone is the zone of the client, as nodes name theirs. The client then reads keys from a copy in
 	// that zone, if there is one. Such a read is as current as one from the primary. Default: none.
 	Zone string
+	// Name identifies the client to operators, in the lists of expensive clients, slow requests and
+	// locks. It has at most 64 bytes. Default: the file name of the program.
+	Name string
 }
 
 // Retry describes an operation whose attempts have failed so far.
@@ -154,6 +158,9 @@ func (c Config) withDefaults() Config {
 	if c.Lifetime == nil {
 		c.Lifetime = context.Background()
 	}
+	if c.Name == "" {
+		c.Name = clusterview.ProgramName()
+	}
 	return c
 }
 
@@ -181,6 +188,9 @@ func (c Config) Validate() error {
 		if d.value < 0 {
 			return fmt.Errorf("%s is %v: use a positive duration, or 0 for the default", d.name, d.value)
 		}
+	}
+	if c.Name != clusterview.ValidName(c.Name) {
+		return fmt.Errorf("the Name %.100q is invalid: use at most %d bytes of UTF-8, without control characters or spaces at the ends", c.Name, kvwire.MaxClientNameBytes)
 	}
 	if c.RequestIDs < WhereRepetitionShows || c.RequestIDs > OnNoWrite {
 		return fmt.Errorf("RequestIDs is %d: use WhereRepetitionShows, OnAllWrites or OnNoWrite", c.RequestIDs)
@@ -215,13 +225,13 @@ func New(cfg Config) (*Client, error) {
 	}
 	cfg.Endpoints, _ = cfg.addrs() // Validate has checked them
 	login := secured.Login{Token: cfg.Token, JoinToken: cfg.JoinToken}
-	view, err := clusterview.New(clusterview.Config{Endpoints: cfg.Endpoints, Login: login, Dial: cfg.Dial, DialTimeout: cfg.DialTimeout, Logger: cfg.Logger})
+	view, err := clusterview.New(clusterview.Config{Endpoints: cfg.Endpoints, Login: login, Name: cfg.Name, Dial: cfg.Dial, DialTimeout: cfg.DialTimeout, Logger: cfg.Logger})
 	if err != nil {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}
 	c := &Client{timeout: cfg.Timeout, view: view, transport: newTransport(view), ids: newIdentity(cfg.RequestIDs), config: &cfg}
 	c.largeTimeout = largeTimeout
-	c.binary = newBinaryConns(c.transport, login, cfg.Zone)
+	c.binary = newBinaryConns(c.transport, login, cfg.Name, cfg.Zone)
 	c.reads = newRetrier(c.transport, cfg.ReadTimeout, view.Ring, cfg)
 	c.writes = newRetrier(c.transport, 0, view.Ring, cfg)
 	return c, nil

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,6 +66,15 @@ func (c *Client) TryLock(ctx context.Context, name string, ttl time.Duration) (*
 	return l, nil
 }
 
+// Locks returns a page of the held locks whose names begin with a prefix. cursor is "" for the first page, and
+// then that of the previous one.
+func (c *Client) Locks(ctx context.Context, prefix, cursor string) (api.LockPage, error) {
+	var page api.LockPage
+	query := url.Values{kvwire.QueryPrefix: {prefix}, kvwire.QueryCursor: {cursor}}
+	err := c.Database(0).getJSON(ctx, kvwire.PathLockList+"?"+query.Encode(), &page)
+	return page, err
+}
+
 var errLateAnswer error = api.Errorf(api.CodeConditionFailed, "the answer came after the time to live")
 
 func (c *Client) tryLock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
@@ -97,6 +108,13 @@ func (c *Client) hold(ctx context.Context, name string, token uint64, ttl time.D
 	go l.renew(ttl)
 	return l
 }
+
+// process returns the value of [kvwire.HeaderProcess]. It shortens a long host name, so that a node keeps the PID.
+var process = sync.OnceValue(func() string {
+	host, _ := os.Hostname() // without it, the address still identifies the machine
+	pid := ":" + strconv.Itoa(os.Getpid())
+	return clusterview.ValidName(host[:min(len(host), kvwire.MaxClientNameBytes-len(pid))] + pid)
+})
 
 // lock sends a request about a lock.
 func (c *Client) lock(ctx context.Context, r retrier, method, name string, query url.Values, op *operation) (held api.Lock, err error) {

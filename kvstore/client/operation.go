@@ -168,6 +168,9 @@ func (c *Client) attempts(
 	if op.collections != "" {
 		req.Header.Set(kvwire.HeaderCollections, op.collections)
 	}
+	if op.class == lockRequest {
+		req.Header.Set(kvwire.HeaderProcess, process())
+	}
 	if op.accept != "" {
 		req.Header.Set("Accept", op.accept)
 	}
@@ -377,7 +380,7 @@ func readBody(resp *http.Response, limit int) ([]byte, error) {
 }
 
 // errNoRoute replaces the error for a path that the node does not know. Callers would take that for a missing key.
-var errNoRoute = api.Errorf(api.CodeConflict, "the node does not serve this request: use nodes of the store, of release 0.6.0 or later")
+var errNoRoute = api.Errorf(api.CodeConflict, "the node does not serve this request: use nodes of the store, and upgrade them if they are older than this client")
 
 // decodeError returns the API error in a body, or nil if there is none.
 func decodeError(body []byte) *api.Error {

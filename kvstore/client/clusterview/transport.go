@@ -33,6 +33,9 @@ func (t *Transport) Send(cluster *Cluster, req *http.Request) (*http.Response, e
 	addr := req.URL.Host
 	req.URL.Scheme = v.connector.scheme
 	req.Header.Set(kvwire.HeaderAPIVersion, api.Version)
+	if req.URL.Path != "/livez" { // a starting node recognizes a client's probe by Go's default name, and ignores it
+		req.Header.Set("User-Agent", v.name)
+	}
 	v.connector.login.Authorize(req.Header)
 	if cluster.UUID != "" {
 		req.Header.Set(kvwire.HeaderCluster, cluster.UUID)

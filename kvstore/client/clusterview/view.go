@@ -13,6 +13,7 @@
 package clusterview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -30,6 +31,8 @@ type Config struct {
 	// Endpoints are the addresses that the user has configured. At least one is required.
 	Endpoints []string
 	Login     identity.Login
+	// Name is sent as the header User-Agent. Default: [ProgramName].
+	Name string
 	// Dial opens the connections. Default: TCP, with the last known addresses of a name if DNS fails.
 	Dial identity.DialFunc
 	// DialTimeout limits a call of Dial. Default: no limit.
@@ -45,6 +48,7 @@ type View struct {
 	Ring *Ring
 
 	endpoints []string
+	name      string
 	log       *slog.Logger
 	connector *connector
 	poller    *poller
@@ -76,6 +80,7 @@ func New(cfg Config) (*View, error) {
 	v := &View{
 		Ring:        newRing(endpoints),
 		endpoints:   endpoints,
+		name:        cmp.Or(cfg.Name, ProgramName()),
 		log:         cfg.Logger,
 		connector:   connector,
 		identifying: map[string]chan struct{}{},

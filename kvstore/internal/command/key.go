@@ -6,12 +6,13 @@ import (
 )
 
 // The log and the storage hold each key with one more byte in front, its key space. The result is the
-// stored key. Each database has a space. Spaces 1 to 15 are for the store's own data: the two here,
+// stored key. Each database has a space. Spaces 1 to 15 are for the store's own data: the three here,
 // and those of packages txn and pagekey.
 const (
 	userSpace        = 0  // database 0
 	idempotencySpace = 1  // the idempotency records of requests with an ID: see [IdempotencyKey]
 	callerSpace      = 2  // the responses to calls of objects' methods, kept for retries: see [Call]
+	holderSpace      = 9  // the holder records of locks: see [OnHolder]
 	databaseSpaces   = 16 // database n, other than 0, has the space 16 + n
 )
 

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -35,6 +36,8 @@ func (s *Spec) Allow(permissions Permissions, args message.Args) error {
 	switch {
 	// Permissions for the object's key are not enough: a method can set a timer that calls any other object.
 	case s.Op == OpCall:
+		return permissions.Check(api.RoleAdmin)
+	case strings.HasPrefix(s.Name, message.OperationPrefix+holderPrefix): // a record may describe another user
 		return permissions.Check(api.RoleAdmin)
 	case s.Keys == Keys{}, s.Keys.Movable() && s.FirstKey(args) == nil:
 		return permissions.Check(role)

@@ -31,7 +31,7 @@ its user with kvctl user delete.`,
 	}
 	o := session.OutputOf(cmd)
 	cmd.Flags().String(kvwire.QueryUser, "", "close only the connections of this user")
-	cmd.Flags().String(kvwire.QueryName, "", "close only the connections with this name, from CLIENT SETNAME or User-Agent")
+	cmd.Flags().String(kvwire.QueryName, "", "close only the connections with this name, as kvctl busy shows it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		filter, err := clientFilter(cmd, args)
 		if err != nil {
@@ -122,9 +122,13 @@ func printBusyClients(w, destination io.Writer, busy api.Busy) {
 
 // senderCells returns the cells CLIENT, USER and NAME, for a table that ends up in destination.
 func senderCells(destination io.Writer, sender api.Sender) string {
-	name := "-"
-	if sender.Name != "" {
-		name = session.PrintableName(destination, keyCell(sender.Name, false))
+	return strings.TrimSpace(sender.API+" "+sender.Address) + "\t" + orDash(sender.User) + "\t" + nameCell(destination, sender.Name)
+}
+
+// nameCell returns a name that a client has chosen, or a dash for none.
+func nameCell(destination io.Writer, name string) string {
+	if name == "" {
+		return "-"
 	}
-	return strings.TrimSpace(sender.API+" "+sender.Address) + "\t" + orDash(sender.User) + "\t" + name
+	return session.PrintableName(destination, keyCell(name, false))
 }

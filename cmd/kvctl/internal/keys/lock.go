@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/client/clusterview"
 )
 
 // lockAnswerTime is the least time that kvctl lock waits for the first answer.
@@ -26,7 +28,7 @@ func (k *kvctl) lockCommand() *cobra.Command {
 		Long: `Run a command while holding a distributed lock. Waiters acquire the lock in arrival order.
 
 The command receives a fencing token in LOCK_TOKEN, which increases with every new holder.
-kvctl exits with the command's exit code.
+kvctl exits with the command's exit code. kvctl locks lists the holders.
 
 kvctl stops the command and all its child processes before releasing the lock. It sends them
 SIGTERM when it receives a signal, when the lock is lost or about to expire, or one second after
@@ -35,7 +37,8 @@ the command exits. SIGKILL follows 5 seconds later, or sooner if the lock would 
 			return session.Named("NAME", "COMMAND")(cmd, args[:min(len(args), 2)])
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := k.NewClient(k.Timeout)
+			// The name lacks the command's arguments, because they may be secret.
+			c, err := k.NewNamedClient(clusterview.ValidName("kvctl:" + filepath.Base(args[1])))
 			if err != nil {
 				return err
 			}

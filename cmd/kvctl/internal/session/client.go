@@ -37,6 +37,11 @@ func (k *Session) NewClient(timeout time.Duration) (*client.Client, error) {
 	return k.NewClientWith(client.Config{Timeout: timeout, ShouldRetry: k.shouldRetry})
 }
 
+// NewNamedClient is like [Session.NewClient] with --timeout, and gives the client a name.
+func (k *Session) NewNamedClient(name string) (*client.Client, error) {
+	return k.NewClientWith(client.Config{Name: name, Timeout: k.Timeout, ShouldRetry: k.shouldRetry})
+}
+
 // NewClientWith adds the endpoints and the credentials to cfg, and returns its client.
 func (k *Session) NewClientWith(cfg client.Config) (*client.Client, error) {
 	if err := k.check(); err != nil {

@@ -22,6 +22,8 @@ const (
 // Claim is a client's request to acquire a lock.
 type Claim struct {
 	Name string
+	// Holder describes the client in the list of locks.
+	Holder api.Holder
 	// TTL is how long the lock lasts once the client has it, in milliseconds.
 	TTL int64
 	// ID is optional. If the client repeats a claim with the same ID, it gets the same lock and token,

@@ -34,6 +34,8 @@ type bid struct {
 	Question question `json:"question"`
 	// TTL is the time to live, in milliseconds.
 	TTL int64 `json:"ttl_ms"`
+	// Holder is stored with the lock.
+	Holder api.Holder `json:"holder"`
 	// Nonce is a random [api.RequestID.Client] for the second write of [Locks.take], which stores the
 	// token. It stays the same when this node repeats the bid, so that write is executed once. It
 	// differs when the client repeats its request. That request must not get the stored answer of the
@@ -56,6 +58,7 @@ func newBid(a action, claim Claim) bid {
 	return bid{
 		Question: question{Action: a, Name: []byte(claim.Name), Waiter: w},
 		TTL:      claim.TTL,
+		Holder:   claim.Holder,
 		Nonce:    rand.Text(),
 	}
 }

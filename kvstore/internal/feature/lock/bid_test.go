@@ -39,7 +39,7 @@ func inCluster(t *testing.T, story func(c *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		ids := []string{"a", "b", "c"}
 		control := storetest.NewControl(t, 1, ids...)
-		open := func(c *core.Core) (*lock.Locks, error) { return lock.New(c), nil }
+		open := func(c *core.Core) (*lock.Locks, error) { return lock.New(c, nil), nil }
 		c := &cluster{Control: control, t: t, nodes: storetest.StartWith(t, control, open, ids...)}
 		for _, from := range ids {
 			for _, to := range ids {

@@ -15,8 +15,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// Routes returns the route of [kvwire.PathLocks]. Every user may send its requests, because the handlers
-// check the rights for the lock.
+// Routes returns the routes for one lock and for the list. Every user may send their requests, because the
+// handlers check the rights for the lock.
 func (l *Locks) Routes() []rest.Route {
 	const lease = httpkit.Expiring | httpkit.Idempotent | httpkit.Bodyless
 	h := handlers{l}
@@ -32,6 +32,9 @@ func (l *Locks) Routes() []rest.Route {
 		Role:    api.RoleReadOnly,
 		Lasts:   func(r *http.Request) bool { return r.URL.Query().Has(kvwire.QueryWait) },
 		Recheck: mayKeepWaiting,
+	}, {
+		Path:    kvwire.PathLockList,
+		Methods: []rest.Method{rest.Get(h.list, kvwire.QueryPrefix, kvwire.QueryCursor, kvwire.QueryLimit)},
 	}}
 }
 
@@ -79,7 +82,7 @@ func authorize(r *http.Request, name string, id *api.RequestID) (*api.RequestID,
 
 func (h handlers) acquire(w http.ResponseWriter, r *http.Request, name string) (_ *api.Lock, err error) {
 	query := r.URL.Query()
-	claim := Claim{Name: name, Returns: query.Has(kvwire.QueryTicket)}
+	claim := Claim{Name: name, Holder: requester(r), Returns: query.Has(kvwire.QueryTicket)}
 	claim.TTL, err = lockTTL(r)
 	if err != nil {
 		return nil, err
@@ -163,6 +166,7 @@ func (h handlers) get(_ http.ResponseWriter, r *http.Request, name string) (*api
 		return nil, err
 	}
 	held, err := h.locks.Get(r.Context(), name)
+	hideHolder(&held, access.From(r.Context()).User())
 	return &held, err
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -37,6 +38,7 @@ import (
 //     still connect. And Renew and Release do not use the queue.
 type Locks struct {
 	core     *core.Core
+	scans    *scan.Scanner
 	queues   *queues
 	openings openings
 
@@ -52,9 +54,9 @@ type Locks struct {
 	following sync.WaitGroup
 }
 
-// New returns the locks of a node. The caller closes them before the core.
-func New(c *core.Core) *Locks {
-	l := &Locks{core: c, queues: newQueues(maxPlaces)}
+// New returns the locks of a node. The caller closes them before the core and the scanner.
+func New(c *core.Core, scans *scan.Scanner) *Locks {
+	l := &Locks{core: c, scans: scans, queues: newQueues(maxPlaces)}
 	l.openings.byPartition = map[uint32]opening{}
 	l.running, l.stop = context.WithCancel(context.Background())
 	l.waitsAllowed, l.endWaits = context.WithCancel(l.running)
@@ -86,28 +88,37 @@ func (l *Locks) Close() {
 
 // Get returns a lock that is held, or [api.ErrNotFound].
 func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
-	stored, err := l.read(ctx, name)
-	if errors.Is(err, api.ErrNotFound) {
+	get := api.Batch{Commands: l.withRecord(api.Command{Op: api.OpGet, Key: key(name)}, nil)}
+	stored, err := l.core.Batches.Execute(ctx, route.Client{BeforeLarge: route.StaySmall}, get)
+	if command.Outgrown(err) { // such a value is no token
 		return api.Lock{}, errFree(name)
 	}
 	if err != nil {
-		return api.Lock{}, err
+		return api.Lock{}, explainWrongType(name, err)
 	}
-	token, err := strconv.ParseUint(string(stored.Value), 10, 64)
+	token, err := strconv.ParseUint(string(stored[0].Value), 10, 64)
 	if err != nil { // between the two writes of [Locks.take], the value is empty and the lock has no holder
 		return api.Lock{}, errFree(name)
 	}
 	queue, err := l.ask(ctx, question{Action: actionCount, Name: []byte(name)})
-	return api.Lock{Name: name, Token: token, TTL: stored.TTL, Waiters: queue.Waiters}, err
+	lock := api.Lock{Name: name, Token: token, TTL: stored[0].TTL, Waiters: queue.Waiters}
+	if len(stored) > 1 {
+		l.addHolder(&lock, stored[1].Value)
+	}
+	return lock, err
 }
 
 // read returns the value of the key of a lock.
 func (l *Locks) read(ctx context.Context, name string) (api.Result, error) {
 	stored, err := l.core.Batches.Get(ctx, route.Client{}, key(name))
+	return stored, explainWrongType(name, err)
+}
+
+func explainWrongType(name string, err error) error {
 	if api.IsWrongType(err) {
-		err = api.Errorf(api.CodeConflict, "the key %q of the lock holds a collection: delete that key, or use another name", key(name))
+		return api.Errorf(api.CodeConflict, "the key %q of the lock holds a collection: delete that key, or use another name", key(name))
 	}
-	return stored, err
+	return err
 }
 
 func errFree(name string) error { return api.Errorf(api.CodeNotFound, "the lock %q is free", name) }
@@ -122,10 +133,11 @@ func (l *Locks) Release(ctx context.Context, name string, token uint64, id *api.
 	return l.ifHeld(ctx, name, token, id, api.Command{Op: api.OpDelete})
 }
 
-// ifHeld executes a command on the key of a lock, if the token holds it.
+// ifHeld executes a command on the key of a lock and on its holder record, if the token holds it.
 func (l *Locks) ifHeld(ctx context.Context, name string, token uint64, id *api.RequestID, c api.Command) error {
 	c.Key = key(name)
-	_, err := l.execute(ctx, id, check(name, token), c)
+	commands := append([]api.Command{check(name, token)}, l.withRecord(c, nil)...)
+	_, err := l.execute(ctx, id, commands...)
 	if errors.Is(err, api.ErrConditionFailed) || api.IsWrongType(err) {
 		return api.Errorf(api.CodeConditionFailed, "the lock %q is no longer held with this token", name)
 	}

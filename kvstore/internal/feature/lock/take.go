@@ -74,15 +74,16 @@ func (l *Locks) storeToken(ctx context.Context, b bid, version string, arrived t
 	// it to the same ID. The repeated first write gets another token, and so this one a new ID.
 	id := &api.RequestID{Client: b.Nonce, Seq: token}
 
-	began := time.Now()
-	second, err := l.execute(ctx, id, api.Command{
+	set := api.Command{
 		Op:      api.OpSet,
 		Key:     held.Key,
 		Value:   held.Value,
 		TTL:     b.TTL,
 		If:      api.IfVersion,
 		Version: version,
-	})
+	}
+	began := time.Now()
+	second, err := l.execute(ctx, id, l.withRecord(set, l.newRecord(token, b.Holder))...)
 	stored := api.Result{TTL: b.TTL}
 	switch {
 	case errors.Is(err, api.ErrConditionFailed):
