@@ -33,7 +33,7 @@ func TestTyposSuggestTheRightWord(t *testing.T) {
 		"dle k":                         `did you mean "kvctl del"?`,
 		"node decom node-1":             `did you mean "kvctl node decommission"?`,
 		"hgetal h":                      `did you mean "kvctl run HGETALL"?`,
-		"get --prefix a":                "only these key commands accept it: count, del, export, largest, restore, scan, watch",
+		"get --prefix a":                "only these key commands accept it: count, del, du, export, largest, locks, restore, scan, watch",
 		"export --start a":              "only these key commands accept it: count, del, scan",
 		"scan --pattern a*":             "use --prefix",
 		"-n 1 get k":                    "use --db",

@@ -1,6 +1,6 @@
 // Package admin has the commands of kvctl that show and change the cluster itself: its status, its
-// nodes, its partitions and their migrations, its busiest and its largest keys, and its users. It also
-// collects the debug bundle.
+// nodes, its partitions and their migrations, its busiest and its largest keys, its locks and its
+// users. It also collects the debug bundle.
 package admin
 
 import (
@@ -20,8 +20,9 @@ func Commands(s *session.Session) session.Commands {
 	k := &kvctl{s}
 	reports := k.NeedStore(noRequests, k.busyCommand(), k.slowCommand(), k.disconnectCommand())
 	reports = append(reports, k.NeedStore(noEvents, k.eventsCommand())...)
+	keys := append(k.WithDatabase(k.largestCommand(), k.duCommand()), k.locksCommand())
 	return session.Commands{
-		Keys:    k.NeedStore(session.NoKeys, k.WithDatabase(k.largestCommand())...),
+		Keys:    k.NeedStore(session.NoKeys, keys...),
 		Cluster: append(reports, k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand(), k.debugCommand()),
 		Users:   k.NeedStore(session.NoUsers, k.userCommand()),
 	}

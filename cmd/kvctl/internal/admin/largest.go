@@ -3,18 +3,14 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
-	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -22,8 +18,6 @@ import (
 const (
 	defaultLargestKeys = 20
 	maxLargestKeys     = 1000
-	// keysPerRequest is how many keys one request measures. Writes of these keys wait for it.
-	keysPerRequest = 256
 )
 
 // lengthCommands has the command that counts the elements of each type of collection.
@@ -37,8 +31,7 @@ func (k *kvctl) largestCommand() *cobra.Command {
 		Short: "Show the largest keys",
 		Long: `Show the largest keys across all databases, optionally filtered by prefix.
 
-Sizes are in bytes per replica, as reported by MEMORY USAGE, and are estimated for large
-collections. No values are transferred. --timeout applies to each request.`,
+` + aboutSizes,
 		Example: "  kvctl largest\n  kvctl largest --prefix queue: --db 1 --limit 5 -o json",
 	}
 	var prefix string
@@ -54,20 +47,12 @@ collections. No values are transferred. --timeout applies to each request.`,
 			return err
 		}
 		defer c.Close()
-		keys := bulk.Selection{Database: kvwire.AllDatabases, Prefix: prefix}
-		if k.Database.Given {
-			keys.Database = k.Database.Number
-		}
 		top := &ranking{client: c, limit: *limit, Keys: []sizedKey{}}
-		err = top.fill(cmd.Context(), keys)
-		if errors.Is(err, api.ErrForbidden) {
-			return fmt.Errorf("%w: select keys that you can read with PREFIX and --db", err)
-		}
-		if err != nil {
+		if err := k.measureKeys(cmd.Context(), c, prefix, top.add); err != nil {
 			return err
 		}
-		if top.TotalKeys == 0 {
-			k.WarnOfPattern(prefix)
+		if err := top.countElements(cmd.Context()); err != nil {
+			return err
 		}
 		return k.Print(o, top, func() error { return top.print(k.Stdout) })
 	}
@@ -98,78 +83,15 @@ type sizedKey struct {
 	Bytes    int64  `json:"bytes"`
 }
 
-// fill measures the selected keys. Of all databases, it leaves out those that the user may not read.
-func (r *ranking) fill(ctx context.Context, keys bulk.Selection) error {
-	cluster, err := bulk.Connect(ctx, r.client)
-	if err != nil {
-		return err
-	}
-	databases, err := cluster.Databases(ctx, keys)
-	if err != nil {
-		return err
-	}
-	for _, database := range databases {
-		for partition := range cluster.Partitions {
-			if err := r.addPartition(ctx, database, partition, keys.Prefix); err != nil {
-				return err
-			}
-		}
-	}
-	return r.countElements(ctx)
-}
-
-// addPartition measures the keys of one partition. A request with keys of several would be a transaction.
-func (r *ranking) addPartition(ctx context.Context, database, partition int, prefix string) error {
-	c := r.client.Database(database)
-	var items []client.Item
-	for item, err := range c.Scan(ctx, prefix, client.ScanOptions{Partition: &partition, KeysOnly: true, Newer: true}) {
-		if err != nil {
-			return err
-		}
-		items = append(items, item)
-		if len(items) < keysPerRequest {
-			continue
-		}
-		if err := r.add(ctx, database, items); err != nil {
-			return err
-		}
-		items = items[:0]
-	}
-	return r.add(ctx, database, items)
-}
-
-// add measures some keys, and keeps those that are among the largest so far.
-func (r *ranking) add(ctx context.Context, database int, items []client.Item) error {
-	if len(items) == 0 {
-		return nil
-	}
-	commands := make([][]string, len(items))
-	for i, item := range items {
-		commands[i] = []string{"MEMORY", "USAGE", item.Key}
-	}
-	replies, err := r.client.Database(database).Commands(ctx, commands...)
-	if err != nil {
-		return fmt.Errorf("measure the keys: %w", err)
-	}
-	for i, item := range items {
-		if replies[i].IsNil() {
-			continue // the key was deleted since the scan
-		}
-		bytes, err := replies[i].Int()
-		if err != nil {
-			return err
-		}
-		key := sizedKey{name: item.Key, Database: database, Type: cmp.Or(item.Type, api.TypeString), Bytes: bytes}
-		key.Key, key.KeyBase64 = api.Text([]byte(item.Key))
-		r.Keys = append(r.Keys, key)
-		r.TotalKeys++
-		r.TotalBytes += bytes
-	}
-	slices.SortFunc(r.Keys, func(a, b sizedKey) int {
+// add counts a key, and keeps it if it is among the largest so far.
+func (r *ranking) add(measured measuredKey) {
+	key := sizedKey{name: measured.name, Database: measured.database, Type: cmp.Or(measured.kind, api.TypeString), Bytes: measured.bytes}
+	key.Key, key.KeyBase64 = api.Text([]byte(key.name))
+	r.Keys = insertTop(r.Keys, key, r.limit, func(a, b sizedKey) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Database, b.Database), cmp.Compare(a.name, b.name))
 	})
-	r.Keys = r.Keys[:min(len(r.Keys), r.limit)]
-	return nil
+	r.TotalKeys++
+	r.TotalBytes += key.Bytes
 }
 
 // countElements asks for the length of each collection in the ranking.
