@@ -177,7 +177,7 @@ func (ck *Plane) buildMonitoring() {
 		Registerer: ck.opts.Registerer, NodeID: node.ID, Seen: NewMapCounters(node.Joined), Requests: ck.api.Requests,
 		Map: node.Map, HoldsLease: node.HoldsLease, OwnCopies: ck.data.OwnCopies, Session: node.Session, AddressBook: node.AddressBook,
 		Links: ck.health.Links, Degraded: ck.monitor, Hooks: ck.hooks, Certificates: ck.certificates, Logs: ck.logs,
-		Failures: ck.data.Failures, Losses: ck.data.Losses, DB: newDBMetrics(),
+		Failures: ck.data.Failures, Losses: ck.data.Losses, DB: newDBMetrics(), Identity: node.Dir.Identity,
 	}
 }
 

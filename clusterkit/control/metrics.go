@@ -2,13 +2,16 @@ package control
 
 import (
 	"errors"
+	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/degraded"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -36,6 +39,7 @@ type Metrics struct {
 	DB       *DBMetrics
 
 	// A scrape reads these parts of the node. Certificates may be nil.
+	Identity     func() datadir.Identity
 	Map          func() *topology.Map
 	HoldsLease   func() bool
 	OwnCopies    func() []httpapi.CopyStats
@@ -51,6 +55,7 @@ type Metrics struct {
 }
 
 var (
+	metricCluster    = desc("cluster_info", "Always 1, once this node has joined. The label has the cluster's name and the first eight characters of its UUID.", "clusterkit_cluster")
 	metricMapVersion = desc("map_version", "Version of this node's cluster map, or 0 before it has one.")
 	metricNodes      = desc("nodes", "Nodes in the cluster. A node is alive while its session is open.", "state")
 	metricDraining   = desc("draining_nodes", "Nodes that are draining or drained.")
@@ -89,7 +94,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 // Describe is for [prometheus.Collector], as Collect.
 func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
+		metricCluster, metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
 		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers, metricBadLinks,
 		metricFailing, metricLost, metricDegraded, metricDBSize,
@@ -119,6 +124,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	m.Seen.Collect(ch)
 	m.Requests.Collect(ch)
 	s := scrape(ch)
+	s.identity(m.Identity())
 	s.session(m)
 	s.db(m.DB)
 	cut, slow := m.Links.State().Count()
@@ -147,6 +153,16 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	for _, w := range m.Hooks.GoroutineWaits() {
 		s.gauge(metricGoroutineWait, time.Since(w.Since).Seconds(), w.PartitionID, w.Goroutine.Function)
 	}
+}
+
+// identity names the node's cluster. It does not use the map, which a node may lack after it has
+// restarted without a quorum. The name alone is not unique, because most clusters keep the default.
+func (s scrape) identity(id datadir.Identity) {
+	if id.ClusterUUID == "" || id.Config == nil {
+		return
+	}
+	name := strings.ToValidUTF8(id.Config.ClusterName, "\uFFFD")
+	s.gauge(metricCluster, 1, fmt.Sprintf("%s/%.8s", name, id.ClusterUUID))
 }
 
 func (s scrape) session(m *Metrics) {

@@ -24,6 +24,7 @@ func TestMetricsOfACluster(t *testing.T) {
 			t.Helper()
 			c.Eventually(metric, func() bool { return apitest.MetricSamples(t, metrics)[metric] == value })
 		}
+		want("clusterkit_cluster_info{clusterkit_cluster=clusterkit/"+c.Node(leader).Map().ClusterUUID[:8]+"}", 1)
 		want("clusterkit_nodes{state=alive}", 3)
 		want("clusterkit_cluster_partitions{condition=unavailable}", 0)
 		want("clusterkit_lease_held{}", 1)

@@ -39,6 +39,9 @@ func TestAlertsAndDashboard(t *testing.T) {
 		t.Errorf("only %d metrics were found", len(used))
 	}
 	for _, use := range used {
+		if use[1] == "clusterkit_cluster" { // a label
+			continue
+		}
 		if strings.HasPrefix(use[1], "kvstore_disk_") && !testdisk.KnowsFreeSpace() {
 			continue
 		}
