@@ -30,7 +30,7 @@ spec:
     - {name: http, port: 8080, targetPort: http}
     - {name: redis, port: 6379, targetPort: redis}
 ---
-# Evict at most one pod at a time when machines are drained.
+# Evict at most one pod at a time in an update, and when machines are drained.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -52,6 +52,9 @@ spec:
   # The default policy waits for each pod to be ready before starting the next. That would
   # deadlock after a full outage, because a single node has no quorum.
   podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate would stop a pod even while another is down. update.sh replaces
+  # the pods instead. The null removes the default that an existing StatefulSet has.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app: kvnode}
   template:
@@ -153,7 +156,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # A rolling update stops this pod as soon as the previous one is ready, possibly before
+            # A drain evicts this pod as soon as the previous one is ready, possibly before
             # that pod's replicas are in sync. The hook waits for them. The node then receives
             # SIGTERM and shuts down gracefully.
             preStop:

@@ -39,7 +39,10 @@ type (
 		}
 	}
 	disruptionBudget struct {
-		Spec struct{ Selector labelSelector }
+		Spec struct {
+			MaxUnavailable int
+			Selector       labelSelector
+		}
 	}
 	statefulSet struct {
 		Metadata metadata
@@ -47,6 +50,7 @@ type (
 			ServiceName         string
 			Replicas            int
 			PodManagementPolicy string
+			UpdateStrategy      struct{ Type string }
 			Selector            labelSelector
 			Template            struct {
 				Metadata metadata

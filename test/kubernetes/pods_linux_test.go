@@ -431,7 +431,22 @@ func TestKubernetesPods(t *testing.T) {
 	}
 	cluster := k.awaitHealthy(ctx)
 
-	// A rolling update under load.
+	// The template changes while a pod is down. The controller must leave the others a quorum.
+	controller := runningModel(ReadManifests(t), highestFirst, len(k.all))
+	controller.pods[0].uptime = 0
+	k.stop(ctx, k.all[0])
+	controller.observed++
+	controller.reconcile()
+	for i, p := range controller.pods {
+		if p.terminating {
+			k.stop(ctx, k.all[i])
+		}
+	}
+	k.exec(k.all[1], "/kvctl", "set", "during", "update")
+	k.start(ctx, k.all[0])
+	k.awaitHealthy(ctx)
+
+	// An update of all pods under load.
 	store, err := target.Open(ctx, target.Client, target.Options{Endpoints: []string{k.serve()}, Login: identity.Login{JoinToken: k.token}})
 	must(t, "open", err)
 	defer store.Close()
