@@ -35,17 +35,21 @@ for arch in ${ARCHS:-amd64 arm64}; do
 	if command -v dpkg-deb >/dev/null; then
 		root=$work/deb-$arch
 		install -D -t "$root/usr/bin" "$work/$name/kvnode" "$work/$name/kvctl"
+		install -D -t "$root/usr/lib/kvnode" packaging/prepare-data-dir
 		install -D -m 644 packaging/kvnode.service "$root/lib/systemd/system/kvnode.service"
 		install -D -m 600 packaging/kvnode.default "$root/etc/default/kvnode"
 		install -D -m 644 packaging/kvnode.conf "$root/etc/kvnode.conf"
 		install -D -m 644 LICENSE "$root/usr/share/doc/kvnode/copyright"
-		mkdir "$root/DEBIAN"
+		for script in postinst prerm postrm; do
+			install -D packaging/deb_maintainer.sh "$root/DEBIAN/$script"
+		done
 		printf '%s\n' /etc/default/kvnode /etc/kvnode.conf >"$root/DEBIAN/conffiles"
 		cat >"$root/DEBIAN/control" <<-END
 			Package: kvnode
 			Version: $debian_version
 			Architecture: $arch
 			Maintainer: ClusterKit <https://github.com/skshohagmiah/clusterkit>
+			Depends: passwd
 			Section: database
 			Priority: optional
 			Homepage: https://github.com/skshohagmiah/clusterkit

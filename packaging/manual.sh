@@ -9,8 +9,8 @@ web=https://github.com/skshohagmiah/clusterkit/blob/${2:?name a commit}
 cd "$(dirname "$0")/.."
 
 mapfile -t files < <(find LICENSE CHANGELOG.md docs \
-	packaging/alerts.yaml packaging/dashboard.json packaging/kubernetes/kvnode.yaml \
-	packaging/kvnode.service packaging/kvnode.default packaging/kvnode.conf -type f)
+	packaging/alerts.yaml packaging/dashboard.json packaging/kubernetes/kvnode.yaml packaging/kubernetes/update.sh \
+	packaging/prepare-data-dir packaging/kvnode.service packaging/kvnode.default packaging/kvnode.conf -type f)
 cp --parents "${files[@]}" "$target"
 sed 's|](\.\./|](|g' packaging/archive.md >"$target/README.md"
 
