@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
@@ -163,7 +164,7 @@ func (s *Streams) accept() {
 			_ = conn.Close()
 			continue
 		}
-		tracked, ok := s.track(conn, s.limit.Add(conn))
+		tracked, ok := s.track(conn, s.limit.Add(conn), "")
 		if !ok {
 			return
 		}
@@ -270,7 +271,7 @@ func (s *Streams) dialTracked(ctx context.Context, peer string, kind streamKind)
 	if err != nil {
 		return nil, err
 	}
-	conn, ok := s.track(raw, nil)
+	conn, ok := s.track(raw, nil, peer)
 	if !ok {
 		return nil, net.ErrClosed
 	}
@@ -300,9 +301,9 @@ func introduce(ctx context.Context, conn net.Conn, g greeting) error {
 
 // track registers the connection. If the streams are already closed, it closes the
 // connection and returns false. counted is nil for connections that this node has
-// dialed.
-func (s *Streams) track(conn net.Conn, counted *connlimit.Conn) (*trackedConn, bool) {
-	t := &trackedConn{Conn: conn, streams: s, counted: counted}
+// dialed, and peer is "" for the others.
+func (s *Streams) track(conn net.Conn, counted *connlimit.Conn, peer string) (*trackedConn, bool) {
+	t := &trackedConn{Conn: conn, streams: s, counted: counted, peer: peer}
 	s.mu.Lock()
 	open := s.conns != nil
 	if open {
@@ -329,10 +330,32 @@ func (s *Streams) Close() {
 	s.wg.Wait()
 }
 
+// lastHeard returns when a peer last sent data on an open connection that this node has dialed.
+func (s *Streams) lastHeard(peer string) (last time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		if read := c.lastRead.Load(); c.peer == peer && read != nil && read.After(last) {
+			last = *read
+		}
+	}
+	return last
+}
+
 type trackedConn struct {
 	net.Conn
-	streams *Streams
-	counted *connlimit.Conn
+	streams  *Streams
+	counted  *connlimit.Conn
+	peer     string
+	lastRead atomic.Pointer[time.Time]
+}
+
+func (c *trackedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.lastRead.Store(new(time.Now()))
+	}
+	return n, err
 }
 
 func (c *trackedConn) Close() error {

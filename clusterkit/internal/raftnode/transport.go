@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -41,7 +42,10 @@ type Transport struct {
 	answers *answers
 }
 
-var errDiskStalled = errors.New("this node's disk does not respond")
+var (
+	errDiskStalled = errors.New("this node's disk does not respond")
+	errOvertaken   = errors.New("a later snapshot has overtaken this one")
+)
 
 // NewTransport returns the transport of the node with this store. replicates reports
 // whether this node is still the leader of the term and replicates to the server.
@@ -70,29 +74,58 @@ func NewTransport(s *Streams, store *Store, addresses raft.ServerAddressProvider
 
 // Serve forwards the requests of other servers until the streams are closed.
 func (t *Transport) Serve() {
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	watching.Go(func() { t.pauses.run(t.streams.ctx, t.term) })
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { t.pauses.run(t.streams.ctx, t.term) })
+	snapshots := make(chan raft.RPC)
+	var latestSnapshot any
 	for {
 		select {
 		case <-t.streams.ctx.Done():
 			return
 		case rpc := <-t.NetworkTransport.Consumer():
-			if err := checkTerm(termOf(rpc.Command), t.term()); err != nil {
-				rpc.Respond(nil, err)
+			if rpc.Reader == nil {
+				t.admit(rpc)
 				continue
 			}
-			if refusal := t.gate.refusal(rpc.Command); refusal != nil {
-				rpc.Respond(refusal, nil)
+			latestSnapshot = rpc.Command
+			running.Go(func() { t.receiveSnapshot(rpc, snapshots) })
+		case rpc := <-snapshots:
+			if rpc.Command != latestSnapshot {
+				rpc.Respond(nil, errOvertaken)
 				continue
 			}
-			if err := t.store.checkAppend(rpc.Command); err != nil {
-				rpc.Respond(nil, err)
-				continue
-			}
-			t.forward(rpc)
+			t.admit(rpc)
 		}
 	}
+}
+
+// receiveSnapshot reads a snapshot into memory, and then passes its request on. Raft would read it on
+// its main goroutine, and answer no heartbeat or vote until a slow or dead leader has sent the last byte.
+func (t *Transport) receiveSnapshot(rpc raft.RPC, received chan<- raft.RPC) {
+	data, _ := io.ReadAll(rpc.Reader) // Raft rejects a snapshot that is too short
+	rpc.Reader = bytes.NewReader(data)
+	select {
+	case received <- rpc:
+	case <-t.streams.ctx.Done():
+	}
+}
+
+// admit forwards a request, or rejects it.
+func (t *Transport) admit(rpc raft.RPC) {
+	if err := checkTerm(termOf(rpc.Command), t.term()); err != nil {
+		rpc.Respond(nil, err)
+		return
+	}
+	if refusal := t.gate.refusal(rpc.Command); refusal != nil {
+		rpc.Respond(refusal, nil)
+		return
+	}
+	if err := t.store.checkAppend(rpc.Command); err != nil {
+		rpc.Respond(nil, err)
+		return
+	}
+	t.forward(rpc)
 }
 
 // heartbeatPatience is how long a heartbeat waits for a follower that writes to its disk.
@@ -238,5 +271,9 @@ type raftStream struct{ *acceptQueue }
 func (r raftStream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(r.streams.ctx, timeout)
 	defer cancel()
-	return r.streams.Dial(ctx, string(address), StreamRaft)
+	conn, err := r.streams.Dial(ctx, string(address), StreamRaft)
+	if err != nil {
+		return nil, err
+	}
+	return &progressConn{Conn: conn, lastHeard: func() time.Time { return r.streams.lastHeard(string(address)) }}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -13,8 +14,10 @@ const (
 	// window is how much data one direction of a connection can hold before the sender has
 	// to wait.
 	window = 64 << 10
-	// longWindow is the window on a way with a delay, where TCP would let it grow.
+	// longWindow is the window on a way with a delay or a rate, where TCP would let it grow.
 	longWindow = 4 << 20
+	// packetSize is how much data arrive at once on a way with a rate.
+	packetSize = 8 << 10
 )
 
 var (
@@ -38,6 +41,8 @@ type conn struct {
 	reads, writes  deadline
 	// droppedAt is when this end sent the first data that a fault is still dropping, or zero.
 	droppedAt time.Time
+	// busyUntil is when the last packet arrives that this end has sent on a way with a rate.
+	busyUntil time.Time
 	// nextArrival wakes a reader that waits for delayed data. peerEnd also wakes a writer, when
 	// the end of the peer arrives.
 	nextArrival, peerEnd deadline
@@ -120,7 +125,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		fits := min(len(b)-written, c.room())
 		if fits > 0 {
 			c.noteDrop()
-			c.peer.incoming.write(b[written:written+fits], n.arrival(c.out))
+			c.send(b[written : written+fits])
 			c.peer.changed.Broadcast()
 			written += fits
 		}
@@ -131,9 +136,24 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 }
 
+// send puts data on the way to the peer, with the lock held.
+func (c *conn) send(b []byte) {
+	n := c.host.network
+	rate := n.links[c.out].rate
+	if rate == 0 {
+		c.peer.incoming.write(b, n.arrival(c.out))
+		return
+	}
+	c.busyUntil = slices.MaxFunc([]time.Time{c.busyUntil, time.Now(), n.arrival(c.out)}, time.Time.Compare)
+	for data := range slices.Chunk(b, packetSize) {
+		c.busyUntil = c.busyUntil.Add(time.Duration(len(data)) * time.Second / time.Duration(rate))
+		c.peer.incoming.write(data, c.busyUntil)
+	}
+}
+
 // room returns how much more this end may send before the peer reads.
 func (c *conn) room() int {
-	if c.host.network.links[c.out].delay > 0 {
+	if l := c.host.network.links[c.out]; l.delay > 0 || l.rate > 0 {
 		return longWindow - c.peer.incoming.size()
 	}
 	return window - c.peer.incoming.size()

@@ -37,6 +37,8 @@ func (w way) back() way { return way{from: w.to, to: w.from} }
 type link struct {
 	cut   bool
 	delay time.Duration
+	// rate is the bytes per second of each connection, or 0 for no limit.
+	rate int
 	// stalledUntil is the earliest time at which new data arrive.
 	stalledUntil time.Time
 }
@@ -61,6 +63,12 @@ func (n *Network) Cut(from, to string) {
 // SetDelay sets the time that new data take from one host to another.
 func (n *Network) SetDelay(from, to string, delay time.Duration) {
 	n.changeLink(way{from, to}, func(l *link) { l.delay = delay })
+}
+
+// SetRate limits the bytes per second of each connection from one host to another. A write returns as soon
+// as its data are in the sender's buffer, which holds 4 MiB.
+func (n *Network) SetRate(from, to string, bytesPerSecond int) {
+	n.changeLink(way{from, to}, func(l *link) { l.rate = bytesPerSecond })
 }
 
 // Delay returns the time that new data take from one host to another.
@@ -93,7 +101,7 @@ func (n *Network) changeLink(w way, edit func(*link)) {
 // firewall that drops packets. The connections that the host opens itself still work.
 func (n *Network) ClosePorts(name string) { n.change(func() { n.closed[name] = true }) }
 
-// Heal ends all cuts, delays and stalls, and opens all ports. Data that were sent during a delay
+// Heal ends all cuts, delays, rates and stalls, and opens all ports. Data that were sent during a delay
 // or a stall keep their time of arrival.
 func (n *Network) Heal() {
 	n.change(func() {
