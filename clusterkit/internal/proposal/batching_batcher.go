@@ -2,6 +2,7 @@ package proposal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -19,6 +20,9 @@ import (
 // maxBatchBytes keeps a batch far below the limits of a request. A command takes 100 to 500 bytes.
 const maxBatchBytes = 512 << 10
 
+// maxHalvings lets the limit of a batch fall to 8 KiB.
+const maxHalvings = 6
+
 // Batcher commits one batch at a time. The commands that arrive meanwhile form the next one.
 type Batcher struct {
 	// Commit returns the result of a batch once it is applied. The context ends when no caller waits for it.
@@ -32,6 +36,8 @@ type Batcher struct {
 	queue []*proposal
 	// isCommitting is true while the goroutine of commitAll runs.
 	isCommitting bool
+	// halvings is how often maxBatchBytes is halved for the next batch. Only that goroutine uses it.
+	halvings int
 }
 
 // proposal has the commands of one caller. They stay together.
@@ -132,7 +138,9 @@ func (b *Batcher) commitNext() bool {
 	for _, p := range proposals {
 		batch.Commands = append(batch.Commands, p.commands...)
 	}
+	began := time.Now()
 	result, err := b.Commit(ctx, batch)
+	b.resize(time.Since(began), err)
 	index := 0
 	for _, p := range proposals {
 		for range p.commands {
@@ -145,12 +153,23 @@ func (b *Batcher) commitNext() bool {
 	return true
 }
 
+// resize fits the limit of a batch to the link. Otherwise a full batch could outlast the deadlines of
+// its callers, whose retries would form the same batch again.
+func (b *Batcher) resize(took time.Duration, err error) {
+	switch {
+	case errors.Is(err, fault.ErrUnknown):
+		b.halvings = min(b.halvings+2, maxHalvings)
+	case err == nil && took < b.QueueTimeout:
+		b.halvings = max(b.halvings-1, 0)
+	}
+}
+
 // take moves proposals from the queue to a flight, until that is full.
 func (b *Batcher) take(f *flight) (proposals []*proposal) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	size := 0
-	for len(b.queue) > 0 && size < maxBatchBytes {
+	for len(b.queue) > 0 && size < maxBatchBytes>>b.halvings {
 		p := b.queue[0]
 		b.queue = b.queue[1:]
 		if p.withdrawn {

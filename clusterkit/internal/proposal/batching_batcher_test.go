@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
 // leader applies each command to its map after a delay.
@@ -131,6 +132,52 @@ func TestBatchesHaveALimitedSize(t *testing.T) {
 		callers.Wait()
 		if !slices.Equal(l.batches, []int{2, 8, 4}) {
 			t.Errorf("the entries have %v commands", l.batches)
+		}
+	})
+}
+
+// All callers give up before a full batch has crossed the link, and then propose the same commands again.
+func TestBatchesShrinkUntilTheyCrossASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const commands = 200
+		bytesPerSecond, largest := 16<<10, 0
+		b := &Batcher{QueueTimeout: time.Second, Go: func(f func()) bool { go f(); return true }}
+		b.Commit = func(ctx context.Context, batch state.Batch) (state.Result, error) {
+			largest = max(largest, len(batch.Commands))
+			bytes := len(batch.Commands) * batch.Commands[0].Size()
+			if err := sleep.For(ctx, time.Duration(bytes)*time.Second/time.Duration(bytesPerSecond)); err != nil {
+				return state.Result{}, errors.Join(fault.ErrUnknown, err)
+			}
+			return state.Result{}, nil
+		}
+		command := batchOf(t, state.Transfer{TransferRequest: state.TransferRequest{From: strings.Repeat("n", 4<<10)}})
+		proposeAll := func() {
+			all, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+			defer cancel()
+			var callers sync.WaitGroup
+			for range commands {
+				callers.Go(func() {
+					for all.Err() == nil {
+						ctx, cancel := Bounded(t.Context())
+						_, err := b.Propose(ctx, command)
+						cancel()
+						if err == nil {
+							return
+						}
+					}
+				})
+			}
+			callers.Wait()
+			if all.Err() != nil {
+				t.Fatal("the commands do not arrive")
+			}
+		}
+		proposeAll()
+		bytesPerSecond, largest = 1<<30, 0
+		proposeAll()
+		proposeAll()
+		if largest < commands/2 {
+			t.Errorf("on a fast link, a batch has at most %d commands", largest)
 		}
 	})
 }
