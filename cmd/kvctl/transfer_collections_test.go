@@ -245,6 +245,9 @@ func TestInterruptedBackupOfCollectionsContinues(t *testing.T) {
 				refuseAsS3(w, http.StatusForbidden, "AccessDenied")
 				return
 			}
+			if r.Method == http.MethodPut {
+				<-time.After(time.Second) // after a quicker upload, kvctl would skip a write of the manifest
+			}
 			bucket.ServeHTTP(w, r)
 		}))
 		server.Start()

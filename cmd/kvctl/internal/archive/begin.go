@@ -95,16 +95,7 @@ func (r *run) removeObsolete(ctx context.Context) error {
 	if len(r.obsolete) == 0 {
 		return nil
 	}
-	if err := r.save(ctx); err != nil {
-		return err
-	}
-	kept := r.fileNames() // unchanged users get the same name again
-	for _, name := range r.obsolete {
-		if !slices.Contains(kept, name) {
-			r.remove(ctx, name)
-		}
-	}
-	return nil
+	return r.save(ctx)
 }
 
 // fileNames returns the names of all files that the backup needs, except for the manifest.

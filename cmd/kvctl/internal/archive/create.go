@@ -45,10 +45,13 @@ type run struct {
 	// The manifest has all files here, and no Unfinished. [run.save] puts both together.
 	manifest   Manifest
 	unfinished Unfinished
-	// saved is the checksum of the manifest in the place.
-	saved string
-	// obsolete are the files of an interrupted backup that the run does not keep.
+	// saved is the checksum of the manifest in the place. unsaved is set if a write of it was put off.
+	saved   string
+	unsaved bool
+	// obsolete are the files to delete after the next write of the manifest.
 	obsolete []string
+	// removal is the result of the last deletion.
+	removal error
 	// copying is the partition that is being copied, or -1.
 	copying int
 	// copies counts how often this run has copied each partition.
@@ -110,6 +113,7 @@ func (r *run) reset() {
 
 // complete does all that the backup still needs.
 func (r *run) complete(ctx context.Context) error {
+	defer r.saveAfterFailure(ctx)
 	if !r.unfinished.AtCut && !r.SplitTransactions {
 		if err := r.checkCut(ctx); err != nil {
 			return err

@@ -51,6 +51,8 @@ type model struct {
 	atCut map[string]string
 	scans int
 	split bool
+	// scanTime is how long each scan takes.
+	scanTime time.Duration
 	// resume is [Options.Continue].
 	resume bool
 	// fault is called before each request, and may make it fail.
@@ -58,7 +60,7 @@ type model struct {
 }
 
 func newModel(t *testing.T, seed uint64) *model {
-	m := &model{t: t, resume: true, place: directory(t.TempDir()), conns: make(chan net.Conn), closed: make(chan struct{}), random: rand.New(rand.NewPCG(seed, 0)), fault: func(string) error { return nil }}
+	m := &model{t: t, resume: true, scanTime: 6 * time.Second, place: directory(t.TempDir()), conns: make(chan net.Conn), closed: make(chan struct{}), random: rand.New(rand.NewPCG(seed, 0)), fault: func(string) error { return nil }}
 	for range 10 {
 		m.commit()
 	}
@@ -120,7 +122,7 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		m.mu.Unlock()
-		_ = sleep.For(r.Context(), 6*time.Second)
+		_ = sleep.For(r.Context(), m.scanTime)
 		json.NewEncoder(w).Encode(page)
 	default:
 		io.WriteString(w, `{}`)
@@ -222,21 +224,27 @@ func (m *model) finish(again int) {
 // check demands that the backup has the state of the last cut, and no other files.
 func (m *model) check() {
 	m.t.Helper()
-	manifest, err := Verify(m.t.Context(), m.place)
+	m.checkKeysIn(m.place)
+	if files, _ := os.ReadDir(string(m.place)); len(files) != modelPartitions+1 {
+		m.t.Errorf("the place has the files %v", files)
+	}
+}
+
+// checkKeysIn demands that the backup in a place has the state of the last cut.
+func (m *model) checkKeysIn(place Place) {
+	m.t.Helper()
+	manifest, err := Verify(m.t.Context(), place)
 	if err != nil || manifest.Unfinished != nil {
 		m.t.Fatalf("%+v, %v", manifest, err)
 	}
 	got := map[string]string{}
 	for _, f := range manifest.Files {
-		if err := readFile(m.t.Context(), m.place, f, func(r bulk.Record) error { got[string(rune(r.Database))+r.Key] = string(r.Value); return nil }); err != nil {
+		if err := readFile(m.t.Context(), place, f, func(r bulk.Record) error { got[string(rune(r.Database))+r.Key] = string(r.Value); return nil }); err != nil {
 			m.t.Fatal(err)
 		}
 	}
 	if !maps.Equal(got, m.atCut) || manifest.Keys() != len(got) {
 		m.t.Errorf("the backup has %d keys: %q, want %q", manifest.Keys(), got, m.atCut)
-	}
-	if files, _ := os.ReadDir(string(m.place)); len(files) != modelPartitions+1 {
-		m.t.Errorf("the place has the files %v", files)
 	}
 }
 

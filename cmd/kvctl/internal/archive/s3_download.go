@@ -13,12 +13,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 )
 
-const (
-	// downloadAttempts is how many answers in a row may break before their first byte.
-	downloadAttempts = 5
-	// stallTimeout is how long an answer may send nothing before it counts as broken.
-	stallTimeout = time.Minute
-)
+// downloadAttempts is how many answers in a row may break before their first byte.
+const downloadAttempts = 5
 
 // downloadBackoff is the delay before a broken download is resumed. The first retry has none.
 var downloadBackoff = sleep.Backoff{Min: 200 * time.Millisecond, Max: time.Second}
@@ -27,15 +23,14 @@ var downloadBackoff = sleep.Backoff{Min: 200 * time.Millisecond, Max: time.Secon
 type download struct {
 	ctx context.Context
 	// request sends a GET. It retries until the header of an answer arrives.
-	request func(context.Context, minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error)
+	request func(minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error)
 
 	// object is from the first answer, and offset counts the bytes that Read has returned.
 	object minio.ObjectInfo
 	offset int64
 
-	// body is the current answer, and cancel ends its request.
-	body   io.ReadCloser
-	cancel context.CancelFunc
+	// body is the current answer.
+	body io.ReadCloser
 	// skip counts the next bytes of body that Read has returned before.
 	skip int64
 }
@@ -46,14 +41,11 @@ func (d *download) connect() error {
 	if d.offset > 0 {
 		options.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 	}
-	ctx, cancel := context.WithCancel(d.ctx)
-	body, object, header, err := d.request(ctx, options)
+	body, object, header, err := d.request(options)
 	if err != nil {
-		cancel()
 		return err
 	}
 	d.body = body
-	d.cancel = cancel
 	d.skip = 0
 	switch {
 	case d.offset == 0:
@@ -93,20 +85,14 @@ func (d *download) Read(p []byte) (int, error) {
 
 // readAnswer reads the next new bytes of the current answer.
 func (d *download) readAnswer(p []byte) (int, error) {
-	stalled := time.AfterFunc(stallTimeout, d.cancel)
-	defer stalled.Stop()
 	for d.skip > 0 {
 		n, err := d.body.Read(p[:min(int64(len(p)), d.skip)])
 		d.skip -= int64(n)
 		if err != nil {
 			return 0, err
 		}
-		stalled.Reset(stallTimeout)
 	}
 	return d.body.Read(p)
 }
 
-func (d *download) Close() error {
-	defer d.cancel()
-	return d.body.Close()
-}
+func (d *download) Close() error { return d.body.Close() }

@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,25 +16,16 @@ const object = "0123456789"
 
 // answer describes the answer to one GET.
 type answer struct {
-	// bytes is the length of the body before it breaks or stalls.
+	// bytes is the length of the body before it breaks.
 	bytes        int
-	stalls       bool
 	ignoresRange bool
 	etag         string
-}
-
-// stalled is a body that sends nothing until its request ends.
-type stalled struct{ ended <-chan struct{} }
-
-func (s stalled) Read([]byte) (int, error) {
-	<-s.ended
-	return 0, context.Canceled
 }
 
 // downloadFrom reads the object from a service that gives these answers, and repeats the last one.
 func downloadFrom(t *testing.T, answers []answer) (string, error) {
 	d := &download{ctx: t.Context()}
-	d.request = func(ctx context.Context, options minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error) {
+	d.request = func(options minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error) {
 		a := answers[0]
 		if len(answers) > 1 {
 			answers = answers[1:]
@@ -48,9 +38,6 @@ func downloadFrom(t *testing.T, answers []answer) (string, error) {
 			header.Set("Content-Range", fmt.Sprintf("bytes %d-9/10", from))
 		}
 		end := iotest.ErrReader(io.ErrUnexpectedEOF)
-		if a.stalls {
-			end = stalled{ctx.Done()}
-		}
 		body := io.MultiReader(io.LimitReader(strings.NewReader(rest), int64(a.bytes)), end)
 		return io.NopCloser(body), minio.ObjectInfo{Size: int64(len(rest)), ETag: a.etag}, header, nil
 	}
@@ -66,7 +53,6 @@ func TestDownloadGoesOnWhileItMakesProgress(t *testing.T) {
 	for name, answers := range map[string][]answer{
 		"each answer has one byte": {{bytes: 1}},
 		"some answers have none":   {{}, {}, {bytes: 3}, {}, {}, {}, {bytes: 10}},
-		"an answer stalls":         {{bytes: 3, stalls: true}, {bytes: 10}},
 		"ranges are ignored":       {{bytes: 5}, {bytes: 2, ignoresRange: true}, {bytes: 10, ignoresRange: true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -7,7 +7,9 @@ import (
 	"io/fs"
 	"regexp"
 	"slices"
+	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -59,11 +61,39 @@ func (r *run) load(m Manifest) error {
 // ownName matches the names of the files with keys, changes and users.
 var ownName = regexp.MustCompile(`^([^/\\]*` + regexp.QuoteMeta(fileEnding) + `|users-\w+\.json)$`)
 
-// save writes the manifest of the unfinished backup.
+// save writes the manifest of the unfinished backup. If the place would make it wait, it leaves that
+// to a later call.
 func (r *run) save(ctx context.Context) error {
 	if _, temporary := r.to.(temporaryPlace); temporary {
+		r.removeUnnamed(ctx)
 		return nil // no later run can continue it
 	}
+	if r.cooldown() > 0 {
+		r.unsaved = true
+		return nil
+	}
+	return r.write(ctx, r.unfinishedManifest())
+}
+
+// saveAfterFailure writes what save has left, so that the next run can continue from there.
+func (r *run) saveAfterFailure(ctx context.Context) {
+	if r.unsaved {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		_ = r.write(cleanup, r.unfinishedManifest()) // the previous manifest is valid too
+	}
+}
+
+// cooldown returns how long the next write of the manifest has to wait.
+func (r *run) cooldown() time.Duration {
+	if b, isBucket := r.to.(bucket); isBucket {
+		return b.client.cooldown(b.key(manifestName))
+	}
+	return 0
+}
+
+// unfinishedManifest returns the state of the run, as [run.load] reads it.
+func (r *run) unfinishedManifest() Manifest {
 	m, u := r.manifest, r.unfinished
 	u.Logs = slices.Clone(u.Logs[:len(m.Files)])
 	if r.copying >= 0 && r.copying < len(u.Logs) {
@@ -73,11 +103,14 @@ func (r *run) save(ctx context.Context) error {
 		m.Files, u.Last = m.Files[:last], &m.Files[last]
 	}
 	m.Unfinished = &u
-	return r.write(ctx, m)
+	return m
 }
 
 // write replaces the manifest. A run deletes files, so it must be the only one in its place.
 func (r *run) write(ctx context.Context, m Manifest) error {
+	if err := sleep.For(ctx, r.cooldown()); err != nil { // a wait after the check would outdate it
+		return err
+	}
 	sum, err := manifestSum(ctx, r.to)
 	if err != nil {
 		return err
@@ -90,8 +123,13 @@ func (r *run) write(ctx context.Context, m Manifest) error {
 	if err != nil {
 		return err
 	}
+	if err := r.to.create(ctx, manifestName, writing(text)); err != nil {
+		return err
+	}
 	r.saved = checksum(text)
-	return r.to.create(ctx, manifestName, writing(text))
+	r.unsaved = false
+	r.removeUnnamed(ctx)
+	return nil
 }
 
 // formatOf returns the lowest format that a manifest of the run can have, so that the most releases read it.
@@ -119,21 +157,30 @@ func manifestSum(ctx context.Context, in Place) (string, error) {
 	return checksum(text), err
 }
 
-// replace gives a partition a new file, and deletes the old one.
+// replace gives a partition a new file. The old one is deleted after the next write of the manifest.
 func (r *run) replace(ctx context.Context, partition int, f File) error {
-	old := r.manifest.Files[partition]
+	r.obsolete = append(r.obsolete, r.manifest.Files[partition].Name)
 	r.manifest.Files[partition] = f
-	if err := r.save(ctx); err != nil {
-		return err
-	}
-	r.remove(ctx, old.Name)
-	return nil
+	return r.save(ctx)
 }
 
-// remove deletes a file that the manifest no longer names. The backup is valid without that.
+// removeUnnamed deletes the obsolete files, once the manifest no longer names them.
+func (r *run) removeUnnamed(ctx context.Context) {
+	for _, name := range r.obsolete {
+		if !slices.Contains(r.fileNames(), name) { // unchanged users get the same name again
+			r.remove(ctx, name)
+		}
+	}
+	r.obsolete = nil
+}
+
+// remove deletes a file that the manifest no longer names. The backup is valid without that, so it does
+// not wait for an unavailable service again for each file.
 func (r *run) remove(ctx context.Context, name string) {
-	err := r.to.remove(ctx, name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.Warn(fmt.Sprintf("%s in %s is not part of the backup any more, delete it: %v", name, r.to, err))
+	if !errors.Is(r.removal, errUnavailable) {
+		r.removal = r.to.remove(ctx, name)
+	}
+	if r.removal != nil && !errors.Is(r.removal, fs.ErrNotExist) {
+		r.Warn(fmt.Sprintf("%s in %s is not part of the backup any more, delete it: %v", name, r.to, r.removal))
 	}
 }

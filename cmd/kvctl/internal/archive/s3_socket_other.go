@@ -1,0 +1,7 @@
+//go:build !linux && !darwin
+
+package archive
+
+import "syscall"
+
+func limitUnsent(syscall.Conn) {}
