@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"fmt"
 	"io"
 	"maps"
 	"time"
@@ -16,9 +15,9 @@ import (
 )
 
 const (
-	// partSize is the amount of memory for an upload. R2 demands that all parts but the last have one size.
+	// partSize is the amount of memory for an upload, and with 10,000 parts it limits an object to 320 GB.
+	// R2 demands that all parts but the last have one size.
 	partSize = 32 << 20
-	maxParts = 10_000
 	// writeInterval is how often Google Cloud Storage and R2 let a client write or delete one object.
 	writeInterval = time.Second
 	// cleanupTimeout limits the last request of a command that has failed or was interrupted.
@@ -68,9 +67,6 @@ func (u *upload) Write(p []byte) (int, error) {
 // sendPart empties the buffer.
 func (u *upload) sendPart() error {
 	number := len(u.parts) + 1
-	if number > maxParts {
-		return fmt.Errorf("an object can have at most %d parts of %d MiB: back up to a directory", maxParts, partSize>>20)
-	}
 	options := minio.PutObjectPartOptions{Md5Base64: contentMD5(u.buffer), DisableContentSha256: true}
 	return u.client.retry(u.ctx, func() (err error) {
 		if u.id == "" {
