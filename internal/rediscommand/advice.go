@@ -26,7 +26,7 @@ var portOnly = []struct{ names, reason, instead string }{
 	{"pubsub", "is about the subscriptions of Redis clients", "use " + redisPort},
 	{"wait", "needs a persistent connection", "leave it out, because each acknowledged write is on all in-sync replicas"},
 	{"script", "manages the scripts of Redis clients", "send the source of the script with EVAL"},
-	{"info cluster", "describes the server", "use kvctl status, or GET /health/detailed"},
+	{"info cluster role module latency", "describes the server", "use kvctl status, or GET /health/detailed"},
 	{"slowlog", "describes the server", "use " + redisPort + ", or kvctl busy to find the keys with the most requests"},
 	{"command", "describes the server", "use " + redisPort + ", or read docs/reference/redis.md"},
 	{"config", "is about the settings of Redis", "use " + redisPort + ", or kvnode config to show the settings of a node"},

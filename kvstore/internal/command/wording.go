@@ -28,8 +28,8 @@ var scriptLimit = regexp.MustCompile(`^ERR (the script |the reply of the script 
 // this server lacks, so that [Wording] can give them the code [Unsupported]. These parts are simply
 // nil, so that a script can test for them. Using one therefore causes an ordinary error of Lua.
 var scriptUnsupported = regexp.MustCompile(`^ERR .*(` +
-	`nonexistent global variable '(coroutine|load|getfenv|setfenv|gcinfo)'|` +
-	`attempt to call field '(unpack_(one|limit)|acl_check_cmd|(en|de)code_[a-z_]+)' \(a nil value\))`)
+	`nonexistent global variable '(coroutine|load|getfenv|setfenv|gcinfo|newproxy|os)'|` +
+	`attempt to call field '(unpack_(one|limit)|acl_check_cmd|dump|new|(en|de)code_[a-z_]+)' \(a nil value\))`)
 
 // Wording returns the text that a Redis client or a script gets for the error of a command. It begins
 // with an error code, such as ERR or WRONGTYPE. Where the HTTP API has a message of its own, Wording

@@ -53,7 +53,13 @@ func (w *waiter) readFirst(args message.Args) (message.Reply, error) {
 		}
 		ids[i] = last
 	}
-	return w.readRecords(keys[0], args)
+	reply, err := w.readRecords(keys[0], args)
+	for i, id := range ids {
+		if string(id) == "+" && err == nil { // the command waits only for an empty stream, so all later records are new
+			ids[i] = []byte("0-0")
+		}
+	}
+	return reply, err
 }
 
 // readAgain reads the streams after a write. As in Redis, a key that has got another type during the

@@ -40,7 +40,7 @@ type scanner[T any] struct {
 	appendItems func(dst []reply, element T) []reply
 }
 
-// scan executes HSCAN, SSCAN or ZSCAN key cursor [MATCH pattern] [COUNT count].
+// scan executes HSCAN, SSCAN or ZSCAN key cursor [MATCH pattern] [COUNT count]. HSCAN also has [NOVALUES].
 func (s scanner[T]) scan(tx *command.Tx, a args) (reply, error) {
 	text := arg.BeforeNUL(a[2])
 	cursor, ok := arg.Unsigned(text)
@@ -51,7 +51,7 @@ func (s scanner[T]) scan(tx *command.Tx, a args) (reply, error) {
 	if err != nil || c.Len() == 0 {
 		return scanReply(0, nil), err
 	}
-	pattern, count, err := parseScanOptions(a[3:])
+	pattern, count, noValues, err := s.parseOptions(a[3:])
 	if err != nil {
 		return reply{}, err
 	}
@@ -65,6 +65,9 @@ func (s scanner[T]) scan(tx *command.Tx, a args) (reply, error) {
 		steps += int64(len(pattern)) * int64(len(name))
 		if steps > tx.Limits().MatchSteps {
 			return reply{}, errLongPattern
+		}
+		if noValues {
+			withElement = withElement[:len(matches)+1]
 		}
 		if string(pattern) == "*" || MatchGlob(pattern, name) {
 			matches = withElement
@@ -88,26 +91,31 @@ func (s scanner[T]) read(c *collection.Collection, cursor uint64, count int) (ba
 	return s.batch(c, cursor, min(count, maxScanCount))
 }
 
-func parseScanOptions(options args) (pattern []byte, count int, err error) {
+func (s scanner[T]) parseOptions(options args) (pattern []byte, count int, noValues bool, err error) {
 	pattern = []byte("*")
 	count = defaultScanCount
-	for ; len(options) > 0; options = options[2:] {
+	for len(options) > 0 {
 		switch {
+		case s.kind == valuetype.Hash && arg.Is(options[0], "NOVALUES"):
+			noValues = true
+			options = options[1:]
+			continue
 		case len(options) > 1 && arg.Is(options[0], "MATCH"):
 			pattern = options[1]
 		case len(options) > 1 && arg.Is(options[0], "COUNT"):
 			count, err = arg.Int(options[1])
 			if err != nil {
-				return nil, 0, err
+				return nil, 0, false, err
 			}
 			if count < 1 {
-				return nil, 0, arg.ErrSyntax
+				return nil, 0, false, arg.ErrSyntax
 			}
 		default:
-			return nil, 0, arg.ErrSyntax
+			return nil, 0, false, arg.ErrSyntax
 		}
+		options = options[2:]
 	}
-	return pattern, count, nil
+	return pattern, count, noValues, nil
 }
 
 func scanReply(next uint64, items []reply) reply {

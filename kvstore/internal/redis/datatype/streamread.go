@@ -174,6 +174,8 @@ func positionAfter(s collection.Stream, text []byte) (int, error) {
 	switch string(text) {
 	case "$":
 		return s.Len(), nil
+	case "+": // the last record
+		return max(s.Len()-1, 0), nil
 	case ">":
 		return 0, arg.Refuse("The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
 	}

@@ -20,9 +20,11 @@ const (
 // of up to 20 MiB with no more elements than samples.
 func memoryUsage(tx *command.Tx, a args) (reply, error) {
 	if !arg.Is(a[1], "USAGE") {
-		// Hosted servers often lack MEMORY, so clients that ask for its reports expect these first words.
 		subcommand := arg.BeforeNUL(a[1][:min(len(a[1]), 128)])
-		return reply{}, arg.Refuse("unknown command '%s', with args beginning with: '%s': this server has only MEMORY USAGE", a[0], subcommand)
+		if RedisHas(append([]byte("memory|"), subcommand...)) {
+			return reply{}, arg.Unsupported("unknown subcommand '%s': this server has only MEMORY USAGE", subcommand)
+		}
+		return reply{}, arg.Refuse("unknown subcommand '%s': this server has only MEMORY USAGE", subcommand)
 	}
 	if len(a) < 3 {
 		return reply{}, arg.ErrArity("memory|usage")

@@ -26,7 +26,7 @@ func checkPublic(args message.Args) *api.Error {
 		return errUnknownCommand(string(args[0]))
 	case !spec.Takes(len(args)):
 		return errArity(spec.Name)
-	case spec.Name == "memory" && !command.Is(args[1], "USAGE"): // its own error has the words of Redis, "unknown command"
+	case spec.Name == "memory" && !command.Is(args[1], "USAGE"):
 		return api.Errorf(api.CodeBadRequest, "this store has only MEMORY USAGE: use kvctl status for the memory of the nodes")
 	default:
 		return nil

@@ -60,6 +60,11 @@ func onServer(run func(*Server, args) (reply, error)) func(*client, args) (reply
 	return func(c *client, a args) (reply, error) { return run(c.server, a) }
 }
 
+// constant returns a command that always has the same reply.
+func constant(r reply) func(*client, args) (reply, error) {
+	return func(*client, args) (reply, error) { return r, nil }
+}
+
 // commandTable returns all commands by name.
 func commandTable(withChannels bool) map[string]*row {
 	rows := []row{
@@ -93,6 +98,9 @@ func commandTable(withChannels bool) map[string]*row {
 		own("readonly", 1, "", readModeCommand, 0),
 		own("readwrite", 1, "", readModeCommand, 0),
 		own("info", -1, "", infoCommand, 0),
+		own("role", 1, "", constant(replyOf("master", 0, message.List())), 0),
+		own("module", -2, "", constant(message.List()), 0),
+		own("latency", -2, "", latencyCommand, 0),
 		own("slowlog", -2, "", slowLogCommand, 0),
 		own("cluster", -2, "", clusterCommand, 0),
 	}
@@ -124,6 +132,8 @@ var subcommands = map[string]map[string]*int{
 	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
 	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},
 	"config":  {"get": new(-3), "set": new(-4)},
+	"latency": {"latest": new(2), "history": new(3), "histogram": new(-2)},
+	"module":  {"list": new(2)},
 	"pubsub":  pubsubSubcommands,
 	"script":  script.Subcommands,
 	"slowlog": slowlogSubcommands,

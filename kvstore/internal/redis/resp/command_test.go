@@ -313,7 +313,7 @@ func TestCommands(t *testing.T) {
 			CLIENT GETNAME     | "you"
 			COMMAND INFO get mset none | [["get" :2 [+readonly +fast] :1 :1 :1 [] [] [["flags" [+RO] "begin_search" ["type" "index" "spec" ["index" :1]] "find_keys" ["type" "range" "spec" ["lastkey" :0 "keystep" :1 "limit" :0]]]] []] ["mset" :-3 [+write +denyoom +fast] :1 :-1 :2 [] [] [["flags" [+RW] "begin_search" ["type" "index" "spec" ["index" :1]] "find_keys" ["type" "range" "spec" ["lastkey" :-1 "keystep" :2 "limit" :0]]]] []] nil]
 			COMMAND DOCS       | []
-			COMMAND LIST       | -ERR unknown subcommand 'LIST'. Try COMMAND HELP.
+			COMMAND LIST       | -UNSUPPORTED unknown subcommand 'LIST': Redis has it, but this server does not
 			SORT k             | -UNSUPPORTED unknown command 'SORT': Redis has it, but this server does not
 			CONFIG GET max*y   | ["maxmemory" "0" "maxmemory-policy" "noeviction"]
 			CONFIG SET a b     | -UNSUPPORTED Unknown option or number of arguments for CONFIG SET - 'a': this server can set only notify-keyspace-events

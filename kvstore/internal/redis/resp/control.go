@@ -59,6 +59,15 @@ func (s *Server) timeCommand(args) (reply, error) {
 	return replyOf(strconv.FormatInt(t.Unix(), 10), strconv.Itoa(t.Nanosecond()/1000)), nil
 }
 
+// latencyCommand implements the reports of LATENCY, which exporters request. They are empty, as in a
+// Redis that records no latency.
+func latencyCommand(_ *client, a args) (reply, error) {
+	if command.Is(a[1], "HISTOGRAM") {
+		return mapOf(), nil
+	}
+	return message.List(), nil
+}
+
 // helloCommand implements HELLO [version [AUTH user token] [SETNAME name]].
 func helloCommand(c *client, a args) (_ reply, err error) {
 	c.library.introduced = true

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/redis/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -45,6 +46,8 @@ func keySearch(kind string, spec ...any) reply { return mapOf("type", kind, "spe
 func (s *Server) keysOf(a args) (reply, error) {
 	cmd := command.Find(s.commands, a[0])
 	switch {
+	case cmd == nil && datatype.RedisHas(a[0]):
+		return reply{}, errUnsupported("command", a[0])
 	case cmd == nil:
 		return reply{}, refusal("ERR Invalid command specified")
 	case cmd.Keys == command.Keys{}:

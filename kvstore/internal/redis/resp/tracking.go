@@ -37,7 +37,7 @@ func setTracking(c *client, state []byte, options args) error {
 	case !command.Is(state, "ON"):
 		return command.ErrSyntax
 	case !c.out.version3 && o.Redirect == nil:
-		return refusal("ERR CLIENT TRACKING needs version 3 of the protocol for its invalidations: send HELLO 3 first")
+		return refusal(command.Unsupported + "CLIENT TRACKING needs version 3 of the protocol for its invalidations: send HELLO 3 first")
 	}
 	target, err := findTarget(c, o.Redirect)
 	if err != nil {

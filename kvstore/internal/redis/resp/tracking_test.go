@@ -91,7 +91,7 @@ func TestVersion2NeverHidesAnInvalidation(t *testing.T) {
 	c, written := startTracking(t, polledConns, dial, newStore())
 	c.send("HELLO 2")
 	c.receive()
-	c.want("CLIENT TRACKING ON", "-ERR CLIENT TRACKING needs version 3 of the protocol for its invalidations: send HELLO 3 first")
+	c.want("CLIENT TRACKING ON", "-UNSUPPORTED CLIENT TRACKING needs version 3 of the protocol for its invalidations: send HELLO 3 first")
 	written()
 	c.closed()
 }

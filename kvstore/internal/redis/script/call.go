@@ -19,7 +19,7 @@ const (
 	readOnlyText   = "ERR Write commands are not allowed from read-only scripts."
 )
 
-// connectionCommands are those that Redis does not let a script call either.
+// connectionCommands are those that Redis does not let a script call either, except for their HELP.
 var connectionCommands = command.SetOf("auth client config discard exec hello multi quit script unwatch watch")
 
 func failure(text string) message.Reply {
@@ -71,6 +71,7 @@ func (j *job) callRow(spec *command.Spec, a message.Args) (message.Reply, error)
 // WAIT, PING and ECHO, which use no keys, and replies with an error to all others.
 func (j *job) callWithoutRow(a message.Args) message.Reply {
 	name := a[0]
+	isAboutConnection := connectionCommands[strings.ToLower(string(name))]
 	switch {
 	case len(a) == 1 && command.Is(name, "TIME"):
 		date := j.script.Now()
@@ -85,9 +86,9 @@ func (j *job) callWithoutRow(a message.Args) message.Reply {
 		return message.Value(a[1])
 	case command.Is(name, "TIME"), command.Is(name, "ECHO"), command.Is(name, "PING"):
 		return failure(wrongArityText)
-	case connectionCommands[strings.ToLower(string(name))]:
+	case isAboutConnection && (len(a) != 2 || !command.Is(a[1], "HELP")):
 		return failure(notAllowedText)
-	case datatype.RedisHas(name):
+	case isAboutConnection, datatype.RedisHas(name):
 		return failure(fmt.Sprintf(command.Unsupported+"Unknown Redis command called from script: scripts on this server have no '%s'", name))
 	default:
 		return failure(unknownText)

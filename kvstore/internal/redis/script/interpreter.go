@@ -71,6 +71,9 @@ func newInterpreter(log *slog.Logger) *interpreter {
 		// Effects are always replicated.
 		"replicate_commands": func(f *sandbox.Frame) int { return f.Push(sandbox.Bool(true)) },
 		"set_repl":           func(*sandbox.Frame) int { return 0 },
+		// No debugger is ever attached.
+		"breakpoint": func(f *sandbox.Frame) int { return f.Push(sandbox.Bool(false)) },
+		"debug":      func(*sandbox.Frame) int { return 0 },
 	})
 	for name, value := range constants {
 		in.Set(redis, sandbox.String(name), value)

@@ -44,6 +44,58 @@ func TestRankWithScore(t *testing.T) {
 	})
 }
 
+func TestScanWithoutValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := testworld.Start(t)
+		w.RawRedis().Do(rawredis.Steps("HSET h a 1 b 2 NOVALUES 3;SADD s a;ZADD z 1 a"))
+		const cursor = "*2\r\n$1\r\n0\r\n"
+		checkLastReplies(t, w, map[string]string{
+			"HSCAN h 0 NOVALUES":                 cursor + "*3\r\n$1\r\na\r\n$1\r\nb\r\n$8\r\nNOVALUES\r\n",
+			"HSCAN h 0 novalues MATCH b COUNT 5": cursor + "*1\r\n$1\r\nb\r\n",
+			"HSCAN h 0 MATCH NOVALUES":           cursor + "*2\r\n$8\r\nNOVALUES\r\n$1\r\n3\r\n",
+			"HSCAN h 0 NOVALUES COUNT":           "-ERR syntax error",
+			"SSCAN s 0 NOVALUES":                 "-ERR ",
+			"ZSCAN z 0 NOVALUES":                 "-ERR ",
+		})
+	})
+}
+
+func TestReadFromTheLastRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := testworld.Start(t)
+		c := w.RawRedis()
+		c.Do(rawredis.Steps("XADD s 1 f v;XADD s 2 f v;XADD empty 1 f v;XDEL empty 1"))
+		same := func(got rawredis.Value, script string) {
+			t.Helper()
+			if want := c.Do(rawredis.Steps(script))[0]; got.Raw != want.Raw {
+				t.Errorf("got %q, want %q as for %s", got.Raw, want.Raw, script)
+			}
+		}
+		for _, script := range []string{"XREAD STREAMS s +", "XREAD COUNT 5 BLOCK 0 STREAMS none s empty + + +"} {
+			same(c.Do(rawredis.Steps(script))[0], "XREAD STREAMS s 1")
+		}
+
+		woken := make(chan rawredis.Value)
+		waiter := w.RawRedis()
+		go func() { woken <- waiter.Do(rawredis.Steps("XREAD BLOCK 0 STREAMS empty +"))[0] }()
+		synctest.Wait()
+		c.Do(rawredis.Steps("MULTI;XADD empty 2 f v;XADD empty 3 f v;EXEC"))
+		same(<-woken, "XREAD STREAMS empty 1")
+	})
+}
+
+func TestProbesOfLibraries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		checkLastReplies(t, testworld.Start(t), map[string]string{
+			"ROLE":                              "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n",
+			"LATENCY LATEST":                    "*0\r\n",
+			"HELLO 3;LATENCY HISTOGRAM":         "%0\r\n",
+			"MODULE LIST":                       "*0\r\n",
+			"EVAL return(redis.breakpoint()) 0": "$-1\r\n",
+		})
+	})
+}
+
 func TestMemoryUsage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
@@ -56,7 +108,8 @@ func TestMemoryUsage(t *testing.T) {
 			"MEMORY USAGE none SAMPLES":            "-ERR syntax error\r\n",
 			"MEMORY USAGE none SAMPLES -1":         "-ERR syntax error\r\n",
 			"MEMORY USAGE none SAMPLES x":          "-ERR value is not an integer",
-			"MEMORY STATS":                         "-ERR unknown command 'MEMORY', with args beginning with: 'STATS'",
+			"MEMORY STATS":                         "-UNSUPPORTED unknown subcommand 'STATS'",
+			"MEMORY NONSENSE":                      "-ERR unknown subcommand 'NONSENSE'",
 			"COMMAND GETKEYS MEMORY USAGE key":     "*1\r\n$3\r\nkey\r\n",
 
 			"MULTI;SET a bc;MEMORY USAGE a;MEMORY USAGE key;EXEC": "*3\r\n+OK\r\n:3\r\n:10\r\n",

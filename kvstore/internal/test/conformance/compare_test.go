@@ -271,9 +271,9 @@ func (c *comparison) align() {
 }
 
 // withoutForms are the commands that other tests check: lua_test.go compares those for Lua, and
-// additions_test.go checks MEMORY. WAIT depends on the replicas, so the Redis port has its tests. A
+// additions_test.go checks MEMORY, ROLE, MODULE and LATENCY. WAIT depends on the replicas, so the Redis port has its tests. A
 // command that Redis 7.0 lacks belongs here too.
-var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", "script", "slowlog", "memory", "wait"}
+var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", "script", "slowlog", "memory", "wait", "role", "module", "latency"}
 
 // The comparison with Redis uses every command of the store.
 func TestAgainstRedisCoversAllCommands(t *testing.T) {

@@ -167,6 +167,13 @@ var differences = []difference{{
 		return x.is("zrank") && x.Args[len(x.Args)-1] == "WITHSCORE" && x.ours.IsNil()
 	},
 }, {
+	doc:     "**`HSCAN`** supports `NOVALUES`, and `XREAD` the ID `+`, as in Redis 7.4.",
+	example: "DEL {a}k;HSET {a}k f v;HSCAN {a}k 0 NOVALUES;DEL {a}k;XREAD STREAMS {a}k +",
+	excuses: func(x exchange) bool {
+		last := x.Args[len(x.Args)-1]
+		return (x.is("hscan") && last == "NOVALUES" || x.is("xread") && last == "+") && x.ours.Raw[0] != '-' && x.theirs.Raw[0] == '-'
+	},
+}, {
 	doc:     "**`MEMORY USAGE`** reports the [stored size of a key](#key-size), not RAM usage.",
 	example: "SET {a}k x;MEMORY USAGE {a}k",
 	excuses: func(x exchange) bool { return x.is("memory") && x.ours.Raw[0] == ':' && x.theirs.Raw[0] == ':' },

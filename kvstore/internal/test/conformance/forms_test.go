@@ -222,7 +222,9 @@ func (e *episode) choices(placeholder string) (usual, odd []string) {
 	case "edge":
 		return []string{near, near + "-0", "(" + near, "(" + near + "-0", "-", "+"}, oddIDs
 	case "after":
-		return []string{near, near + "-0", "0", "$"}, slices.Concat(oddIDs, []string{">"})
+		return []string{near, near + "-0", "0", "$"}, slices.DeleteFunc(slices.Concat(oddIDs, []string{">"}), func(id string) bool {
+			return id == "+" // it is valid since Redis 7.4
+		})
 	case "newid":
 		e.lastID++
 		return []string{strconv.Itoa(e.lastID), strconv.Itoa(e.lastID) + "-1", strconv.Itoa(e.lastID) + "-*"}, nil

@@ -28,6 +28,12 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 			{"UNSUPPORTED unknown command 'xreadgroup'", []string{"xreadgroup", "GROUP", "g", "c", "STREAMS", "k", ">"}},
 			{"UNSUPPORTED unknown subcommand 'GROUPS'", []string{"XINFO", "GROUPS", "k"}},
 			{"UNSUPPORTED unknown command 'JSON.SET'", []string{"JSON.SET", "k", "$", "1"}},
+			{"UNSUPPORTED unknown command 'WAITAOF'", []string{"WAITAOF", "0", "0", "0"}},
+			{"UNSUPPORTED unknown subcommand 'MYSHARDID'", []string{"CLUSTER", "MYSHARDID"}},
+			{"UNSUPPORTED unknown command 'SORT'", []string{"COMMAND", "GETKEYS", "SORT", "k"}},
+			{"UNSUPPORTED ", eval(`return os.clock()`)},
+			{"UNSUPPORTED ", eval(`return cjson.new()`)},
+			{"UNSUPPORTED ", eval(`return redis.call("client", "help")`)},
 			{"UNSUPPORTED Unknown option", []string{"CONFIG", "SET", "save", ""}},
 			{"UNSUPPORTED syntax error", []string{"SET", "k", "new", "IFEQ", "old"}},
 			{"UNSUPPORTED key", []string{"SET", "", "v"}},
@@ -46,8 +52,6 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 
 			{"ERR unknown command 'NONSENSE'", []string{"NONSENSE"}},
 			{"ERR unknown command 'SENTINEL'", []string{"SENTINEL", "MASTERS"}},
-			{"ERR unknown command 'WAITAOF'", []string{"WAITAOF", "0", "0", "0"}},
-			{"ERR unknown command 'MODULE'", []string{"MODULE", "LIST"}},
 			{"ERR unknown subcommand", []string{"CLIENT", "MAINT_NOTIFICATIONS", "ON"}},
 			{"ERR syntax error", []string{"SET", "k", "v", "NX", "XX"}},
 			{"ERR key", []string{"GET", ""}},
@@ -106,26 +110,23 @@ func TestRefusalsOfLargeRequests(t *testing.T) {
 	})
 }
 
-// Every command of a real Redis that uses data either works, or fails with another code than ERR.
-func TestNoCommandOnDataIsMerelyUnknown(t *testing.T) {
+// Every command and subcommand of a real Redis either works, or fails with another code than ERR.
+func TestNoCommandIsMerelyUnknown(t *testing.T) {
 	t.Parallel()
 	theirs := rawredis.Dial(t, startRedis(t))
-	ours := testworld.Start(t, testworld.OnLoopback(t)).RawRedis()
-	checked := 0
-	for _, category := range []string{"write", "read", "keyspace", "pubsub", "scripting", "blocking"} {
-		for _, name := range theirs.Do(rawredis.Steps("ACL CAT " + category))[0].Texts() {
-			if name == "lolwut" { // a report
-				continue
-			}
-			checked++
-			got := ours.Do([]rawredis.Step{{Args: strings.Split(name, "|")}})[0].Text
-			if strings.HasPrefix(got, "ERR unknown") {
-				t.Errorf("%s: %s", name, got)
+	w := testworld.Start(t, testworld.OnLoopback(t))
+	names := theirs.Do(rawredis.Steps("COMMAND LIST"))[0].Texts()
+	if len(names) < 300 {
+		t.Errorf("Redis has listed only %d commands", len(names))
+	}
+	for _, name := range names {
+		args := strings.Split(name, "|")
+		inScript := append([]string{"EVAL", "return redis.call(unpack(ARGV))", "0"}, args...)
+		for _, got := range w.RawRedis().Do([]rawredis.Step{{Args: inScript}, {Args: args}}) {
+			if strings.HasPrefix(strings.ToLower(got.Text), "err unknown") {
+				t.Errorf("%s: %s", name, got.Text)
 			}
 		}
-	}
-	if checked < 200 {
-		t.Errorf("Redis has listed only %d commands", checked)
 	}
 }
 
