@@ -21,6 +21,11 @@ func syncData(f *os.File) error {
 	}
 }
 
+// startWriteback begins to write the dirty pages of a file, and does not wait. A later sync reports any error.
+func startWriteback(f *os.File) {
+	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE)
+}
+
 // openDirect opens a file for writes that bypass the page cache. The page cache
 // takes two thirds of the CPU time of a write with fdatasync.
 //

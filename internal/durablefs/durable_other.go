@@ -12,6 +12,8 @@ func writeDirect(*os.File, []byte, int64, bool) (bool, error) { return false, ni
 
 func syncData(f *os.File) error { return f.Sync() }
 
+func startWriteback(*os.File) {}
+
 func readCached(*os.File, []byte, int64) (read, missing bool) { return false, false }
 
 func prefetch(*os.File, int64, int64) {}

@@ -51,7 +51,7 @@ func WriteWhole(path string, write func(io.Writer) error, publish func(from, to 
 
 func fillAndClose(f *os.File, write func(io.Writer) error) (err error) {
 	defer func() { err = cmp.Or(err, f.Close()) }()
-	buffered := bufio.NewWriter(f)
+	buffered := bufio.NewWriter(&steadyFile{file: f})
 	if err := write(buffered); err != nil {
 		return err
 	}
@@ -59,4 +59,24 @@ func fillAndClose(f *os.File, write func(io.Writer) error) (err error) {
 		return err
 	}
 	return f.Sync()
+}
+
+// writebackBytes is how much a [steadyFile] leaves in the page cache.
+const writebackBytes = 256 << 10
+
+// steadyFile passes a growing file to the disk in small steps. One large sync at its end would stall
+// the write-ahead log of a node on the same disk.
+type steadyFile struct {
+	file    *os.File
+	pending int
+}
+
+func (s *steadyFile) Write(p []byte) (int, error) {
+	n, err := s.file.Write(p)
+	s.pending += n
+	if s.pending >= writebackBytes {
+		s.pending = 0
+		startWriteback(s.file)
+	}
+	return n, err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/machine"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/test/faults/inject"
 	"github.com/skshohagmiah/clusterkit/test/faults/nemesis"
@@ -30,7 +31,9 @@ var _ nemesis.Cluster = (*Real)(nil)
 func Start(ctx context.Context, o localcluster.Options) (*Real, error) {
 	r := &Real{lacks: lacksOf(ctx, o)}
 	if o.ComposeFile == "" {
-		raisePriority()
+		// All packets between namespaces pass through this process, so other work would distort the measurements.
+		const highPriority = -10
+		machine.SetNiceness(highPriority)
 		o.OwnDisks = r.lacks[nemesis.OwnDisks] == ""
 		// The nodes use TLS among themselves. ANONYMOUS also lets clients in that are not on
 		// loopback: no other program is on that network.

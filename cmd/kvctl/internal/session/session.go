@@ -113,3 +113,12 @@ func (k *Session) Nodes() connect.Nodes {
 type Commands struct {
 	Keys, Cluster, Users []*cobra.Command
 }
+
+// YieldToNodes lowers the CPU priority, so that a node on this machine runs first. A session with a custom
+// dial function shares its process with a simulated cluster, and keeps the priority.
+func (k *Session) YieldToNodes() {
+	const lowPriority = 10
+	if k.customDial == nil {
+		machine.SetNiceness(lowPriority)
+	}
+}

@@ -44,6 +44,9 @@ AWS_ENDPOINT_URL_S3.`,
 			if err != nil {
 				return session.Usage(err)
 			}
+			if bytesPerSecond != 0 {
+				k.YieldToNodes()
+			}
 			err = k.withBackup(cmd.Context(), func(c archive.Cluster) error {
 				return archive.Create(cmd.Context(), c, place, archive.Options{BytesPerSecond: bytesPerSecond, Continue: resume, Users: users, SplitTransactions: split, Warn: k.Environment().Warn, Progress: func(m archive.Manifest) {
 					fmt.Fprintf(k.Stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
