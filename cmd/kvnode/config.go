@@ -85,7 +85,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.Int64Var(&c.store.MemoryBudget, "memory-budget", 0, "memory that this node may use, at least 128MiB; up to half is used for caches (default: the container limit, or a quarter of the machine's memory)")
 	f.IntVar(&c.store.ScrubBytesPerSecond, "scrub-bytes-per-second", 0, "read rate of the daily scrub, which detects corrupted data; a negative value disables it (default 4194304)")
 	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", migration.DefaultBytesPerSecond, "rate limit for rebalancing and re-replication on this node, in each direction; 0: unlimited. kvctl migration throttle overrides it on all nodes")
-	f.IntVar(&c.store.Migration.Copies, "migration-copies", migration.DefaultCopies, "maximum concurrent replica migrations on this node, in each direction")
+	f.IntVar(&c.store.Migration.Copies, "migration-copies", migration.DefaultCopies, "maximum number of partitions that this node receives, and of snapshots that it sends, at once")
 	f.DurationVar(&c.control.ReReplicationDelay, "re-replication-delay", 0, "how long the cluster waits for a node that is down before it rebuilds the node's replicas elsewhere; the longest delay among the nodes applies (default 5m)")
 	f.IntVar(&c.store.CleanupKeysPerSecond, "cleanup-keys-per-second", 200_000, "rate limit for deleting replicas that have moved to other nodes")
 	f.Int64Var(&c.store.LogRetainBytes, "log-retain-bytes", 256<<20, "write-ahead log (WAL) to retain so that replicas can catch up; a replica that is further behind receives a snapshot")

@@ -126,20 +126,19 @@ func (m *Manager) recordReport(partition uint32, b *backlog, report BacklogRepor
 	}
 }
 
-// grantCredits waits for a slot. It then pays for the entries that were sent, and grants more, until none
-// is left. It overtakes snapshots, because a replica that has only missed some writes returns quickly.
+// grantCredits waits for a slot. It then pays for the entries that were sent, and grants more, until none is left.
 func (m *Manager) grantCredits(ctx context.Context, partition uint32, b *backlog) {
-	err := m.slots.Acquire(ctx, migration.Waiter{
-		Overtakes: true,
+	isUrgent := func() bool { return standingOf(m.node.Map(), partition).Urgent }
+	slots := m.slotsForBacklog(partition)
+	err := slots.Acquire(ctx, migration.Waiter{
+		Overtakes: true, // the primary's log may not keep the backlog for the time of many snapshots
 		Changed:   m.node.Changed,
-		Standing: func() migration.Applicant {
-			return migration.Applicant{Urgent: standingOf(m.node.Map(), partition).Urgent}
-		},
+		Standing:  func() migration.Applicant { return migration.Applicant{Urgent: isUrgent()} },
 	})
 	if err != nil {
 		return
 	}
-	defer m.slots.Release()
+	defer slots.Release()
 	m.mu.Lock()
 	b.isQueued = false
 	paid := b.last.Sent
@@ -148,8 +147,11 @@ func (m *Manager) grantCredits(ctx context.Context, partition uint32, b *backlog
 		m.mu.Lock()
 		report := b.last
 		m.mu.Unlock()
-		// The debt counts even if the backlog has timed out meanwhile.
-		if migration.Take(m.ctx, m.throttle.In, int(report.Sent-paid)) != nil || report.EntriesLeft == 0 {
+		// An urgent backlog is not throttled. Any other debt counts even if the backlog times out meanwhile.
+		if report.Sent > paid && !isUrgent() {
+			err = m.inPriority.Take(m.ctx, m.throttle.In, int(report.Sent-paid), false)
+		}
+		if err != nil || report.EntriesLeft == 0 {
 			return
 		}
 		paid = report.Sent
@@ -160,6 +162,16 @@ func (m *Manager) grantCredits(ctx context.Context, partition uint32, b *backlog
 			return
 		}
 	}
+}
+
+// slotsForBacklog returns separate slots for an under-replicated partition. Otherwise a replica that has only
+// missed a few writes would stay out of sync until a snapshot ends, which can take hours.
+func (m *Manager) slotsForBacklog(partition uint32) *migration.Slots {
+	cluster := m.node.Map()
+	if Complete(cluster, &cluster.Partitions[partition]) < cluster.Config.ReplicationFactor {
+		return m.returnSlots
+	}
+	return m.slots
 }
 
 func (m *Manager) backlogStatus(partition uint32) backlogStatus {

@@ -42,8 +42,10 @@ type Manager struct {
 	limits   func(*clusterkit.Map) migration.Settings
 	throttle *migration.Throttle
 	slots    *migration.Slots
-	leases   *snapshotLeases
-	tally    migration.Tally
+	// returnSlots are for the backlogs of under-replicated partitions.
+	returnSlots *migration.Slots
+	leases      *snapshotLeases
+	tally       migration.Tally
 	// inPriority and outPriority divide the rates of the throttle among snapshots.
 	inPriority, outPriority migration.Priority
 	// forced holds the last Partition.Forced that [Manager.Follow] has acted on, by partition.
@@ -85,6 +87,7 @@ func New(ctx context.Context, opts Options) *Manager {
 		nextSend: map[string]time.Time{},
 	}
 	m.slots = migration.NewSlots(m.throttle)
+	m.returnSlots = migration.NewSlots(m.throttle)
 	m.leases = newSnapshotLeases(m)
 	return m
 }

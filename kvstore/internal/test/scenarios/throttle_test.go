@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -129,6 +130,36 @@ func TestOneBarPredictsTheWholeRebalance(t *testing.T) {
 		var after api.Progress
 		if w.GetJSON("node-2", "/v1/migrations/progress", &after); after.Rebalance != nil {
 			t.Errorf("after the end: %+v", *after.Rebalance)
+		}
+	})
+}
+
+func TestAFollowerReturnsWhileSnapshotsUseAllSlots(t *testing.T) {
+	config := partitions(4)
+	config.Nodes, config.Options = 4, littleLog
+	run(t, config, func(t *testing.T, w *world) {
+		w.setBlobs(pacedBlobs)
+		w.KillAndRestart(w.IDs()...) // a new segment of the log lets the nodes delete the old one
+		w.settle()
+		w.Request("node-1", "PUT", "/v1/migrations/throttle", `{"bytes_per_second":65536,"copies":1}`)
+		must(t, "drain", w.operator().Drain(t.Context(), "node-1"))
+		var receiver string
+		w.WaitFor("a copy", func(m *clusterkit.Map) bool {
+			for receiver = range m.PendingCopies() {
+				return true
+			}
+			return false
+		})
+		<-time.After(2 * time.Second)
+		w.Kill(receiver)
+		w.setAll("missed ", "value")
+		w.Restart(receiver)
+		began := time.Now()
+		w.WaitFor("the return", func(m *clusterkit.Map) bool {
+			return m.Node(receiver).Alive && m.Health().UnderReplicated == 0
+		})
+		if took := time.Since(began); took > 5*time.Second || len(w.Map().PendingCopies()[receiver]) == 0 {
+			t.Errorf("%s was in sync after %v, with the pending copies %v", receiver, took, w.Map().PendingCopies())
 		}
 	})
 }
