@@ -73,11 +73,14 @@ func TestTheMetricsShowTheCallsAndTheSizeOfADB(t *testing.T) {
 		_, _, _ = db.Read(canceled, "large")
 		_, _ = db.ReadMany(ctx, "large", "missing")
 		_ = db.Update(ctx, "large", func(item clusterkit.Item, _ bool) (clusterkit.Item, error) {
-			time.Sleep(500 * time.Millisecond)
+			<-time.After(500 * time.Millisecond)
 			return item, errors.New("no change")
 		})
-		for range db.Scan(ctx, clusterkit.Range{}) {
-			time.Sleep(time.Minute)
+		for _, err := range db.Scan(ctx, clusterkit.Range{}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(time.Minute)
 		}
 		for series, want := range map[string]float64{
 			`operations_total{operation="write",result="ok"}`:         1,

@@ -18,7 +18,7 @@ import (
 // A node catches up from many primaries at once, so only it can enforce its own limits. It does so with
 // credits, as in the flow control of HTTP/2:
 //
-//   - After each message, the primary reports the bytes that it has sent so far (Commit), and the entries
+//   - After each message, the primary reports the bytes that it has sent so far (Commit), and those
 //     that are left (Durable), in a message of kind [partition.Backlog].
 //   - The learner responds with a [partition.Credit]: the total that the primary may send (Commit).
 //
@@ -30,6 +30,8 @@ type backlog struct {
 	end uint64
 	// sent counts the bytes of the entries that were sent, and credit is the learner's limit for it.
 	sent, credit uint64
+	// entriesLeft and bytesLeft are what was unsent after the last message.
+	entriesLeft, bytesLeft uint64
 	// isQuiet is set after a report that no entry is left. Even an empty backlog needs one, because the
 	// learner may still hold a slot for the backlog of an earlier primary.
 	isQuiet bool
@@ -128,9 +130,16 @@ func (r *Replica) advanceBacklog(m partition.Message, size int) (report partitio
 		return report, false
 	}
 	b.sent += uint64(size)
-	left, accepts := r.sm.Unsent(m.To, b.end)
+	entries, accepts := r.sm.Unsent(m.To, b.end)
+	if entries+uint64(len(m.Entries)) == b.entriesLeft {
+		b.bytesLeft -= min(uint64(size), b.bytesLeft)
+	} else { // the primary has learned where the learner's log ends
+		b.bytesLeft = r.node.commitLog.log.DataBytes(r.id, b.end-entries+1, b.end)
+	}
+	b.entriesLeft = entries
+	left := max(b.bytesLeft, 1) // an entry may be empty
 	if !accepts {
-		left = 0 // the learner may need the slot for a snapshot of this partition
+		left = 0 // the backlog is complete, or the learner may need the slot for a snapshot of this partition
 	}
 	if len(m.Entries) > 0 && m.Entries[len(m.Entries)-1].LSN >= b.end {
 		b.end = 0
@@ -154,7 +163,7 @@ func (n *Node) controlFlow(e replication.Envelope) {
 		n.peers.send(r.id, partition.Message{Kind: partition.Credit, From: m.To, To: m.From, Epoch: m.Epoch, Commit: total})
 		n.peers.flush(false)
 	}
-	n.copies.ReceiveBacklog(r.id, copies.BacklogReport{Epoch: m.Epoch, Sent: m.Commit, EntriesLeft: m.Durable, Grant: grant})
+	n.copies.ReceiveBacklog(r.id, copies.BacklogReport{Epoch: m.Epoch, Sent: m.Commit, Left: m.Durable, Grant: grant})
 }
 
 func (r *Replica) takeCredit(m partition.Message) {

@@ -2,10 +2,7 @@ package migration
 
 import "time"
 
-// maxETA is the longest time that counts as an estimate.
-const maxETA = 100 * 365 * 24 * time.Hour
-
-// Progress counts the received part of a snapshot or a backlog.
+// Progress counts the received part of a snapshot.
 type Progress struct {
 	// Items of TotalItems were received, with a size of Bytes.
 	Items, TotalItems, Bytes uint64
@@ -24,11 +21,16 @@ func (p Progress) Total() uint64 {
 // cannot be estimated.
 func (p Progress) ETA(rate float64) (time.Duration, bool) {
 	total := p.Total()
-	if total == 0 || rate < 1 {
+	if total == 0 {
 		return 0, false
 	}
-	seconds := float64(total-min(p.Bytes, total)) / rate
-	if seconds > maxETA.Seconds() {
+	return TimeFor(total-min(p.Bytes, total), rate)
+}
+
+// TimeFor returns how long some bytes take at a rate, and false if the rate is too low for an estimate.
+func TimeFor(bytes uint64, rate float64) (time.Duration, bool) {
+	seconds := float64(bytes) / rate
+	if rate < 1 || seconds > (100*365*24*time.Hour).Seconds() {
 		return 0, false
 	}
 	return time.Duration(seconds * float64(time.Second)), true

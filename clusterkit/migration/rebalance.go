@@ -4,8 +4,6 @@ import (
 	"maps"
 	"sync"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // Rebalance is the progress of all copies in a cluster, since the last moment at which none was pending.
@@ -59,11 +57,20 @@ func (t *Tally) Add(partition int, bytes, left uint64) {
 	t.meter = t.meter.Observe(time.Since(t.began), t.bytes)
 }
 
-// Follow forgets the rebalance if no node of the map has a pending copy.
-func (t *Tally) Follow(m *topology.Map) {
+// DropEstimate forgets a copy of which no bytes have arrived, so that it counts with the size of its partition.
+func (t *Tally) DropEstimate(partition int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.copies != nil && len(m.PendingCopies()) == 0 {
+	if t.copies[partition].Bytes == 0 {
+		delete(t.copies, partition)
+	}
+}
+
+// Follow forgets the rebalance if a new map has no pending copies. It lists them only during a rebalance.
+func (t *Tally) Follow(pendingCopies func() map[string][]int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.copies != nil && len(pendingCopies()) == 0 {
 		t.copies = nil
 		t.bytes = 0
 		t.meter = Meter{}
@@ -80,15 +87,18 @@ func (t *Tally) Intake(limits Settings) Intake {
 	return Intake{Copies: maps.Clone(t.copies), Rate: t.meter.Rate(), Limit: limits.BytesPerSecond}
 }
 
-// Overall adds up the intakes of the nodes, which are by node ID. It returns nil if no copy is pending.
+// minSteadyRate is far below the lowest limit. A lower rate shows a stall, and predicts nothing.
+const minSteadyRate = MinBytesPerSecond / 16
+
+// Overall adds up the intakes of the nodes. pending has the partitions that each has yet to receive, also by
+// node ID, and Overall returns nil if there are none.
 // sizes has the bytes of the partitions, by index, as far as they are known. Keys are spread by a hash, so
 // any other partition counts like the average copy.
-func Overall(m *topology.Map, intakes map[string]Intake, sizes map[int]uint64) *Rebalance {
-	pending := m.PendingCopies()
+func Overall(pending map[string][]int, paused bool, intakes map[string]Intake, sizes map[int]uint64) *Rebalance {
 	if len(pending) == 0 {
 		return nil
 	}
-	r := &Rebalance{Paused: m.Paused}
+	r := &Rebalance{Paused: paused}
 	var knownBytes, known uint64
 	for _, intake := range intakes {
 		for _, c := range intake.Copies {
@@ -126,11 +136,8 @@ func Overall(m *topology.Map, intakes map[string]Intake, sizes map[int]uint64) *
 	}
 	r.TotalCopies += r.Copies
 	r.Total = r.Bytes + left
-	if r.Rate >= 1 {
-		r.ETA = max(float64(left)/r.Rate, slowest)
-	}
-	if r.ETA > maxETA.Seconds() {
-		r.ETA = 0
+	if eta, ok := TimeFor(left, r.Rate); ok && r.Rate >= minSteadyRate {
+		r.ETA = max(eta.Seconds(), slowest)
 	}
 	r.Throttle = activeLimit(intakes, r.Rate)
 	return r

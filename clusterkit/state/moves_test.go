@@ -60,7 +60,7 @@ func TestMovesSayWhyTheyWait(t *testing.T) {
 	crowded = statetest.Apply(t, crowded, state.Plan{Term: statetest.Term, Desired: changes})
 	crowded = statetest.Apply(t, crowded, state.Move{Term: statetest.Term, Steps: state.NextMoves(crowded, state.Attendance{})})
 	got := waits(crowded.Moves(), placement.StepCopy)
-	if got[""] != 8 || got["n2 has reached the limit of 8 concurrent migrations"] != 56 {
+	if got[""] != 8 || got["n2 must first finish one of its 8 assigned migrations"] != 56 {
 		t.Errorf("a crowded node: %v", got)
 	}
 }

@@ -155,7 +155,7 @@ func (v moveView) copyWaits(id, source string) string {
 	case CopiesPaused(v.m, v.p):
 		return "moves are paused"
 	case v.making[id] >= copiesPerNode(v.m):
-		return fmt.Sprintf("%s has reached the limit of %d concurrent migrations", id, v.making[id])
+		return fmt.Sprintf("%s must first finish one of its %d assigned migrations", id, v.making[id])
 	default:
 		return "another move of this partition must finish first, or " + id + " has no free migration slot"
 	}

@@ -55,7 +55,7 @@ func TestEventsFoldAndSayWhereTheirRecordBegins(t *testing.T) {
 		for i, text := range []string{"n2 is down", "n1 took over 1 partition from n2", "n2 is back", "n1 took over 4 partitions from n2", "n2 is down"} {
 			history.Events = append(history.Events, api.Event{Time: time.Now().Add(time.Duration(i-10) * time.Minute), Text: text})
 		}
-		node := serve(t, func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(history) })
+		node := serve(t, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(history) })
 		got := kvctlRun(t, "", "events", "--endpoints", node)
 		want := regexp.MustCompile(`^TIME.*\n.* 8m0s +n2 is back\n.* 7m0s +n1 took over 5 partitions from n2 \(2 steps since [\d:]+\)\n.* 6m0s +n2 is down \(2 times since [\d:]+\)\n$`)
 		if !want.MatchString(got.stdout) || !strings.Contains(got.stderr, "20m0s ago. Earlier events are unknown") {

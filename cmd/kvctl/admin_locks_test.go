@@ -29,7 +29,7 @@ func TestLocksShowsEachUserOnlyWhatItMaySee(t *testing.T) {
 		for i := range locks {
 			held, err := job.TryLock(t.Context(), fmt.Sprintf("app/%03d\n\xff", i), time.Hour)
 			must(t, "lock", err)
-			defer held.Unlock(t.Context())
+			defer func() { _ = held.Unlock(t.Context()) }()
 			token = fmt.Sprint(held.Token)
 		}
 		owner.run("run", "HSET", "lock/app/hash", "a", "b")

@@ -183,7 +183,7 @@ func TestABackupOfADBIsRestoredThroughFailovers(t *testing.T) {
 		epoch = app.cluster.Map().Partitions[0].Epoch
 		var faults sync.WaitGroup
 		faults.Go(func() {
-			time.Sleep(3 * time.Second) // the rate stretches the backup to nine seconds
+			<-time.After(3 * time.Second) // the rate stretches the backup to nine seconds
 			app.cluster.PowerOff("node-1")
 		})
 		app.says("backup --rate 64KiB "+dir, "4 of 4 partitions, 603 keys", "not one moment")
@@ -202,7 +202,7 @@ func TestABackupOfADBIsRestoredThroughFailovers(t *testing.T) {
 		var got result
 		restoring.Go(func() { got = app.try(t.Context(), "", "restore", dir) })
 		for app.run("count") == "0\n" {
-			time.Sleep(10 * time.Millisecond)
+			<-time.After(10 * time.Millisecond)
 		}
 		app.cluster.Kill("node-1")
 		restoring.Wait()

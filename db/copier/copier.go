@@ -107,7 +107,7 @@ func (c *Copier) Run(ctx context.Context) {
 			limits.BytesPerSecond = 0 // no limit, because a stopping node waits only for seconds
 		}
 		c.throttle.Apply(limits)
-		c.tally.Follow(m)
+		c.tally.Follow(m.PendingCopies)
 		c.receiving.Grant()
 		c.sending.Grant()
 	}

@@ -153,3 +153,18 @@ func (r *reading) fetch(p *piece) error {
 	}
 	return nil
 }
+
+// DataBytes returns the size of the data in the entries first to last, as far as the log holds them.
+func (l *Log) DataBytes(partition uint32, first, last uint64) (bytes uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := l.partitions[partition]
+	if x == nil {
+		return 0
+	}
+	last = min(last, x.last().LSN)
+	for lsn := max(first, x.base.LSN+1); lsn <= last; lsn++ {
+		bytes += uint64(x.where[lsn-x.base.LSN-1].length - recordHeader)
+	}
+	return bytes
+}

@@ -136,7 +136,7 @@ func (a *API) surveyMoves(ctx context.Context, m *topology.Map) movesAnswer {
 		}
 	}
 	if hasProgress {
-		answer.Rebalance = migration.Overall(m, intakes, nil)
+		answer.Rebalance = migration.Overall(m.PendingCopies(), m.Paused, intakes, nil)
 	}
 	return answer
 }

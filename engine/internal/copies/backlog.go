@@ -18,9 +18,8 @@ const (
 // BacklogReport is what a primary says about the log entries that a learner on this node has to catch up with.
 type BacklogReport struct {
 	Epoch uint64
-	// Sent is the size of all entries that the primary has sent in this epoch.
-	Sent        uint64
-	EntriesLeft uint64
+	// Sent is the size of all entries that the primary has sent in this epoch, and Left that of the others.
+	Sent, Left uint64
 	// Grant allows the primary to send more entries, until Sent reaches total. It does not block.
 	Grant func(total uint64)
 }
@@ -28,9 +27,8 @@ type BacklogReport struct {
 // backlog is one that this node receives. Like a snapshot, it needs a slot and is charged to the throttle.
 // The lock of the manager guards its fields.
 type backlog struct {
-	// first and last are reports of one primary.
-	first, last BacklogReport
-	reported    chan struct{} // one slot
+	last     BacklogReport
+	reported chan struct{} // one slot
 	// cancel ends the backlog, and timeout calls it.
 	cancel  context.CancelFunc
 	timeout *time.Timer
@@ -43,8 +41,9 @@ type backlog struct {
 type backlogStatus struct {
 	// isQueued is set while it waits for a slot.
 	isQueued bool
-	progress migration.Progress
-	rate     float64
+	// bytes have arrived, and left is the size of the rest.
+	bytes, left uint64
+	rate        float64
 }
 
 // ReceiveBacklog handles the report of a primary. It does not block.
@@ -60,7 +59,7 @@ func (m *Manager) ReceiveBacklog(partition uint32, report BacklogReport) {
 		delete(m.backlogs, partition)
 		b = nil
 	}
-	if b == nil && report.EntriesLeft == 0 {
+	if b == nil && report.Left == 0 {
 		return
 	}
 	if b == nil {
@@ -72,7 +71,7 @@ func (m *Manager) ReceiveBacklog(partition uint32, report BacklogReport) {
 	case b.reported <- struct{}{}:
 	default:
 	}
-	if report.EntriesLeft == 0 {
+	if report.Left == 0 {
 		delete(m.backlogs, partition)
 		if b.isQueued {
 			b.cancel()
@@ -83,12 +82,9 @@ func (m *Manager) ReceiveBacklog(partition uint32, report BacklogReport) {
 // beginBacklog starts the goroutine of a backlog. The caller holds the lock.
 func (m *Manager) beginBacklog(partition uint32, report BacklogReport) *backlog {
 	ctx, cancel := context.WithCancel(m.ctx)
-	b := &backlog{first: report, last: report, reported: make(chan struct{}, 1), cancel: cancel, began: time.Now()}
+	b := &backlog{last: report, reported: make(chan struct{}, 1), cancel: cancel, began: time.Now()}
 	b.timeout = time.AfterFunc(backlogTimeout, cancel)
 	b.isQueued = true
-	if len(m.backlogs) == 0 {
-		m.arrived = migration.Progress{}
-	}
 	m.backlogs[partition] = b
 	m.wg.Go(func() {
 		m.grantCredits(ctx, partition, b)
@@ -106,22 +102,15 @@ func (m *Manager) beginBacklog(partition uint32, report BacklogReport) *backlog 
 // recordReport updates the progress of a backlog and of the rebalance. The caller holds the lock.
 func (m *Manager) recordReport(partition uint32, b *backlog, report BacklogReport) {
 	added := report.Sent - b.last.Sent
-	m.arrived.Bytes += added
-	if added > 0 {
-		m.arrived.Items += b.last.EntriesLeft - min(report.EntriesLeft, b.last.EntriesLeft)
-	}
 	b.last = report
-	b.progress = migration.Progress{
-		Items:      b.first.EntriesLeft - min(report.EntriesLeft, b.first.EntriesLeft),
-		TotalItems: b.first.EntriesLeft,
-		Bytes:      report.Sent - b.first.Sent,
-	}
+	b.bytes += added
+	b.left = report.Left
 	m.metrics.in.Add(float64(added))
-	if m.arrived.Items > 0 {
-		m.tally.Add(int(partition), added, report.EntriesLeft*(m.arrived.Bytes/m.arrived.Items))
+	if b.bytes > 0 || b.left > 0 {
+		m.tally.Add(int(partition), added, b.left)
 	}
 	if !b.isQueued {
-		b.meter = b.meter.Observe(time.Since(b.began), b.progress.Bytes)
+		b.meter = b.meter.Observe(time.Since(b.began), b.bytes)
 		b.rate = b.meter.Rate()
 	}
 }
@@ -151,7 +140,7 @@ func (m *Manager) grantCredits(ctx context.Context, partition uint32, b *backlog
 		if report.Sent > paid && !isUrgent() {
 			err = m.inPriority.Take(m.ctx, m.throttle.In, int(report.Sent-paid), false)
 		}
-		if err != nil || report.EntriesLeft == 0 {
+		if err != nil || report.Left == 0 {
 			return
 		}
 		paid = report.Sent

@@ -58,6 +58,7 @@ func failureReason(err error) string {
 func (c *copying) copySnapshot(ctx context.Context, w wantedSnapshot) {
 	m := c.manager
 	c.note(func(f *migration.Facts) { f.Needed, f.Comparing, f.Source = true, false, w.from.Node })
+	m.tally.DropEstimate(int(c.partition)) // it was for the log
 	err := c.fetchWhenFree(ctx, w)
 	if err == nil {
 		c.mu.Lock()

@@ -61,10 +61,8 @@ type Manager struct {
 	backlogs map[uint32]*backlog
 	// nextSend has, for each node ID, when the throttle has paid for the backlogs that were sent there.
 	nextSend map[string]time.Time
-	// arrived counts the entries of the current backlogs. Their average size estimates those in the queue.
-	arrived migration.Progress
-	closed  bool
-	wg      sync.WaitGroup
+	closed   bool
+	wg       sync.WaitGroup
 }
 
 // New returns a manager whose copies stop when the context ends.
@@ -97,7 +95,7 @@ func New(ctx context.Context, opts Options) *Manager {
 // replica. The node calls it always from the same goroutine.
 func (m *Manager) Follow(cluster *clusterkit.Map) {
 	m.throttle.Apply(m.limits(cluster))
-	m.tally.Follow(cluster)
+	m.tally.Follow(cluster.PendingCopies)
 	for i := range cluster.Partitions {
 		p := &cluster.Partitions[i]
 		if p.Forced > m.forced[i] && p.Primary == m.self.Node && m.storage.DiscardLoad(uint32(i)) == nil {

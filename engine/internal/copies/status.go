@@ -82,7 +82,15 @@ func (m *Manager) Status() (received []Copy, sent []Giving) {
 func (m *Manager) Limits() migration.Settings { return m.throttle.Current() }
 
 // Intake returns what this node has received in the current rebalance.
-func (m *Manager) Intake() migration.Intake { return m.tally.Intake(m.Limits()) }
+func (m *Manager) Intake() migration.Intake {
+	for _, c := range m.all() {
+		// Without a record, a replica that only waits to rejoin the in-sync set would count like an empty one.
+		if committed, behind := c.logPosition(); committed > 0 && behind == 0 && !c.isTransferring() {
+			m.tally.Add(int(c.partition), 0, 0)
+		}
+	}
+	return m.tally.Intake(m.Limits())
+}
 
 // status returns the status of the copy for operators.
 func (c *copying) status() Copy {
@@ -125,12 +133,20 @@ func (c *copying) status() Copy {
 			s.ETA = eta
 		}
 	}
-	if phase == migration.CatchingUp && backlog.progress.Bytes > 0 {
-		s.Bytes, s.Total = backlog.progress.Bytes, backlog.progress.Total()
+	if phase == migration.CatchingUp && backlog.bytes > 0 {
+		s.Bytes, s.Total = backlog.bytes, backlog.bytes+backlog.left
 		s.Rate = backlog.rate
-		s.ETA, _ = backlog.progress.ETA(s.Rate)
+		s.ETA, _ = migration.TimeFor(backlog.left, s.Rate)
 	}
 	return s
+}
+
+// isTransferring reports whether the copy receives a snapshot or a backlog, or waits for one.
+func (c *copying) isTransferring() bool {
+	hasBacklog := c.manager.backlogStatus(c.partition).left > 0
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return hasBacklog || c.facts.Needed
 }
 
 // logPosition returns the last committed entry of this copy, and how many entries the primary has

@@ -81,7 +81,7 @@ func (k *kvctl) migrationListCommand() *cobra.Command {
 				return err
 			}
 			printList := func() error {
-				err := l.print(k.Stdout, l.rows())
+				err := l.print(k.Stdout)
 				if l.Rebalance != nil {
 					fmt.Fprintln(k.Stderr, progressLine(l.Rebalance))
 				}

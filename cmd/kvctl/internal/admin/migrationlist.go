@@ -202,7 +202,7 @@ func (r row) awaitsTurn() bool {
 	return strings.HasPrefix(r.why(), migration.AtLimit) || strings.HasSuffix(r.why(), migration.SourceBusy)
 }
 
-// phase, progress, rate and eta return "-" if there is no value.
+// phase, progress, amount, rate and eta return "-" if there is no value.
 func (r row) phase() string {
 	if r.copying == nil {
 		return "-"
@@ -214,11 +214,18 @@ func (r row) phase() string {
 }
 
 func (r row) progress() string {
+	if c := r.copying; c != nil && c.Total > 0 {
+		return bar(float64(c.Bytes)/float64(c.Total)) + " " + r.amount()
+	}
+	return r.amount()
+}
+
+func (r row) amount() string {
 	switch c := r.copying; {
 	case c == nil:
 		return "-"
 	case c.Total > 0:
-		return fmt.Sprintf("%s %s/%s", bar(float64(c.Bytes)/float64(c.Total)), size(float64(c.Bytes)), size(float64(c.Total)))
+		return size(float64(c.Bytes)) + "/" + size(float64(c.Total))
 	case c.Bytes > 0 && c.Behind == 0:
 		return size(float64(c.Bytes))
 	case c.Behind > 0:
@@ -242,11 +249,11 @@ func (r row) eta() string {
 	return timeLeft(r.copying.ETA)
 }
 
-// print prints some of the rows as a table.
-func (l *migrations) print(w io.Writer, rows []row) error {
+func (l *migrations) print(w io.Writer) error {
 	if l.Paused {
 		fmt.Fprintln(w, "Moves are paused.")
 	}
+	rows := l.rows()
 	if len(rows) == 0 {
 		_, err := fmt.Fprintln(w, "No moves are pending.")
 		return err

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -75,44 +74,32 @@ func (l *migrations) headline() string {
 		return progressLine(l.Rebalance)
 	}
 	rows := l.rows()
-	waiting := 0
-	for _, r := range rows {
-		if r.why() != "" {
-			waiting++
-		}
+	waiting := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.why() == "" })
+	line := fmt.Sprintf("map %d: %d moves pending, %d of them waiting%s", l.Version, len(rows), len(waiting), mark(l.Paused, ", paused", ""))
+	if len(waiting) > 0 && len(waiting) == len(rows) {
+		line += ", the first because " + waiting[0].why()
 	}
-	return fmt.Sprintf("map %d: %d moves pending, %d of them waiting%s", l.Version, len(rows), waiting, mark(l.Paused, ", paused", ""))
+	return line
 }
 
-// screenRows is the number of moves that fit on a screen of 24 lines, if each wraps once.
+// screenRows is the number of copies that fit on a screen of 24 lines, if each wraps once.
 const screenRows = 8
 
-// urgency orders the rows on the screen: copies that run or are held up, queued copies, and then other moves.
-func (r row) urgency() int {
-	switch {
-	case r.copying != nil && !r.awaitsTurn():
-		return 0
-	case r.Kind == "copy":
-		return 1
-	default:
-		return 2
-	}
-}
-
-// showScreen returns a function that draws the list in place of the previous one.
+// showScreen returns a function that draws the progress in place of the previous one.
 func showScreen(w io.Writer) func(*migrations) error {
 	const home, clearLine, clearRest = "\x1b[H", "\x1b[K\n", "\x1b[J"
 	fmt.Fprint(w, "\x1b[2J")
 	return func(l *migrations) error {
 		rows := l.rows()
-		slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.urgency(), b.urgency()) })
+		active := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.copying == nil || r.awaitsTurn() })
+		active = active[:min(len(active), screenRows)]
 		var b bytes.Buffer
-		fmt.Fprintf(&b, "%s\n\n", l.headline())
-		if err := l.print(&b, rows[:min(len(rows), screenRows)]); err != nil {
-			return err
+		fmt.Fprintf(&b, "%s\n\n", strings.Replace(l.headline(), ", ", "\n", 1))
+		for _, r := range active {
+			fmt.Fprintln(&b, r.line())
 		}
-		if more := len(rows) - screenRows; more > 0 {
-			fmt.Fprintf(&b, "and %d more (kvctl migration ls lists all)\n", more)
+		if more := len(rows) - len(active); more > 0 {
+			fmt.Fprintf(&b, "kvctl migration ls lists %s\n", session.CountOf(more, "other move"))
 		}
 		if err := l.incomplete(); err != nil {
 			fmt.Fprintln(&b, err)
@@ -156,7 +143,7 @@ func (l *migrations) deservesLine(r row) bool {
 
 // line describes a copy, as far as its state is known.
 func (r row) line() string {
-	parts := slices.DeleteFunc([]string{r.phase(), r.progress()}, func(cell string) bool { return cell == "-" })
+	parts := slices.DeleteFunc([]string{r.phase(), r.amount()}, func(cell string) bool { return cell == "-" })
 	if why := r.why(); why != "" {
 		parts = append(parts, "waiting because "+why)
 	}

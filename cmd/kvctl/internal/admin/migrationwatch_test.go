@@ -27,9 +27,9 @@ func TestWatchPrintsOnlyChanges(t *testing.T) {
 		}
 	}
 	const want = `map 3: 2 moves pending, 1 of them waiting
-partition-0: n2 <- n1: copying snapshot, [==>                 ]  10% 10 B/100 B
-map 3: 2 moves pending, 2 of them waiting
-partition-0: n2 <- n1: copying snapshot, [====>               ]  20% 20 B/100 B, waiting because moves are paused
+partition-0: n2 <- n1: copying snapshot, 10 B/100 B
+map 3: 2 moves pending, 2 of them waiting, the first because moves are paused
+partition-0: n2 <- n1: copying snapshot, 20 B/100 B, waiting because moves are paused
 `
 	if b.String() != want {
 		t.Errorf("got\n%swant\n%s", b.String(), want)
@@ -45,7 +45,7 @@ func TestWatchRedrawsTheScreen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := b.String(); strings.Count(got, "\x1b[H") != 2 || strings.Count(got, "\x1b[2J") != 1 || !strings.Contains(got, "10%") || strings.Contains(strings.ReplaceAll(got, "\x1b[K\n", ""), "\n") {
+	if got := b.String(); strings.Count(got, "\x1b[H") != 2 || strings.Count(got, "\x1b[2J") != 1 || !strings.Contains(got, "10 B/100 B") || strings.Contains(strings.ReplaceAll(got, "\x1b[K\n", ""), "\n") {
 		t.Errorf("%q", got)
 	}
 }
@@ -79,9 +79,9 @@ func TestWatchShowsOneBarAndOnlyTheCopiesThatAreHeldUp(t *testing.T) {
 		}
 	}
 	const want = `[=====>              ]  25% 1 of 4 replicas
-[======>             ]  30% 300 B of 1.0 KiB, 1 of 4 replicas, 100 B/s, ETA 7s, throttled to 1.0 MiB/s
+[======>             ]  30% 300 B of 1.0 KiB, 1 of 4 replicas, 100 B/s, ETA 7s, throttled to 1.0 MiB/s per node
 [===================>]  99% 900 B of 900 B, 3 of 4 replicas, paused
-partition-0: n2 <- n1: copying snapshot, [==>                 ]  10% 10 B/100 B, waiting because the disk is full
+partition-0: n2 <- n1: copying snapshot, 10 B/100 B, waiting because the disk is full
 `
 	if b.String() != want {
 		t.Errorf("got\n%swant\n%s", b.String(), want)
@@ -95,7 +95,7 @@ func TestTheBarStaysOnTheScreenWithManyMoves(t *testing.T) {
 	if err := showScreen(&b)(l); err != nil {
 		t.Fatal(err)
 	}
-	if got := b.String(); strings.Count(got, "\n") > 12 || !strings.Contains(got, "copying snapshot") || !strings.Contains(got, "and 94 more") {
+	if got := b.String(); strings.Count(got, "\n") > 12 || !strings.Contains(got, "copying snapshot") || !strings.Contains(got, "101 other moves") {
 		t.Errorf("%q", got)
 	}
 }

@@ -54,7 +54,7 @@ func progressLine(r *api.Rebalance) string {
 		parts = append(parts, "ETA "+timeLeft(r.ETA))
 	}
 	if r.Throttle > 0 {
-		parts = append(parts, "throttled to "+bound(r.Throttle))
+		parts = append(parts, "throttled to "+bound(r.Throttle)+" per node")
 	}
 	return strings.Join(parts, ", ")
 }

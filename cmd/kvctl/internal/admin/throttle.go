@@ -32,7 +32,7 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 		Args:  session.Named(),
 	}
 	f := cmd.Flags()
-	f.StringVar(&rate, "bytes-per-second", "", "maximum migration rate per node in each direction, such as 33554432 or 32MiB; 0 means unlimited")
+	f.StringVar(&rate, "bytes-per-second", "", "maximum migration rate per node in each direction, such as 32MiB (at least 64KiB); 0 means unlimited")
 	f.IntVar(&copies, "copies", 0, "maximum number of partitions that a node receives, and of snapshots that it sends, at the same time")
 	f.BoolVar(&reset, "reset", false, "clear the cluster-wide limits, so that each node uses its own settings")
 	cmd.MarkFlagsMutuallyExclusive("reset", "bytes-per-second")

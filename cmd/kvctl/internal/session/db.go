@@ -27,7 +27,7 @@ var storeFlags = []struct{ name, reason string }{
 	{"tokens-above", "has no locks"},
 }
 
-var errNoDB = errors.New("this cluster runs a library-only application that does not use NewDB, or whose release cannot serve this command. " + NoKeys)
+var errNoDB = errors.New("this cluster runs a library-only application that does not use NewDB, or whose release cannot serve this command. Use its own API")
 
 // NeedStoreOrDB is like [Session.NeedStore], for commands that also work with the DB of a library application.
 func (k *Session) NeedStoreOrDB(commands ...*cobra.Command) []*cobra.Command {

@@ -18,7 +18,7 @@ import (
 
 // These reasons for [Session.NeedStore] tell the user what to do without the store.
 const (
-	NoKeys  = "The application stores its own data, so use its own API. kvctl locate KEY shows which nodes hold a key"
+	NoKeys  = "The application stores its own data, so use its own API. With NewDB, kvctl get, scan, count, backup and restore work. kvctl locate KEY shows which nodes hold a key"
 	NoUsers = "There are no users: set JOIN_TOKEN to the application's Token, if it has one"
 )
 

@@ -86,5 +86,5 @@ func canonicalAddress(address string) (string, error) {
 	if withPort, err := netip.ParseAddrPort(address); err == nil {
 		return netip.AddrPortFrom(withPort.Addr().Unmap(), withPort.Port()).String(), nil
 	}
-	return "", api.Errorf(api.CodeBadRequest, "%s: %.100q is neither IP nor IP:PORT: copy it from kvctl busy or kvctl slow", kvwire.QueryAddress, address)
+	return "", api.Errorf(api.CodeBadRequest, "%s: %.100q is neither IP nor IP:PORT: copy it from kvctl busy or kvctl slow. For a name, use kvctl disconnect --name", kvwire.QueryAddress, address)
 }

@@ -56,5 +56,6 @@ func (s *Service) Progress(ctx context.Context) (api.Progress, error) {
 	for _, result := range s.intakeSurvey().Run(ctx, s.core.Surveyor(), m.Nodes, peer.None{}) {
 		intakes[result.Node.ID] = result.Answer
 	}
-	return api.Progress{Rebalance: (*api.Rebalance)(migration.Overall(m, intakes, sizes))}, nil
+	rebalance := migration.Overall(m.PendingCopies(), m.Paused, intakes, sizes)
+	return api.Progress{Rebalance: (*api.Rebalance)(rebalance)}, nil
 }

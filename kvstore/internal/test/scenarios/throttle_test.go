@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -160,6 +161,27 @@ func TestAFollowerReturnsWhileSnapshotsUseAllSlots(t *testing.T) {
 		})
 		if took := time.Since(began); took > 5*time.Second || len(w.Map().PendingCopies()[receiver]) == 0 {
 			t.Errorf("%s was in sync after %v, with the pending copies %v", receiver, took, w.Map().PendingCopies())
+		}
+	})
+}
+
+func TestTheTotalOfABacklogWithMixedSizesIsExact(t *testing.T) {
+	run(t, partitions(1), func(t *testing.T, w *world) {
+		const blobs = 64
+		follower := w.Map().Partitions[0].Desired[1]
+		w.Stop(follower)
+		for i := range blobs + 1000 {
+			_, err := w.kv.Set(t.Context(), fmt.Sprint(i), make([]byte, max(1, blobBytes*min(1, blobs-i))))
+			must(t, "set", err)
+		}
+		w.throttle(128 << 10)
+		<-time.After(5 * time.Second) // after a shorter absence, a follower rejoins without the throttle
+		w.Restart(follower)
+		<-time.After(3 * time.Second)
+		status, err := w.kv.Status(t.Context())
+		must(t, "status", err)
+		if r := status.Rebalance; r == nil || r.Bytes == 0 || math.Abs(float64(r.Total)/(blobs*blobBytes)-1) > 0.1 {
+			t.Errorf("the rebalance is %+v, want about %d bytes", r, blobs*blobBytes)
 		}
 	})
 }
