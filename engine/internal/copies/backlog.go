@@ -13,6 +13,8 @@ const (
 	// A credit covers creditTime at the throttled rate, so that the next one arrives before it is used up.
 	creditTime     = 125 * time.Millisecond
 	maxCreditBytes = 8 << 20
+	// smallBacklogTime is the longest time that a small backlog takes at the throttled rate.
+	smallBacklogTime = 25 * time.Millisecond
 )
 
 // BacklogReport is what a primary says about the log entries that a learner on this node has to catch up with.
@@ -39,7 +41,7 @@ type backlog struct {
 
 // backlogStatus is what operators see of a backlog.
 type backlogStatus struct {
-	// isQueued is set while it waits for a slot.
+	// isQueued is set while it waits for its turn.
 	isQueued bool
 	// bytes have arrived, and left is the size of the rest.
 	bytes, left uint64
@@ -115,41 +117,68 @@ func (m *Manager) recordReport(partition uint32, b *backlog, report BacklogRepor
 	}
 }
 
-// grantCredits waits for a slot. It then pays for the entries that were sent, and grants more, until none is left.
+// grantCredits grants credits until no entry is left. A small backlog is paid for in advance, and needs no
+// slot: a node with many partitions would otherwise spend a round trip on each. A larger one takes a slot, and
+// pays for the entries as they arrive.
 func (m *Manager) grantCredits(ctx context.Context, partition uint32, b *backlog) {
-	isUrgent := func() bool { return standingOf(m.node.Map(), partition).Urgent }
-	slots := m.slotsForBacklog(partition)
-	err := slots.Acquire(ctx, migration.Waiter{
-		Overtakes: true, // the primary's log may not keep the backlog for the time of many snapshots
-		Changed:   m.node.Changed,
-		Standing:  func() migration.Applicant { return migration.Applicant{Urgent: isUrgent()} },
-	})
-	if err != nil {
-		return
-	}
-	defer slots.Release()
-	m.mu.Lock()
-	b.isQueued = false
-	paid := b.last.Sent
-	m.mu.Unlock()
-	for {
-		m.mu.Lock()
-		report := b.last
-		m.mu.Unlock()
-		// An urgent backlog is not throttled. Any other debt counts even if the backlog times out meanwhile.
-		if report.Sent > paid && !isUrgent() {
-			err = m.inPriority.Take(m.ctx, m.throttle.In, int(report.Sent-paid), false)
+	hasSlot := false
+	paid := m.lastReport(b).Sent
+	for ctx.Err() == nil {
+		report := m.lastReport(b)
+		if !hasSlot && report.Left > m.bytesIn(smallBacklogTime) {
+			m.setQueued(b, true)
+			slots := m.slotsForBacklog(partition)
+			if slots.Acquire(ctx, m.backlogWaiter(partition)) != nil {
+				return
+			}
+			defer slots.Release()
+			hasSlot = true
+			continue
 		}
-		if err != nil || report.Left == 0 {
+		due, credit := report.Sent+report.Left, report.Sent+report.Left
+		if hasSlot {
+			due, credit = report.Sent, report.Sent+m.bytesIn(creditTime)
+		}
+		if due > paid && !standingOf(m.node.Map(), partition).Urgent { // an urgent backlog is not throttled
+			_ = m.inPriority.Take(m.ctx, m.throttle.In, int(due-paid), false) // it fails only if the node stops
+		}
+		paid = max(paid, due)
+		if report.Left == 0 {
 			return
 		}
-		paid = report.Sent
-		report.Grant(paid + uint64(min(m.throttle.Rate()*creditTime.Seconds(), maxCreditBytes)))
+		m.setQueued(b, false)
+		report.Grant(credit)
 		select {
 		case <-b.reported:
 		case <-ctx.Done():
-			return
 		}
+	}
+}
+
+func (m *Manager) lastReport(b *backlog) BacklogReport {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return b.last
+}
+
+func (m *Manager) setQueued(b *backlog, isQueued bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	b.isQueued = isQueued
+}
+
+// bytesIn returns how many bytes the throttle allows in a time, but at most one credit.
+func (m *Manager) bytesIn(d time.Duration) uint64 {
+	return uint64(min(m.throttle.Rate()*d.Seconds(), maxCreditBytes))
+}
+
+func (m *Manager) backlogWaiter(partition uint32) migration.Waiter {
+	return migration.Waiter{
+		Overtakes: true, // the primary's log may not keep the backlog for the time of many snapshots
+		Changed:   m.node.Changed,
+		Standing: func() migration.Applicant {
+			return migration.Applicant{Urgent: standingOf(m.node.Map(), partition).Urgent}
+		},
 	}
 }
 
