@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -66,7 +67,8 @@ func (r *Replica) nextAtRate(to partition.Member) (partition.Message, bool) {
 	n := r.node
 	isUrgent := r.lacksCopies()
 	needsCredit := !isUrgent && n.Protocol() >= protocol.BacklogCredits
-	batchBytes := min(n.config.MaxBatchBytes, n.copies.ChunkBytes())
+	chunkBytes := min(n.config.MaxBatchBytes, n.copies.ChunkBytes())
+	batchBytes := chunkBytes
 	if needsCredit {
 		batchBytes = min(batchBytes, r.creditLeft(to))
 	}
@@ -76,7 +78,7 @@ func (r *Replica) nextAtRate(to partition.Member) (partition.Message, bool) {
 	}
 
 	r.limitEntries(to, batchBytes == 0, batchBytes)
-	m, _, ok := r.next(to, true, max(batchBytes, 1))
+	m, _, ok := r.next(to, true, cmp.Or(batchBytes, chunkBytes)) // a learner that has joined is never held
 	r.limitEntries(to, batchBytes == 0, 0)
 	if !ok {
 		return m, false

@@ -32,7 +32,7 @@ func TestMovesSayWhyTheyWait(t *testing.T) {
 		if v.Kind == placement.StepCopy && (v.Node != "n4" || v.From == "" || v.Waiting != "") {
 			t.Errorf("a copy onto the new node: %+v", v)
 		}
-		if v.Kind == placement.StepRelease && !strings.Contains(v.Waiting, "the replica on n4 is not in sync") && !strings.Contains(v.Waiting, "still the primary") {
+		if v.Kind == placement.StepRelease && !strings.Contains(v.Waiting, "n4 must receive its replica first") && !strings.Contains(v.Waiting, "still the primary") {
 			t.Errorf("a release before the copy: %+v", v)
 		}
 	}

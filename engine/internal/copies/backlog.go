@@ -135,7 +135,7 @@ func (m *Manager) grantCredits(ctx context.Context, partition uint32, b *backlog
 			hasSlot = true
 			continue
 		}
-		due, credit := report.Sent+report.Left, report.Sent+report.Left
+		due, credit := report.Sent+report.Left, report.Sent+m.bytesIn(smallBacklogTime)
 		if hasSlot {
 			due, credit = report.Sent, report.Sent+m.bytesIn(creditTime)
 		}
