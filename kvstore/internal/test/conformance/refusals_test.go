@@ -32,6 +32,7 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 			{"UNSUPPORTED unknown subcommand 'MYSHARDID'", []string{"CLUSTER", "MYSHARDID"}},
 			{"UNSUPPORTED unknown command 'SORT'", []string{"COMMAND", "GETKEYS", "SORT", "k"}},
 			{"UNSUPPORTED ", eval(`return os.clock()`)},
+			{"UNSUPPORTED ", eval(`return os.getenv("HOME")`)},
 			{"UNSUPPORTED ", eval(`return cjson.new()`)},
 			{"UNSUPPORTED ", eval(`return redis.call("client", "help")`)},
 			{"UNSUPPORTED Unknown option", []string{"CONFIG", "SET", "save", ""}},

@@ -61,7 +61,7 @@ getmetatable("").__index.len = nil
 rawset(_G, "x", 1) -- fails
 setmetatable(_G, nil) -- fails
 table.insert(math, 1) -- fails
-return os.getenv("HOME")
+return os.getenv("HOME") -- fails
 return io.open("x")
 return require("x")
 return dofile("x")
