@@ -8,9 +8,8 @@
 //	curl -fs --retry 5 --retry-all-errors -X PUT -d hello localhost:8080/kv/greeting
 //	curl -fs --retry 5 --retry-all-errors localhost:8082/kv/greeting
 //	curl -fs --retry 5 --retry-all-errors 'localhost:8081/kv?prefix=g'
-//	kvctl backup backups/monday
 //
-// A list has up to 1,000 keys. The parameter after continues it.
+// A list has up to 1,000 keys. The parameter after continues it. To back up the keys, use kvctl backup.
 //
 // On other addresses, set JOIN_ADDR to the HTTP addresses of all nodes, also on node-1.
 //
