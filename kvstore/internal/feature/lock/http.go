@@ -16,7 +16,7 @@ import (
 )
 
 // Routes returns the routes for one lock and for the list. Every user may send their requests, because the
-// handlers check the rights for the lock.
+// handlers check the permissions for the lock.
 func (l *Locks) Routes() []rest.Route {
 	const lease = httpkit.Expiring | httpkit.Idempotent | httpkit.Bodyless
 	h := handlers{l}
