@@ -4,6 +4,8 @@ package kvwire
 const (
 	// PathCut answers GET with an api.Cut.
 	PathCut = "/v1/backup/cut"
+	// PathBackupLease takes a PUT with an api.BackupLease.
+	PathBackupLease = "/v1/backup/lease"
 	// PathChanges takes a POST with an api.ChangesRequest, and answers with an api.ChangesAnswer.
 	PathChanges = "/v1/backup/changes"
 )

@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // LogPosition is the position of an entry in the log of a partition.
 type LogPosition struct {
 	Epoch uint64 `json:"epoch"`
@@ -13,10 +15,29 @@ type Cut struct {
 	// Ordered is set if all logs had these positions at one moment. The cut then has no write without
 	// those that any client had seen before it was sent. It is not set before protocol 7.
 	Ordered bool `json:"ordered,omitempty"`
+	// Time is that moment, as the time of day of most nodes. It is set with Ordered.
+	Time time.Time `json:"time,omitzero"`
 	// Mark is different in each cut. A kvctl before release 0.7.0 reads the changes only if it is.
 	Mark string `json:"mark,omitempty"`
 	// Positions are in the order of the partitions.
 	Positions []LogPosition `json:"positions,omitempty"`
+}
+
+// BackupLeaseTTL is how long a [BackupLease] lasts after its last renewal.
+const BackupLeaseTTL = 5 * time.Second
+
+// BackupLease acquires, renews or releases the right to write one continuous backup. The response is
+// [CodeConflict] while another writer holds the lease.
+type BackupLease struct {
+	// Backup and Writer are random IDs, of the backup and of the process that writes it.
+	Backup string `json:"backup"`
+	Writer string `json:"writer"`
+	// Destination names the backup in the metrics.
+	Destination string `json:"destination"`
+	// CutAge is the age of the last cut that the destination has, in milliseconds.
+	CutAge int64 `json:"cut_age_ms"`
+	// Release ends the lease, so that the next writer need not wait.
+	Release bool `json:"release,omitempty"`
 }
 
 // ChangesRequest asks for the changes of some partitions.

@@ -96,19 +96,20 @@ func (s *Service) localCut(ctx context.Context) (api.Cut, error) {
 
 // takeCut pauses transactions, and meanwhile freezes the logs for at most limit.
 func (s *Service) takeCut(ctx context.Context, limit time.Duration) (api.Cut, error) {
-	var ends []api.LogPosition
+	var cut api.Cut
 	err := s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
-		ends, err = s.endsAtOneMoment(ctx, limit)
+		cut, err = s.endsAtOneMoment(ctx, limit)
 		return err
 	})
 	if err != nil {
 		return api.Cut{}, err
 	}
-	positions, err := s.awaitCommit(ctx, ends)
+	cut.Positions, err = s.awaitCommit(ctx, cut.Positions)
 	if err != nil {
 		return api.Cut{}, err
 	}
-	return api.Cut{Positions: positions, Ordered: true, Mark: rand.Text()}, nil
+	cut.Mark = rand.Text()
+	return cut, nil
 }
 
 // logEnds returns the last committed position of each partition.

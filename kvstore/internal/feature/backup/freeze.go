@@ -78,12 +78,12 @@ func (s *Service) serveFreeze(_ context.Context, req freezeRequest) (appendedEnd
 	return ends, nil
 }
 
-// endsAtOneMoment returns where each log ended at one moment during the call. The entries may not be
+// endsAtOneMoment returns one moment during the call, and where each log ended. The entries may not be
 // committed, and a primary may be deposed without knowing it: [Service.awaitCommit] rules both out.
 //
 // Each log is read twice, and all first reads end before any second one begins. If no log has grown, all
 // had these ends in between. The freeze only makes that likely.
-func (s *Service) endsAtOneMoment(ctx context.Context, limit time.Duration) ([]api.LogPosition, error) {
+func (s *Service) endsAtOneMoment(ctx context.Context, limit time.Duration) (api.Cut, error) {
 	m := s.core.Cluster.Map()
 	partitions := make([]int, len(m.Partitions))
 	for i := range partitions {
@@ -93,26 +93,27 @@ func (s *Service) endsAtOneMoment(ctx context.Context, limit time.Duration) ([]a
 
 	ctx = context.WithoutCancel(ctx) // the thaw must follow, even if the client is gone
 	before, freezeErr := s.sendFreeze(ctx, shares, limit, limit)
+	moment := s.core.Engine.TimeOfDay().UTC()
 	after, thawErr := s.sendFreeze(ctx, shares, 0, limit)
 	if freezeErr != nil {
-		return nil, freezeErr
+		return api.Cut{}, freezeErr
 	}
 	if thawErr != nil {
-		return nil, thawErr
+		return api.Cut{}, thawErr
 	}
 
 	positions := make([]api.LogPosition, len(partitions))
 	for i := range positions {
 		end, served := before[i]
 		if !served {
-			return nil, errNoPrimary(m, i)
+			return api.Cut{}, errNoPrimary(m, i)
 		}
 		if end != after[i] {
-			return nil, fmt.Errorf("%s has changed during the cut", m.Partitions[i].ID)
+			return api.Cut{}, fmt.Errorf("%s has changed during the cut", m.Partitions[i].ID)
 		}
 		positions[i] = end
 	}
-	return positions, nil
+	return api.Cut{Positions: positions, Ordered: true, Time: moment}, nil
 }
 
 // sendFreeze sends a [freezeRequest] with a limit to all primaries at once.
