@@ -18,7 +18,7 @@ const copyMemory = 8 << 20
 type Copy struct {
 	run     *run
 	files   *buffers[string]
-	changes *buffers[int]
+	changes *changeSet
 	// ended is when the last changes were read. These lack the values that had expired by then, so the
 	// copy leaves out the other such values too.
 	ended time.Time
@@ -43,10 +43,10 @@ func TakeCopy(ctx context.Context, c Cluster, source *bulk.Cluster, o CopyOption
 	if o.Keys.Database != kvwire.AllDatabases {
 		r.databases = []int{o.Keys.Database}
 	}
-	r.advance = o.Advance
-	taken := &Copy{run: r, files: files, changes: newBuffers[int](flushBytes)}
+	r.observe = func(bulk.Record) { o.Advance() }
+	taken := &Copy{run: r, files: files}
 	if err := taken.fill(ctx); err != nil {
-		taken.Close()
+		files.close()
 		return nil, err
 	}
 	return taken, nil
@@ -67,7 +67,8 @@ func (c *Copy) fill(ctx context.Context) error {
 		return err
 	}
 	c.ended = c.run.source.Now()
-	return c.run.sortChanges(ctx, c.changes)
+	c.changes, err = c.run.sortChanges(ctx)
+	return err
 }
 
 // selectReadable limits a run for all databases to those that the user may read.
@@ -109,8 +110,8 @@ func (c *Copy) HasCollections(context.Context) (bool, error) {
 // Scan calls use once for each string, for each part of a collection, and for each note. It needs no cluster.
 func (c *Copy) Scan(ctx context.Context, use func(bulk.Record) error) error {
 	expired := false // applies to all parts of a collection
-	for p := range c.run.manifest.Files {
-		for record, err := range c.run.recordsAtCut(ctx, p, c.changes) {
+	for p, snapshot := range c.run.manifest.Files {
+		for record, err := range c.changes.applyTo(ctx, c.run.to, snapshot, p) {
 			if err != nil {
 				return err
 			}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -31,16 +30,7 @@ type Options struct {
 // run is one call of [Create] or [TakeCopy].
 type run struct {
 	Options
-	cluster Cluster
-	source  *bulk.Cluster
-	to      Place
-	// throttle is nil without a rate.
-	throttle *bulk.Throttle
-	// The run copies the keys with the prefix in the databases, or in all if there are none. It calls
-	// advance for each of them.
-	prefix    string
-	databases []int
-	advance   func()
+	copier
 
 	// The manifest has all files here, and no Unfinished. [run.save] puts both together.
 	manifest   Manifest
@@ -56,7 +46,6 @@ type run struct {
 	copying int
 	// copies counts how often this run has copied each partition.
 	copies []int
-	follower
 }
 
 // Create writes a backup of the cluster at one moment during the call. It replaces an interrupted
@@ -96,9 +85,10 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 
 // newRun returns a run that has no files yet.
 func newRun(c Cluster, source *bulk.Cluster, to Place, o Options) *run {
-	r := &run{
-		Options: o, cluster: c, source: source, to: to, throttle: bulk.NewThrottle(o.BytesPerSecond),
-		advance: func() {}, copying: -1, copies: make([]int, source.Partitions),
+	r := &run{Options: o, copying: -1, copies: make([]int, source.Partitions)}
+	r.copier = copier{
+		cluster: c, source: source, to: to, throttle: bulk.NewThrottle(o.BytesPerSecond),
+		observe: func(bulk.Record) {}, afterFlush: r.addChanges,
 	}
 	r.reset()
 	return r
@@ -182,9 +172,12 @@ func (r *run) copyPartition(ctx context.Context, p int, tick <-chan time.Time) e
 	if again {
 		r.Warn(fmt.Sprintf("partition %d is copied again: its changes since it was saved are no longer in the WAL", p))
 	}
-	if err := r.startLog(ctx, p); err != nil {
-		return err
+	if !r.SplitTransactions {
+		if err := r.startLog(ctx, p); err != nil {
+			return err
+		}
 	}
+	r.unfinished.Logs[p] = Log{First: len(r.unfinished.Changes), Stored: r.reached[p]}
 	r.copying = p
 	f, err := r.writeAndKeepUp(ctx, p, tick)
 	if err != nil {
@@ -226,43 +219,26 @@ func (r *run) writeAndKeepUp(ctx context.Context, p int, tick <-chan time.Time) 
 	}
 }
 
-// writePartition writes a snapshot of a partition to a new file. It uses only fields that never change.
-func (r *run) writePartition(ctx context.Context, source *bulk.Cluster, partition int) (f File, err error) {
-	for range bulk.SnapshotAttempts {
-		err = r.cluster.OutlastLarge(ctx, func() error {
-			f, err = writeLines(ctx, r.to, partitionName(partition), source.Now(), recordLines, r.snapshot(ctx, source, partition))
-			return err
-		})
-		if !errors.Is(err, api.ErrSnapshotGone) {
-			return f, err
-		}
+// keepUp reads the logs before the nodes drop them. It outlasts a cluster that is unavailable,
+// because the copy of a partition may not need the missing part.
+func (r *run) keepUp(ctx context.Context) error {
+	if r.SplitTransactions {
+		return nil
 	}
-	return f, fmt.Errorf("partition %d was read %d times, and each time its snapshot ended too early: nodes restart, partitions move, or a disk is nearly full; rerun the command later, or allow a higher rate: %w", partition, bulk.SnapshotAttempts, err)
+	if err := r.readLogs(ctx, nil); err != nil && !errors.Is(err, api.ErrUnavailable) {
+		return err
+	}
+	if time.Since(r.flushed) >= flushEvery {
+		return r.flush(ctx)
+	}
+	return nil
 }
 
-// snapshot returns the records of a new snapshot of a partition, at the rate of the run.
-func (r *run) snapshot(ctx context.Context, source *bulk.Cluster, partition int) bulk.Records {
-	return func(yield func(bulk.Record, error) bool) {
-		for _, keys := range r.selections() {
-			for record, err := range source.Snapshot(ctx, partition, keys, r.throttle) {
-				if err == nil {
-					r.advance()
-				}
-				if !yield(record, err) || err != nil {
-					return
-				}
-			}
-		}
+// addChanges saves new files with changes, and how far the logs were read.
+func (r *run) addChanges(ctx context.Context, files []File) error {
+	r.unfinished.Changes = append(r.unfinished.Changes, files...)
+	for p, at := range r.reached {
+		r.unfinished.Logs[p].Stored = at
 	}
-}
-
-// selections returns the keys that the run copies, in the parts that one scan can read.
-func (r *run) selections() (all []bulk.Selection) {
-	if len(r.databases) == 0 {
-		return []bulk.Selection{{Database: kvwire.AllDatabases, Prefix: r.prefix}}
-	}
-	for _, database := range r.databases {
-		all = append(all, bulk.Selection{Database: database, Prefix: r.prefix})
-	}
-	return all
+	return r.save(ctx)
 }

@@ -305,7 +305,7 @@ func TestContinuedBackupKeepsTheFilesThatFit(t *testing.T) {
 			m.interrupt()
 			manifest, err := readManifest(t.Context(), m.place)
 			manifest.Unfinished = nil
-			if err := errors.Join(err, (&run{to: m.place, saved: manifest.sum}).write(t.Context(), manifest)); err != nil {
+			if err := errors.Join(err, (&run{copier: copier{to: m.place}, saved: manifest.sum}).write(t.Context(), manifest)); err != nil {
 				t.Fatal(err)
 			}
 			m.commit()

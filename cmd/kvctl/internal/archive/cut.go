@@ -42,13 +42,13 @@ func (r *run) checkCut(ctx context.Context) error {
 //
 // Before protocol 7, each primary reads its positions at another time. They are still those of one moment
 // if no log has grown by the time of a second reading.
-func (r *run) takeCut(ctx context.Context) ([]api.LogPosition, error) {
+func (c *copier) takeCut(ctx context.Context) ([]api.LogPosition, error) {
 	for began := time.Now(); time.Since(began) < idleTimeout; {
-		cut, err := r.askCut(ctx)
+		cut, err := c.askCut(ctx)
 		if err != nil || cut.Ordered {
 			return cut.Positions, err
 		}
-		later, err := r.logEnds(ctx)
+		later, err := c.logEnds(ctx)
 		if err != nil || slices.Equal(cut.Positions, later) {
 			return later, err
 		}
@@ -56,27 +56,27 @@ func (r *run) takeCut(ctx context.Context) ([]api.LogPosition, error) {
 	return nil, errBeforeOrderedCuts("stop the clients that write, upgrade all nodes")
 }
 
-func (r *run) askCut(ctx context.Context) (cut api.Cut, err error) {
-	err = r.cluster.OutlastLarge(ctx, func() error { return r.cluster.Call(ctx, http.MethodGet, kvwire.PathCut, nil, &cut) })
+func (c *copier) askCut(ctx context.Context) (cut api.Cut, err error) {
+	err = c.cluster.OutlastLarge(ctx, func() error { return c.cluster.Call(ctx, http.MethodGet, kvwire.PathCut, nil, &cut) })
 	switch {
 	case errors.Is(err, api.ErrUnavailable) && ctx.Err() == nil:
 		return cut, fmt.Errorf("%w: %w", ErrNoCut, err)
-	case err == nil && len(cut.Positions) != r.manifest.Partitions:
-		return cut, fmt.Errorf("the response to %s has %d partitions, and the cluster has %d: is the endpoint a node?", kvwire.PathCut, len(cut.Positions), r.manifest.Partitions)
+	case err == nil && len(cut.Positions) != c.source.Partitions:
+		return cut, fmt.Errorf("the response to %s has %d partitions, and the cluster has %d: is the endpoint a node?", kvwire.PathCut, len(cut.Positions), c.source.Partitions)
 	default:
 		return cut, err
 	}
 }
 
 // logEnds returns the last committed position of each partition.
-func (r *run) logEnds(ctx context.Context) ([]api.LogPosition, error) {
-	ends := make([]api.LogPosition, r.manifest.Partitions)
+func (c *copier) logEnds(ctx context.Context) ([]api.LogPosition, error) {
+	ends := make([]api.LogPosition, c.source.Partitions)
 	open := make([]api.LogRange, len(ends))
 	for p := range open {
 		open[p].Partition = p
 	}
 	for len(open) > 0 {
-		logs, err := r.askChanges(ctx, open)
+		logs, err := c.askChanges(ctx, open)
 		if err != nil {
 			return nil, err
 		}

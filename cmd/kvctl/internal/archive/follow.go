@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,7 +13,7 @@ import (
 )
 
 const (
-	// followEvery is how often a run reads the logs.
+	// followEvery is how often the logs are read.
 	followEvery = 500 * time.Millisecond
 	// Changes are written to a file after flushEvery, or when they take flushBytes of memory.
 	flushEvery = 10 * time.Second
@@ -38,7 +37,7 @@ func identity(r bulk.Record) string {
 	return string(rune(r.Database)) + r.Key
 }
 
-// follower has what a run has read from the logs and not yet written.
+// follower has what a [copier] has read from the logs and not yet written.
 type follower struct {
 	// reached is how far the log of each partition was read, or zero if it is not followed.
 	reached []api.LogPosition
@@ -59,39 +58,20 @@ func newFollower(logs []Log) follower {
 
 // startLog notes where the log of a partition ends, before its snapshot is taken. The snapshot may
 // have some later changes already. That does no harm, because a change holds the whole value.
-func (r *run) startLog(ctx context.Context, p int) error {
-	var at api.LogPosition
-	if !r.SplitTransactions {
-		logs, err := r.askChanges(ctx, []api.LogRange{{Partition: p}})
-		if err != nil {
-			return err
-		}
-		at = logs[0].Reached
-	}
-	r.reached[p], r.pending[p] = at, nil
-	r.unfinished.Logs[p] = Log{First: len(r.unfinished.Changes), Stored: at}
-	return nil
-}
-
-// keepUp reads the logs before the nodes drop them. It outlasts a cluster that is unavailable,
-// because the copy of a partition may not need the missing part.
-func (r *run) keepUp(ctx context.Context) error {
-	if r.SplitTransactions {
-		return nil
-	}
-	if err := r.readLogs(ctx, nil); err != nil && !errors.Is(err, api.ErrUnavailable) {
+func (c *copier) startLog(ctx context.Context, p int) error {
+	logs, err := c.askChanges(ctx, []api.LogRange{{Partition: p}})
+	if err != nil {
 		return err
 	}
-	if time.Since(r.flushed) >= flushEvery {
-		return r.flush(ctx)
-	}
+	c.reached[p] = logs[0].Reached
+	c.pending[p] = nil
 	return nil
 }
 
 // readLogs reads all logs that are followed, up to a cut. Without one, it reads them to their ends.
-func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
+func (c *copier) readLogs(ctx context.Context, cut []api.LogPosition) error {
 	var open []api.LogRange
-	for p, at := range r.reached {
+	for p, at := range c.reached {
 		if want := (api.LogRange{Partition: p, After: at}); at != (api.LogPosition{}) {
 			if cut != nil {
 				want.Through = cut[p]
@@ -100,13 +80,13 @@ func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
 		}
 	}
 	for len(open) > 0 {
-		logs, err := r.askChanges(ctx, open)
+		logs, err := c.askChanges(ctx, open)
 		if err != nil {
 			return err
 		}
 		more := map[int]bool{}
 		for _, l := range logs {
-			if err := r.add(l); err != nil {
+			if err := c.add(l); err != nil {
 				return err
 			}
 			more[l.Partition] = l.More
@@ -115,14 +95,14 @@ func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
 		var served []api.LogRange
 		open = slices.DeleteFunc(open, func(want api.LogRange) bool {
 			goesOn, answered := more[want.Partition]
-			if want.After = r.reached[want.Partition]; goesOn {
+			if want.After = c.reached[want.Partition]; goesOn {
 				served = append(served, want)
 			}
 			return answered
 		})
 		open = append(open, served...)
-		if r.size >= flushBytes {
-			if err := r.flush(ctx); err != nil {
+		if c.size >= flushBytes {
+			if err := c.flush(ctx); err != nil {
 				return err
 			}
 		}
@@ -131,31 +111,31 @@ func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
 }
 
 // askChanges returns the changes of at least one of the partitions.
-func (r *run) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.LogChanges, error) {
+func (c *copier) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.LogChanges, error) {
 	var answer api.ChangesAnswer
 	request := api.ChangesRequest{Logs: ranges, Pieces: true}
-	if r.source.HasOrderedCuts {
-		request.Prefix = []byte(r.prefix)
-		request.Databases = r.databases
+	if c.source.HasOrderedCuts {
+		request.Prefix = []byte(c.prefix)
+		request.Databases = c.databases
 	}
-	if err := r.cluster.Call(ctx, http.MethodPost, kvwire.PathChanges, request, &answer); err != nil {
+	if err := c.cluster.Call(ctx, http.MethodPost, kvwire.PathChanges, request, &answer); err != nil {
 		return nil, fmt.Errorf("read the changes during the backup: %w", err)
 	}
-	if len(answer.Logs) == 0 || slices.ContainsFunc(answer.Logs, func(l api.LogChanges) bool { return l.Partition < 0 || l.Partition >= len(r.reached) }) {
+	if len(answer.Logs) == 0 || slices.ContainsFunc(answer.Logs, func(l api.LogChanges) bool { return l.Partition < 0 || l.Partition >= len(c.reached) }) {
 		return nil, fmt.Errorf("the response to %s does not contain the requested partitions: is the endpoint a node?", kvwire.PathChanges)
 	}
 	return answer.Logs, nil
 }
 
 // add takes the next changes of a partition. If they are gone, its log is not followed any more.
-func (r *run) add(l api.LogChanges) (err error) {
-	p, now := l.Partition, r.source.Now()
-	if r.reached[p] = l.Reached; r.pending[p] == nil && len(l.Changes) > 0 {
-		r.pending[p] = map[string]change{}
+func (c *copier) add(l api.LogChanges) (err error) {
+	p, now := l.Partition, c.source.Now()
+	if c.reached[p] = l.Reached; c.pending[p] == nil && len(l.Changes) > 0 {
+		c.pending[p] = map[string]change{}
 	}
-	selections := r.selections()
-	for _, c := range l.Changes {
-		record, err := bulk.RecordOf(c, now)
+	selections := c.selections()
+	for _, logged := range l.Changes {
+		record, err := bulk.RecordOf(logged, now)
 		if !slices.ContainsFunc(selections, func(keys bulk.Selection) bool { return keys.Has(record) }) {
 			continue
 		}
@@ -163,24 +143,25 @@ func (r *run) add(l api.LogChanges) (err error) {
 			return err
 		}
 		id := identity(record)
-		if old, ok := r.pending[p][id]; ok {
-			r.size -= sizeOf(old.Record())
+		if old, ok := c.pending[p][id]; ok {
+			c.size -= sizeOf(old.Record())
 		}
-		r.pending[p][id] = change{p, c.Deleted, record.JSON()}
-		r.size += sizeOf(record)
+		c.pending[p][id] = change{p, logged.Deleted, record.JSON()}
+		c.size += sizeOf(record)
 	}
 	return nil
 }
 
 func sizeOf(r bulk.Record) int { return len(r.Key) + r.Bytes() + changeOverhead }
 
-// flush writes the pending changes to a file, and saves how far the logs were read.
-func (r *run) flush(ctx context.Context) error {
-	if r.size > 0 {
-		f, err := writeLines(ctx, r.to, "changes", r.source.Now(), changeLines, func(yield func(change, error) bool) {
-			for _, changes := range r.pending {
-				for _, c := range changes {
-					if !yield(c, nil) {
+// flush writes the pending changes to a file.
+func (c *copier) flush(ctx context.Context) error {
+	var files []File
+	if c.size > 0 {
+		f, err := writeLines(ctx, c.to, c.folder+"changes", c.source.Now(), changeLines, func(yield func(change, error) bool) {
+			for _, changes := range c.pending {
+				for _, last := range changes {
+					if !yield(last, nil) {
 						return
 					}
 				}
@@ -189,12 +170,9 @@ func (r *run) flush(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.unfinished.Changes = append(r.unfinished.Changes, f)
+		files = append(files, f)
 	}
-	for p, at := range r.reached {
-		r.unfinished.Logs[p].Stored = at
-	}
-	clear(r.pending)
-	r.size, r.flushed = 0, time.Now()
-	return r.save(ctx)
+	clear(c.pending)
+	c.size, c.flushed = 0, time.Now()
+	return c.afterFlush(ctx, files)
 }
