@@ -1,8 +1,8 @@
 // Package archive copies all keys of a cluster into files, on a disk or in S3, and back into any empty
 // cluster.
 //
-// A backup has one file for each partition, and a [Manifest]. All files have the keys of the same
-// moment. A file is compressed with zstd.
+// A full backup has one file for each partition, and a [Manifest]. All files have the keys of the same
+// moment. A [Continuous] backup adds the later changes, and [Keep] writes it. A file is compressed with zstd.
 // Each line is a JSON object with a key, its value, the time when it expires, if any, and its
 // database, unless that is 0. Keys and values that are not text are in base64, as in the HTTP API.
 // A collection has its elements in place of a value, in one line or in several.
@@ -15,11 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"runtime"
-	"slices"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/cli"
@@ -37,7 +33,9 @@ const (
 	// formatWithLargeValues replaces all four if a file has [File.LargeValues]. Releases would begin to restore
 	// the backup, and fail at the first such value.
 	formatWithLargeValues = 5
-	manifestName          = "manifest.json"
+	// formatContinuous is for all continuous backups, and for no other.
+	formatContinuous = 6
+	manifestName     = "manifest.json"
 	// maxManifestBytes is enough for the files of many days of changes.
 	maxManifestBytes = 64 << 20
 	// MinRate is the minimum of bytes per second. With less, the nodes would end a snapshot
@@ -68,14 +66,32 @@ type Manifest struct {
 	Users *UsersFile `json:"users,omitempty"`
 	// Unfinished is set until the backup is complete.
 	Unfinished *Unfinished `json:"unfinished,omitempty"`
+	// Continuous is set in place of Moment, Files and Users for a backup that has many moments.
+	Continuous *Continuous `json:"continuous,omitempty"`
 
-	// sum is the checksum of the text that the manifest was read from.
+	// sum is the checksum of the text that the manifest was read from, or stored as.
 	sum string
 }
 
 func (m *Manifest) encode() ([]byte, error) {
+	if m.Continuous != nil {
+		return json.Marshal(m) // it is written for each cut
+	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	return append(text, '\n'), err
+}
+
+// store replaces the manifest in a place.
+func (m *Manifest) store(ctx context.Context, to Place) error {
+	text, err := m.encode()
+	if err != nil {
+		return err
+	}
+	if err := to.create(ctx, manifestName, writing(text)); err != nil {
+		return err
+	}
+	m.sum = checksum(text)
+	return nil
 }
 
 // isEmpty reports whether the backup has no file yet.
@@ -123,61 +139,25 @@ type Cluster struct {
 	Authority string
 }
 
-// Verify reads a whole backup, and returns an error if it is incomplete or damaged.
+// Verify reads a whole full backup, and returns an error if it is incomplete or damaged. Of a continuous backup,
+// it reads the last moment: see [History.Survey] for the others.
 func Verify(ctx context.Context, from Place) (Manifest, error) {
-	return verify(ctx, from, true, func(bulk.Record) {})
+	c, err := openContents(ctx, from, time.Time{}, "")
+	if err != nil {
+		return Manifest{}, err
+	}
+	defer c.close()
+	err = c.verify(ctx, true, func(bulk.Record) {})
+	return c.Manifest, err
 }
 
-// verify reads the keys of a backup, and on request its users. It calls visit concurrently for the keys.
-func verify(ctx context.Context, from Place, withUsers bool, visit func(bulk.Record)) (Manifest, error) {
+// requireManifest is [readManifest] for a place that should have a backup.
+func requireManifest(ctx context.Context, from Place) (Manifest, error) {
 	m, err := readManifest(ctx, from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, fmt.Errorf("%s has no backup: %w", from, err)
 	}
-	if err != nil {
-		return m, err
-	}
-	if len(m.Files) != m.Partitions {
-		return m, fmt.Errorf("%s has only %d of %d partitions: the backup was interrupted; rerun the command that made it, with --continue to keep these partitions", from, len(m.Files), m.Partitions)
-	}
-	for _, f := range m.Files {
-		if f.Pieces {
-			return m, fmt.Errorf("%s in %s is corrupted: it names %s, which belongs to an unfinished backup", manifestName, from, f.Name)
-		}
-	}
-	if err := verifyFiles(ctx, from, m.Files, visit); err != nil {
-		return m, err
-	}
-	if withUsers && m.Users != nil {
-		if _, err := readUsers(ctx, from, *m.Users); err != nil {
-			return m, fmt.Errorf("the keys of the backup are complete, but its users cannot be read: %w: restore without --users, and create them with kvctl user create", err)
-		}
-	}
-	return m, nil
-}
-
-// maxParallelFiles limits the files that are verified at a time.
-const maxParallelFiles = 4
-
-// verifyFiles decodes the files of partitions in parallel, and stops at the first error.
-func verifyFiles(ctx context.Context, from Place, files []File, visit func(bulk.Record)) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(min(runtime.GOMAXPROCS(0), maxParallelFiles))
-	if slices.ContainsFunc(files, func(f File) bool { return f.LargeValues }) {
-		group.SetLimit(1) // a reader needs several times the memory of its longest line
-	}
-	for _, f := range files {
-		group.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return readFile(ctx, from, f, func(r bulk.Record) error {
-				visit(r)
-				return ctx.Err()
-			})
-		})
-	}
-	return group.Wait()
+	return m, err
 }
 
 func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
@@ -189,11 +169,16 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 	if err := json.NewDecoder(cli.NewManifestReader(bytes.NewReader(text))).Decode(&m); err != nil {
 		return m, fmt.Errorf("%s in %s is corrupted: %w", manifestName, from, err)
 	}
-	if m.Format < format || m.Format > formatWithLargeValues {
-		return m, fmt.Errorf("%s has format %d, and this kvctl reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithLargeValues)
+	if m.Format < format || m.Format > formatContinuous {
+		return m, fmt.Errorf("%s has format %d, and this kvctl reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatContinuous)
 	}
 	if m.Partitions < 1 || len(m.Files) > m.Partitions {
 		return m, fmt.Errorf("%s in %s is corrupted: it has %d files for %d partitions", manifestName, from, len(m.Files), m.Partitions)
+	}
+	if m.Continuous != nil {
+		if err := m.Continuous.check(m.Partitions); err != nil {
+			return m, fmt.Errorf("%s in %s is corrupted: %w", manifestName, from, err)
+		}
 	}
 	named := map[string]bool{}
 	for _, f := range m.Files {

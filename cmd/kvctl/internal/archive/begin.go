@@ -20,6 +20,8 @@ func (r *run) begin(ctx context.Context) error {
 	}
 	r.saved = found.sum
 	switch {
+	case found.Continuous != nil:
+		return fmt.Errorf("%s has a continuous backup: add --follow to continue it, or choose another location", r.to)
 	case found.isEmpty():
 		return nil
 	case found.Cluster != r.manifest.Cluster || found.Partitions != r.manifest.Partitions:

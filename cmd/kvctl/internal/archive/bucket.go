@@ -41,6 +41,10 @@ func (b bucket) remove(ctx context.Context, name string) error {
 	return b.client.Delete(ctx, b.name, b.key(name))
 }
 
+func (b bucket) removeFolder(ctx context.Context, folder string) error {
+	return b.client.DeletePrefix(ctx, b.name, b.key(folder)+"/")
+}
+
 // probeName is the file with which [bucket.createIfMissing] tries its rights.
 const probeName = "access-check"
 

@@ -17,6 +17,14 @@ type Damage struct {
 	Count int      `json:"count"`
 }
 
+// add counts a note, and keeps it if there are fewer than limit.
+func (d *Damage) add(note string, limit int) {
+	d.Count++
+	if len(d.Notes) < limit {
+		d.Notes = append(d.Notes, note)
+	}
+}
+
 // withoutNotes returns the records that have data. It warns of the notes, and adds these to
 // damage instead.
 func (r *run) withoutNotes(records bulk.Records, damage *Damage) bulk.Records {
@@ -31,10 +39,7 @@ func (r *run) withoutNotes(records bulk.Records, damage *Damage) bulk.Records {
 				continue
 			}
 			r.Warn(note)
-			damage.Count++
-			if len(damage.Notes) < room {
-				damage.Notes = append(damage.Notes, note)
-			}
+			damage.add(note, room)
 		}
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -24,6 +26,13 @@ type Place interface {
 	String() string
 }
 
+// Destination is a [Place] whose files may be in folders, with names like folder/file.
+type Destination interface {
+	Place
+	// removeFolder deletes a folder with its files. It returns nil if there is none.
+	removeFolder(ctx context.Context, folder string) error
+}
+
 // writing returns the argument of [Place.create] for a file with this content.
 func writing(content []byte) func(io.Writer) error {
 	return func(w io.Writer) error {
@@ -33,7 +42,7 @@ func writing(content []byte) func(io.Writer) error {
 }
 
 // PlaceAt returns a directory, or a part of a bucket if the name is like s3://bucket/prefix.
-func PlaceAt(name string, getenv func(string) string, dial DialFunc) (Place, error) {
+func PlaceAt(name string, getenv func(string) string, dial DialFunc) (Destination, error) {
 	if strings.HasPrefix(name, "s3://") {
 		return bucketAt(name, getenv, dial)
 	}
@@ -58,7 +67,7 @@ var streamName = regexp.MustCompile(`^(-|/dev/(stdin|stdout|stderr|null|tty)|/(d
 
 type directory string
 
-func directoryAt(name string) (Place, error) {
+func directoryAt(name string) (Destination, error) {
 	if strings.TrimSpace(name) == "" {
 		return nil, errors.New("the name of the backup is empty: use a directory or s3://BUCKET/PREFIX")
 	}
@@ -75,10 +84,26 @@ func directoryAt(name string) (Place, error) {
 func (d directory) String() string { return string(d) }
 
 func (d directory) create(_ context.Context, name string, write func(io.Writer) error) error {
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
+	if err := d.makeFolder(path.Dir(name)); err != nil {
 		return err
 	}
 	return durablefs.ReplaceFile(filepath.Join(string(d), name), write)
+}
+
+// makeFolder creates the directory itself for ".". For any other folder the directory must exist: if it has
+// gone, such as with its mount, a new one would take files that the backup never finds again.
+func (d directory) makeFolder(folder string) error {
+	if folder == "." {
+		return os.MkdirAll(string(d), 0o700)
+	}
+	if err := os.Mkdir(filepath.Join(string(d), folder), 0o700); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
+
+func (d directory) removeFolder(_ context.Context, folder string) error {
+	return os.RemoveAll(filepath.Join(string(d), folder))
 }
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {

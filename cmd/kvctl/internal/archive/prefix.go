@@ -14,8 +14,8 @@ import (
 var ErrNoMatch = errors.New("nothing was restored")
 
 // restorePrefix writes the selected keys into a cluster that is in use. It raises no epochs and pauses no
-// timers, because the cluster still has its own.
-func restorePrefix(ctx context.Context, cluster *bulk.Cluster, all bulk.Records, o RestoreOptions) (done Restored, err error) {
+// timers, because the cluster still has its own. rerun tells the user how to repeat the restore.
+func restorePrefix(ctx context.Context, cluster *bulk.Cluster, all bulk.Records, o RestoreOptions, rerun string) (done Restored, err error) {
 	if err := cluster.CheckPrefix(ctx, o.Keys); err != nil {
 		return done, err
 	}
@@ -23,7 +23,7 @@ func restorePrefix(ctx context.Context, cluster *bulk.Cluster, all bulk.Records,
 	counts, err := cluster.Write(ctx, filter.apply(all), bulk.WriteOptions{})
 	done.addKeys(counts)
 	if err != nil {
-		o.Warn("the restore is incomplete: rerun the command to write the remaining keys")
+		o.Warn("the restore is incomplete: " + rerun + " to write the remaining keys")
 	}
 	if filter.locks > 0 {
 		o.Warn(fmt.Sprintf("locks are not restored, because their holders have lost them (keys skipped: %d)", filter.locks))

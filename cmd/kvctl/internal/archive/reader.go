@@ -2,9 +2,13 @@ package archive
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
 // fileReader reads a file of a place. It keeps a failure of the disk or the network, because a
@@ -50,6 +54,20 @@ func readAll(ctx context.Context, from Place, name string, limit int64) ([]byte,
 	}
 	defer file.close()
 	return io.ReadAll(io.LimitReader(file, limit))
+}
+
+// readJSON decodes a file of at most limit bytes, if it has the checksum.
+func readJSON(ctx context.Context, from Place, name, sum string, limit int64, to any) error {
+	content, err := readAll(ctx, from, name, limit)
+	if err != nil {
+		return err
+	}
+	// An editor or a transfer as text may have changed the encoding and the ends of lines.
+	content = []byte(strings.TrimSpace(cli.LenientText(content)))
+	if found := checksum(content); found != sum {
+		return fmt.Errorf("%s in %s is corrupted: it has the checksum %s, and the manifest says %s", name, from, found, sum)
+	}
+	return json.Unmarshal(content, to)
 }
 
 // checkExists returns an error unless a file can be opened.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -29,6 +30,8 @@ func (r *Restored) addKeys(n bulk.Counts) {
 type RestoreOptions struct {
 	// Keys, if it has a prefix, restores only these keys of one database. It excludes Users and TokensAbove.
 	Keys bulk.Selection
+	// Until selects the last cut of a continuous backup that is not after it. Zero selects the last of all.
+	Until time.Time
 	// Continue accepts a cluster that has keys.
 	Continue bool
 	// AllowPartial accepts a backup that fails [Manifest.CheckWhole], and a prefix whose timers are skipped.
@@ -39,6 +42,8 @@ type RestoreOptions struct {
 	Users bool
 	// TokensAbove is a token that those of all future locks must exceed, or 0.
 	TokensAbove uint64
+	// Announce receives the moment that is restored from a continuous backup.
+	Announce func(moment time.Time)
 	// Warn receives what the restore leaves to the operator.
 	Warn func(message string)
 }
@@ -46,10 +51,23 @@ type RestoreOptions struct {
 // Restore writes a backup into a cluster. It first verifies the backup. It refuses a cluster that
 // has keys, unless it continues an earlier restore or restores a prefix. It never overwrites a key or a user.
 func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done Restored, err error) {
-	m, err := verifyFor(ctx, c, from, o)
+	backup, err := openContents(ctx, from, o.Until, o.Keys.Prefix)
 	if err != nil {
 		return done, err
 	}
+	defer backup.close()
+	rerun := "rerun the command"
+	if backup.Continuous != nil {
+		if o.Continue && o.Until.IsZero() {
+			return done, errors.New("--continue needs --until with the moment that the interrupted restore has printed, because the backup may have newer ones")
+		}
+		o.Announce(backup.Moment)
+		rerun += " for the same moment (--until " + FormatMoment(backup.Moment) + ")"
+	}
+	if err := verifyFor(ctx, c, backup, o); err != nil {
+		return done, err
+	}
+	m := backup.Manifest
 	if o.Users && m.Users == nil {
 		return done, fmt.Errorf("%s has no users, because it was made without --users: omit --users, and create them with kvctl user create", from)
 	}
@@ -61,19 +79,19 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if err := checkTarget(ctx, cluster, o); err != nil {
 		return done, err
 	}
-	records := readRecords(ctx, from, m.Files...)
+	records := backup.records(ctx)
 	if c.DB != nil {
 		records = fittingDB(records)
 	}
 	if o.Keys.Prefix != "" {
-		return restorePrefix(ctx, cluster, records, o)
+		return restorePrefix(ctx, cluster, records, o, rerun)
 	}
 	if o.Users {
 		if done.Users, done.KeptUsers, err = restoreUsers(ctx, c, from, *m.Users, o.Warn); err != nil {
 			return done, err
 		}
 	} else if m.Users != nil && m.Users.Count > 0 && c.DB == nil {
-		o.Warn("the backup's users are not restored: to restore them, rerun the command with --users --continue")
+		o.Warn("the backup's users are not restored: to restore them, " + rerun + " with --users --continue")
 	}
 	if err := continueTokens(ctx, c, m, o); err != nil {
 		return done, err
@@ -82,7 +100,7 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	done.addKeys(n)
 	switch {
 	case err != nil:
-		o.Warn("the restore is incomplete: keep clients away from the cluster, and rerun the command with --continue")
+		o.Warn("the restore is incomplete: keep clients away from the cluster, and " + rerun + " with --continue")
 	case n[bulk.Kept] > 0 && (!o.Continue || !o.AllowPartial):
 		err = fmt.Errorf("%w: clients wrote keys of the backup, which keep their values (keys: %d). The other keys were restored. "+
 			"Restore into an empty cluster that no client uses, or accept these values with --continue --allow-partial", bulk.ErrPartial, n[bulk.Kept])
@@ -91,10 +109,10 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 }
 
 // verifyFor verifies a backup, and returns an error if its restore would leave out data without permission.
-func verifyFor(ctx context.Context, c Cluster, from Place, o RestoreOptions) (Manifest, error) {
+func verifyFor(ctx context.Context, c Cluster, backup *contents, o RestoreOptions) error {
 	var skipsTimers atomic.Bool
 	var unfit, reserved keyTally
-	m, err := verify(ctx, from, o.Users, func(r bulk.Record) {
+	err := backup.verify(ctx, o.Users, func(r bulk.Record) {
 		switch {
 		case o.Keys.Prefix != "" && !o.Keys.Has(r):
 		case c.DB != nil && !r.FitsDB():
@@ -107,8 +125,9 @@ func verifyFor(ctx context.Context, c Cluster, from Place, o RestoreOptions) (Ma
 		}
 	})
 	if err != nil {
-		return m, err
+		return err
 	}
+	m := backup.Manifest
 	if gaps := m.Gaps(); gaps != "" {
 		o.Warn(gaps)
 	}
@@ -123,12 +142,12 @@ func verifyFor(ctx context.Context, c Cluster, from Place, o RestoreOptions) (Ma
 	case partial != nil && o.AllowPartial:
 		o.Warn(partial.Error())
 	case partial != nil:
-		return m, fmt.Errorf("%w. Nothing was restored: use another backup, or add --allow-partial", partial)
+		return fmt.Errorf("%w. Nothing was restored: use another backup, or add --allow-partial", partial)
 	case skipsTimers.Load() && !o.AllowPartial:
-		return m, fmt.Errorf("%w: the prefix includes object timers, which cannot be restored because they may have fired since the backup. "+
+		return fmt.Errorf("%w: the prefix includes object timers, which cannot be restored because they may have fired since the backup. "+
 			"Nothing was restored: add --allow-partial to restore the other keys", bulk.ErrPartial)
 	}
-	return m, nil
+	return nil
 }
 
 // checkTarget returns an error if the cluster must be empty, and is not.

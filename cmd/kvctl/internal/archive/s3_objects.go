@@ -75,3 +75,17 @@ func (c *S3Client) Delete(ctx context.Context, bucket, key string) error {
 		return err
 	})
 }
+
+// DeletePrefix deletes all objects with a prefix. It sends a request for each, because Google Cloud Storage
+// cannot delete several at once.
+func (c *S3Client) DeletePrefix(ctx context.Context, bucket, prefix string) error {
+	for object := range c.minio.ListObjectsIter(ctx, bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+		if object.Err != nil {
+			return object.Err
+		}
+		if err := c.Delete(ctx, bucket, object.Key); err != nil {
+			return err
+		}
+	}
+	return ctx.Err() // the listing ends without an error then
+}

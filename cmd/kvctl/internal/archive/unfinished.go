@@ -85,8 +85,8 @@ func (r *run) saveAfterFailure(ctx context.Context) {
 }
 
 // cooldown returns how long the next write of the manifest has to wait.
-func (r *run) cooldown() time.Duration {
-	if b, isBucket := r.to.(bucket); isBucket {
+func (c *copier) cooldown() time.Duration {
+	if b, isBucket := c.to.(bucket); isBucket {
 		return b.client.cooldown(b.key(manifestName))
 	}
 	return 0
@@ -119,14 +119,10 @@ func (r *run) write(ctx context.Context, m Manifest) error {
 		return fmt.Errorf("another backup is writing to %s: wait for it, or choose another location", r.to)
 	}
 	m.Format = r.formatOf(m)
-	text, err := m.encode()
-	if err != nil {
+	if err := m.store(ctx, r.to); err != nil {
 		return err
 	}
-	if err := r.to.create(ctx, manifestName, writing(text)); err != nil {
-		return err
-	}
-	r.saved = checksum(text)
+	r.saved = m.sum
 	r.unsaved = false
 	r.removeUnnamed(ctx)
 	return nil

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/cli"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -53,35 +52,36 @@ func accounts(ctx context.Context, c Cluster) (map[string]string, error) {
 }
 
 func writeUsers(ctx context.Context, c Cluster, to Place) (*UsersFile, error) {
-	all, err := accounts(ctx, c)
+	f, content, err := encodeUsers(ctx, c)
 	if err != nil {
 		return nil, err
-	}
-	content, err := json.MarshalIndent(users{c.Authority, all}, "", "  ")
-	if err != nil {
-		return nil, err
-	}
-	// With the checksum in the name, a continued backup never replaces a file that the manifest names.
-	sum := checksum(content)
-	f := &UsersFile{Name: "users-" + sum[:16] + ".json", Count: len(all), SHA256: sum}
-	for _, account := range all {
-		var user api.User
-		f.Databases = f.Databases || json.Unmarshal([]byte(account), &user) == nil && len(user.Databases) > 0
 	}
 	return f, to.create(ctx, f.Name, writing(content))
 }
 
-func readUsers(ctx context.Context, from Place, f UsersFile) (u users, err error) {
-	content, err := readAll(ctx, from, f.Name, maxUsersBytes)
+// encodeUsers returns the file with the current users of a cluster.
+func encodeUsers(ctx context.Context, c Cluster) (f *UsersFile, content []byte, err error) {
+	all, err := accounts(ctx, c)
 	if err != nil {
-		return u, err
+		return nil, nil, err
 	}
-	// An editor or a transfer as text may have changed the encoding and the ends of lines.
-	content = []byte(strings.TrimSpace(cli.LenientText(content)))
-	if found := checksum(content); found != f.SHA256 {
-		return u, fmt.Errorf("%s in %s is corrupted: it has the checksum %s, and the manifest says %s", f.Name, from, found, f.SHA256)
+	content, err = json.MarshalIndent(users{c.Authority, all}, "", "  ")
+	if err != nil {
+		return nil, nil, err
 	}
-	return u, json.Unmarshal(content, &u)
+	// With the checksum in the name, a continued backup never replaces a file that the manifest names.
+	sum := checksum(content)
+	f = &UsersFile{Name: "users-" + sum[:16] + ".json", Count: len(all), SHA256: sum}
+	for _, account := range all {
+		var user api.User
+		f.Databases = f.Databases || json.Unmarshal([]byte(account), &user) == nil && len(user.Databases) > 0
+	}
+	return f, content, nil
+}
+
+func readUsers(ctx context.Context, from Place, f UsersFile) (u users, err error) {
+	err = readJSON(ctx, from, f.Name, f.SHA256, maxUsersBytes, &u)
+	return u, err
 }
 
 // restoreUsers creates the users that the cluster lacks.

@@ -16,6 +16,7 @@ import (
 func (k *kvctl) backupCommand() *cobra.Command {
 	var rate string
 	var users, split, resume bool
+	var follow followFlags
 	cmd := &cobra.Command{
 		Use:   "backup DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Back up all keys to a directory or an S3 bucket",
@@ -27,10 +28,14 @@ backup instead.
 If keys are corrupted, the command saves all readable data, lists those keys, and exits with code 8.
 The backup of a library application's DB has every write from before the command, but is not one moment.
 
+With --follow, the command runs until it is stopped, and keeps the backup current. It takes a full backup,
+and then stores all changes, with a cut every few seconds. kvctl restore --until returns to any of these
+cuts. The same command continues the backup after a stop or a crash.
+
 Any S3-compatible service works. kvctl uses the standard AWS settings, such as AWS_ACCESS_KEY_ID,
 AWS_SECRET_ACCESS_KEY and AWS_REGION. For a service other than AWS, set AWS_ENDPOINT_URL or
 AWS_ENDPOINT_URL_S3.`,
-		Example: "  kvctl backup /backups/monday --rate 20MiB\n  kvctl backup verify /backups/monday\n  kvctl restore /backups/monday",
+		Example: "  kvctl backup /backups/monday --rate 20MiB\n  kvctl backup verify /backups/monday\n  kvctl restore /backups/monday\n  kvctl backup --follow s3://backups/shop --retain 14d",
 		Args:    session.NotACommand(session.Named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bytesPerSecond, err := cli.ParseSize[int64](rate)
@@ -40,9 +45,15 @@ AWS_ENDPOINT_URL_S3.`,
 			if bytesPerSecond != 0 && bytesPerSecond < archive.MinRate {
 				return session.Usage(fmt.Errorf("--rate is %q: use 64KiB or more, because the nodes do not keep a snapshot for a slower reader", rate))
 			}
+			if err := follow.check(cmd.Flags()); err != nil {
+				return session.Usage(err)
+			}
 			place, err := archive.PlaceAt(args[0], k.Getenv, k.Dial)
 			if err != nil {
 				return session.Usage(err)
+			}
+			if follow.enabled {
+				return k.followBackup(cmd.Context(), place, follow.options(bytesPerSecond, users))
 			}
 			if bytesPerSecond != 0 {
 				k.YieldToNodes()
@@ -62,40 +73,8 @@ AWS_ENDPOINT_URL_S3.`,
 	cmd.Flags().BoolVar(&resume, "continue", false, "resume an interrupted backup, keeping the partitions that it has saved")
 	cmd.Flags().BoolVar(&users, "users", false, "include users, their permissions and token hashes (requires the admin role)")
 	cmd.Flags().BoolVar(&split, "split-transactions", false, "copy each partition at a different time, so the backup may contain partial transactions; restoring it needs --allow-partial")
-	cmd.AddCommand(&cobra.Command{
-		Use:   "verify DIRECTORY|s3://BUCKET/PREFIX",
-		Short: "Check that a backup is complete and free of corruption",
-		Args:  session.NotACommand(session.Named("DIRECTORY")),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			place, err := k.placeToRead(args[0])
-			if err != nil {
-				return session.Usage(err)
-			}
-			m, err := archive.Verify(cmd.Context(), place)
-			if err != nil {
-				return err
-			}
-			verdict := "The backup is complete."
-			if gaps := m.Gaps(); gaps != "" {
-				k.Environment().Warn(gaps)
-			}
-			if m.MayLackDatabases() || m.SplitTransactions {
-				verdict = "The files of the backup are intact, but it may lack data."
-			}
-			for _, line := range m.Damage().Lines() {
-				k.Environment().Warn(line)
-				verdict = "The files of the backup are intact, but it lacks data."
-			}
-			fmt.Fprintf(k.Stdout, "%s It has %d keys in %d partitions, from %s.\n", verdict, m.Keys(), m.Partitions, archive.LocalTime(m.Taken()))
-			if m.Users != nil {
-				fmt.Fprintf(k.Stdout, "It has %d users.\n", m.Users.Count)
-			}
-			if m.Epoch == 0 {
-				k.Environment().Warn(archive.NoTokensWarning)
-			}
-			return m.CheckWhole()
-		},
-	})
+	follow.register(cmd.Flags())
+	cmd.AddCommand(k.verifyCommand())
 	return cmd
 }
 

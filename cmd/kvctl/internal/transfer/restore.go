@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,11 +14,19 @@ import (
 
 func (k *kvctl) restoreCommand() *cobra.Command {
 	o := archive.RestoreOptions{Warn: k.Environment().Warn}
+	o.Announce = func(moment time.Time) {
+		fmt.Fprintf(k.Stdout, "Restoring the store as it was at %s.\n", archive.FormatMoment(moment))
+	}
+	var until string
 	cmd := &cobra.Command{
 		Use:   "restore DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Restore a backup into an empty cluster, or recover a deleted prefix",
 		Long: `Restore a backup into an empty cluster of any size. Lock fencing tokens continue above those
 of the original cluster. Add --users to restore users too.
+
+A continuous backup is restored as of its last cut, or with --until as of the last cut before that time.
+Write the time like 14:30, "yesterday 2:30pm", "2027-01-10 14:30:05", 2027-01-10T14:30:05+01:00 or
+"10m ago". Without a zone, it is local time. kvctl backup verify lists the moments that can be restored.
 
 Use --prefix to undo kvctl del --prefix in a live cluster. This restores only the keys with that
 prefix, in database 0 or the one selected by --db. It never overwrites a key, and it skips locks.
@@ -28,13 +37,16 @@ The command fails before it writes if the backup lacks corrupted keys, if it was
 DB, and the backup has collections, TTLs or other databases than 0. --allow-partial restores the rest.
 
 If the cluster rejects a key, the other keys are still restored. The command then fails and names it.`,
-		Example: "  kvctl restore /backups/monday --users\n  kvctl restore /backups/monday --prefix user/",
+		Example: "  kvctl restore /backups/monday --users\n  kvctl restore /backups/monday --prefix user/\n  kvctl restore s3://backups/shop --until 14:30 --prefix user/",
 		Args:    session.NotACommand(session.Named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.TokensAbove > archive.MaxTokensAbove {
 				return session.Usage(fmt.Errorf("--tokens-above is %d: use a fencing token, at most %d", o.TokensAbove, archive.MaxTokensAbove))
 			}
 			if err := checkPrefixFlags(cmd, o); err != nil {
+				return session.Usage(err)
+			}
+			if err := session.NotEmpty(cmd.Flags(), "until"); err != nil {
 				return session.Usage(err)
 			}
 			o.Keys.Database = k.Database.Number
@@ -47,6 +59,9 @@ If the cluster rejects a key, the other keys are still restored. The command the
 				connect = k.withCluster // the user needs no permissions for other keys
 			}
 			return connect(cmd.Context(), func(c archive.Cluster) error {
+				if o.Until, err = resolveUntil(cmd.Context(), until, c, o.Continue); err != nil {
+					return err
+				}
 				done, err := archive.Restore(cmd.Context(), c, place, o)
 				if done.Users+done.KeptUsers > 0 {
 					fmt.Fprintf(k.Stdout, "%d users restored, %d existed already\n", done.Users, done.KeptUsers)
@@ -61,6 +76,7 @@ If the cluster rejects a key, the other keys are still restored. The command the
 			})
 		},
 	}
+	cmd.Flags().StringVar(&until, "until", "", "restore a continuous backup as of the last cut before this time, such as 14:30 or \"10m ago\"")
 	cmd.Flags().BoolVar(&o.Continue, "continue", false, "resume an interrupted restore, keeping existing keys")
 	cmd.Flags().BoolVar(&o.AllowPartial, "allow-partial", false, "restore although data is missing, or transactions may be partial")
 	cmd.Flags().BoolVar(&o.Users, "users", false, "restore users from a backup made with --users (requires the admin role)")

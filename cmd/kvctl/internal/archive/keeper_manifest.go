@@ -1,0 +1,157 @@
+package archive
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/sleep"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// This file reads and writes the manifest of a continuous backup. A cut counts once the manifest names it.
+
+// errOtherWriter is returned if a destination belongs to another process.
+var errOtherWriter = errors.New("another kvctl is writing this backup")
+
+// findBackup returns the manifest in the destination, or that of a new backup. It writes nothing.
+func (k *keeper) findBackup(ctx context.Context) (Manifest, error) {
+	m, err := readManifest(ctx, k.to)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		c := &Continuous{ID: rand.Text(), RetainSeconds: int64(DefaultRetention / time.Second)}
+		c.Progress.Logs = make([]api.LogPosition, k.source.Partitions)
+		c.addGeneration(k.source.Now())
+		return Manifest{Format: formatContinuous, Cluster: k.source.UUID, Partitions: k.source.Partitions, Continuous: c}, nil
+	case err != nil:
+		return m, err
+	case m.Cluster != k.source.UUID || m.Partitions != k.source.Partitions:
+		return m, fmt.Errorf("%s has a backup of another cluster, %s: choose another location", k.to, m.Cluster)
+	case m.Continuous == nil:
+		return m, fmt.Errorf("%s has a backup that was taken without --follow: choose another location", k.to)
+	default:
+		return m, nil
+	}
+}
+
+// claim makes the keeper the writer of the backup for which it holds the lease.
+func (k *keeper) claim(ctx context.Context, leased Manifest) error {
+	m, err := k.findBackup(ctx) // the previous writer may have gone on until its lease ended
+	isNew := leased.sum == ""
+	switch {
+	case err != nil:
+		return err
+	case isNew && m.sum == "":
+		m = leased
+	case m.Continuous.ID != leased.Continuous.ID:
+		return k.errTakenOver()
+	}
+	m.Continuous.Writer = k.writer
+	if k.Retention > 0 {
+		m.Continuous.RetainSeconds = int64(k.Retention / time.Second)
+	}
+	if err := m.store(ctx, k.to); err != nil {
+		return err
+	}
+	if isNew {
+		// Two writers that begin a backup at once have different leases. The later manifest decides.
+		if err := sleep.For(ctx, writeInterval); err != nil {
+			return err
+		}
+	} else if last := m.Continuous.LastCut; !last.IsZero() {
+		k.Report("Continuing the backup after its last cut, from " + FormatMoment(last) + ".")
+	}
+	return k.reopen(ctx)
+}
+
+// reopen replaces the state of the keeper with what the destination has.
+func (k *keeper) reopen(ctx context.Context) error {
+	m, err := k.readOwnManifest(ctx)
+	if err != nil {
+		return err
+	}
+	k.obsolete = nil
+	if m.sum == k.manifest.sum { // no later save has arrived
+		k.obsolete = k.unlisted
+	}
+	k.unlisted = nil
+	k.manifest = m
+	k.backup = m.Continuous
+	k.unsaved = false
+	k.unused = map[int]string{}
+	k.nextCut = time.Time{}
+	k.saved = time.Time{} // even an idle cut shows that the backup is current again
+	logs := make([]Log, m.Partitions)
+	k.needsSnapshot = make([]bool, m.Partitions)
+	for p, at := range k.backup.Progress.Logs {
+		logs[p].Stored = at
+		k.needsSnapshot[p] = at == api.LogPosition{}
+	}
+	k.follower = newFollower(logs)
+	k.enterGeneration()
+	return nil
+}
+
+// readOwnManifest returns [errOtherWriter] if another keeper has claimed the backup. That happens only
+// if this one has lost its lease, for example while its process was paused.
+func (k *keeper) readOwnManifest(ctx context.Context) (Manifest, error) {
+	m, err := readManifest(ctx, k.to)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return m, fmt.Errorf("%w: bring the destination back, or restart the command to begin a new backup", err)
+	case err == nil && (m.Continuous == nil || m.Continuous.Writer != k.writer):
+		return m, k.errTakenOver()
+	default:
+		return m, err
+	}
+}
+
+func (k *keeper) errTakenOver() error {
+	return fmt.Errorf("%w, and has claimed %s: stop it, or choose another location", errOtherWriter, k.to)
+}
+
+// saveIfDue saves the manifest if it has new files. Idle cuts alone rarely cause a request to the destination.
+func (k *keeper) saveIfDue(ctx context.Context) error {
+	if !k.unsaved && time.Since(k.saved) < idleSaveEvery {
+		return nil
+	}
+	return k.save(ctx)
+}
+
+// save writes the manifest, and then deletes the files that it no longer needs.
+func (k *keeper) save(ctx context.Context) error {
+	if len(k.backup.Recent) >= pageEntries {
+		if err := k.backup.closePage(ctx, k.to); err != nil {
+			return err
+		}
+	}
+	if err := sleep.For(ctx, k.cooldown()); err != nil { // a wait after the check would outdate it
+		return err
+	}
+	if _, err := k.readOwnManifest(ctx); err != nil {
+		return err
+	}
+	if err := k.manifest.store(ctx, k.to); err != nil {
+		return err
+	}
+	k.unsaved = false
+	k.unlisted = nil
+	k.saved = time.Now()
+	for _, name := range k.obsolete {
+		_ = k.to.remove(ctx, name) // otherwise the retention deletes it
+	}
+	k.obsolete = nil
+	return nil
+}
+
+// ageOf returns the age of the last cut of a backup. Before the first cut, it is that of the backup.
+func (k *keeper) ageOf(c *Continuous) time.Duration {
+	last := c.LastCut
+	if last.IsZero() {
+		last = c.Generations[0].Began
+	}
+	return max(k.source.Now().Sub(last), 0)
+}
