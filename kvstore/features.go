@@ -59,7 +59,12 @@ func (f *features) open(c *core.Core, o Options) error {
 	f.locks = lock.New(c, f.scans)
 	f.add(f.locks)
 
-	f.add(backup.New(c))
+	backups := backup.New(c)
+	if err := c.Metrics.Register(backups); err != nil {
+		return err
+	}
+	f.add(backups)
+
 	f.add(busy.New(c))
 	f.add(busy.NewSlowRequests(c))
 	f.add(lostwrites.New(c))

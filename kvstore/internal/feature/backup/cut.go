@@ -2,7 +2,8 @@
 // partition had at a moment when no transaction was half done. A backup copies each partition at another
 // time, and then applies the changes in its log up to one cut.
 //
-// The nodes keep nothing for a backup. So any node serves any of its requests, also after a failover.
+// The nodes store nothing for a backup, so any node serves any of its requests, also after a failover.
+// The lease of a continuous backup is only in memory, and its writer acquires it again from a new primary.
 package backup
 
 import (
@@ -25,8 +26,9 @@ import (
 type Service struct {
 	feature.Base
 
-	core  *core.Core
-	pacer *pacer
+	core   *core.Core
+	pacer  *pacer
+	leases leaseTable
 }
 
 // New returns the service of a node.

@@ -17,6 +17,7 @@ const maxChangesJSON = 256 * topology.MaxPartitions
 // Routes returns the routes that a backup needs to reach one moment, and those that restore collections.
 func (s *Service) Routes() []rest.Route {
 	return []rest.Route{
+		s.leaseRoute(),
 		{
 			Path:    kvwire.PathCut,
 			Methods: []rest.Method{rest.Get(s.getCut)},

@@ -68,6 +68,7 @@ func newLogsEndpoint(lane peer.Lane) *logsEndpoint {
 // PeerRoutes adds the routes on which other nodes ask for cuts and logs.
 func (s *Service) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(cutEndpoint.Pattern(), cutEndpoint.Serve(s.serveCut))
+	mux.Handle(leaseEndpoint.Pattern(), leaseEndpoint.Serve(s.serveLease))
 	mux.Handle(freezeEndpoint.Pattern(), freezeEndpoint.Serve(s.serveFreeze))
 	mux.Handle(bulkLogs.Pattern(), bulkLogs.Serve(s.serveLogs))
 }
