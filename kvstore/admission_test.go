@@ -53,7 +53,7 @@ func TestNeededRoleOfEveryMethod(t *testing.T) {
 		toRead, others api.Role
 	}{
 		{"/v1/kv/ /v1/kv/a/b /v1/kv/a/accept-data-loss /v1/kv/../users/a /v1/%6Bv/a /v1/kv%2Fa", reader, reader},
-		{"/v1/batch /v1/mget /v1/keys /v1/%6Beys /v1/backup/changes /v1/backup%2Fchanges", reader, reader},
+		{"/v1/batch /v1/mget /v1/keys /v1/%6Beys /v1/backup/changes /v1/backup%2Fchanges /v1/backup/lease", reader, reader},
 		{"/v1/locks/ /v1/locks/a /v1/locks/a/accept-data-loss /v1/locks%2Fa", reader, reader},
 		{"/v1/users/ /v1/users/a /v1/users/a/token /v1/users/a/b/c /v1/users/../kv/a /%76%31/users/a /v1/users%2Fa", admin, admin},
 		{"/metadata /metadata/a /metadatas /%6Detadata/a", admin, admin},
@@ -86,6 +86,7 @@ func TestWhatAdmissionKnowsOfARequest(t *testing.T) {
 		"PUT /v1/kv/a?wait=1s":                "",
 		"GET /v1/scan":                        "",
 		"GET /v1/backup/cut":                  "",
+		"PUT /v1/backup/lease":                "all keys",
 		"GET /v1/quarantine/a/items":          "all keys",
 		"PUT /v1/quarantine/a%2Fitems":        "all keys",
 		"POST /cluster/min-epoch":             "all keys",

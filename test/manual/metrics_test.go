@@ -28,7 +28,7 @@ var metricSections = []struct{ title, prefixes string }{
 	{"The library's DB", "clusterkit_db"},
 	{"Raft and leases", "clusterkit_raft clusterkit_lease clusterkit_session"},
 	{"Rebalancing", "clusterkit_moves clusterkit_hook kvstore_migration"},
-	{"Storage", "kvstore_disk kvstore_log kvstore_apply kvstore_scrub kvstore_damaged kvstore_quarantined kvstore_partition_"},
+	{"Storage", "kvstore_disk kvstore_log kvstore_apply kvstore_scrub kvstore_damaged kvstore_quarantined kvstore_partition_ kvstore_backup"},
 	{"Memory and cache", "kvstore_memory kvstore_cache"},
 	{"Process and certificates", "kvstore_node kvstore_uptime clusterkit_log clusterkit_certificate"},
 	{"Cluster health and replication", "clusterkit_ kvstore_partitions kvstore_replication kvstore_copy"},

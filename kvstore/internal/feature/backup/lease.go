@@ -95,18 +95,12 @@ func (s *Service) lease(ctx context.Context, req api.BackupLease) error {
 // serveLease applies a request to this node's table. It fails unless the node is still the primary of
 // partition 0, because a deposed primary would admit a second writer.
 func (s *Service) serveLease(ctx context.Context, req api.BackupLease) (leaseOutcome, error) {
-	replica := s.core.Engine.Replica(0)
+	replica := s.core.Replicas.Replica(0)
 	if replica == nil {
 		return 0, engine.ErrNotServing
 	}
-	epoch := replica.Serving()
-	if epoch == 0 {
-		return 0, engine.ErrNotServing
-	}
-	if !replica.Leased(epoch) {
-		if err := replica.Confirm(ctx, epoch); err != nil {
-			return 0, err
-		}
+	if _, err := replica.ConfirmedHead(ctx); err != nil {
+		return 0, err
 	}
 	return s.leases.apply(req), nil
 }
