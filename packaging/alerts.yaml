@@ -17,6 +17,11 @@ groups:
           group by (job, instance, clusterkit_cluster) (instance:clusterkit:last_seen)
           or on (job, instance) label_replace(
           group by (job, instance) (last_over_time(clusterkit_map_version[1d])), "clusterkit_cluster", "$1", "job", "(.*)")
+      # The time of a continuous backup's last cut. The latest counts, because a former primary may report an older one.
+      - record: destination:clusterkit:last_cut
+        expr: >-
+          max by (clusterkit_cluster, destination) ((timestamp(kvstore_backup_last_cut_age_seconds) - kvstore_backup_last_cut_age_seconds)
+          * on (job, instance) group_left (clusterkit_cluster) instance:clusterkit:info)
       - alert: PartitionsUnavailable
         expr: max by (clusterkit_cluster) (clusterkit_cluster_partitions{condition="unavailable"} * on (job, instance) group_left (clusterkit_cluster) instance:clusterkit:info) > 0
         for: 30s
@@ -59,6 +64,16 @@ groups:
           summary: >-
             {{ $labels.clusterkit_cluster }}: {{ $labels.instance }} keeps rejecting {{ $labels.command }}{{ with $labels.script }} of script {{ . }}{{ end }}
             in database {{ $labels.db }}: kvctl status names the key and the limit
+      # If the writer is dead, a restart or a failover ends the series. So the first clause remembers a cut until it
+      # is a day old, and the second keeps an older one while a node reports it. An idle backup stores a cut
+      # only every five minutes, and the wait lets the next scrape see it.
+      - alert: BackupBehind
+        expr: >-
+          time() - (max_over_time(destination:clusterkit:last_cut[1d]) > time() - 86400
+          or max_over_time(destination:clusterkit:last_cut[10m])) > 300
+        for: 2m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.clusterkit_cluster }}: The last cut of the backup to {{ $labels.destination }} is {{ $value | humanizeDuration }} old"}
       # Prometheus also rejects an expired certificate, so the second clause uses the last successful scrape.
       - alert: CertificateInvalid
         expr: >-

@@ -301,3 +301,85 @@ tests:
         exp_alerts:
           - exp_labels: {clusterkit_cluster: mail/2, job: kv, instance: b, problem: cut, severity: ticket}
             exp_annotations: {summary: "mail/2: Network problem on b: links to other nodes are cut"}
+  # The writers of "early" and "late" die after 2 and 10 minutes, and node a goes away for good after 12. Another
+  # writer continues "early" on node b after 30 minutes. In mail/2, a destination with the same name is current.
+  - interval: 1m
+    input_series:
+      - {series: 'clusterkit_cluster_info{job="kv",instance="a",clusterkit_cluster="shop/1"}', values: 1x12 stale}
+      - {series: 'clusterkit_cluster_info{job="kv",instance="b",clusterkit_cluster="shop/1"}', values: 1x40}
+      - {series: 'clusterkit_cluster_info{job="kv",instance="c",clusterkit_cluster="mail/2"}', values: 1x40}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="early"}', values: 0x2 60+60x9 stale}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="late"}', values: 0x10 60 120 stale}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="early"}', values: _x30 0x10}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="c",destination="late"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: BackupBehind, eval_time: 9m}
+      - alertname: BackupBehind
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {clusterkit_cluster: shop/1, destination: early, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to early is 8m 0s old"}
+      - alertname: BackupBehind
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {clusterkit_cluster: shop/1, destination: early, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to early is 13m 0s old"}
+      - alertname: BackupBehind
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {clusterkit_cluster: shop/1, destination: early, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to early is 16m 0s old"}
+          - exp_labels: {clusterkit_cluster: shop/1, destination: late, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to late is 8m 0s old"}
+      - alertname: BackupBehind
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {clusterkit_cluster: shop/1, destination: late, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to late is 20m 0s old"}
+  # The writers are alive. Partition 0 fails over from a to b, while a is isolated and still reports "busy".
+  # The backup "idle" stores a cut every 310 seconds. The cluster mail/2 has no continuous backup.
+  - interval: 1m
+    input_series:
+      - {series: 'clusterkit_cluster_info{job="kv",instance="a",clusterkit_cluster="shop/1"}', values: 1x30}
+      - {series: 'clusterkit_cluster_info{job="kv",instance="b",clusterkit_cluster="shop/1"}', values: 1x30}
+      - {series: 'clusterkit_cluster_info{job="kv",instance="c",clusterkit_cluster="mail/2"}', values: 1x30}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="busy"}', values: 3x5 63+60x24}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="busy"}', values: _x7 3x23}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="idle"}', values: 5+60x5 stale}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="idle"}', values: _x7 115+60x3 45+60x4 35+60x4}
+    alert_rule_test:
+      - {alertname: BackupBehind, eval_time: 6m}
+      - {alertname: BackupBehind, eval_time: 7m}
+      - {alertname: BackupBehind, eval_time: 8m}
+      - {alertname: BackupBehind, eval_time: 15m}
+      - {alertname: BackupBehind, eval_time: 20m}
+  # A backup is retired at the start, and its node reports it for a day. The writer of "stalled" runs but stores
+  # nothing, and its partition fails over after 25 hours. The writer of "lost" dies, and then its node restarts.
+  - interval: 4m
+    input_series:
+      - {series: 'clusterkit_cluster_info{job="kv",instance="a",clusterkit_cluster="shop/1"}', values: 1x390}
+      - {series: 'clusterkit_cluster_info{job="kv",instance="b",clusterkit_cluster="shop/1"}', values: 1x390}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="retired"}', values: 0+240x359 stale}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="stalled"}', values: 0+240x374 stale}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="lost"}', values: 0 240 stale}
+      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="stalled"}', values: _x376 90240+240x14}
+    alert_rule_test:
+      - alertname: BackupBehind
+        eval_time: 23h
+        exp_alerts:
+          - exp_labels: {clusterkit_cluster: shop/1, destination: lost, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to lost is 23h 0m 0s old"}
+          - exp_labels: {clusterkit_cluster: shop/1, destination: retired, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to retired is 23h 0m 0s old"}
+          - exp_labels: {clusterkit_cluster: shop/1, destination: stalled, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to stalled is 23h 0m 0s old"}
+      - alertname: BackupBehind
+        eval_time: 25h2m
+        exp_alerts:
+          - exp_labels: {clusterkit_cluster: shop/1, destination: stalled, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to stalled is 1d 1h 2m 0s old"}
+      - alertname: BackupBehind
+        eval_time: 26h
+        exp_alerts:
+          - exp_labels: {clusterkit_cluster: shop/1, destination: stalled, severity: page}
+            exp_annotations: {summary: "shop/1: The last cut of the backup to stalled is 1d 2h 0m 0s old"}

@@ -23,6 +23,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	config := kvtest.Config{Nodes: 1, Open: app.Open, Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 1}}
 	run(t, config, func(_ *testing.T, w *world) {
 		w.refuseRepeatedly("node-1", "SETRANGE", "key", beyondValues, "x") // only then is there a series
+		w.Request("node-1", "PUT", "/v1/backup/lease", `{"backup":"b","writer":"w","destination":"d"}`)
 		w.Disk("node-1").SetFree(340 << 20)
 		w.awaitStatus("a degraded node", func(s *client.Status) bool { return s.Nodes[0].Degraded != "" })
 		series = strings.Split(w.Get("node-1", "/metrics"), "\n")
