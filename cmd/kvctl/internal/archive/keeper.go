@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
@@ -16,8 +17,8 @@ import (
 const (
 	// MinInterval and MaxInterval bound [KeepOptions.Interval].
 	MinInterval, MaxInterval = time.Second, time.Minute
-	// DefaultRetention applies to a new backup without [KeepOptions.Retention].
-	DefaultRetention = 7 * 24 * time.Hour
+	// defaultRetention applies to a new backup without [KeepOptions.Retention].
+	defaultRetention = 7 * 24 * time.Hour
 	// refreshEvery is how often a keeper reads the clock and the users of the cluster.
 	refreshEvery = time.Minute
 	// stopTimeout is how long a keeper may take to store its last cut.
@@ -84,6 +85,10 @@ func Keep(ctx context.Context, c Cluster, to Destination, o KeepOptions) error {
 		return err
 	}
 	found, err := k.findBackup(ctx)
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if isNew {
+		found, err = k.beginBackup(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -94,7 +99,16 @@ func Keep(ctx context.Context, c Cluster, to Destination, o KeepOptions) error {
 		return err
 	}
 	defer release()
-	if err := k.claim(ctx, found); err != nil {
+	if isNew {
+		// Two writers that begin a backup at once have different leases. The later manifest decides.
+		err = sleep.For(ctx, writeInterval)
+	} else {
+		err = k.claim(ctx, found.Continuous.ID)
+	}
+	if err != nil {
+		return err
+	}
+	if err := k.reopen(ctx); err != nil {
 		return err
 	}
 	return k.run(ctx, to)

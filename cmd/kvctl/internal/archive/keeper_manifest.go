@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -17,15 +18,10 @@ import (
 // errOtherWriter is returned if a destination belongs to another process.
 var errOtherWriter = errors.New("another kvctl is writing this backup")
 
-// findBackup returns the manifest in the destination, or that of a new backup. It writes nothing.
+// findBackup returns the manifest in the destination, if the keeper may continue that backup.
 func (k *keeper) findBackup(ctx context.Context) (Manifest, error) {
 	m, err := readManifest(ctx, k.to)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		c := &Continuous{ID: rand.Text(), RetainSeconds: int64(DefaultRetention / time.Second)}
-		c.Progress.Logs = make([]api.LogPosition, k.source.Partitions)
-		c.addGeneration(k.source.Now())
-		return Manifest{Format: formatContinuous, Cluster: k.source.UUID, Partitions: k.source.Partitions, Continuous: c}, nil
 	case err != nil:
 		return m, err
 	case m.Cluster != k.source.UUID || m.Partitions != k.source.Partitions:
@@ -37,34 +33,35 @@ func (k *keeper) findBackup(ctx context.Context) (Manifest, error) {
 	}
 }
 
+// beginBackup stores the manifest of a backup without files.
+func (k *keeper) beginBackup(ctx context.Context) (Manifest, error) {
+	c := &Continuous{ID: rand.Text(), Writer: k.writer, RetainSeconds: int64(cmp.Or(k.Retention, defaultRetention) / time.Second)}
+	c.Progress.Logs = make([]api.LogPosition, k.source.Partitions)
+	c.addGeneration(k.source.Now())
+	m := Manifest{Format: formatContinuous, Cluster: k.source.UUID, Partitions: k.source.Partitions, Continuous: c}
+	err := m.store(ctx, k.to)
+	return m, err
+}
+
 // claim makes the keeper the writer of the backup for which it holds the lease.
-func (k *keeper) claim(ctx context.Context, leased Manifest) error {
+func (k *keeper) claim(ctx context.Context, leased string) error {
 	m, err := k.findBackup(ctx) // the previous writer may have gone on until its lease ended
-	isNew := leased.sum == ""
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case isNew && m.sum == "":
-		m = leased
-	case m.Continuous.ID != leased.Continuous.ID:
+	}
+	c := m.Continuous
+	if c.ID != leased {
 		return k.errTakenOver()
 	}
-	m.Continuous.Writer = k.writer
-	if k.Retention > 0 {
-		m.Continuous.RetainSeconds = int64(k.Retention / time.Second)
-	}
+	c.Writer = k.writer
+	c.RetainSeconds = cmp.Or(int64(k.Retention/time.Second), c.RetainSeconds)
 	if err := m.store(ctx, k.to); err != nil {
 		return err
 	}
-	if isNew {
-		// Two writers that begin a backup at once have different leases. The later manifest decides.
-		if err := sleep.For(ctx, writeInterval); err != nil {
-			return err
-		}
-	} else if last := m.Continuous.LastCut; !last.IsZero() {
-		k.Report("Continuing the backup after its last cut, from " + FormatMoment(last) + ".")
+	if !c.LastCut.IsZero() {
+		k.Report("Continuing the backup after its last cut, from " + FormatMoment(c.LastCut) + ".")
 	}
-	return k.reopen(ctx)
+	return nil
 }
 
 // reopen replaces the state of the keeper with what the destination has.
