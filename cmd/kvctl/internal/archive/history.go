@@ -29,6 +29,9 @@ func OpenHistory(ctx context.Context, from Place) (*History, error) {
 	return &History{from: from, partitions: m.Partitions, backup: m.Continuous}, nil
 }
 
+// IsStale reports whether the backup has no writer, or one that stores no cuts.
+func (h History) IsStale() bool { return h.backup.endsBefore(time.Now()) }
+
 // SpanKind says whether the moments in a [Span] can be restored.
 type SpanKind string
 

@@ -117,6 +117,7 @@ func (k *keeper) startGenerationIfDue(ctx context.Context) error {
 		return err
 	}
 	b.addGeneration(now)
+	clear(k.unused) // the closed index must stay valid by itself
 	k.enterGeneration()
 	// The manifest names a folder before it has files, so that the retention finds them all.
 	return k.save(ctx)

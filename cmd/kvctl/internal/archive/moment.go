@@ -54,6 +54,14 @@ func (c *cutFiles) dropUnneeded() {
 // errNoMoment is returned for a continuous backup without a cut.
 var errNoMoment = errors.New("no moment can be restored yet, because the first full backup is not complete: let kvctl backup --follow finish it")
 
+// endsBefore reports whether a working writer would have stored another cut by some time.
+func (c *Continuous) endsBefore(t time.Time) bool {
+	if c.Progress.Changed {
+		return t.Sub(c.LastCut) > MaxInterval+maxCutDelay
+	}
+	return t.Sub(c.LastCut) > idleSaveEvery+MaxInterval
+}
+
 // filesAt returns the files of the last cut that is not after until, and its moment. It rejects a time that
 // is long after this cut, because the user would get an older store than expected.
 func (h History) filesAt(ctx context.Context, until time.Time) (*cutFiles, time.Time, error) {
@@ -65,7 +73,7 @@ func (h History) filesAt(ctx context.Context, until time.Time) (*cutFiles, time.
 	case base < 0:
 		return nil, until, fmt.Errorf("%s is before the first moment of the backup, and nothing was restored: use --until %s or later",
 			FormatMoment(until), FormatMoment(b.Generations[0].Complete))
-	case until.Sub(b.LastCut) > idleSaveEvery+MaxInterval:
+	case b.endsBefore(until):
 		return nil, until, fmt.Errorf("the backup ends at %s, long before %s, and nothing was restored: omit --until to restore its last moment",
 			FormatMoment(b.LastCut), FormatMoment(until))
 	}

@@ -62,6 +62,9 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 			return done, errors.New("--continue needs --until with the moment that the interrupted restore has printed, because the backup may have newer ones")
 		}
 		o.Announce(backup.Moment)
+		if earlier := o.Until.Sub(backup.Moment); earlier > maxCutDelay {
+			o.Warn(fmt.Sprintf("that is %v before --until. The backup has no cut in between", earlier.Round(time.Second)))
+		}
 		rerun += " for the same moment (--until " + FormatMoment(backup.Moment) + ")"
 	}
 	if err := verifyFor(ctx, c, backup, o); err != nil {

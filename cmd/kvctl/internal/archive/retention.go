@@ -10,8 +10,8 @@ import (
 // This file deletes the generations that no moment within the retention needs. It takes three steps: it
 // verifies the oldest generation that stays, drops the older ones from the manifest, and deletes their folders.
 
-// retryCleanup is the delay after a cleanup that has failed.
-const retryCleanup = time.Hour
+// retryCleanup is the delay after a cleanup that has failed. Each attempt may read a full backup.
+const retryCleanup = 6 * time.Hour
 
 // cleanupResult is the outcome of the first or the last step.
 type cleanupResult struct {

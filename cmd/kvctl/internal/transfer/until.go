@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
@@ -15,7 +16,7 @@ import (
 // resolveUntil returns the time of --until, or zero for the last cut. It counts from the clock of the
 // cluster, which also dates the cuts.
 func resolveUntil(ctx context.Context, text string, c archive.Cluster, resumes bool) (time.Time, error) {
-	if text == "" || text == "now" || text == "latest" {
+	if text == "" || strings.EqualFold(text, "now") || strings.EqualFold(text, "latest") {
 		return time.Time{}, nil
 	}
 	cluster, err := bulk.Connect(ctx, c.Client)

@@ -79,6 +79,9 @@ func (k *kvctl) verifyHistory(ctx context.Context, history *archive.History, onl
 	for _, span := range survey.Spans {
 		fmt.Fprintf(k.Stdout, "%-10s  %s  %s\n", span.Kind, archive.FormatMoment(span.From), archive.FormatMoment(span.To))
 	}
+	if history.IsStale() {
+		k.Environment().Warn("the backup has no recent cut: check that kvctl backup --follow is running")
+	}
 	for _, line := range survey.Damage.Lines() {
 		k.Environment().Warn(line)
 	}
