@@ -56,8 +56,9 @@ type keeper struct {
 	manifest Manifest
 	backup   *Continuous
 	unsaved  bool
-	// unlisted are the files that the next save adds, and obsolete those to delete after it.
-	unlisted, obsolete []string
+	// unlisted are the files that the next save adds. After it, the keeper deletes the obsolete ones, which that
+	// save replaces, and the orphans, whose own save has failed.
+	unlisted, obsolete, orphans []string
 
 	// needsSnapshot is set for the partitions whose files lack changes. There is no cut while it is set for any.
 	needsSnapshot []bool

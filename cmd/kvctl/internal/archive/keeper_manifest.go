@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
@@ -72,7 +73,7 @@ func (k *keeper) reopen(ctx context.Context) error {
 	}
 	k.obsolete = nil
 	if m.sum == k.manifest.sum { // no later save has arrived
-		k.obsolete = k.unlisted
+		k.orphans = append(k.orphans, k.unlisted...)
 	}
 	k.unlisted = nil
 	k.manifest = m
@@ -137,10 +138,11 @@ func (k *keeper) save(ctx context.Context) error {
 	k.unsaved = false
 	k.unlisted = nil
 	k.saved = time.Now()
-	for _, name := range k.obsolete {
+	for _, name := range slices.Concat(k.obsolete, k.orphans) {
 		_ = k.to.remove(ctx, name) // otherwise the retention deletes it
 	}
 	k.obsolete = nil
+	k.orphans = nil
 	return nil
 }
 
