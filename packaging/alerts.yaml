@@ -65,13 +65,12 @@ groups:
             {{ $labels.clusterkit_cluster }}: {{ $labels.instance }} keeps rejecting {{ $labels.command }}{{ with $labels.script }} of script {{ . }}{{ end }}
             in database {{ $labels.db }}: kvctl status names the key and the limit
       # If the writer is dead, a restart or a failover ends the series. So the first clause remembers a cut until it
-      # is a day old, and the second keeps an older one while a node reports it. An idle backup stores a cut
-      # only every five minutes, and the wait lets the next scrape see it.
+      # is a day old, and the second keeps an older one while a node reports it.
       - alert: BackupBehind
         expr: >-
           time() - (max_over_time(destination:clusterkit:last_cut[1d]) > time() - 86400
           or max_over_time(destination:clusterkit:last_cut[10m])) > 300
-        for: 2m
+        for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.clusterkit_cluster }}: The last cut of the backup to {{ $labels.destination }} is {{ $value | humanizeDuration }} old"}
       # Prometheus also rejects an expired certificate, so the second clause uses the last successful scrape.

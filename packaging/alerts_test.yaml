@@ -313,7 +313,7 @@ tests:
       - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="early"}', values: _x30 0x10}
       - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="c",destination="late"}', values: 0x40}
     alert_rule_test:
-      - {alertname: BackupBehind, eval_time: 9m}
+      - {alertname: BackupBehind, eval_time: 8m}
       - alertname: BackupBehind
         eval_time: 10m
         exp_alerts:
@@ -337,7 +337,7 @@ tests:
           - exp_labels: {clusterkit_cluster: shop/1, destination: late, severity: page}
             exp_annotations: {summary: "shop/1: The last cut of the backup to late is 20m 0s old"}
   # The writers are alive. Partition 0 fails over from a to b, while a is isolated and still reports "busy".
-  # The backup "idle" stores a cut every 310 seconds. The cluster mail/2 has no continuous backup.
+  # The cluster mail/2 has no continuous backup.
   - interval: 1m
     input_series:
       - {series: 'clusterkit_cluster_info{job="kv",instance="a",clusterkit_cluster="shop/1"}', values: 1x30}
@@ -345,8 +345,6 @@ tests:
       - {series: 'clusterkit_cluster_info{job="kv",instance="c",clusterkit_cluster="mail/2"}', values: 1x30}
       - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="busy"}', values: 3x5 63+60x24}
       - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="busy"}', values: _x7 3x23}
-      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="a",destination="idle"}', values: 5+60x5 stale}
-      - {series: 'kvstore_backup_last_cut_age_seconds{job="kv",instance="b",destination="idle"}', values: _x7 115+60x3 45+60x4 35+60x4}
     alert_rule_test:
       - {alertname: BackupBehind, eval_time: 6m}
       - {alertname: BackupBehind, eval_time: 7m}

@@ -23,11 +23,11 @@ const (
 )
 
 // leaseEndpoint forwards a lease request to the primary of partition 0.
-var leaseEndpoint = &peer.Endpoint[api.BackupLease, leaseOutcome]{
+var leaseEndpoint = &peer.Endpoint[api.BackupLease, api.Code]{
 	Method:   http.MethodPost,
 	Path:     engine.Path + "backup/lease",
 	Question: peer.Gob[api.BackupLease](),
-	Answer:   peer.Gob[leaseOutcome](),
+	Answer:   peer.Gob[api.Code](),
 	Timeout:  leaseTimeout,
 	ReadOnly: true, // it is idempotent
 }
@@ -77,15 +77,15 @@ func (s *Service) lease(ctx context.Context, req api.BackupLease) error {
 	defer cancel()
 	route := s.core.Engine.Route(ctx, 0)
 	for route.Next() {
-		var outcome leaseOutcome
+		var code api.Code
 		if route.Replica != nil {
-			outcome, err = s.serveLease(ctx, req)
+			code, err = s.serveLease(ctx, req)
 		} else {
-			outcome, err = leaseEndpoint.Call(ctx, s.core.Engine.Peers(), route.Primary.IP, req)
+			code, err = leaseEndpoint.Call(ctx, s.core.Engine.Peers(), route.Primary.IP, req)
 			err = nameNode(route.Primary, err)
 		}
 		if err == nil {
-			return leaseErrors[outcome]
+			return leaseErrors[code]
 		}
 		route.Again(&peer.NotExecuted{Cause: err})
 	}
@@ -94,13 +94,13 @@ func (s *Service) lease(ctx context.Context, req api.BackupLease) error {
 
 // serveLease applies a request to this node's table. It fails unless the node is still the primary of
 // partition 0, because a deposed primary would admit a second writer.
-func (s *Service) serveLease(ctx context.Context, req api.BackupLease) (leaseOutcome, error) {
+func (s *Service) serveLease(ctx context.Context, req api.BackupLease) (api.Code, error) {
 	replica := s.core.Replicas.Replica(0)
 	if replica == nil {
-		return 0, engine.ErrNotServing
+		return "", engine.ErrNotServing
 	}
 	if _, err := replica.ConfirmedHead(ctx); err != nil {
-		return 0, err
+		return "", err
 	}
 	return s.leases.apply(req), nil
 }

@@ -14,18 +14,10 @@ const (
 	leaseRetention = 24 * time.Hour
 )
 
-// leaseOutcome is the result of a lease request. Nodes send it to each other, so its values must not change.
-type leaseOutcome int
-
-const (
-	leaseAccepted leaseOutcome = iota
-	leaseHeld
-	leaseTableFull
-)
-
-var leaseErrors = map[leaseOutcome]error{
-	leaseHeld:      api.Errorf(api.CodeConflict, "another writer holds the lease of this backup: stop it, or use another destination"),
-	leaseTableFull: api.Errorf(api.CodeUnavailable, "the cluster already has the maximum of %d continuous backups: stop one", maxLeases),
+// leaseErrors has the error for each code with which [leaseTable.apply] rejects a request.
+var leaseErrors = map[api.Code]error{
+	api.CodeConflict:    api.Errorf(api.CodeConflict, "another writer holds the lease of this backup: stop it, or use another destination"),
+	api.CodeUnavailable: api.Errorf(api.CodeUnavailable, "the cluster already has the maximum of %d continuous backups: stop one", maxLeases),
 }
 
 // leaseEntry is the last accepted request for a backup. It outlives the lease, for the age of the last cut.
@@ -42,28 +34,28 @@ type leaseTable struct {
 	entries []leaseEntry // the most recently renewed is last
 }
 
-// apply acquires, renews or releases a lease.
-func (t *leaseTable) apply(req api.BackupLease) leaseOutcome {
+// apply acquires, renews or releases a lease. It returns an empty code on success.
+func (t *leaseTable) apply(req api.BackupLease) api.Code {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i := slices.IndexFunc(t.entries, func(e leaseEntry) bool { return e.Backup == req.Backup })
 	isLastWriter := i >= 0 && t.entries[i].Writer == req.Writer
 	switch {
 	case req.Release && !isLastWriter:
-		return leaseAccepted // it may be a retry that arrives after the next writer has started
+		return "" // it may be a retry that arrives after the next writer has started
 	case i >= 0 && !isLastWriter && t.entries[i].isLive():
-		return leaseHeld
+		return api.CodeConflict
 	case i < 0 && len(t.entries) == maxLeases:
 		i = slices.IndexFunc(t.entries, func(e leaseEntry) bool { return !e.isLive() })
 		if i < 0 {
-			return leaseTableFull
+			return api.CodeUnavailable
 		}
 	}
 	if i >= 0 {
 		t.entries = slices.Delete(t.entries, i, i+1)
 	}
 	t.entries = append(t.entries, leaseEntry{BackupLease: req, renewed: time.Now()})
-	return leaseAccepted
+	return ""
 }
 
 // cutAges returns the age of the last cut in seconds, by destination. If several backups have used a

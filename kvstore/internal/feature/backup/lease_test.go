@@ -18,22 +18,22 @@ import (
 func TestAFullLeaseTableEvictsTheOldestExpiredLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var table leaseTable
-		renew := func(backup int, want leaseOutcome) {
+		renew := func(backup int, want api.Code) {
 			t.Helper()
 			id := strconv.Itoa(backup)
 			if got := table.apply(api.BackupLease{Backup: id, Writer: "w", Destination: id}); got != want {
-				t.Fatalf("backup %d: outcome %d, want %d", backup, got, want)
+				t.Fatalf("backup %d: code %q, want %q", backup, got, want)
 			}
 		}
 		for backup := range maxLeases {
-			renew(backup, leaseAccepted)
+			renew(backup, "")
 		}
-		renew(maxLeases, leaseTableFull)
+		renew(maxLeases, api.CodeUnavailable)
 		<-time.After(time.Second)
-		renew(0, leaseAccepted)
+		renew(0, "")
 
 		<-time.After(api.BackupLeaseTTL)
-		renew(maxLeases, leaseAccepted)
+		renew(maxLeases, "")
 		ages := table.cutAges()
 		if _, kept := ages["1"]; kept || len(ages) != maxLeases {
 			t.Errorf("want all backups except 1, got %v", ages)
