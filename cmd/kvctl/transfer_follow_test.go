@@ -401,3 +401,16 @@ func TestFlagsThatDoNotFitAContinuousBackup(t *testing.T) {
 		})
 	}
 }
+
+// A continuous backup has the heads and pages of collections as the nodes stored them, so later releases must
+// still read these. Never record this backup again. It has a list in its snapshot, and the rest in its changes.
+func TestAContinuousBackupOfFormat6Restores(t *testing.T) {
+	need.FullSpeed(t)
+	synctest.Test(t, func(t *testing.T) {
+		original, restored := kvtest.New(t, singleNode(1)).Client(), kvtest.New(t, singleNode(2))
+		runCommands(t, original, withElements("RPUSH queue", severalParts, "job-#"), []string{"LSET", "queue", "700", "edited"})
+		fillWithCollections(t, original)
+		operatorOf(t, restored).run("restore", filepath.Join("testdata", "continuous-format-6"))
+		wantContent(t, "restored", restored.Client(), contentOf(t, original))
+	})
+}

@@ -81,8 +81,8 @@ type LogChanges struct {
 }
 
 // Piece is a part of a collection as the nodes store it: its head, or one of its pages. The log has
-// only such changes, so a backup copies pieces and reads the elements from them at its end. Only the
-// kvctl of the same release needs to understand the data.
+// only such changes, so a backup copies pieces, and kvctl reads the elements from them later. No other
+// client needs to understand the data.
 //
 // A head comes with the type and the expiry of its key. Pages come before or after their head, and
 // some belong to none.

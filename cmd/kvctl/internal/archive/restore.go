@@ -87,7 +87,11 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 		records = fittingDB(records)
 	}
 	if o.Keys.Prefix != "" {
-		return restorePrefix(ctx, cluster, records, o, rerun)
+		done, err = restorePrefix(ctx, cluster, records, o, rerun)
+		if errors.Is(err, ErrNoMatch) && m.Continuous != nil {
+			err = fmt.Errorf("%w. If they were already deleted at that moment, use --until with an earlier time", err)
+		}
+		return done, err
 	}
 	if o.Users {
 		if done.Users, done.KeptUsers, err = restoreUsers(ctx, c, from, *m.Users, o.Warn); err != nil {

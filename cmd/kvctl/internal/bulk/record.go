@@ -107,7 +107,7 @@ type JSON struct {
 	Elements       json.RawMessage `json:"elements,omitempty"`
 	ElementsBase64 json.RawMessage `json:"elements_base64,omitempty"`
 	State          string          `json:"state,omitempty"`
-	// Piece is only in the files of a backup that is not complete.
+	// Piece is only in the files of a backup that is unfinished or continuous.
 	Piece *Piece `json:"piece,omitempty"`
 
 	Expires  time.Time `json:"expires,omitzero"`
