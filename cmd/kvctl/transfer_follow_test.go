@@ -414,3 +414,25 @@ func TestAContinuousBackupOfFormat6Restores(t *testing.T) {
 		wantContent(t, "restored", restored.Client(), contentOf(t, original))
 	})
 }
+
+func TestAWriterOutlastsAPartitionThatIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := kvtest.New(t, unreplicated())
+		o, dir := operatorOf(t, cluster), t.TempDir()
+		writer := o.follow(dir)
+		down := cluster.WaitPrimary("elsewhere")
+		key := "k"
+		for cluster.WaitPrimary(key) == down {
+			key += "k"
+		}
+		cluster.Kill(down)
+		writer.awaitText("is delayed")
+		o.run("set", key, "value")
+		<-time.After(40 * time.Second)
+		cluster.Restart(down)
+		writer.awaitText("the backup has a gap")
+		writer.awaitText("current again")
+		writer.stop()
+		o.says("restore --prefix k "+dir, "1 existed already")
+	})
+}

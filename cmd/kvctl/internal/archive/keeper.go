@@ -218,15 +218,16 @@ func (k *keeper) next(ctx, stop context.Context, tick <-chan time.Time) error {
 		return k.finishSnapshot(ctx)
 	case <-tick:
 	}
-	if time.Until(k.nextCut) > followEvery/2 {
-		return k.readLogsTo(ctx, nil)
+	if time.Until(k.nextCut) <= followEvery/2 {
+		began := time.Now()
+		err := k.cut(ctx)
+		if !isClusterFault(err) {
+			k.nextCut = began.Add(k.Interval)
+			return err
+		}
+		k.warnOfFailure(err) // the logs of the other partitions must not move on meanwhile
 	}
-	began := time.Now()
-	if err := k.cut(ctx); err != nil {
-		return err
-	}
-	k.nextCut = began.Add(k.Interval)
-	return nil
+	return k.readLogsTo(ctx, nil)
 }
 
 // warnOfFailure reports an error, which may be nil.

@@ -15,6 +15,8 @@ import (
 const (
 	// maxCutDelay is how late a cut may be without a gap. It is longer than a failover.
 	maxCutDelay = 30 * time.Second
+	// cutTimeout limits one attempt, during which no log is read. It is longer than the limit of the nodes.
+	cutTimeout = 6 * time.Second
 	// idleSaveEvery is how often a cut is stored while nothing changes.
 	idleSaveEvery = 5 * time.Minute
 )
@@ -27,8 +29,10 @@ func (k *keeper) cut(ctx context.Context) error {
 	}
 	var cut api.Cut
 	if !slices.Contains(k.needsSnapshot, true) {
+		attempt, cancel := context.WithTimeout(ctx, cutTimeout)
+		defer cancel()
 		var err error
-		if cut, err = k.askCut(ctx); err != nil {
+		if cut, err = k.askCut(attempt); err != nil {
 			return err
 		}
 	}
