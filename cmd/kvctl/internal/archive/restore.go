@@ -59,7 +59,8 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	rerun := "rerun the command"
 	if backup.Continuous != nil {
 		if o.Continue && o.Until.IsZero() {
-			return done, errors.New("--continue needs --until with the moment that the interrupted restore has printed, because the backup may have newer ones")
+			return done, fmt.Errorf("--continue needs --until with an absolute time, because the last cut may change: "+
+				"use the moment that an interrupted restore has printed, or %s for the last cut", FormatMoment(backup.Moment))
 		}
 		o.Announce(backup.Moment)
 		if earlier := o.Until.Sub(backup.Moment); earlier > maxCutDelay {
