@@ -185,8 +185,13 @@ func (k *keeper) follow(ctx, stop context.Context, to Destination) error {
 	defer cancel()
 	tick := time.NewTicker(followEvery)
 	defer tick.Stop()
+	k.startCleanup(ctx, to) // it outlasts a failure, because it may free a full destination
+	// A snapshot would be useless if its log had moved on while the keeper was away.
+	if err := k.readLogsTo(ctx, nil); err != nil && !isClusterFault(err) {
+		return err
+	}
 	for stop.Err() == nil {
-		k.startCleanup(ctx, to) // it outlasts a failure, because it may free a full destination
+		k.startCleanup(ctx, to)
 		err := k.startSnapshot(background)
 		if err == nil || isClusterFault(err) {
 			k.warnOfFailure(err)
