@@ -10,6 +10,10 @@ const (
 	PathChanges = "/v1/backup/changes"
 )
 
+// ChangesType names the binary response of [PathChanges] in the headers Accept and Content-Type. Nodes
+// before release 0.7.0 respond in JSON instead.
+const ChangesType = "application/vnd.clusterkit.changes.v1"
+
 // HeaderCollections says what the client of a scan knows of collections. Without it, a scan with
 // [QueryPartition] and values fails with api.CodeConflict at a collection, unless [QueryStream] is
 // set. So a backup by a client that knows only strings loses none.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // Load writes collections or their parts atomically, as a restore does. The request has an ID, so
@@ -46,3 +47,6 @@ func (c *Client) Digests(ctx context.Context, queries ...api.DigestQuery) ([]api
 	}
 	return answer.Digests, nil
 }
+
+// DecodeChanges decodes the binary form of an [api.ChangesAnswer], for backups. The result shares memory with body.
+func DecodeChanges(body []byte) ([]api.LogChanges, error) { return message.DecodeChanges(body) }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/internal/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -196,6 +197,10 @@ func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte,
 		return 0, fmt.Errorf("%w: --endpoints: %w", ErrUsage, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
+	changes, wantsChanges := to.(*api.ChangesAnswer)
+	if wantsChanges {
+		req.Header.Set("Accept", kvwire.ChangesType)
+	}
 	resp, err := a.send(req)
 	if clusterview.IsFinal(err) {
 		return 0, err
@@ -216,6 +221,10 @@ func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte,
 	}
 	if decode, ok := to.(decoder); ok {
 		return resp.StatusCode, decode(resp.Header, answer)
+	}
+	if wantsChanges && resp.Header.Get("Content-Type") == kvwire.ChangesType {
+		changes.Logs, err = client.DecodeChanges(answer)
+		return resp.StatusCode, err
 	}
 	if to != nil && len(answer) > 0 {
 		if err := json.Unmarshal(answer, to); err != nil {

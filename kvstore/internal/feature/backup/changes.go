@@ -20,8 +20,8 @@ const (
 	maxAnswerBytes = limits.MaxEntry
 )
 
-// Changes returns the first changes in some of the ranges.
-func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer api.ChangesAnswer, err error) {
+// changes returns the first changes in some of the ranges. It reads those of other nodes from the endpoint.
+func (s *Service) changes(ctx context.Context, endpoint *logsEndpoint, req api.ChangesRequest) (answer api.ChangesAnswer, err error) {
 	m := s.core.Cluster.Map()
 	if m == nil {
 		return answer, errNoMap
@@ -36,7 +36,7 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 		reason := errNoPrimary(m, req.Logs[0].Partition)
 		shares := byPrimary(s.core.Cluster.Map(), req.Logs)
 		for some := range slices.Chunk(shares, maxPrimaries) {
-			answers, err := s.readShares(ctx, bulkLogs, some)
+			answers, err := s.readShares(ctx, endpoint, some)
 			answer.Logs = logsThatFit(answers)
 			keepSelected(answer.Logs, req)
 			if len(answer.Logs) > 0 && !req.Pieces {

@@ -2,12 +2,14 @@ package backup
 
 import (
 	"net/http"
+	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/httpkit"
 	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -62,8 +64,17 @@ func (s *Service) postChanges(w http.ResponseWriter, r *http.Request) {
 		rest.Fail(w, err)
 		return
 	}
-	answer, err := s.Changes(r.Context(), req)
-	rest.Respond(w, answer, err)
+	w.Header().Add("Vary", "Accept")
+	endpoint := logsFor(r)
+	answer, err := s.changes(r.Context(), endpoint, req)
+	if err != nil || endpoint != binaryLogs {
+		rest.Respond(w, answer, err)
+		return
+	}
+	body := message.EncodeChanges(answer.Logs)
+	w.Header().Set("Content-Type", kvwire.ChangesType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	_, _ = w.Write(body) // it fails only if the client has disconnected
 }
 
 func decodeChangesRequest(text []byte) (api.ChangesRequest, error) {

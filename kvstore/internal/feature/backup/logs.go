@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file reads the logs of the partitions that this node leads.
@@ -24,23 +25,13 @@ const (
 	changeOverhead = 128
 )
 
-// reading is the answer of one primary. Nodes exchange it in the format of package gob.
+// reading is the answer of one primary. Nodes exchange it in binary, or in the format of package gob.
 type reading struct {
 	Logs []api.LogChanges
 }
 
 // size returns about how many bytes the changes take. In JSON, they take up to twice as many.
-func (r reading) size() (size int) {
-	for _, log := range r.Logs {
-		for _, c := range log.Changes {
-			size += len(c.Key) + len(c.Value) + changeOverhead
-			if c.Piece != nil {
-				size += len(c.Piece.Data)
-			}
-		}
-	}
-	return size
-}
+func (r reading) size() int { return message.ChangesBytes(r.Logs, changeOverhead) }
 
 // readLocal reads the logs of this node. It leaves out the partitions that the node does not serve,
 // and those for which the answer has no room.

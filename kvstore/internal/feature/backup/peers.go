@@ -10,9 +10,11 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/peer"
 	"github.com/skshohagmiah/clusterkit/engine"
+	"github.com/skshohagmiah/clusterkit/internal/kvwire"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/limits"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 const (
@@ -47,7 +49,31 @@ var (
 	// urgentLogs is for the calls of a cut. They must not queue behind the calls of clients.
 	// The pacer allows only one at a time.
 	urgentLogs = newLogsEndpoint(peer.Control)
+	// binaryLogs is like bulkLogs, but is much cheaper and leaves out the versions of the changes.
+	binaryLogs = inBinary(*bulkLogs)
 )
+
+// inBinary returns an endpoint that requests [kvwire.ChangesType]. Nodes of release 0.6.0 still respond in gob.
+func inBinary(e logsEndpoint) *logsEndpoint {
+	decodeGob := e.Answer.Decode
+	e.Accept = kvwire.ChangesType
+	e.Answer.Encode = func(r reading) ([]byte, error) { return message.EncodeChanges(r.Logs), nil }
+	e.Answer.Decode = func(body []byte) (reading, error) {
+		if logs, err := message.DecodeChanges(body); err == nil {
+			return reading{Logs: logs}, nil
+		}
+		return decodeGob(body)
+	}
+	return &e
+}
+
+// logsFor returns the endpoint with the encoding that a request accepts.
+func logsFor(r *http.Request) *logsEndpoint {
+	if r.Header.Get("Accept") == kvwire.ChangesType {
+		return binaryLogs
+	}
+	return bulkLogs
+}
 
 func newLogsEndpoint(lane peer.Lane) *logsEndpoint {
 	return &logsEndpoint{
@@ -70,7 +96,9 @@ func (s *Service) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(cutEndpoint.Pattern(), cutEndpoint.Serve(s.serveCut))
 	mux.Handle(leaseEndpoint.Pattern(), leaseEndpoint.Serve(s.serveLease))
 	mux.Handle(freezeEndpoint.Pattern(), freezeEndpoint.Serve(s.serveFreeze))
-	mux.Handle(bulkLogs.Pattern(), bulkLogs.Serve(s.serveLogs))
+	mux.HandleFunc(bulkLogs.Pattern(), func(w http.ResponseWriter, r *http.Request) {
+		logsFor(r).Serve(s.serveLogs).ServeHTTP(w, r)
+	})
 }
 
 func (s *Service) serveCut(ctx context.Context, _ bool) (api.Cut, error) {
