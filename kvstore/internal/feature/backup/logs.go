@@ -18,8 +18,8 @@ import (
 // This file reads the logs of the partitions that this node leads.
 
 const (
-	// maxReadBytes is the size at which a primary stops adding log entries to its answer. The last one may
-	// have a large value.
+	// maxReadBytes is the size at which a primary stops reading batches of log entries for its answer. The
+	// last batch adds up to a megabyte, or one larger entry.
 	maxReadBytes = 1 << 20
 	// changeOverhead is about the size of a change in an answer, beyond key and value.
 	changeOverhead = 128
@@ -84,6 +84,8 @@ func readLog(log history, want api.LogRange, clock uint64, room *int) (api.LogCh
 		end = log.Head()
 	}
 	gone := api.LogChanges{Partition: want.Partition, Gone: true}
+	decoder := effect.NewDecoder()
+	defer decoder.Close()
 	var changes []api.Change
 	for at.LSN < end.LSN && *room > 0 {
 		entries, err := log.After(at)
@@ -97,12 +99,13 @@ func readLog(log history, want api.LogRange, clock uint64, room *int) (api.LogCh
 		case len(entries) == 0:
 			return gone, nil
 		}
-		for _, e := range entries {
-			if e.LSN > end.LSN || *room <= 0 {
+		changes = slices.Grow(changes, len(entries))
+		for _, e := range entries { // even beyond the room, or the next request would read them from the disk again
+			if e.LSN > end.LSN {
 				break
 			}
 			before := len(changes)
-			changes, err = appendChanges(changes, e, clock)
+			changes, err = appendChanges(changes, decoder, e, clock)
 			if err != nil {
 				return api.LogChanges{}, err
 			}
@@ -125,8 +128,8 @@ func readLog(log history, want api.LogRange, clock uint64, room *int) (api.LogCh
 }
 
 // appendChanges appends the changes that an entry makes to the keys of clients, and to their pages.
-func appendChanges(changes []api.Change, entry partition.Entry, clock uint64) ([]api.Change, error) {
-	decoded, err := effect.Decode(entry.Data)
+func appendChanges(changes []api.Change, decoder *effect.Decoder, entry partition.Entry, clock uint64) ([]api.Change, error) {
+	decoded, err := decoder.Decode(entry.Data)
 	for write := range feature.ClientWrites(decoded) {
 		changes = append(changes, write.StoredChange(entry.Position(), clock))
 	}
