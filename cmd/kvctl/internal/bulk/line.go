@@ -78,9 +78,17 @@ func ParseLine(line []byte) (Record, error) {
 }
 
 // parseString parses a string in the layout of [Record.AppendLine]. It returns false for any other line.
-func parseString(line []byte) (r Record, ok bool) {
+func parseString(line []byte) (Record, bool) {
 	p := lineParser{rest: line}
-	key, ok := p.data(`{"key`)
+	return p.record(`{"key`)
+}
+
+// lineParser consumes a line from left to right.
+type lineParser struct{ rest []byte }
+
+// record consumes the fields of a string, and the end of the line. opening is as for [appendData].
+func (p *lineParser) record(opening string) (r Record, ok bool) {
+	key, ok := p.data(opening)
 	if !ok {
 		return r, false
 	}
@@ -92,14 +100,17 @@ func parseString(line []byte) (r Record, ok bool) {
 		return r, false
 	}
 	if p.skip(`,"db":`) {
-		r.Database, _ = strconv.Atoi(string(bytes.TrimSuffix(p.rest, []byte("}"))))
-		ok = p.skip(strconv.Itoa(r.Database)) // false unless the number is valid in JSON
+		ok = p.number(&r.Database)
 	}
 	return r, ok && string(p.rest) == "}"
 }
 
-// lineParser consumes a line from left to right.
-type lineParser struct{ rest []byte }
+// number consumes an integer that is followed by another field or by the end of the object.
+func (p *lineParser) number(to *int) bool {
+	end := max(0, bytes.IndexAny(p.rest, ",}"))
+	*to, _ = strconv.Atoi(string(p.rest[:end]))
+	return p.skip(strconv.Itoa(*to)) // false unless the number is valid in JSON
+}
 
 // skip consumes text if it comes next.
 func (p *lineParser) skip(text string) (found bool) {
