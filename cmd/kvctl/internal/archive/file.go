@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -11,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -114,7 +116,7 @@ func readLines[Line any](ctx context.Context, from Place, f File, format lineFor
 	defer r.close()
 	sum := sha256.New()
 	file := bufio.NewReaderSize(io.TeeReader(r, sum), readBufferBytes)
-	keys, err := decompress(file, format, use)
+	keys, err := decompress(file, f.Keys < fewKeys, format, use)
 	if err != nil {
 		return cmp.Or(r.failure, fmt.Errorf("%s in %s: %w", f.Name, from, err))
 	}
@@ -125,6 +127,35 @@ func readLines[Line any](ctx context.Context, from Place, f File, format lineFor
 		return fmt.Errorf("%s in %s is corrupted: it has %d keys and the checksum %s, and the manifest says %d and %s", f.Name, from, keys, found, f.Keys, f.SHA256)
 	}
 	return nil
+}
+
+// A day of changes has thousands of small files, and each request to a bucket takes tens of milliseconds.
+// So aheadFiles are downloaded at a time, if they have less than aheadBytes.
+const aheadFiles, aheadBytes = 16, 1 << 20
+
+// readAhead returns a place from which to read each file. That is from itself if the file is large or unreadable.
+func readAhead(ctx context.Context, from Place, files []File) []Place {
+	places := slices.Repeat([]Place{from}, len(files))
+	var downloads sync.WaitGroup
+	for i, f := range files {
+		downloads.Go(func() {
+			if content, err := readAll(ctx, from, f.Name, aheadBytes); err == nil && len(content) < aheadBytes {
+				places[i] = downloadedFile{from, content}
+			}
+		})
+	}
+	downloads.Wait()
+	return places
+}
+
+// downloadedFile is a [Place] that opens one file, which it has in memory.
+type downloadedFile struct {
+	Place
+	content []byte
+}
+
+func (f downloadedFile) open(context.Context, string) (io.ReadCloser, error) {
+	return io.NopCloser(bytes.NewReader(f.content)), nil
 }
 
 // readRecords is [readFile] as a sequence, for the files of some partitions.
@@ -148,8 +179,11 @@ func readRecords(ctx context.Context, from Place, files ...File) bulk.Records {
 	}
 }
 
-func decompress[Line any](file io.Reader, format lineFormat[Line], use func(Line) error) (n int, err error) {
-	z, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false))
+// fewKeys is the size of a file below which the full buffers of a decoder cost more time than they save.
+const fewKeys = 1000
+
+func decompress[Line any](file io.Reader, small bool, format lineFormat[Line], use func(Line) error) (n int, err error) {
+	z, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(small))
 	if err != nil {
 		return 0, err
 	}

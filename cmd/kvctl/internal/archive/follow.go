@@ -22,13 +22,6 @@ const (
 	changeOverhead = 200
 )
 
-// change is a line in a file with changes.
-type change struct {
-	Partition int  `json:"partition"`
-	Deleted   bool `json:"deleted,omitempty"`
-	bulk.JSON
-}
-
 // identity is the same for two records if one replaces the other. Each page has its own.
 func identity(r bulk.Record) string {
 	if r.Piece.IsPage() {
@@ -42,14 +35,14 @@ type follower struct {
 	// reached is how far the log of each partition was read, or zero if it is not followed.
 	reached []api.LogPosition
 	// pending has the last change of each key, by partition and identity. size is its memory.
-	pending []map[string]change
+	pending []map[string]*bulk.Change
 	size    int
 	// flushed is when changes were last written.
 	flushed time.Time
 }
 
 func newFollower(logs []Log) follower {
-	f := follower{pending: make([]map[string]change, len(logs)), flushed: time.Now()}
+	f := follower{pending: make([]map[string]*bulk.Change, len(logs)), flushed: time.Now()}
 	for _, l := range logs {
 		f.reached = append(f.reached, l.Stored)
 	}
@@ -64,6 +57,9 @@ func (c *copier) startLog(ctx context.Context, p int) error {
 		return err
 	}
 	c.reached[p] = logs[0].Reached
+	for _, dropped := range c.pending[p] {
+		c.size -= sizeOf(dropped.Record)
+	}
 	c.pending[p] = nil
 	return nil
 }
@@ -80,6 +76,12 @@ func (c *copier) readLogs(ctx context.Context, cut []api.LogPosition) error {
 		}
 	}
 	for len(open) > 0 {
+		// The flush comes first, so that the memory does not grow while the destination fails.
+		if c.size >= flushBytes {
+			if err := c.flush(ctx); err != nil {
+				return err
+			}
+		}
 		logs, err := c.askChanges(ctx, open)
 		if err != nil {
 			return err
@@ -101,11 +103,6 @@ func (c *copier) readLogs(ctx context.Context, cut []api.LogPosition) error {
 			return answered
 		})
 		open = append(open, served...)
-		if c.size >= flushBytes {
-			if err := c.flush(ctx); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }
@@ -128,10 +125,10 @@ func (c *copier) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.L
 }
 
 // add takes the next changes of a partition. If they are gone, its log is not followed any more.
-func (c *copier) add(l api.LogChanges) (err error) {
+func (c *copier) add(l api.LogChanges) error {
 	p, now := l.Partition, c.source.Now()
-	if c.reached[p] = l.Reached; c.pending[p] == nil && len(l.Changes) > 0 {
-		c.pending[p] = map[string]change{}
+	if c.pending[p] == nil && len(l.Changes) > 0 {
+		c.pending[p] = map[string]*bulk.Change{}
 	}
 	selections := c.selections()
 	for _, logged := range l.Changes {
@@ -144,11 +141,12 @@ func (c *copier) add(l api.LogChanges) (err error) {
 		}
 		id := identity(record)
 		if old, ok := c.pending[p][id]; ok {
-			c.size -= sizeOf(old.Record())
+			c.size -= sizeOf(old.Record)
 		}
-		c.pending[p][id] = change{p, logged.Deleted, record.JSON()}
+		c.pending[p][id] = &bulk.Change{Partition: p, Deleted: logged.Deleted, Record: record}
 		c.size += sizeOf(record)
 	}
+	c.reached[p] = l.Reached // only now, so that a retry after an error skips no change
 	return nil
 }
 
@@ -158,10 +156,10 @@ func sizeOf(r bulk.Record) int { return len(r.Key) + r.Bytes() + changeOverhead 
 func (c *copier) flush(ctx context.Context) error {
 	var files []File
 	if c.size > 0 {
-		f, err := writeLines(ctx, c.to, c.folder+"changes", c.source.Now(), changeLines, func(yield func(change, error) bool) {
+		f, err := writeLines(ctx, c.to, c.folder+"changes", c.source.Now(), changeLines, func(yield func(bulk.Change, error) bool) {
 			for _, changes := range c.pending {
 				for _, last := range changes {
-					if !yield(last, nil) {
+					if !yield(*last, nil) {
 						return
 					}
 				}

@@ -190,7 +190,7 @@ func (s *surveyor) verifyEntries(ctx context.Context, entries []entry) {
 	for _, e := range entries {
 		if e.Changes != nil {
 			verify(e.Changes.Name, func() error {
-				return readLines(ctx, s.from, *e.Changes, changeLines, func(c change) error { return s.inspect(ctx, c.Record()) })
+				return readLines(ctx, s.from, *e.Changes, changeLines, func(c bulk.Change) error { return s.inspect(ctx, c.Record) })
 			})
 		}
 		if e.Users != nil && e.Users.Name != "" {

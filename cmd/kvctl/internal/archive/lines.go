@@ -26,13 +26,10 @@ var recordLines = lineFormat[bulk.Record]{
 }
 
 // changeLines is the format of a file with changes.
-var changeLines = lineFormat[change]{
-	appendTo: func(c change, b []byte) ([]byte, error) { return bulk.AppendJSONLine(b, c) },
-	parse: func(line []byte) (c change, err error) {
-		err = json.Unmarshal(line, &c)
-		return c, err
-	},
-	record: change.Record,
+var changeLines = lineFormat[bulk.Change]{
+	appendTo: bulk.Change.AppendLine,
+	parse:    bulk.ParseChangeLine,
+	record:   func(c bulk.Change) bulk.Record { return c.Record },
 }
 
 // readBufferBytes is the size of the reads from a file, before and after decompression.

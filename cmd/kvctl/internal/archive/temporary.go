@@ -9,39 +9,34 @@ import (
 	"sync"
 )
 
-// buffers holds many buffers of bytes by name, in bounded memory. The first bytes are in one
-// temporary file, and the last ones in memory. All writing must end before the reading begins.
+// buffers holds many buffers of bytes by name, in bounded memory. The first bytes of each are in one
+// temporary file, and its tail is in memory. All writing must end before the reading begins.
 type buffers[Name comparable] struct {
-	// memory is the size at which tail moves to the file.
+	// memory is the value of tailBytes at which all tails move to the file.
 	memory int
 
-	mu       sync.Mutex
-	file     *os.File
-	fileSize int64
-	tail     []byte
-	parts    map[Name][]part
+	mu        sync.Mutex
+	file      *os.File
+	fileSize  int64
+	parts     map[Name][]part
+	tails     map[Name][]byte
+	tailBytes int
 }
 
-// part is a piece of a buffer, either in the file or in the tail.
-type part struct{ from, to int64 }
+// part is a piece of a buffer in the file.
+type part struct{ offset, size int64 }
 
 func newBuffers[Name comparable](memory int) *buffers[Name] {
-	return &buffers[Name]{memory: memory, parts: map[Name][]part{}}
+	return &buffers[Name]{memory: memory, parts: map[Name][]part{}, tails: map[Name][]byte{}}
 }
 
 // add appends data to a buffer. It is safe for concurrent use.
 func (b *buffers[Name]) add(name Name, data []byte) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	from := b.fileSize + int64(len(b.tail))
-	parts := b.parts[name]
-	if len(parts) == 0 || parts[len(parts)-1].to != from || len(b.tail) == 0 {
-		parts = append(parts, part{from: from})
-	}
-	parts[len(parts)-1].to = from + int64(len(data))
-	b.parts[name] = parts
-	b.tail = append(b.tail, data...)
-	if len(b.tail) < b.memory {
+	b.tails[name] = append(b.tails[name], data...)
+	b.tailBytes += len(data)
+	if b.tailBytes < b.memory {
 		return nil
 	}
 	if err := b.spill(); err != nil {
@@ -50,7 +45,7 @@ func (b *buffers[Name]) add(name Name, data []byte) error {
 	return nil
 }
 
-// spill moves the tail to the file.
+// spill moves the tails to the file.
 func (b *buffers[Name]) spill() error {
 	if b.file == nil {
 		file, err := os.CreateTemp("", "kvctl-backup-")
@@ -60,23 +55,31 @@ func (b *buffers[Name]) spill() error {
 		_ = os.Remove(file.Name()) // so that even a killed process leaves no data behind
 		b.file = file
 	}
-	n, err := b.file.Write(b.tail)
-	b.fileSize += int64(n)
-	b.tail = b.tail[:0]
-	return err
+	for name, tail := range b.tails {
+		if _, err := b.file.WriteAt(tail, b.fileSize); err != nil {
+			return err
+		}
+		b.parts[name] = append(b.parts[name], part{b.fileSize, int64(len(tail))})
+		b.fileSize += int64(len(tail))
+		b.tailBytes -= len(tail)
+		b.tails[name] = tail[:0]
+		if len(tail) <= cap(tail)/2 {
+			delete(b.tails, name) // only a busy buffer keeps its memory
+		}
+	}
+	return nil
 }
+
+// has reports whether a buffer exists.
+func (b *buffers[Name]) has(name Name) bool { return len(b.parts[name]) > 0 || len(b.tails[name]) > 0 }
 
 // reader returns a buffer from its beginning.
 func (b *buffers[Name]) reader(name Name) io.Reader {
 	var readers []io.Reader
 	for _, p := range b.parts[name] {
-		if p.from < b.fileSize {
-			readers = append(readers, io.NewSectionReader(b.file, p.from, p.to-p.from))
-		} else {
-			readers = append(readers, bytes.NewReader(b.tail[p.from-b.fileSize:p.to-b.fileSize]))
-		}
+		readers = append(readers, io.NewSectionReader(b.file, p.offset, p.size))
 	}
-	return io.MultiReader(readers...)
+	return io.MultiReader(append(readers, bytes.NewReader(b.tails[name]))...)
 }
 
 func (b *buffers[Name]) close() {
