@@ -153,8 +153,8 @@ func TestBackupThatCannotBeUsed(t *testing.T) {
 			o.refused(filepath.Base(file)+" in "+dir, "restore", "--continue", dir)
 		}
 		must(t, "repair", os.WriteFile(file, intact, 0o600))
-		must(t, "change the format", os.WriteFile(manifest, bytes.Replace(described, []byte(`"format": 1`), []byte(`"format": 6`), 1), 0o600))
-		o.refused("has format 6", "restore", "--continue", dir)
+		must(t, "change the format", os.WriteFile(manifest, bytes.Replace(described, []byte(`"format": 1`), []byte(`"format": 7`), 1), 0o600))
+		o.refused("has format 7", "restore", "--continue", dir)
 
 		// A backup that was interrupted after the second partition lacks the others.
 		before, _, _ := bytes.Cut(described, []byte("    {\n      \"name\": \""+filepath.Base(file)))

@@ -179,3 +179,23 @@ func TestBuffersKeepTheirBytesInBoundedMemory(t *testing.T) {
 		t.Errorf("the buffers hold %d bytes of memory", held)
 	}
 }
+
+func TestLogsThatGrowFasterThanTheyAreReadDoNotHoldUpACut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var files []File
+		c := newTestCopier(directory(t.TempDir()), 3, &files)
+		followEndlessLogs(c, nil)
+		respond := c.cluster.Call
+		c.cluster.Call = func(ctx context.Context, method, path string, body, answer any) error {
+			<-time.After(followEvery)
+			err := errors.Join(ctx.Err(), respond(ctx, method, path, body, answer))
+			answer.(*api.ChangesAnswer).Logs[0].More = true
+			return err
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := c.readLogs(ctx, nil); err != nil || c.reached[2].LSN == 0 {
+			t.Errorf("the logs were read to %v, and the error is %v", c.reached, err)
+		}
+	})
+}

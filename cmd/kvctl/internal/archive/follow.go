@@ -64,7 +64,8 @@ func (c *copier) startLog(ctx context.Context, p int) error {
 	return nil
 }
 
-// readLogs reads all logs that are followed, up to a cut. Without one, it reads them to their ends.
+// readLogs reads all logs that are followed, up to a cut. Without one, it reads towards their ends, but
+// gives each only one more turn after [followEvery], because the ends may move faster.
 func (c *copier) readLogs(ctx context.Context, cut []api.LogPosition) error {
 	var open []api.LogRange
 	for p, at := range c.reached {
@@ -75,6 +76,7 @@ func (c *copier) readLogs(ctx context.Context, cut []api.LogPosition) error {
 			open = append(open, want)
 		}
 	}
+	began := time.Now()
 	for len(open) > 0 {
 		// The flush comes first, so that the memory does not grow while the destination fails.
 		if c.size >= flushBytes {
@@ -102,7 +104,9 @@ func (c *copier) readLogs(ctx context.Context, cut []api.LogPosition) error {
 			}
 			return answered
 		})
-		open = append(open, served...)
+		if cut != nil || time.Since(began) < followEvery {
+			open = append(open, served...)
+		}
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -86,7 +85,7 @@ func (h History) Survey(ctx context.Context, verify bool) (Survey, error) {
 	for i, g := range h.backup.Generations {
 		entries, err := h.backup.entries(ctx, h.from, i)
 		if err == nil && verify {
-			s.verifyEntries(ctx, entries)
+			s.verifyEntries(ctx, entries, aheadFiles)
 		}
 		if err == nil {
 			err = s.walk(entries)
@@ -126,7 +125,7 @@ func (h History) verifyFullBackup(ctx context.Context, generation int) error {
 		return err
 	}
 	s := h.newSurveyor()
-	s.verifyEntries(ctx, entries)
+	s.verifyEntries(ctx, entries, 1) // the keeper needs the CPU too
 	if len(s.Failures) > 0 {
 		return s.Failures[0]
 	}
@@ -175,33 +174,36 @@ func (s *surveyor) extend(kind SpanKind, moment time.Time) {
 	s.Spans = append(s.Spans, Span{Kind: kind, From: moment, To: moment})
 }
 
-// verifyEntries reads the files of the entries in parallel.
-func (s *surveyor) verifyEntries(ctx context.Context, entries []entry) {
+// verifyEntries reads the files of the entries, some at a time.
+func (s *surveyor) verifyEntries(ctx context.Context, entries []entry, parallel int) {
 	var group errgroup.Group
-	group.SetLimit(min(2*runtime.GOMAXPROCS(0), maxParallelFiles))
-	verify := func(name string, read func() error) {
+	group.SetLimit(parallel)
+	var large sync.Mutex // a reader needs several times the memory of its longest line
+	verify := func(f File, read func() error) {
 		group.Go(func() error {
+			if f.LargeValues {
+				large.Lock()
+				defer large.Unlock()
+			}
 			if ctx.Err() == nil {
-				s.record(name, read())
+				s.record(f.Name, read())
 			}
 			return nil
 		})
 	}
 	for _, e := range entries {
 		if e.Changes != nil {
-			verify(e.Changes.Name, func() error {
+			verify(*e.Changes, func() error {
 				return readLines(ctx, s.from, *e.Changes, changeLines, func(c bulk.Change) error { return s.inspect(ctx, c.Record) })
 			})
 		}
 		if e.Users != nil && e.Users.Name != "" {
-			verify(e.Users.Name, func() error {
-				_, err := readUsers(ctx, s.from, *e.Users)
-				return err
-			})
+			_, err := readUsers(ctx, s.from, *e.Users)
+			s.record(e.Users.Name, err)
 		}
 	}
 	for _, f := range usedSnapshots(entries) {
-		verify(f.Name, func() error {
+		verify(f, func() error {
 			return readFile(ctx, s.from, f, func(r bulk.Record) error { return s.inspect(ctx, r) })
 		})
 	}
