@@ -133,7 +133,7 @@ campaigns.redis = test/redis_suites.sh
 
 define planted.sim
 $(SEARCH) -tags planted ./clusterkit/internal/test/controlsim -run TestPlanted
-$(SEARCH) -tags planted ./db -v -run TestPlanted
+$(SEARCH) -tags planted ./db ./cmd/kvctl -v -run TestPlanted
 $(SEARCH) -tags planted ./kvstore/internal/test/sim -run TestPlanted -table PLANTED.md
 endef
 planted.virtual = $(SEARCH) -tags convict ./test/virtual -v -run TestCampaignsConvict -table CONVICTED.md

@@ -116,10 +116,10 @@ func (c *untilCampaign) run(t *testing.T, seed uint64, faults int) {
 	for _, gap := range c.gaps() {
 		from, to := untilFormat(gap.from), untilFormat(gap.to)
 		if !strings.Contains(c.warnings, "gap: no moment between "+from+" and "+to) {
-			t.Errorf("the gap from %s to %s was not reported", from, to)
+			t.Errorf("wrong gap from %s to %s: it was not reported", from, to)
 		}
 		if !anyOverlaps(gapsAllowed, gap.from, gap.to) {
-			t.Errorf("an ordinary fault has caused the gap from %s to %s", from, to)
+			t.Errorf("wrong gap from %s to %s: an ordinary fault has caused it", from, to)
 		}
 	}
 }

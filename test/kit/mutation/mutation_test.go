@@ -24,7 +24,7 @@ func TestRulesFit(t *testing.T) {
 	need.FullSpeed(t)
 	check := typeChecker(t)
 	names := map[string]bool{}
-	for _, r := range slices.Concat(Rules, OrdinaryEvents, LibraryRules) {
+	for _, r := range slices.Concat(Rules, OrdinaryEvents, LibraryRules, BackupRules) {
 		if names[r.Name] {
 			t.Errorf("two rules are called %s", r.Name)
 		}
@@ -46,7 +46,7 @@ func typeChecker(t *testing.T) func(edited map[string]string) error {
 	t.Helper()
 	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}")
 	list.Dir = "../../.."
-	for _, r := range slices.Concat(Rules, OrdinaryEvents, LibraryRules) {
+	for _, r := range slices.Concat(Rules, OrdinaryEvents, LibraryRules, BackupRules) {
 		for _, e := range r.Edits {
 			list.Args = append(list.Args, "./"+filepath.Dir(e.File))
 		}
