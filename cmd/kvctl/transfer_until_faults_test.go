@@ -10,17 +10,15 @@ import (
 	"sync"
 	"testing/synctest"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 )
 
 // This file has the faults of TestEveryRestoredMomentIsConsistent.
 
 // untilFaults each return when their cause is gone. Only some may cause a gap.
 var untilFaults = []struct {
-	name      string
-	mayGap    bool
-	undergoes func(c *untilCampaign, node string)
+	name   string
+	mayGap bool
+	inject func(c *untilCampaign, node string)
 }{
 	{"node killed", false, func(c *untilCampaign, node string) {
 		c.cluster.Kill(node)
@@ -111,7 +109,7 @@ func (c *untilCampaign) startFollower() {
 		args := append([]string{"backup", "--follow", link}, c.flags...)
 		code := run(ctx, args, o.getenv, dial, strings.NewReader(""), &stdout, &stderr)
 		if ctx.Err() == nil {
-			c.t.Errorf("backup --follow has exited with %d, want %d after a signal: %s", code, session.ExitOK, &stderr)
+			c.t.Errorf("backup --follow has exited by itself, with %d: %s", code, &stderr)
 		}
 	})
 	c.killFollower = sync.OnceFunc(func() {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/archive"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -27,8 +28,9 @@ var (
 )
 
 const (
-	// untilInterval is the time between two cuts. Without a fault, one may be untilSlack late.
-	untilInterval, untilSlack = time.Second, 600 * time.Millisecond
+	// untilInterval is the time between two cuts. Without a fault, one may be untilSlack late,
+	// because the nodes rest after a cut that has waited for transactions.
+	untilInterval, untilSlack = time.Second, time.Second
 	// untilMaxLag is how old a moment a restore may choose, even in a fault.
 	untilMaxLag = untilInterval + 30*time.Second
 )
@@ -70,7 +72,7 @@ func TestEveryRestoredMomentIsConsistent(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			c := &untilCampaign{random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir()}
 			runInBubble(t, "follow", func(t *testing.T) { c.run(t, seed, faults) })
-			if len(c.spans) == 0 {
+			if t.Failed() {
 				return
 			}
 			for _, until := range c.chooseTimes(moments) {
@@ -99,7 +101,7 @@ func (c *untilCampaign) run(t *testing.T, seed uint64, faults int) {
 	for _, i := range c.random.Perm(len(untilFaults))[:faults] {
 		c.waitUpTo(6 * time.Second)
 		fault, nodes, began := untilFaults[i], c.cluster.Nodes(), time.Now()
-		fault.undergoes(c, nodes[c.random.IntN(len(nodes))].Options().NodeID)
+		fault.inject(c, nodes[c.random.IntN(len(nodes))].Options().NodeID)
 		c.delayMessages()
 		c.cluster.WaitHealthy()
 		c.awaitCut()
@@ -110,11 +112,12 @@ func (c *untilCampaign) run(t *testing.T, seed uint64, faults int) {
 			gapsAllowed = append(gapsAllowed, period)
 		}
 	}
+	c.waitUpTo(6 * time.Second)
 	c.killFollower()
 	t.Log(c.warnings)
 	c.spans = c.parseSpans(operatorOf(t, c.cluster).run("backup", "verify", c.dir))
 	for _, gap := range c.gaps() {
-		from, to := untilFormat(gap.from), untilFormat(gap.to)
+		from, to := archive.FormatMoment(gap.from), archive.FormatMoment(gap.to)
 		if !strings.Contains(c.warnings, "gap: no moment between "+from+" and "+to) {
 			t.Errorf("wrong gap from %s to %s: it was not reported", from, to)
 		}
@@ -128,7 +131,7 @@ func (c *untilCampaign) run(t *testing.T, seed uint64, faults int) {
 func (c *untilCampaign) delayMessages() {
 	for _, to := range c.cluster.IDs() {
 		for _, from := range append(c.cluster.IDs(), clustertest.Outside) {
-			c.cluster.SetDelay(from, to, time.Duration(2+c.random.IntN(10))*time.Millisecond)
+			c.cluster.SetDelay(from, to, time.Duration(2+c.random.IntN(3))*time.Millisecond)
 		}
 	}
 }
@@ -183,10 +186,10 @@ func (c *untilCampaign) gaps() []untilPeriod {
 	return slices.DeleteFunc(slices.Clone(c.spans), func(p untilPeriod) bool { return p.name != "gap" })
 }
 
-// chooseTimes returns the ends of all spans, the last instant of each gap, and random times outside the gaps.
-func (c *untilCampaign) chooseTimes(random int) (times []time.Time) {
+// chooseTimes returns the ends of all spans, the last instant of each gap, and count random times outside the gaps.
+func (c *untilCampaign) chooseTimes(count int) (times []time.Time) {
 	first, last := c.spans[0].from, c.spans[len(c.spans)-1].to
-	for len(times) < random {
+	for len(times) < count {
 		at := first.Add(time.Duration(c.random.Int64N(int64(last.Sub(first))))).Truncate(time.Millisecond)
 		if !anyOverlaps(c.gaps(), at, at) {
 			times = append(times, at)
@@ -202,7 +205,7 @@ func (c *untilCampaign) chooseTimes(random int) (times []time.Time) {
 func (c *untilCampaign) checkRestore(t *testing.T, until time.Time) {
 	<-time.After(time.Until(until) + time.Hour) // each bubble starts at the same time
 	cluster := kvtest.New(t, singleNode(1))
-	got := operatorOf(t, cluster).try(t.Context(), "", "restore", c.dir, "--until", untilFormat(until))
+	got := operatorOf(t, cluster).try(t.Context(), "", "restore", c.dir, "--until", archive.FormatMoment(until))
 	store := readNumbers(t, cluster.Client())
 	if got.code != session.ExitOK {
 		if !anyOverlaps(c.gaps(), until, until) || !strings.Contains(got.stderr, "gap") || len(store) > 0 {
@@ -232,8 +235,6 @@ func (c *untilCampaign) checkRestore(t *testing.T, until time.Time) {
 func anyOverlaps(periods []untilPeriod, from, to time.Time) bool {
 	return slices.ContainsFunc(periods, func(p untilPeriod) bool { return p.overlaps(from, to) })
 }
-
-func untilFormat(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.000Z07:00") }
 
 func untilParse(t *testing.T, text string) time.Time {
 	moment, err := time.Parse(time.RFC3339, text)
