@@ -16,7 +16,9 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 
+	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
@@ -434,5 +436,43 @@ func TestAWriterOutlastsAPartitionThatIsDown(t *testing.T) {
 		writer.awaitText("current again")
 		writer.stop()
 		o.says("restore --prefix k "+dir, "1 existed already")
+	})
+}
+
+// The log of a new replica begins at its snapshot, and so after the position of a writer that lags.
+func TestAMigrationLosesNoChangesThatAnotherReplicaHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := threeNodes(4)
+		config.Options = func(_ *clusterkit.Options, store *kvstore.Options) { store.LogRetainBytes = 1 }
+		cluster := kvtest.New(t, config)
+		o, kv, dir := operatorOf(t, cluster), cluster.Client(), t.TempDir()
+		const keys = 20
+		write := func(prefix string) {
+			for i := range keys {
+				_, err := kv.Set(t.Context(), fmt.Sprint(prefix, i), nil)
+				must(t, "set", err)
+			}
+			<-time.After(15 * time.Second)
+		}
+		write("old/")
+		for _, id := range cluster.IDs() { // the logs lose their first entries, so a new replica needs a snapshot
+			cluster.Stop(id)
+			cluster.Restart(id)
+			cluster.WaitHealthy()
+		}
+		write("new/")
+		o.follow(dir).stop()
+		write("k/")
+		cluster.Add("node-4")
+		cluster.WaitFor("node-4 is a primary", func(m *clusterkit.Map) bool {
+			return slices.ContainsFunc(m.Partitions, func(p clusterkit.Partition) bool { return p.Primary == "node-4" })
+		})
+		writer := o.follow(dir)
+		afterACut()
+		writer.stop()
+		if strings.Contains(writer.output.String(), "copied again") {
+			t.Errorf("the backup says:\n%s", writer.output)
+		}
+		o.says("restore --prefix k/ "+dir, fmt.Sprint(keys, " existed already"))
 	})
 }

@@ -76,7 +76,7 @@ type LogChanges struct {
 	// Reached is the position after the changes, and More is set if the range goes on.
 	Reached LogPosition `json:"reached,omitzero"`
 	More    bool        `json:"more,omitempty"`
-	// Gone is set if the primary's log does not have the range any more.
+	// Gone is set if no in-sync replica has the start of the range any more.
 	Gone bool `json:"gone,omitempty"`
 }
 

@@ -37,7 +37,7 @@ func (s *Service) changes(ctx context.Context, endpoint *logsEndpoint, req api.C
 		shares := byPrimary(s.core.Cluster.Map(), req.Logs)
 		for some := range slices.Chunk(shares, maxPrimaries) {
 			answers, err := s.readShares(ctx, endpoint, some)
-			answer.Logs = logsThatFit(answers)
+			answer.Logs = s.replaceGone(ctx, logsThatFit(answers), req.Logs)
 			keepSelected(answer.Logs, req)
 			if len(answer.Logs) > 0 && !req.Pieces {
 				return withoutPieces(answer)

@@ -95,6 +95,7 @@ func newLogsEndpoint(lane peer.Lane) *logsEndpoint {
 func (s *Service) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(cutEndpoint.Pattern(), cutEndpoint.Serve(s.serveCut))
 	mux.Handle(leaseEndpoint.Pattern(), leaseEndpoint.Serve(s.serveLease))
+	mux.Handle(followerLogs.Pattern(), followerLogs.Serve(s.serveFollowerLogs))
 	mux.Handle(freezeEndpoint.Pattern(), freezeEndpoint.Serve(s.serveFreeze))
 	mux.HandleFunc(bulkLogs.Pattern(), func(w http.ResponseWriter, r *http.Request) {
 		logsFor(r).Serve(s.serveLogs).ServeHTTP(w, r)
