@@ -67,11 +67,11 @@ func (s *Service) serveFollowerLogs(_ context.Context, ranges []api.LogRange) (a
 	room := maxReadBytes
 	for _, want := range ranges {
 		r := s.core.Replicas.Replica(want.Partition)
-		if r == nil {
+		if r == nil || r.Head().LSN <= want.After.LSN {
 			continue
 		}
-		if r.Head().LSN < want.Through.LSN {
-			want.Through = api.LogPosition{} // the follower has not heard of that commit yet
+		if head := r.Head(); head.LSN < want.Through.LSN {
+			want.Through = api.LogPosition(head) // the follower has not heard of that commit yet
 		}
 		log, err := readLog(r, want, s.core.Replicas.Clock().Now(), &room)
 		if err == nil && log.Reached.LSN > want.After.LSN {
