@@ -18,6 +18,9 @@ services:
   kvctl:
     extends: {file: docker/compose.yaml, service: kvctl}
     profiles: [tools]
+  backup:
+    extends: {file: docker/compose.yaml, service: backup}
+    profiles: [backup]
 
 volumes:
   token:

@@ -35,10 +35,15 @@ services:
   kvctl:
     extends: {file: compose.yaml, service: kvctl}
     profiles: [tools]
-    environment:
+    environment: &token
       # Your host user cannot read the token volume, so kvctl uses a copy of the join token.
       # See docs/operate/backup.md#docker-compose-with-tls.
       JOIN_TOKEN_FILE: /backups/join-token
+  backup:
+    extends: {file: compose.yaml, service: backup}
+    profiles: [backup]
+    command: backup --follow /backups/continuous --users ${BACKUP_OPTIONS:-}
+    environment: *token
 
 volumes:
   token:

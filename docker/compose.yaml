@@ -149,6 +149,19 @@ services:
       KVCTL_ENDPOINTS: *endpoints
       TMPDIR: /backups
 
+  # Keeps a continuous backup in a host directory, which "docker compose down -v" does not delete.
+  # BACKUP_UID must own that directory. See docs/operate/backup.md#docker-compose.
+  backup:
+    <<: *node
+    profiles: [backup]
+    healthcheck: {disable: true}
+    user: ${BACKUP_UID:-65532}
+    entrypoint: [/kvctl]
+    command: backup --follow /backups/continuous ${BACKUP_OPTIONS:-}
+    environment:
+      KVCTL_ENDPOINTS: *endpoints
+    volumes: ["${BACKUP_DIR:-~/kv-backups}:/backups"]
+
 volumes:
   token:
   node-1:

@@ -69,8 +69,8 @@ finish() {
 		$compose logs --no-color --tail=40 || true
 		$secure logs --no-color --tail=40 || true
 	fi
-	quietly $compose down -v --remove-orphans || true
-	quietly $secure down -v --remove-orphans || true
+	quietly $compose --profile backup down -v --remove-orphans || true
+	quietly $secure --profile backup down -v --remove-orphans || true
 	docker rmi -f "$KVNODE_IMAGE" >/dev/null 2>&1 || true
 	rm -rf "$dir"
 	exit "$status"
@@ -179,7 +179,7 @@ on_standby() {
 # check_images checks what Compose makes of a file, for a user who sets no variable. Only some
 # engines refuse two builds of one name, and a failed pull is only a warning.
 check_images() {
-	env -u KVNODE_IMAGE $program -f "$1" --profile tools config >"$dir/config"
+	env -u KVNODE_IMAGE $program -f "$1" --profile tools --profile backup config >"$dir/config"
 	if [ "$(grep -c '^    build:' "$dir/config")" -ne 1 ]; then
 		say "$1: exactly one service must build the image"
 		return 1
@@ -188,15 +188,15 @@ check_images() {
 	# Compose 1 has no such policy, and does not pull an image that it builds.
 	is_compose_1 || lines+=('pull_policy: never')
 	for line in "${lines[@]}"; do
-		if [ "$(grep -cx "    $line" "$dir/config")" -ne 5 ]; then
-			say "$1: the four nodes and kvctl must have '$line'"
+		if [ "$(grep -cx "    $line" "$dir/config")" -ne 6 ]; then
+			say "$1: the four nodes, kvctl and backup must have '$line'"
 			return 1
 		fi
 	done
 }
 
 # run_recipe runs the code block of the backup page that contains the text $2. It substitutes
-# the project $1 and a temporary directory for the user's own.
+# the project $1 and a temporary directory for the user's own, and $3 for the time of a restore.
 run_recipe() {
 	local recipe
 	recipe=$(awk -v text="$2" '
@@ -210,7 +210,37 @@ run_recipe() {
 	fi
 	recipe=${recipe//docker compose/$program -p $1}
 	recipe=${recipe//\~/$dir}
+	recipe=${recipe//10m ago/${3:-}}
 	quietly bash -exc "$recipe" </dev/null
+}
+
+# backed_up succeeds when the continuous backup has a cut later than $written. It sets last_cut.
+backed_up() {
+	put tick 1 # an idle cluster gets few cuts
+	TZ=UTC kvctl backup verify --list "$dir/kv-backups/continuous" >"$dir/status" 2>&1 || return 1
+	last_cut=$(awk '$1 == "restorable" { last = $3 } END { print last }' "$dir/status")
+	[[ $last_cut > $written ]]
+}
+
+# await_cut waits until the continuous backup has all writes so far.
+await_cut() {
+	written=$(date -u +%Y-%m-%dT%H:%M:%SZ) # sorts after each fraction of this second
+	await backed_up
+}
+
+# undo_deletion starts the continuous backup of the project $1, makes it crash, and restores a prefix.
+undo_deletion() {
+	BACKUP_OPTIONS="--interval 1s" run_recipe "$1" "up -d backup"
+	await_cut
+	# After "docker kill", Docker would not restart the container.
+	docker run --rm --network none --pid "container:$($program -p "$1" ps -q backup)" "$GO_IMAGE" sh -c 'kill -QUIT 1'
+	put user/ann hello
+	await_cut
+	local before=$last_cut
+	quietly kvctl del --prefix user/
+	await_cut
+	run_recipe "$1" "kvctl restore continuous" "$before"
+	expect user/ann hello
 }
 
 # back_up_and_restore writes the backup $2 of the project $1 to the host, deletes the
@@ -222,7 +252,10 @@ back_up_and_restore() {
 	fi
 	run_recipe "$1" "kvctl backup $2"
 	quietly kvctl backup verify "$dir/kv-backups/$2"
-	quietly $program -p "$1" down -v -t 0
+	undo_deletion "$1"
+	quietly $program -p "$1" --profile backup down -v -t 0
+	quietly kvctl backup verify "$dir/kv-backups/continuous"
+	rm -r "$dir/kv-backups/continuous" # the next cluster needs another destination
 	run_recipe "$1" "kvctl restore $2"
 }
 
@@ -317,7 +350,7 @@ shrink "$secure"
 expect key secret
 
 say "restore a backup into a new cluster, and read it with the old login"
-back_up_and_restore "$project-secure" tuesday
+COMPOSE_FILE=docker/compose.secure.yaml back_up_and_restore "$project-secure" tuesday
 expect key secret
 quietly $secure down -v
 export XDG_CONFIG_HOME=$dir/anonymous # without that login

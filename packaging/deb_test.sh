@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs a Debian package of bin/dist on a clean Debian that systemd has booted, in a
 # container. It upgrades from a unit with DynamicUser, stores a key, and reads it after crashes,
-# a recovery, and moves to other disks and directories. Then it removes the package.
+# a recovery, and moves to other disks and directories. It tests the backup, and removes the package.
 # It needs root, Docker, debootstrap and the git history, and removes everything at the end.
 #
 #   deb_test.sh bin/dist/kvnode_0.1.0_amd64.deb
@@ -14,7 +14,7 @@ name=kvnode-deb-test-$$
 finish() {
 	status=$?
 	trap - EXIT
-	[ "$status" -eq 0 ] || docker exec "$name" journalctl --no-pager -n 40 -u kvnode || true
+	[ "$status" -eq 0 ] || docker exec "$name" journalctl --no-pager -n 40 -u kvnode -u kvnode-backup || true
 	docker rm -f "$name" >/dev/null 2>&1 || true
 	docker rmi -f "$name" >/dev/null 2>&1 || true
 	rm -rf "$dir"
@@ -50,6 +50,20 @@ refuses_start() {
 	run systemctl stop kvnode
 }
 use_data_dir() { run sh -c "systemctl stop kvnode; sed -i /^DATA_DIR=/d /etc/default/kvnode; echo 'DATA_DIR=$1' >>/etc/default/kvnode"; }
+# run_recipe runs the code block of the backup page that contains $1, with $2 as the time of a restore.
+run_recipe() {
+	recipe=$(awk -v RS='```(bash)?' -v text="$1" 'NR % 2 == 0 && index($0, text)' "$(dirname "$0")/../docs/operate/backup.md")
+	recipe=${recipe//sudo /}
+	run bash -ec "${recipe//10m ago/${2:-}}"
+}
+# has_cut_after succeeds if the continuous backup has a cut later than the time $1. It sets last_cut.
+has_cut_after() {
+	run kvctl set tick 1 # an idle cluster gets few cuts
+	last_cut=$(run kvctl backup verify --list /mnt/backups/kv | awk '$1 == "restorable" { last = $3 } END { print last }')
+	[[ $last_cut > $1 ]]
+}
+await_cut() { until_ok has_cut_after "$(date -u +%Y-%m-%dT%H:%M:%SZ)"; }
+backup_has() { run systemctl show kvnode-backup | grep -x "$1" >/dev/null; }
 
 say "making a clean Debian"
 if [ -z "${ROOTFS:-}" ]; then
@@ -144,9 +158,32 @@ say "another DATA_DIR works, and unrelated files keep their owner"
 
 use_data_dir /home/kv
 starts_with_key
+backup_has UnitFileState=disabled
+run stat -c %a /etc/default/kvnode-backup | grep -qx 600
+run systemctl start kvnode-backup
+until_ok backup_has ActiveState=failed
+run sh -ec 'printf "%s\n" DESTINATION=/tmp/missing "OPTIONS=--interval 1s" >>/etc/default/kvnode-backup; systemctl start kvnode-backup'
+until_ok run journalctl -u kvnode-backup --grep "read-only file system"
+run umount /mnt # the node's disk
+run_recipe "enable --now kvnode-backup"
+await_cut
+run systemctl kill --signal=KILL kvnode-backup
+run kvctl set user/ann hello
+await_cut
+before=$last_cut
+run kvctl del --prefix user/
+pid=$(run systemctl show -P MainPID kvnode-backup)
+run dpkg -i /kvnode.deb
+until_ok run test ! -e "/proc/$pid"
+await_cut
+run_recipe systemd-run "$before"
+run kvctl get user/ann | grep -qx hello
+say "the backup continues after a crash and an upgrade, and restores a deleted prefix"
+
 pid=$(run systemctl show -P MainPID kvnode)
 run dpkg --remove kvnode
 run test ! -e "/proc/$pid"
+backup_has ActiveState=inactive
 run dpkg -i /kvnode.deb
 starts_with_key
 say "removing the package stops the node, and keeps its data"
@@ -158,4 +195,6 @@ run systemctl show -P ExecMainStatus kvnode | grep -qx 2
 say "a bad setting causes no restart"
 run dpkg --purge kvnode
 run test -s /home/kv/clusterkit.json
+run test ! -L /etc/systemd/system/multi-user.target.wants/kvnode-backup.service
+run sh -c 'dpkg -x /kvnode.deb /unpacked && /unpacked/usr/bin/kvctl backup verify /mnt/backups/kv'
 say "passed"

@@ -36,14 +36,15 @@ for arch in ${ARCHS:-amd64 arm64}; do
 		root=$work/deb-$arch
 		install -D -t "$root/usr/bin" "$work/$name/kvnode" "$work/$name/kvctl"
 		install -D -t "$root/usr/lib/kvnode" packaging/prepare-data-dir
-		install -D -m 644 packaging/kvnode.service "$root/lib/systemd/system/kvnode.service"
+		install -D -m 644 -t "$root/lib/systemd/system" packaging/kvnode.service packaging/kvnode-backup.service
 		install -D -m 600 packaging/kvnode.default "$root/etc/default/kvnode"
+		install -D -m 600 packaging/kvnode-backup.default "$root/etc/default/kvnode-backup"
 		install -D -m 644 packaging/kvnode.conf "$root/etc/kvnode.conf"
 		install -D -m 644 LICENSE "$root/usr/share/doc/kvnode/copyright"
 		for script in postinst prerm postrm; do
 			install -D packaging/deb_maintainer.sh "$root/DEBIAN/$script"
 		done
-		printf '%s\n' /etc/default/kvnode /etc/kvnode.conf >"$root/DEBIAN/conffiles"
+		printf '%s\n' /etc/default/kvnode /etc/default/kvnode-backup /etc/kvnode.conf >"$root/DEBIAN/conffiles"
 		cat >"$root/DEBIAN/control" <<-END
 			Package: kvnode
 			Version: $debian_version

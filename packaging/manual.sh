@@ -10,6 +10,7 @@ cd "$(dirname "$0")/.."
 
 mapfile -t files < <(find LICENSE CHANGELOG.md docs \
 	packaging/alerts.yaml packaging/dashboard.json packaging/kubernetes/kvnode.yaml packaging/kubernetes/update.sh \
+	packaging/kubernetes/backup.yaml packaging/kvnode-backup.service packaging/kvnode-backup.default \
 	packaging/prepare-data-dir packaging/kvnode.service packaging/kvnode.default packaging/kvnode.conf -type f)
 cp --parents "${files[@]}" "$target"
 sed 's|](\.\./|](|g' packaging/archive.md >"$target/README.md"

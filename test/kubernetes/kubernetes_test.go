@@ -37,6 +37,9 @@ func TestKubernetesManifests(t *testing.T) {
 	if s := m.nodes; m.Set.Spec.ServiceName != s.Metadata.Name || s.Spec.ClusterIP != "None" || !s.Spec.PublishNotReadyAddresses {
 		t.Errorf("%s must be headless, publish addresses that are not ready, and be the service of the StatefulSet", s.Metadata.Name)
 	}
+	if b := m.backup.Spec; b.Replicas != 1 || b.Strategy.Type != "Recreate" || b.Template.Metadata.Labels["app"] == pods.Metadata.Labels["app"] {
+		t.Error("the backup must be one pod, with the strategy Recreate and without the label of the nodes")
+	}
 
 	// kvnode config says for each setting where it comes from.
 	config := func(args ...string) ([]byte, error) {
@@ -114,8 +117,6 @@ func TestKubernetesManifests(t *testing.T) {
 func TestKubernetesSchema(t *testing.T) {
 	t.Parallel()
 	need.Time(t)
-	text, err := os.ReadFile(manifestFile)
-	must(t, "read", err)
 	for _, tc := range []struct{ field, wrong, complaint string }{
 		{"", "", ""},
 		{"publishNotReadyAddresses: true", "publishNotReadyAddress: true", `unknown field "spec.publishNotReadyAddress"`},
@@ -127,7 +128,7 @@ func TestKubernetesSchema(t *testing.T) {
 		// The packages of Kubernetes are large, and compile faster without optimizations.
 		validate := exec.CommandContext(harness.Within(t, 10*time.Minute), "go", "run", "-C", "../../packaging/kubernetes/validate",
 			"-race=false", "-gcflags=all=-N -l -dwarf=false", "-gcflags=std=-dwarf=false", ".")
-		validate.Stdin = strings.NewReader(strings.Replace(string(text), tc.field, tc.wrong, 1))
+		validate.Stdin = strings.NewReader(strings.Replace(manifestText(t), tc.field, tc.wrong, 1))
 		out, err := validate.CombinedOutput()
 		if (err == nil) != (tc.complaint == "") || !strings.Contains(string(out), tc.complaint) {
 			t.Errorf("%q instead of %q: %v\n%s", tc.wrong, tc.field, err, out)

@@ -3,7 +3,6 @@
 package kubernetes
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -51,6 +50,7 @@ type (
 			Replicas            int
 			PodManagementPolicy string
 			UpdateStrategy      struct{ Type string }
+			Strategy            struct{ Type string } // of a Deployment
 			Selector            labelSelector
 			Template            struct {
 				Metadata metadata
@@ -93,23 +93,30 @@ type (
 	}
 )
 
-// Manifests are the objects of manifestFile.
+// Manifests are the objects of manifestText.
 type Manifests struct {
 	nodes, clients service
 	budget         disruptionBudget
-	Set            statefulSet
+	Set, backup    statefulSet
+}
+
+// manifestText returns the manifests of the nodes and the backup as one stream of YAML documents.
+func manifestText(t *testing.T) string {
+	nodes, err := os.ReadFile(manifestFile)
+	must(t, "read", err)
+	backup, err := os.ReadFile("../../packaging/kubernetes/backup.yaml")
+	must(t, "read", err)
+	return string(nodes) + "---\n" + string(backup)
 }
 
 // ReadManifests reads the manifests. It fails the test if an object is missing or unknown.
 func ReadManifests(t *testing.T) (m Manifests) {
 	t.Helper()
-	text, err := os.ReadFile(manifestFile)
-	must(t, "read", err)
 	objects := map[string]any{
 		"Service kvnode-nodes": &m.nodes, "Service kvnode": &m.clients,
-		"PodDisruptionBudget kvnode": &m.budget, "StatefulSet kvnode": &m.Set,
+		"PodDisruptionBudget kvnode": &m.budget, "StatefulSet kvnode": &m.Set, "Deployment kvnode-backup": &m.backup,
 	}
-	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
+	for documents := yaml.NewDecoder(strings.NewReader(manifestText(t))); ; {
 		var document map[string]any
 		err := documents.Decode(&document)
 		if errors.Is(err, io.EOF) {

@@ -54,6 +54,9 @@ type pod struct {
 	node    *localcluster.Process
 	// endpoint is the address of the pod in the service for clients, nil if it is not ready.
 	endpoint atomic.Pointer[string]
+	spec     podSpec
+	// secretEnv has the variables that envFrom takes from a Secret.
+	secretEnv []string
 }
 
 // newPods prepares the pods of the manifest without starting them.
@@ -88,7 +91,16 @@ func newPods(t *testing.T) *pods {
 // add prepares one more pod without starting it.
 func (k *pods) add() *pod {
 	k.t.Helper()
-	p := &pod{name: fmt.Sprintf("%s-%d", k.set.Metadata.Name, len(k.all))}
+	p := k.prepare(fmt.Sprintf("%s-%d", k.set.Metadata.Name, len(k.all)), k.set.Spec.Template.Spec)
+	k.mountVolume(p)
+	k.all = append(k.all, p)
+	return p
+}
+
+// prepare creates the root directory of a pod, with the image and the token.
+func (k *pods) prepare(name string, spec podSpec) *pod {
+	k.t.Helper()
+	p := &pod{name: name, spec: spec}
 	p.root = filepath.Join(k.image, p.name)
 	for _, dir := range []string{"etc", "token"} {
 		must(k.t, "directory", os.MkdirAll(filepath.Join(p.root, dir), 0o755))
@@ -97,8 +109,6 @@ func (k *pods) add() *pod {
 		must(k.t, "link", os.Link(filepath.Join(k.image, program), filepath.Join(p.root, program)))
 	}
 	k.mountSecret(p)
-	k.mountVolume(p)
-	k.all = append(k.all, p)
 	return p
 }
 
@@ -110,7 +120,7 @@ func (p *pod) log() string {
 
 // mountSecret creates the file with the token. Kubernetes gives it to root and to the group fsGroup.
 func (k *pods) mountSecret(p *pod) {
-	spec := k.set.Spec.Template.Spec
+	spec := p.spec
 	file := filepath.Join(p.root, "token/join-token")
 	must(k.t, "secret", errors.Join(os.WriteFile(file, []byte(k.token), 0o600),
 		os.Chown(file, 0, spec.SecurityContext.FSGroup), os.Chmod(file, spec.Volumes[0].Secret.DefaultMode)))
@@ -132,7 +142,7 @@ func (k *pods) start(ctx context.Context, p *pod) {
 	k.names.set(p.name, p.address)
 	resolve := "nameserver " + k.network.HostAddress() + "\nsearch default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
 	must(k.t, "resolv.conf", os.WriteFile(filepath.Join(p.root, "etc/resolv.conf"), []byte(resolve), 0o644))
-	container := k.set.Spec.Template.Spec.Containers[0]
+	container := p.spec.Containers[0]
 	command := container.Command
 	if len(command) == 0 {
 		command = []string{"/kvnode"} // the ENTRYPOINT of the image
@@ -156,9 +166,9 @@ func (k *pods) exec(p *pod, args ...string) {
 
 // command prepares a process of the container.
 func (k *pods) command(p *pod, args ...string) *exec.Cmd {
-	spec := k.set.Spec.Template.Spec
+	spec := p.spec
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Env = "/", spec.Containers[0].Environment(FieldsOf(p.name))
+	cmd.Dir, cmd.Env = "/", slices.Concat(p.secretEnv, spec.Containers[0].Environment(FieldsOf(p.name)))
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Chroot:     p.root,
 		Credential: &syscall.Credential{Uid: uint32(spec.SecurityContext.RunAsUser), Gid: uint32(spec.SecurityContext.RunAsGroup)},
@@ -446,7 +456,8 @@ func TestKubernetesPods(t *testing.T) {
 	k.start(ctx, k.all[0])
 	k.awaitHealthy(ctx)
 
-	// An update of all pods under load.
+	// An update of all pods under load, during a continuous backup.
+	backup := k.startBackup(ctx)
 	store, err := target.Open(ctx, target.Client, target.Options{Endpoints: []string{k.serve()}, Login: identity.Login{JoinToken: k.token}})
 	must(t, "open", err)
 	defer store.Close()
@@ -465,6 +476,7 @@ func TestKubernetesPods(t *testing.T) {
 	if result.Verdict() != workload.Passed {
 		t.Error("the rolling update has lost writes")
 	}
+	k.undoDeletion(ctx, backup)
 
 	// One more pod, which JOIN_ADDR does not name, joins and leaves again.
 	last := k.add()

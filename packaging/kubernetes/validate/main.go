@@ -50,6 +50,7 @@ func validate(manifests io.Reader) error {
 			"v1 Service":                    new(corev1.Service),
 			"policy/v1 PodDisruptionBudget": new(policyv1.PodDisruptionBudget),
 			"apps/v1 StatefulSet":           new(appsv1.StatefulSet),
+			"apps/v1 Deployment":            new(appsv1.Deployment),
 		}
 		kind := object.APIVersion + " " + object.Kind
 		if types[kind] == nil {
