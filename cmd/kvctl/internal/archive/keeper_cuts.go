@@ -65,10 +65,13 @@ func (k *keeper) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	k.source = source
-	if err := k.addUsers(ctx); err != nil {
-		return err
+	// The nodes log each read of the users, so the keeper skips it if they cannot have changed.
+	if k.refreshed.IsZero() || source.MapVersion != k.source.MapVersion {
+		if err := k.addUsers(ctx); err != nil {
+			return err
+		}
 	}
+	k.source = source
 	k.refreshed = time.Now()
 	return nil
 }

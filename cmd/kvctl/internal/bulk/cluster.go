@@ -19,6 +19,8 @@ import (
 type Cluster struct {
 	UUID       string
 	Partitions int
+	// MapVersion is the version of the cluster map, which also has the users.
+	MapVersion uint64
 	// HasOrderedCuts is false if a node may know neither [api.Cut.Ordered] nor a selection of changes.
 	HasOrderedCuts bool
 	// OutlastLarge calls read, and may repeat it if the large request of another client has made it fail.
@@ -55,6 +57,7 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 	return &Cluster{
 		UUID:           status.ClusterUUID,
 		Partitions:     status.PartitionCount,
+		MapVersion:     status.Version,
 		HasOrderedCuts: status.Protocol >= protocol.OrderedCuts,
 		OutlastLarge:   readOnce,
 		client:         c.Database(0),
