@@ -200,9 +200,11 @@ func TestAStoppedWriterLeavesAGapOnlyIfKeysHaveChanged(t *testing.T) {
 		o.says("restore --prefix k/ --until "+idle+" "+dir, "1 existed already")
 		o.failsWith(session.ExitError, "restore --prefix k/ --until "+missed+" "+dir, "in a gap", "for the moment before the gap")
 
-		<-time.After(7 * time.Minute)
+		<-time.After(15 * time.Second)
+		o.says("restore --prefix k/ --until 1s "+dir, "before --until")
+		<-time.After(30 * time.Second)
 		o.failsWith(session.ExitError, "restore --prefix k/ --until 1s "+dir, "the backup ends at", "omit --until")
-		o.says("restore --prefix k/ --until now "+dir, "2 existed already")
+		o.says("restore --prefix k/ --until now "+dir, "2 existed already", "the backup has no later write")
 		o.says("backup verify "+dir, "no recent cut")
 	})
 }
@@ -321,6 +323,40 @@ func TestVerifyNamesTheMomentsThatNeedACorruptedFile(t *testing.T) {
 	}
 }
 
+func TestAWriterReplacesABackupThatLacksAFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, dir := operatorOf(t, kvtest.New(t, singleNode(1))), t.TempDir()
+		writer := o.follow(dir)
+		o.run("set", "key", "value")
+		afterACut()
+		writer.stop()
+		must(t, "remove", os.Remove(filesMatching(t, dir, "*", "changes-*")[0]))
+		o.failsWith(session.ExitError, "restore --prefix key "+dir, "kvctl backup verify lists")
+
+		writer = o.follow(dir)
+		writer.awaitText("the last cut cannot be restored")
+		writer.awaitText("The full backup is complete")
+		writer.stop()
+		o.says("restore --prefix key "+dir, "1 existed already")
+	})
+}
+
+func TestAWriterContinuesAnOlderCopyOfItsDestination(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, dir, older := operatorOf(t, kvtest.New(t, singleNode(1))), t.TempDir(), t.TempDir()
+		writer := o.follow(dir)
+		must(t, "copy", os.CopyFS(older, os.DirFS(dir)))
+		o.run("set", "k/1", "value")
+		afterACut()
+		must(t, "remove", os.RemoveAll(dir))
+		must(t, "replace", os.Rename(older, dir))
+		o.run("set", "k/2", "value")
+		writer.awaitText("current again")
+		writer.stop()
+		o.says("restore --prefix k/ "+dir, "2 existed already")
+	})
+}
+
 // A mount point stays as an empty directory while its disk is gone.
 func TestAWriterOutlastsADiskThatIsUnmounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -363,6 +399,7 @@ func TestAContinuousBackupInABucket(t *testing.T) {
 		}
 		o := operatorOf(t, kvtest.New(t, singleNode(2)), "AWS_ENDPOINT_URL_S3="+s3.url, "AWS_ACCESS_KEY_ID="+fakeKeyID, "AWS_SECRET_ACCESS_KEY="+fakeSecret)
 		writer := o.follow(bucketPlace)
+		afterACut() // the first audit
 		requests.Store(0)
 		<-time.After(11 * time.Minute)
 		if n := requests.Load(); n != 4 {
@@ -380,6 +417,7 @@ func TestAContinuousBackupInABucket(t *testing.T) {
 		writer.stop()
 
 		writer = o.follow(bucketPlace, "--full-every", "10m", "--retain", "10s")
+		writer.awaitText("shortens the retention from 168h0m0s to 10s")
 		writer.awaitText("Deleted the moments")
 		writer.stop()
 		if changes, snapshots := objects("changes-"), objects("partition-"); changes != 0 || snapshots != 2 {

@@ -23,8 +23,9 @@ var (
 		`(\d\d?(?::\d\d(?::\d\d(?:[.,]\d+)?)?)?)? ?([ap]m)? ?(z|[a-z]{3,5}|(?:utc|gmt)?[+-]\d\d(?::?\d\d)?(?: [a-z]+)?)?$`)
 	// otherDate matches a date that begins with the day or the month.
 	otherDate = regexp.MustCompile(`^\d\d?[-/.]\d\d?\b`)
-	// unixDate matches the output of date, such as "sun jan 10 14:30:05 cet 2027".
-	unixDate = regexp.MustCompile(`^[a-z]{3} ([a-z]{3} \d\d?) (\d\d:\d\d:\d\d(?: [ap]m)? \S+) (\d{4})$`)
+	// namedMonth matches the times of date and journalctl, such as "sun jan 10 14:30:05 cet 2027" and "jan 10 14:30:05".
+	namedMonth = regexp.MustCompile(`^(?:[a-z]{3} )?([a-z]{3} \d\d?),? (.+?)(?: (\d{4}))?$`)
+	dayLast    = regexp.MustCompile(`^(.+) (today|yesterday)$`)
 )
 
 // ParsePastTime reads a time as people type it. A time without a date is on the day of now, and one without
@@ -60,8 +61,9 @@ func parseAgo(text string) (time.Duration, bool) {
 }
 
 func parseCalendarTime(text string, now time.Time) (time.Time, error) {
-	if match := unixDate.FindStringSubmatch(text); match != nil {
-		day, err := time.Parse("Jan 2 2006", match[1]+" "+match[3])
+	text = dayLast.ReplaceAllString(text, "$2 $1")
+	if match := namedMonth.FindStringSubmatch(text); match != nil {
+		day, err := time.Parse("Jan 2 2006", match[1]+" "+cmp.Or(match[3], now.Format("2006")))
 		if err != nil {
 			return day, errTime
 		}

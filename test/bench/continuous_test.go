@@ -5,6 +5,7 @@ package bench
 import (
 	"bufio"
 	"fmt"
+	"math"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,8 +18,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/test/measure/timing"
 )
 
-// follow starts a continuous backup with the default settings, and waits for its first cut.
-func (c *cluster) follow(dir string) (pid int, stop func()) {
+// follow starts a continuous backup with the default settings, and waits until it has caught up.
+func (c *cluster) follow(dir string) (stop func()) {
 	c.t.Helper()
 	args := slices.Concat(c.kvctl[1:], []string{"backup", "--follow", dir, "--endpoints", strings.Join(c.Endpoints(), ",")})
 	cmd := exec.CommandContext(c.ctx, c.kvctl[0], args...)
@@ -28,11 +29,12 @@ func (c *cluster) follow(dir string) (pid int, stop func()) {
 	must(c.t, "pipe", err)
 	must(c.t, "start", cmd.Start())
 	for lines := bufio.NewScanner(output); lines.Scan(); {
-		if strings.Contains(lines.Text(), "can be restored") {
+		if strings.Contains(lines.Text(), "can be restored") || strings.Contains(lines.Text(), "Continuing") {
 			break
 		}
 	}
-	return cmd.Process.Pid, func() {
+	c.await("a cut", func() bool { return c.cutAge(dir) < 2 })
+	return func() {
 		must(c.t, "interrupt", cmd.Process.Signal(os.Interrupt))
 		if err := cmd.Wait(); err != nil || strings.Contains(warnings.String(), "gap") {
 			c.t.Errorf("the backup has ended with %v: %s", err, warnings.String())
@@ -40,52 +42,53 @@ func (c *cluster) follow(dir string) (pid int, stop func()) {
 	}
 }
 
-// oldestCutDuring returns the highest age of the last cut that the nodes export during a step.
-func (c *cluster) oldestCutDuring(dir string, step func()) (oldest float64) {
+// cutAge returns the age of the last cut that the nodes export, or infinity.
+func (c *cluster) cutAge(dir string) float64 {
 	series := fmt.Sprintf("\nkvstore_backup_last_cut_age_seconds{destination=%q} ", dir)
-	poll := timing.Load{Rate: 2, Clients: timing.Clients(1, func() error {
-		for _, n := range c.Nodes() {
-			var age float64
-			_, rest, _ := strings.Cut(string(c.request(http.MethodGet, n, "/metrics")), series)
-			if _, err := fmt.Sscan(rest, &age); err == nil {
-				oldest = max(oldest, age)
-			}
+	age := math.Inf(1)
+	for _, n := range c.Nodes() {
+		_, rest, _ := strings.Cut(string(c.request(http.MethodGet, n, "/metrics")), series)
+		if _, err := fmt.Sscan(rest, &age); err == nil {
+			break
 		}
+	}
+	return age
+}
+
+// oldestCutDuring returns the highest age of the last cut during a step.
+func (c *cluster) oldestCutDuring(dir string, step func()) (oldest float64) {
+	poll := timing.Load{Rate: 2, Clients: timing.Clients(1, func() error {
+		oldest = max(oldest, c.cutAge(dir))
 		return nil
 	})}
 	measureDuring(c.t, poll, step)
 	return oldest
 }
 
-// TestContinuousBackupCost has clients that only write, as fast as the nodes respond. The backup shares their cores.
+// TestContinuousBackupCost has clients that only write, as fast as the nodes respond. The backup shares their
+// cores and their disk. Each measurement is as long as the time between two cuts.
 func TestContinuousBackupCost(t *testing.T) {
-	c := startCluster(t, localcluster.Options{Nodes: 3})
-	writes := timing.Load{Clients: setters(t, c.client, 64, 100_000), Servers: pidsOf(c.Cluster)}
-	measure := func() timing.Result { return measureFor(t, writes, 0, duration(10*time.Second)) }
-	measure() // to warm up
-	results := map[string][]timing.Result{}
-	for _, state := range timing.Alternate(rounds(10), "without", "with") {
+	c, dir := startCluster(t, localcluster.Options{Nodes: 3}), t.TempDir()
+	writes := timing.Load{Clients: setters(t, c.client, 64, 100_000)}
+	measureFor(t, writes, 0, 10*time.Second) // to warm up
+	rates := map[string][]float64{}
+	for _, state := range timing.Alternate(rounds(20), "without", "with") {
 		stop := func() {}
-		writes.Servers = pidsOf(c.Cluster)
 		if state == "with" {
-			var pid int
-			pid, stop = c.follow(t.TempDir())
-			writes.Servers = append(writes.Servers, pid)
+			stop = c.follow(dir)
 		}
-		results[state] = append(results[state], measure())
+		rates[state] = append(rates[state], measureFor(t, writes, time.Second, duration(5*time.Second)).Rate())
 		stop()
 	}
-	for i, with := range results["with"] {
-		without := results["without"][i]
-		compare(t, "SETs with a continuous backup", with.Rate(), "1/s", "without", without.Rate())
-		compare(t, "CPU time of nodes and kvctl for 100,000 SETs", with.Per100k(with.ServerCPU), "s", "without", without.Per100k(without.ServerCPU))
+	var ratios []float64
+	for i, with := range rates["with"] {
+		compare(t, "SETs with a continuous backup", with, "1/s", "without", rates["without"][i])
+		ratios = append(ratios, with/rates["without"][i])
 	}
+	record(t, "median share of the throughput that remains", 100*timing.Median(ratios), "%")
 
-	dir := t.TempDir()
-	_, stop := c.follow(dir)
-	defer stop()
-	writes.Servers = nil
-	record(t, "highest age of the last cut under that load", c.oldestCutDuring(dir, func() { measureFor(t, writes, 0, 40*time.Second) }), "s")
+	defer c.follow(dir)()
+	record(t, "highest age of the last cut under that load", c.oldestCutDuring(dir, func() { measureFor(t, writes, 0, 30*time.Second) }), "s")
 }
 
 // TestContinuousBackupRestore writes a million keys ten times. Each round takes longer than a cut, so the
@@ -93,7 +96,7 @@ func TestContinuousBackupCost(t *testing.T) {
 func TestContinuousBackupRestore(t *testing.T) {
 	data, dir := newDataset(1_000_000, 100), t.TempDir()
 	from := startCluster(t, localcluster.Options{Nodes: 3})
-	_, stop := from.follow(dir)
+	stop := from.follow(dir)
 	record(t, "highest age of the last cut under bulk writes", from.oldestCutDuring(dir, func() {
 		for round := range 10 {
 			data.Overwritten = round % 2 * data.Keys

@@ -41,8 +41,19 @@ func (b bucket) remove(ctx context.Context, name string) error {
 	return b.client.Delete(ctx, b.name, b.key(name))
 }
 
+func (b bucket) list(ctx context.Context, folder string) ([]string, error) {
+	return b.client.List(ctx, b.name, b.key(folder)+"/")
+}
+
+// removeFolder sends a request for each file, because Google Cloud Storage cannot delete several at once.
 func (b bucket) removeFolder(ctx context.Context, folder string) error {
-	return b.client.DeletePrefix(ctx, b.name, b.key(folder)+"/")
+	names, err := b.list(ctx, folder)
+	for _, name := range names {
+		if err := b.remove(ctx, path.Join(folder, name)); err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 // probeName is the file with which [bucket.createIfMissing] tries its rights.

@@ -42,8 +42,17 @@ func openContents(ctx context.Context, from Place, until time.Time, prefix strin
 	m.Moment = moment
 	m.Files = files.snapshots
 	m.Users = files.users
-	changes, err := readChanges(ctx, from, files.changes, files.first, prefix)
-	return &contents{Manifest: m, from: from, changes: changes}, err
+	c := &contents{Manifest: m, from: from}
+	c.changes, err = readChanges(ctx, from, files.changes, files.first, prefix)
+	return c, c.withAdvice(ctx, err)
+}
+
+// withAdvice adds the next step to the error of a file, which may be nil.
+func (c *contents) withAdvice(ctx context.Context, err error) error {
+	if err == nil || c.Continuous == nil || ctx.Err() != nil {
+		return err
+	}
+	return fmt.Errorf("%w. Nothing was restored: kvctl backup verify lists the moments that can be", err)
 }
 
 func fullContents(m Manifest, from Place, until time.Time) (*contents, error) {
@@ -103,7 +112,7 @@ func (c *contents) verify(ctx context.Context, withUsers bool, visit func(bulk.R
 		group.Go(func() error { return c.verifyPartition(reading, p, visit) })
 	}
 	if err := group.Wait(); err != nil {
-		return err
+		return c.withAdvice(ctx, err)
 	}
 	if withUsers && c.Users != nil {
 		if _, err := readUsers(ctx, c.from, *c.Users); err != nil {

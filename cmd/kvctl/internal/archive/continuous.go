@@ -59,6 +59,8 @@ type progress struct {
 	// Changed is set if changes were stored since the last cut, and Lost if some were missed.
 	Changed bool `json:"changed,omitempty"`
 	Lost    bool `json:"lost,omitempty"`
+	// Stopped is set if the writer was stopped, so that the lack of a new cut does not mean an idle cluster.
+	Stopped bool `json:"stopped,omitempty"`
 	// Users is the name of the current file with users, if any.
 	Users string `json:"users,omitempty"`
 	// Expired are the folders that the retention has dropped, and that may not be deleted yet.

@@ -68,8 +68,11 @@ type keeper struct {
 	copying *snapshotJob
 	cleanup chan cleanupResult
 
+	// audited is set if no file was added since the last audit. needsFull is set if that has found one missing.
+	audited, needsFull bool
+
 	// These times are of this machine.
-	saved, refreshed, nextCut, nextCleanup time.Time
+	saved, refreshed, nextCut, nextCleanup, nextAudit time.Time
 	// failure is the last one that was reported, and failed is when. A cut clears it.
 	failure string
 	failed  time.Time
@@ -202,7 +205,8 @@ func (k *keeper) follow(ctx, stop context.Context, to Destination) error {
 		}
 		k.warnOfFailure(err)
 	}
-	k.saved = time.Time{} // even an idle cut must be stored now
+	k.backup.Progress.Stopped = true
+	k.unsaved = true
 	if err := k.cut(ctx); err != nil {
 		return err
 	}

@@ -141,6 +141,7 @@ func (k *keeper) addFile(name string, e entry) {
 	}
 	k.backup.Recent = append(k.backup.Recent, e)
 	k.unsaved = true
+	k.audited = false
 }
 
 // addCut adds a cut whose changes are all in the index.
@@ -176,7 +177,7 @@ func (k *keeper) announce(e entry, previous time.Time) {
 		k.Warn(fmt.Sprintf("the backup has a gap: no moment between %s and %s can be restored", FormatMoment(previous), FormatMoment(e.Cut)))
 	}
 	if e.Cut.Equal(k.backup.lastGeneration().Complete) {
-		k.Report("The full backup is complete. The moments from " + FormatMoment(k.backup.Generations[0].Complete) + " on can be restored.")
+		k.Report("The full backup is complete. The moments from " + FormatMoment(e.Cut) + " on can be restored.")
 	}
 	if e.Cut.Sub(k.source.Now()) > maxCutDelay {
 		k.warnSometimes("the clocks of the nodes have gone back, so new cuts get too late a time: correct the clocks, or begin a new backup")

@@ -55,6 +55,11 @@ func (k *keeper) claim(ctx context.Context, leased string) error {
 		return k.errTakenOver()
 	}
 	c.Writer = k.writer
+	c.Progress.Stopped = false
+	if before := time.Duration(c.RetainSeconds) * time.Second; k.Retention > 0 && k.Retention.Truncate(time.Second) < before {
+		k.Warn(fmt.Sprintf("--retain shortens the retention from %v to %v. To keep the older moments, restart with --retain %[1]v within a minute", before, k.Retention))
+		k.nextCleanup = time.Now().Add(time.Minute)
+	}
 	c.RetainSeconds = cmp.Or(int64(k.Retention/time.Second), c.RetainSeconds)
 	if err := m.store(ctx, k.to); err != nil {
 		return err
@@ -81,6 +86,7 @@ func (k *keeper) reopen(ctx context.Context) error {
 	k.unsaved = false
 	k.unused = map[int]string{}
 	k.nextCut = time.Time{}
+	k.audited = false
 	k.saved = time.Time{} // even an idle cut shows that the backup is current again
 	logs := make([]Log, m.Partitions)
 	k.needsSnapshot = make([]bool, m.Partitions)
@@ -129,8 +135,12 @@ func (k *keeper) save(ctx context.Context) error {
 	if err := sleep.For(ctx, k.cooldown()); err != nil { // a wait after the check would outdate it
 		return err
 	}
-	if _, err := k.readOwnManifest(ctx); err != nil {
+	stored, err := k.readOwnManifest(ctx)
+	if err != nil {
 		return err
+	}
+	if stored.sum != k.manifest.sum {
+		return fmt.Errorf("%s in %s was replaced, for example by an older copy", manifestName, k.to)
 	}
 	if err := k.manifest.store(ctx, k.to); err != nil {
 		return err

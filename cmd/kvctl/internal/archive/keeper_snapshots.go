@@ -107,10 +107,10 @@ func (k *keeper) finishSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// startGenerationIfDue begins a full backup on schedule.
+// startGenerationIfDue begins a full backup on schedule, or after an audit has failed.
 func (k *keeper) startGenerationIfDue(ctx context.Context) error {
 	b, now := k.backup, k.source.Now()
-	if last := b.lastGeneration(); last.Complete.IsZero() || now.Sub(last.Began) < k.FullEvery {
+	if last := b.lastGeneration(); last.Complete.IsZero() || now.Sub(last.Began) < k.FullEvery && !k.needsFull {
 		return nil
 	}
 	if err := b.closePage(ctx, k.to); err != nil {
@@ -120,7 +120,9 @@ func (k *keeper) startGenerationIfDue(ctx context.Context) error {
 	clear(k.unused) // the closed index must stay valid by itself
 	k.enterGeneration()
 	// The manifest names a folder before it has files, so that the retention finds them all.
-	return k.save(ctx)
+	err := k.save(ctx)
+	k.needsFull = k.needsFull && err != nil
+	return err
 }
 
 // addGeneration begins a generation, in which each partition needs a snapshot.

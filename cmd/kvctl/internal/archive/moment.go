@@ -56,8 +56,8 @@ var errNoMoment = errors.New("no moment can be restored yet, because the first f
 
 // endsBefore reports whether a working writer would have stored another cut by some time.
 func (c *Continuous) endsBefore(t time.Time) bool {
-	if c.Progress.Changed {
-		return t.Sub(c.LastCut) > MaxInterval+maxCutDelay
+	if c.Progress.Changed || c.Progress.Stopped {
+		return t.Sub(c.LastCut) > maxCutDelay
 	}
 	return t.Sub(c.LastCut) > idleSaveEvery+MaxInterval
 }
@@ -74,7 +74,7 @@ func (h History) filesAt(ctx context.Context, until time.Time) (*cutFiles, time.
 		return nil, until, fmt.Errorf("%s is before the first moment of the backup, and nothing was restored: use --until %s or later",
 			FormatMoment(until), FormatMoment(b.Generations[0].Complete))
 	case b.endsBefore(until):
-		return nil, until, fmt.Errorf("the backup ends at %s, long before %s, and nothing was restored: omit --until to restore its last moment",
+		return nil, until, fmt.Errorf("the backup ends at %s, well before %s, and nothing was restored: omit --until to restore its last moment",
 			FormatMoment(b.LastCut), FormatMoment(until))
 	}
 	entries, next, err := h.entriesThrough(ctx, base, until)

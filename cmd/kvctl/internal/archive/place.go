@@ -29,6 +29,8 @@ type Place interface {
 // Destination is a [Place] whose files may be in folders, with names like folder/file.
 type Destination interface {
 	Place
+	// list returns the names of the files in a folder, without that of the folder.
+	list(ctx context.Context, folder string) ([]string, error)
 	// removeFolder deletes a folder with its files. It returns nil if there is none.
 	removeFolder(ctx context.Context, folder string) error
 }
@@ -100,6 +102,14 @@ func (d directory) makeFolder(folder string) error {
 		return err
 	}
 	return nil
+}
+
+func (d directory) list(_ context.Context, folder string) (names []string, err error) {
+	entries, err := os.ReadDir(filepath.Join(string(d), folder))
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
 }
 
 func (d directory) removeFolder(_ context.Context, folder string) error {

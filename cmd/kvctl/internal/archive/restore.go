@@ -63,9 +63,7 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 				"use the moment that an interrupted restore has printed, or %s for the last cut", FormatMoment(backup.Moment))
 		}
 		o.Announce(backup.Moment)
-		if earlier := o.Until.Sub(backup.Moment); earlier > maxCutDelay {
-			o.Warn(fmt.Sprintf("that is %v before --until. The backup has no cut in between", earlier.Round(time.Second)))
-		}
+		warnOfAge(backup, o)
 		rerun += " for the same moment (--until " + FormatMoment(backup.Moment) + ")"
 	}
 	if err := verifyFor(ctx, c, backup, o); err != nil {
@@ -114,6 +112,19 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 			"Restore into an empty cluster that no client uses, or accept these values with --continue --allow-partial", bulk.ErrPartial, n[bulk.Kept])
 	}
 	return done, err
+}
+
+// usualCutAge is the longest time between two cuts at the default interval, in a healthy cluster.
+const usualCutAge = 10 * time.Second
+
+// warnOfAge warns if a moment of a continuous backup is earlier than the user would expect.
+func warnOfAge(backup *contents, o RestoreOptions) {
+	switch earlier := o.Until.Sub(backup.Moment); {
+	case o.Until.IsZero() && backup.Continuous.endsBefore(time.Now()):
+		o.Warn(fmt.Sprintf("that is the last cut, and it is %v old: the backup has no later write", time.Since(backup.Moment).Round(time.Second)))
+	case earlier > usualCutAge:
+		o.Warn(fmt.Sprintf("that is %v before --until: if keys were written in between, the restore lacks them", earlier.Round(time.Second)))
+	}
 }
 
 // verifyFor verifies a backup, and returns an error if its restore would leave out data without permission.

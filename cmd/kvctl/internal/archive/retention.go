@@ -13,31 +13,49 @@ import (
 // retryCleanup is the delay after a cleanup that has failed. Each attempt may read a full backup.
 const retryCleanup = 6 * time.Hour
 
-// cleanupResult is the outcome of the first or the last step.
+// cleanupResult is the outcome of the first or the last step, or of an audit.
 type cleanupResult struct {
+	isAudit bool
 	// replaced is the number of generations that a verified one makes unnecessary.
 	replaced int
 	err      error
 }
 
-// startCleanup starts the next step of the retention, if any is due.
+// startCleanup starts an audit or the next step of the retention, if any is due. They never overlap, because
+// the one would miss the files that the other deletes.
 func (k *keeper) startCleanup(ctx context.Context, to Destination) {
-	if k.cleanup != nil || time.Now().Before(k.nextCleanup) {
+	if k.cleanup != nil {
+		return
+	}
+	var work func() cleanupResult
+	switch oldest := k.oldestNeeded(); {
+	case k.isAuditDue():
+		history := k.history()
+		k.audited = true
+		work = func() cleanupResult { return cleanupResult{isAudit: true, err: history.audit(ctx, to)} }
+	case time.Now().Before(k.nextCleanup):
+		return
+	case len(k.backup.Progress.Expired) > 0:
+		expired := k.backup.Progress.Expired
+		work = func() cleanupResult { return cleanupResult{err: removeFolders(ctx, to, expired)} }
+	case oldest > 0:
+		history := k.history()
+		work = func() cleanupResult {
+			return cleanupResult{replaced: oldest, err: history.verifyFullBackup(ctx, oldest)}
+		}
+	default:
 		return
 	}
 	done := make(chan cleanupResult, 1)
-	if expired := slices.Clone(k.backup.Progress.Expired); len(expired) > 0 {
-		k.cleanup = done
-		go func() { done <- cleanupResult{err: removeFolders(ctx, to, expired)} }()
-		return
-	}
-	if oldest := k.oldestNeeded(); oldest > 0 {
-		// The keeper changes these lists while the copy is read.
-		backup := Continuous{Generations: slices.Clone(k.backup.Generations), Recent: slices.Clone(k.backup.Recent)}
-		history := History{from: to, partitions: k.manifest.Partitions, backup: &backup}
-		k.cleanup = done
-		go func() { done <- cleanupResult{replaced: oldest, err: history.verifyFullBackup(ctx, oldest)} }()
-	}
+	k.cleanup = done
+	go func() { done <- work() }()
+}
+
+// history returns a copy of the index that another goroutine may read.
+func (k *keeper) history() History {
+	b := k.backup
+	backup := Continuous{Generations: slices.Clone(b.Generations), Recent: slices.Clone(b.Recent), LastCut: b.LastCut}
+	return History{from: k.to, partitions: k.manifest.Partitions, backup: &backup}
 }
 
 // oldestNeeded returns the generation that restores the oldest moment within the retention, or -1. The earlier
@@ -51,6 +69,8 @@ func (k *keeper) finishCleanup(ctx context.Context, result cleanupResult) error 
 	k.cleanup = nil
 	b := k.backup
 	switch {
+	case result.isAudit:
+		k.finishAudit(result.err)
 	case result.err != nil:
 		k.Warn(fmt.Sprintf("the backups that exceed the retention stay for now: %v", result.err))
 		k.nextCleanup = time.Now().Add(min(retryCleanup, k.FullEvery))

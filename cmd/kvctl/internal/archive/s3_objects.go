@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -76,16 +77,17 @@ func (c *S3Client) Delete(ctx context.Context, bucket, key string) error {
 	})
 }
 
-// DeletePrefix deletes all objects with a prefix. It sends a request for each, because Google Cloud Storage
-// cannot delete several at once.
-func (c *S3Client) DeletePrefix(ctx context.Context, bucket, prefix string) error {
-	for object := range c.minio.ListObjectsIter(ctx, bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
-		if object.Err != nil {
-			return object.Err
+// List returns the keys of the objects with a prefix, without that prefix.
+func (c *S3Client) List(ctx context.Context, bucket, prefix string) (names []string, err error) {
+	err = c.retry(ctx, func() error {
+		names = nil
+		for object := range c.minio.ListObjectsIter(ctx, bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+			if object.Err != nil {
+				return object.Err
+			}
+			names = append(names, strings.TrimPrefix(object.Key, prefix))
 		}
-		if err := c.Delete(ctx, bucket, object.Key); err != nil {
-			return err
-		}
-	}
-	return ctx.Err() // the listing ends without an error then
+		return ctx.Err() // the listing ends without an error then
+	})
+	return names, err
 }

@@ -59,7 +59,7 @@ If the cluster rejects a key, the other keys are still restored. The command the
 				connect = k.withCluster // the user needs no permissions for other keys
 			}
 			return connect(cmd.Context(), func(c archive.Cluster) error {
-				if o.Until, err = resolveUntil(cmd.Context(), until, c, o.Continue); err != nil {
+				if o.Until, err = k.resolveUntil(cmd.Context(), until, c, o.Continue); err != nil {
 					return err
 				}
 				done, err := archive.Restore(cmd.Context(), c, place, o)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -13,11 +14,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/cli"
 )
 
+var utcName = regexp.MustCompile(`^:?(Etc/)?(UTC|GMT)0?$`)
+
 // resolveUntil returns the time of --until, or zero for the last cut. It counts from the clock of the
 // cluster, which also dates the cuts.
-func resolveUntil(ctx context.Context, text string, c archive.Cluster, resumes bool) (time.Time, error) {
+func (k *kvctl) resolveUntil(ctx context.Context, text string, c archive.Cluster, resumes bool) (time.Time, error) {
 	if text == "" || strings.EqualFold(text, "now") || strings.EqualFold(text, "latest") {
 		return time.Time{}, nil
+	}
+	// Go silently uses UTC if it does not know the zone.
+	if zone := k.Getenv("TZ"); zone != "" && time.Local.String() == "UTC" && !utcName.MatchString(zone) {
+		return time.Time{}, session.Usage(fmt.Errorf("TZ is %q, which is no time zone that kvctl knows here: unset it, and give --until an offset like +01:00", zone))
 	}
 	cluster, err := bulk.Connect(ctx, c.Client)
 	if err != nil {
