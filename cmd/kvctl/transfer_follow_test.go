@@ -374,6 +374,11 @@ func TestAWriterOutlastsADiskThatIsUnmounted(t *testing.T) {
 	})
 }
 
+// operatorOf returns an operator who has the settings for the bucket.
+func (s *fakeS3) operatorOf(c *kvtest.Cluster) operator {
+	return operatorOf(s.t, c, "AWS_ENDPOINT_URL_S3="+s.url, "AWS_ACCESS_KEY_ID="+fakeKeyID, "AWS_SECRET_ACCESS_KEY="+fakeSecret)
+}
+
 func TestAContinuousBackupInABucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s3 := newFakeS3(t)
@@ -397,7 +402,7 @@ func TestAContinuousBackupInABucket(t *testing.T) {
 			}
 			return n
 		}
-		o := operatorOf(t, kvtest.New(t, singleNode(2)), "AWS_ENDPOINT_URL_S3="+s3.url, "AWS_ACCESS_KEY_ID="+fakeKeyID, "AWS_SECRET_ACCESS_KEY="+fakeSecret)
+		o := s3.operatorOf(kvtest.New(t, singleNode(2)))
 		writer := o.follow(bucketPlace)
 		afterACut() // the first audit
 		requests.Store(0)
@@ -424,6 +429,25 @@ func TestAContinuousBackupInABucket(t *testing.T) {
 			t.Errorf("the bucket has %d files with changes, and %d snapshots", changes, snapshots)
 		}
 		o.says("restore --prefix key "+bucketPlace, "1 existed already")
+	})
+}
+
+func TestCutsGoOnWhileAFullBackupFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s3 := newFakeS3(t)
+		o := s3.operatorOf(kvtest.New(t, singleNode(1)))
+		writer := o.follow(bucketPlace, "--full-every", "10s")
+		s3.setRule(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "partition-") {
+				refuseAsS3(w, http.StatusForbidden, "AccessDenied")
+				return
+			}
+			s3.store.ServeHTTP(w, r)
+		})
+		writer.awaitText("AccessDenied")
+		o.run("set", "key", "value")
+		o.says("restore --prefix key --until "+afterACut()+" "+bucketPlace, "1 existed already")
+		writer.stop()
 	})
 }
 

@@ -64,6 +64,8 @@ type keeper struct {
 	needsSnapshot []bool
 	// unused has the snapshots that no cut needs yet, by partition.
 	unused map[int]string
+	// snapshotDelay grows while snapshots fail.
+	snapshotDelay time.Duration
 	// copying and cleanup are nil unless that work is running.
 	copying *snapshotJob
 	cleanup chan cleanupResult
@@ -72,7 +74,8 @@ type keeper struct {
 	audited, needsFull bool
 
 	// These times are of this machine.
-	saved, refreshed, nextCut, nextCleanup, nextAudit time.Time
+	saved, refreshed                              time.Time
+	nextCut, nextSnapshot, nextCleanup, nextAudit time.Time
 	// failure is the last one that was reported, and failed is when. A cut clears it.
 	failure string
 	failed  time.Time
@@ -175,10 +178,10 @@ func isFinal(err error) bool {
 	return errors.Is(err, errOtherWriter) || errors.Is(err, api.ErrConflict) || errors.Is(err, api.ErrForbidden) || connect.Unauthenticated(err)
 }
 
-// isClusterFault reports whether a request has failed because a node is down, or a partition has moved.
-// The state of the keeper is still valid then.
+// isClusterFault reports whether a request has failed because a node is down. The state
+// of the keeper is still valid then.
 func isClusterFault(err error) bool {
-	return !isFinal(err) && (errors.Is(err, api.ErrUnavailable) || errors.Is(err, api.ErrSnapshotGone))
+	return !isFinal(err) && errors.Is(err, api.ErrUnavailable)
 }
 
 // follow does the work of the keeper until stop ends, or the destination fails.

@@ -13,6 +13,9 @@ import (
 
 // This file takes the snapshots of a continuous backup, one at a time, while the cuts go on.
 
+// snapshotBackoff is the delay after a snapshot that has failed.
+var snapshotBackoff = sleep.Backoff{Min: followEvery, Max: maxCutDelay}
+
 // snapshotJob writes the snapshot of one partition. File and err are valid when done is closed.
 type snapshotJob struct {
 	snapshot
@@ -30,7 +33,7 @@ func (j *snapshotJob) finished() <-chan struct{} {
 
 // startSnapshot starts the next snapshot that is needed or due, unless one is running.
 func (k *keeper) startSnapshot(ctx context.Context) error {
-	if k.copying != nil {
+	if k.copying != nil || time.Now().Before(k.nextSnapshot) {
 		return nil
 	}
 	if err := k.startGenerationIfDue(ctx); err != nil {
@@ -49,9 +52,6 @@ func (k *keeper) startSnapshot(ctx context.Context) error {
 	go func() {
 		defer close(job.done)
 		job.File, job.err = k.writePartition(ctx, source, p)
-		if isClusterFault(job.err) {
-			_ = sleep.For(ctx, followEvery) // the next attempt follows at once
-		}
 	}()
 	k.copying = job
 	return nil
@@ -82,9 +82,16 @@ func (k *keeper) nextPartition() int {
 func (k *keeper) finishSnapshot(ctx context.Context) error {
 	job, progress := k.copying, &k.backup.Progress
 	k.copying = nil
-	if job.err != nil {
+	if isFinal(job.err) {
 		return job.err
 	}
+	if job.err != nil { // the index does not name the file, so the cuts can go on
+		k.Warn(fmt.Sprintf("the copy of partition %d has failed, and is retried: %v", job.Partition, job.err))
+		k.snapshotDelay = snapshotBackoff.Next(k.snapshotDelay)
+		k.nextSnapshot = time.Now().Add(k.snapshotDelay)
+		return nil
+	}
+	k.snapshotDelay = 0
 	p := job.Partition
 	if k.reached[p] == (api.LogPosition{}) {
 		k.Warn("a partition is copied again, because the WAL has moved on during its copy: raise LOG_RETAIN_BYTES, or give kvctl more CPU and bandwidth")
