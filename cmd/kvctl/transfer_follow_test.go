@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/kvstore/objects"
 	"github.com/skshohagmiah/clusterkit/test/harness"
 	"github.com/skshohagmiah/clusterkit/test/kit/need"
 )
@@ -150,6 +151,54 @@ func TestEachMomentHasItsCollectionsDatabasesAndTTLs(t *testing.T) {
 		first := slices.Min(slices.Collect(maps.Keys(moments)))
 		o.says("restore --prefix app/ --db 7 --until "+first+" "+dir, "2 keys restored")
 		wantContent(t, "the prefix", kv, map[string]string{"7 app/hash": moments[first]["7 app/hash"], "7 app/list": moments[first]["7 app/list"]})
+	})
+}
+
+func TestATimerThatWasPendingAtAMomentFiresOnceAfterItsRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		newBank := func() (*kvtest.Cluster, func(amount int) int) {
+			app := objects.NewApp()
+			accounts := objects.Define[int](app, "account")
+			interest := objects.Method(accounts, "interest", func(_ *objects.Call, balance *int, amount int) (int, error) {
+				*balance += amount
+				return *balance, nil
+			})
+			book := objects.Method(accounts, "book", func(c *objects.Call, balance *int, amount int) (int, error) {
+				*balance += amount
+				if amount > 0 {
+					interest.SetTimer(c, "interest", 30*time.Second, 1)
+				}
+				return *balance, nil
+			})
+			config := singleNode(2)
+			config.Open = app.Open
+			return kvtest.New(t, config), func(amount int) int {
+				balance, err := book.Call(t.Context(), "ann", amount)
+				must(t, "book", err)
+				return balance
+			}
+		}
+		from, book := newBank()
+		dir := t.TempDir()
+		writer := operatorOf(t, from).follow(dir)
+		book(100)
+		before := afterACut()
+		book(-70)
+		<-time.After(time.Minute)
+		writer.stop()
+
+		to, book := newBank()
+		operatorOf(t, to).run("restore", dir, "--until", before)
+		<-time.After(time.Minute)
+		if balance := book(0); balance != 101 {
+			t.Errorf("the balance is %d", balance)
+		}
+	})
+}
+
+func TestADBHasNoContinuousBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		newDBApplication(t, 2, map[string]string{"key": "value"}).exits(session.ExitError, "--follow needs the store", "backup", "--follow", t.TempDir())
 	})
 }
 
@@ -392,7 +441,7 @@ func TestAContinuousBackupInABucket(t *testing.T) {
 			}
 			s3.store.ServeHTTP(w, r)
 		})
-		objects := func(part string) (n int) {
+		count := func(part string) (n int) {
 			list, err := s3.objects.ListBucket(fakeBucket, nil, gofakes3.ListBucketPage{})
 			must(t, "list", err)
 			for _, object := range list.Contents {
@@ -416,7 +465,7 @@ func TestAContinuousBackupInABucket(t *testing.T) {
 		writer.awaitText("has stored no cut for")
 		rejectsManifest.Store(false)
 		writer.awaitText("the backup has a gap")
-		if n := objects("changes-"); n != 1 {
+		if n := count("changes-"); n != 1 {
 			t.Errorf("the bucket has %d files with changes", n)
 		}
 		writer.stop()
@@ -425,7 +474,7 @@ func TestAContinuousBackupInABucket(t *testing.T) {
 		writer.awaitText("shortens the retention from 168h0m0s to 10s")
 		writer.awaitText("Deleted the moments")
 		writer.stop()
-		if changes, snapshots := objects("changes-"), objects("partition-"); changes != 0 || snapshots != 2 {
+		if changes, snapshots := count("changes-"), count("partition-"); changes != 0 || snapshots != 2 {
 			t.Errorf("the bucket has %d files with changes, and %d snapshots", changes, snapshots)
 		}
 		o.says("restore --prefix key "+bucketPlace, "1 existed already")
