@@ -82,14 +82,8 @@ func (k *keeper) nextPartition() int {
 func (k *keeper) finishSnapshot(ctx context.Context) error {
 	job, progress := k.copying, &k.backup.Progress
 	k.copying = nil
-	if isFinal(job.err) {
-		return job.err
-	}
-	if job.err != nil { // the index does not name the file, so the cuts can go on
-		k.Warn(fmt.Sprintf("the copy of partition %d has failed, and is retried: %v", job.Partition, job.err))
-		k.snapshotDelay = snapshotBackoff.Next(k.snapshotDelay)
-		k.nextSnapshot = time.Now().Add(k.snapshotDelay)
-		return nil
+	if job.err != nil {
+		return k.retryLater(job)
 	}
 	k.snapshotDelay = 0
 	p := job.Partition
@@ -111,6 +105,18 @@ func (k *keeper) finishSnapshot(ctx context.Context) error {
 	if k.nextPartition() < 0 {
 		k.nextCut = time.Time{}
 	}
+	return nil
+}
+
+// retryLater postpones a snapshot that has failed, unless its error is final. The index does not name its
+// file, so the cuts can go on.
+func (k *keeper) retryLater(job *snapshotJob) error {
+	if isFinal(job.err) {
+		return job.err
+	}
+	k.Warn(fmt.Sprintf("the copy of partition %d has failed, and is retried: %v", job.Partition, job.err))
+	k.snapshotDelay = snapshotBackoff.Next(k.snapshotDelay)
+	k.nextSnapshot = time.Now().Add(k.snapshotDelay)
 	return nil
 }
 
