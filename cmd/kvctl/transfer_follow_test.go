@@ -423,7 +423,7 @@ func TestAWriterOutlastsADiskThatIsUnmounted(t *testing.T) {
 	})
 }
 
-// operatorOf returns an operator who has the settings for the bucket.
+// operatorOf returns an operator with the settings for the bucket.
 func (s *fakeS3) operatorOf(c *kvtest.Cluster) operator {
 	return operatorOf(s.t, c, "AWS_ENDPOINT_URL_S3="+s.url, "AWS_ACCESS_KEY_ID="+fakeKeyID, "AWS_SECRET_ACCESS_KEY="+fakeSecret)
 }

@@ -99,7 +99,8 @@ func (c *copier) readLogs(ctx context.Context, cut []api.LogPosition) error {
 		var served []api.LogRange
 		open = slices.DeleteFunc(open, func(want api.LogRange) bool {
 			goesOn, answered := more[want.Partition]
-			if want.After = c.reached[want.Partition]; goesOn {
+			want.After = c.reached[want.Partition]
+			if goesOn {
 				served = append(served, want)
 			}
 			return answered

@@ -197,7 +197,9 @@ func (c *Continuous) appendCut(e entry) {
 		last := &c.Recent[len(c.Recent)-1]
 		extendsIdle := e.Idle && last.Idle && !last.Cut.Equal(c.lastGeneration().Complete)
 		if last.Cut.IsZero() || extendsIdle {
-			last.Cut, last.Idle, last.Gap = e.Cut, e.Idle, e.Gap
+			last.Cut = e.Cut
+			last.Idle = e.Idle
+			last.Gap = e.Gap
 			return
 		}
 	}
